@@ -9,6 +9,8 @@ export interface BackgroundTask {
   applied?(effects: Applied): void;
   /** Called after a snapshot has replaced the member's state. */
   reloaded?(): void;
+  /** Called when this member has learned of a leader, or has lost its leader. */
+  leaderChanged?(): void;
   /** Starts the task's leader-only work. */
   lead?(): void;
   /** Stops the task's leader-only work. Has no effect if this member is not the leader. */
@@ -42,6 +44,10 @@ export class BackgroundTasks implements Required<BackgroundTask> {
 
   reloaded(): void {
     for (const task of this.tasks) task.reloaded?.();
+  }
+
+  leaderChanged(): void {
+    for (const task of this.tasks) task.leaderChanged?.();
   }
 
   lead(): void {

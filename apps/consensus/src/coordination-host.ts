@@ -11,6 +11,7 @@ import type { BackgroundTasks } from './background-task';
 import { AbsentMembers } from './health/absent-members';
 import { Alarms } from './health/alarms';
 import { CorruptionAlarm } from './health/corruption-alarm';
+import { LeaderWatch } from './health/leader-watch';
 import { Quota, type QuotaLimits, type StorageGauge } from './health/quota';
 import { AuthBootstrap } from './leader/auth-bootstrap';
 import { AutoCompaction } from './leader/auto-compaction';
@@ -110,6 +111,7 @@ export class CoordinationHost {
   readonly alarms: Alarms;
   readonly gatekeeper: Gatekeeper;
   readonly leases: Leases;
+  readonly leaderWatch: LeaderWatch;
   readonly leaderOperations: LeaderOperations;
   /** Storage quota of this member; undefined if storage is not measured. */
   readonly quota: Quota | undefined;
@@ -133,6 +135,7 @@ export class CoordinationHost {
     // These parts use only this member's own state.
     this.watches = new Watches(keySpaces, store, ports.timers);
     this.snapshots = new SnapshotViews(store, keySpace, machine.authSpace, ports.timers);
+    this.leaderWatch = new LeaderWatch(ports, electionTimeoutUs, () => this.hasLeader);
     this.waits = new AppliedWaits(ports.timers, timeoutUs);
     this.alarms = new Alarms(keySpace, store, {
       propose: (change, caller) => this.proposals.propose(change, caller),
@@ -180,6 +183,7 @@ export class CoordinationHost {
       new StateReporter(nodeId, (report) => access.ask({ kind: 'report-state', report })),
       new CompactionSteps(ports.timers, keySpace, store, commands),
       this.waits,
+      this.leaderWatch,
       corruption,
       new AbsentMembers(ports, { alarms, members, commands, electionTimeoutUs }),
       ...(quota === undefined ? [] : [quota]),

@@ -67,6 +67,7 @@ export class ConsensusNode {
       stateMachine: machine,
       prefix: STORE_PREFIX,
       leadershipChanged: (leads) => (leads ? tasks.lead() : tasks.resign()),
+      leaderChanged: () => tasks.leaderChanged(),
       configurationChanged: () => {
         this.membership.updatePeers();
         this.rejoin.start();

@@ -106,10 +106,10 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
     new ClusterPlanner({ ...ports, ...security, coordination }, { ...config, clusterId: cluster.clusterId }),
   );
   const leaderChanges = new LeaderChanges(
-    ports.timers,
     () => host.group.status().leader,
     (previous) => servers.leaderChanged(node, previous),
   );
+  node.tasks.add(leaderChanges);
   exposeNode(metrics, node, repair);
   exposeAsEtcd(metrics, node, servers.clients, leaderChanges);
   await servers.serveClients(node);
@@ -137,7 +137,7 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
     ports,
   });
   const tasks = new BackgroundTasks();
-  tasks.add(repair, probe, scrubber, leaderChanges);
+  tasks.add(repair, probe, scrubber);
 
   return {
     stop: async () => {

@@ -33,7 +33,7 @@ class Stream {
 
   /** Welcomes the worker, and returns its registration. */
   async lead(epoch: number): Promise<WorkerMessage['register']> {
-    await this.send({ welcome: { epoch, heartbeatMs: 500 } });
+    await this.send({ welcome: { epoch, heartbeatMs: 500, sessionTimeoutMs: 5_000 } });
     return this.received.at(-1)?.register;
   }
 }
@@ -79,7 +79,7 @@ beforeEach(async () => {
       };
     },
   };
-  const ports = { timers: time, log: silentLog, random: systemRandom, transport };
+  const ports = { clock: time, timers: time, log: silentLog, random: systemRandom, transport };
   const parts = { ...ports, pool, outputs, fetchBundle, files: new JobFiles(folder, silentLog) };
   const worker = new Worker(parts, { nodeId: 'w1', incarnation: 'x', address: 'w1:1', slots: 1 });
   const directory = { masters: () => masters, onChange: () => () => undefined };
@@ -107,6 +107,20 @@ describe('a worker', () => {
     await finish(A);
     expect(stream().reports).toMatchObject([{ attempt: A, finished: { outputBytes: [1, 2], digest: 'd' } }]);
     expect(stream('m2').received).toEqual([{ hello: { nodeId: 'w1', protocol: 2 } }]);
+  });
+
+  it('sends few heartbeats while it holds no work, and many while it does', async () => {
+    const heartbeatsIn = async (us: number): Promise<number> => {
+      const before = stream().received.length;
+      await time.advance(us);
+      return stream()
+        .received.slice(before)
+        .filter(({ heartbeat }) => heartbeat).length;
+    };
+    await time.advance(2_000_000);
+    expect(await heartbeatsIn(10_000_000)).toBe(5);
+    await stream().send(runMap(A));
+    expect(await heartbeatsIn(10_000_000)).toBe(20);
   });
 
   it.each([

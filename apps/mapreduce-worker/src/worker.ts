@@ -1,6 +1,6 @@
 import { type AttemptId, type JobId, WorkerLedger } from '@synod/mapreduce';
 import { type mapreduceV1, required } from '@synod/messages';
-import type { Cancel, Log, Span, Timers, Tracer } from '@synod/runtime';
+import { type Clock, type Log, type Span, Ticker, type Timers, type Tracer } from '@synod/runtime';
 import type { JobFiles } from './jobs/job-files';
 import { TaskLogs } from './jobs/task-logs';
 import type { MapOutputs } from './map-outputs';
@@ -11,7 +11,11 @@ import { orderOf, type Task } from './orders-from-master';
 import { type AttemptEnd, machineFault, STOPPED } from './pool/assignment';
 import type { ExecutorPool } from './pool/executor-pool';
 
+/** Number of heartbeats in a session timeout from a worker that holds no work. The master loses nothing if it gives up such a worker. */
+const IDLE_HEARTBEATS_PER_TIMEOUT = 2.5;
+
 export interface WorkerParts {
+  readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Log;
   readonly tracer?: Tracer | undefined;
@@ -39,7 +43,7 @@ export class Worker {
   private readonly logs = new TaskLogs();
   /** Spans of the running attempts of traced jobs. */
   private readonly spans = new Map<AttemptId, Span>();
-  private cancelHeartbeat: Cancel = () => undefined;
+  private heartbeats: Ticker | undefined;
 
   constructor(
     private readonly parts: WorkerParts,
@@ -68,10 +72,11 @@ export class Worker {
   }
 
   stop(): void {
-    this.cancelHeartbeat();
+    this.heartbeats?.stop();
   }
 
-  private register(session: Session, { epoch, heartbeatMs }: mapreduceV1.Welcome__Output): void {
+  private register(session: Session, welcome: mapreduceV1.Welcome__Output): void {
+    const { epoch } = welcome;
     const { log } = this.parts;
     const fields = { master: session.master, epoch };
     const inventory = this.ledger.welcome(session, Number(epoch));
@@ -80,20 +85,24 @@ export class Worker {
     }
     session.send({ register: { ...this.identity, ...inventory } });
     log.info('a session with a master began', { ...fields, running: inventory.running.length });
-    this.cancelHeartbeat();
-    this.sendHeartbeats(session, heartbeatMs);
+    this.startHeartbeats(session, welcome);
   }
 
-  private sendHeartbeats(session: Session, intervalMs: number): void {
-    this.cancelHeartbeat = this.parts.timers.after(intervalMs * 1_000, () => {
+  private startHeartbeats(session: Session, { heartbeatMs, sessionTimeoutMs }: mapreduceV1.Welcome__Output): void {
+    const idleMs = Math.max(heartbeatMs, Math.floor(sessionTimeoutMs / IDLE_HEARTBEATS_PER_TIMEOUT));
+    this.heartbeats?.stop();
+    this.heartbeats = new Ticker(this.parts, { busyUs: heartbeatMs * 1_000, idleUs: idleMs * 1_000 }, () => {
       session.send({ heartbeat: { progress: this.parts.pool.progress() } });
-      if (session.open) this.sendHeartbeats(session, intervalMs);
+      if (!session.open) this.heartbeats?.stop();
+      return this.ledger.holdsJobs;
     });
+    this.heartbeats.wake();
   }
 
   private accept(task: Task, { master }: Session): void {
     const { jobId, traceparent } = required(task.program, 'program');
     this.ledger.assigned(jobId, task.attempt);
+    this.heartbeats?.wake();
     const attributes = { 'synod.job': jobId, 'synod.attempt': task.attempt };
     const span = this.parts.tracer?.resume(traceparent, 'sources' in task ? 'job.reduce' : 'job.map', attributes);
     if (span !== undefined) this.spans.set(task.attempt, span);

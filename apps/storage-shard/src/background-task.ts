@@ -1,15 +1,23 @@
-import type { Cancel, Timers } from '@synod/runtime';
+import { type Clock, Ticker, type Timers } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 
-/** Interval between two calls of `BackgroundTask.tick`. */
+/** Interval between two calls of `BackgroundTask.tick` while the node has work. */
 const TICK_US = 500_000;
+/** Interval on a node without work. These ticks notice changes that no event reports, such as another program filling the disk. */
+export const IDLE_TICK_US = 5_000_000;
+/** Number of ticks at the short interval after each event. One step of a task often enables the next, without a further event. */
+const TICKS_AFTER_EVENT = 6;
 
 /** Task that a storage node runs in the background. A task implements only the methods that it needs. */
 export interface BackgroundTask {
   /** Called once, after the replicas on the node's disk have started. */
   start?(): void;
-  /** Called twice a second. */
+  /** Called twice a second after an event and while any task has work. Otherwise called every `IDLE_TICK_US`. */
   tick?(): void;
+  /** Reports whether the task needs another tick sooner than `IDLE_TICK_US`, even if no event occurs. Called after `tick`. */
+  hasWork?(): boolean;
+  /** Called when the node's replica of any shard has learned of a leader, or has lost its leader. */
+  leaderChanged?(): void;
   /** Called when the node's replica of a shard becomes ready to lead, or loses leadership. */
   leadershipChanged?(shard: ShardId, leads: boolean): void;
   /** Called after the node's replica of a shard has applied a change of members. */
@@ -23,40 +31,55 @@ export interface BackgroundTask {
 /** Background tasks of one storage node. Every task receives every event. */
 export class BackgroundTasks {
   private readonly tasks: BackgroundTask[] = [];
-  private cancelTick: Cancel | undefined;
+  /** Source of ticks; undefined before `start`. */
+  private ticker: Ticker | undefined;
+  private ticksLeft = 0;
 
-  constructor(private readonly timers: Timers) {}
+  constructor(private readonly ports: { readonly clock: Clock; readonly timers: Timers }) {}
 
   add(...tasks: readonly BackgroundTask[]): void {
     this.tasks.push(...tasks);
   }
 
   start(): void {
-    this.tickLater();
+    this.ticker = new Ticker(this.ports, { busyUs: TICK_US, idleUs: IDLE_TICK_US }, () => this.tick());
+    this.wake();
     for (const task of this.tasks) task.start?.();
   }
 
+  /** Reports an event that may give a task work, such as an applied log entry or a change of the cluster's metadata. */
+  wake(): void {
+    this.ticksLeft = TICKS_AFTER_EVENT;
+    this.ticker?.wake();
+  }
+
+  leaderChanged(): void {
+    this.wake();
+    for (const task of this.tasks) task.leaderChanged?.();
+  }
+
   leadershipChanged(shard: ShardId, leads: boolean): void {
+    this.wake();
     for (const task of this.tasks) task.leadershipChanged?.(shard, leads);
   }
 
   configurationChanged(shard: ShardId): void {
+    this.wake();
     for (const task of this.tasks) task.configurationChanged?.(shard);
   }
 
   removed(shard: ShardId): void {
+    this.wake();
     for (const task of this.tasks) task.removed?.(shard);
   }
 
   stop(): void {
-    this.cancelTick?.();
+    this.ticker?.stop();
     for (const task of this.tasks.splice(0)) task.stop?.();
   }
 
-  private tickLater(): void {
-    this.cancelTick = this.timers.after(TICK_US, () => {
-      this.tickLater();
-      for (const task of this.tasks) task.tick?.();
-    });
+  private tick(): boolean {
+    for (const task of this.tasks) task.tick?.();
+    return --this.ticksLeft > 0 || this.tasks.some((task) => task.hasWork?.() === true);
   }
 }

@@ -63,6 +63,8 @@ export interface StorageNodeOptions {
   readonly consensus: readonly string[];
   /** Called once if the log or the store fails. The node must then stop. */
   readonly failed: (error: unknown) => void;
+  /** Called after the node has applied log entries. */
+  readonly applied?: () => void;
   /** Middleware that wraps the node's request handler to record metrics. */
   readonly metered?: (handle: StorageHandler) => StorageHandler;
   readonly times?: ReplicationTimes;

@@ -5,7 +5,7 @@ import { type Caller, serveRequests, SynodError } from '@synod/runtime';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import type { ShardId } from '@synod/two-phase-commit';
-import { BackgroundTasks } from './background-task';
+import { BackgroundTasks, IDLE_TICK_US } from './background-task';
 import { Admission, otherCluster } from './health/admission';
 import { DigestChecks } from './health/digest-checks';
 import { DiskSpace } from './health/disk-space';
@@ -46,9 +46,9 @@ export class StorageNode {
   readonly space: DiskSpace;
   readonly digests: DigestChecks;
   readonly withdrawal: Withdrawal;
+  readonly tasks: BackgroundTasks;
   private readonly admission: Admission;
   private readonly vacancies: Vacancies;
-  private readonly tasks: BackgroundTasks;
   private readonly mover: Mover;
   private readonly registration: Registration;
   private readonly local: LocalFirstRouter;
@@ -68,7 +68,9 @@ export class StorageNode {
     this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
     this.rounds = new WriteRounds(this.timestamps, this.flow, ports);
     this.readBudget = new ReadBudget(ports.timers);
-    this.tasks = new BackgroundTasks(ports.timers);
+    this.tasks = new BackgroundTasks(ports);
+    this.routing.onChange(() => this.tasks.wake());
+    this.routing.store.onChange(() => this.tasks.wake());
     const throttle = new Throttle(options, this.routing);
     this.replicas = new ShardReplicas(options, this.tasks, throttle, (shard, shardCount) =>
       this.createHost(shard, shardCount),
@@ -93,7 +95,10 @@ export class StorageNode {
       new FloorDriver(ports, this, this.local),
       new Collection(ports.log, this.replicas.hosts, this.routing),
     );
-    this.tasks.add({ tick: () => this.replicas.hosts.forEach((host) => host.sweep()) });
+    this.tasks.add({
+      tick: () => this.replicas.hosts.forEach((host) => host.sweep()),
+      hasWork: () => [...this.replicas.hosts.values()].some((host) => host.needsSweepWithin(IDLE_TICK_US)),
+    });
     const handle = this.handle.bind(this);
     serveRequests(ports, storageProtocol(), options.metered?.(handle) ?? handle, {
       identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),

@@ -24,6 +24,7 @@ import { readConfig } from './config';
 import { DiskWatch } from './disk/disk-watch';
 import { NodeStorage } from './disk/node-storage';
 import { recoverDisk } from './health/disk-recovery';
+import { Readiness } from './health/readiness';
 import { StorageNode } from './node';
 import { exposeNode } from './node-metrics';
 import { OutageLog } from './rescue/outage-log';
@@ -37,8 +38,6 @@ export { StoppedFolders } from './rescue/stopped-folders';
 const SERVICE = 'storage-shard';
 /** Maximum time for calls in progress to finish when the service stops. */
 const DRAIN_MS = 1_000;
-/** Health-check interval. The check verifies that every shard has a leader. */
-const HEALTH_MS = 250;
 
 /** Starts a storage node, which stores replicas of shards and serves the shards that it leads. */
 export async function startStorageShard(context: ServiceContext): Promise<Running> {
@@ -117,9 +116,10 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     guard,
     consensus: config.consensus,
     failed,
+    applied: () => watch.written(),
     metered: requestMeter(ports.clock, vitals, hotKeys),
   });
-  const watch = new DiskWatch({
+  const watch: DiskWatch = new DiskWatch({
     folder: storage,
     store,
     withdrawal: node.withdrawal,
@@ -144,21 +144,19 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   await clientServer.listen(config.listen, tls.clients);
   log.info('listening', { clients: config.listen, peers: config.peerListen, http: config.httpListen });
 
+  const announce = (obstacle: string | undefined): void => {
+    clientServer.health.set(obstacle === undefined);
+    if (obstacle === undefined) log.info('ready', { shards: node.statuses().length });
+    else log.warn('not ready', { reason: obstacle });
+  };
+  node.tasks.add(new Readiness(ports.timers, () => node.obstacle, announce));
   // `start` waits until the cluster is created, without a time limit. Meanwhile, the service runs and reports that it is not ready.
   node.start().catch(failed);
   const outages = new OutageLog({ ...ports, coordination }, () => node.vacantCount);
   outages.start();
-  const health = setInterval(() => {
-    const serving = node.obstacle === undefined;
-    if (serving === clientServer.health.isServing()) return;
-    clientServer.health.set(serving);
-    if (serving) log.info('ready', { shards: node.statuses().length });
-    else log.warn('not ready', { reason: node.obstacle });
-  }, HEALTH_MS);
 
   return {
     stop: async () => {
-      clearInterval(health);
       outages.stop();
       vitals.stop();
       await node.resign();

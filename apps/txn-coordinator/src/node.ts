@@ -53,6 +53,8 @@ export interface CoordinatorParts {
   /** Addresses of the consensus members, which issue timestamps. */
   readonly oracle: readonly string[];
   readonly options?: Partial<CoordinatorOptions>;
+  /** Called when `obstacle` may have changed. */
+  readonly readinessChanged?: () => void;
   /** Called when background work throws. This indicates a bug, so the process must exit. */
   readonly fault: (error: unknown) => void;
 }
@@ -102,7 +104,7 @@ export class CoordinatorNode {
       { ...ports, routing, router, reader, timestamps, commits: this.undated, holds },
       this.options,
     );
-    this.registration = new Registration(ports, { service: 'txn-coordinator', ...identity });
+    this.registration = new Registration(ports, { service: 'txn-coordinator', ...identity }, parts.readinessChanged);
   }
 
   /** Starts serving requests. Registers this node once the cluster has been bootstrapped. */

@@ -23,8 +23,6 @@ const SERVICE = 'txn-coordinator';
 const GRPC_SERVICE = 'synod.txn.v1.TransactionCoordinator';
 /** Maximum time for commits and calls in progress to finish when the service stops. */
 const DRAIN_MS = 1_000;
-/** Interval of the coordinator's health check. */
-const HEALTH_US = 200_000;
 
 /** Starts a transaction coordinator. Its data folder contains only the identity of the node, no transactions. */
 export async function startTxnCoordinator(context: ServiceContext): Promise<Running> {
@@ -61,7 +59,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   const transport = grpcTransport({ channels, server, log, fault: end, observer: metrics.rpc });
   const guard =
     config.certsDir === undefined ? openGuard : clusterGuard({ clock: systemClock, coordination, refusals });
-  const node = new CoordinatorNode({
+  const node: CoordinatorNode = new CoordinatorNode({
     identity: {
       nodeId: config.nodeId,
       incarnation: data.version.incarnation,
@@ -72,6 +70,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     guard,
     oracle: config.consensus,
     options: { inflightMax: config.inflightMax, sessionsMax: config.sessionsMax },
+    readinessChanged: () => showReadiness(node.obstacle(), server, log),
     fault: end,
   });
   server.addService(GRPC_SERVICE, coordinatorService(node, guard), { identify: identifyWith(guard, GRPC_SERVICE) });
@@ -90,11 +89,9 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   await server.listen(config.listen, tls.clients);
   log.info('listening', { clients: config.listen, http: config.httpListen });
   void join(node, data, end);
-  const stopWatching = watchHealth(node, server, log);
 
   return {
     stop: async () => {
-      stopWatching();
       vitals.stop();
       await node.drain(DRAIN_MS * 1_000);
       await server.stop({ drainMs: DRAIN_MS });
@@ -122,25 +119,12 @@ async function join(node: CoordinatorNode, data: DataFolder, end: (error: unknow
   }
 }
 
-/**
- * Keeps the gRPC health status in sync with the node's readiness.
- * @returns function that stops the updates
- */
-function watchHealth(node: CoordinatorNode, server: GrpcServer, log: ServiceLog): () => void {
-  let serving = false;
-  let cancel = (): void => undefined;
-  const look = (): void => {
-    const obstacle = node.obstacle();
-    if (serving !== (obstacle === undefined)) {
-      serving = !serving;
-      setServing(server, serving);
-      if (serving) log.info('ready');
-      else log.warn(`not ready: ${obstacle ?? ''}`);
-    }
-    cancel = systemTimers.after(HEALTH_US, look);
-  };
-  look();
-  return () => cancel();
+/** Brings the gRPC health status in line with the node's readiness. */
+function showReadiness(obstacle: string | undefined, server: GrpcServer, log: ServiceLog): void {
+  if (server.health.isServing() === (obstacle === undefined)) return;
+  setServing(server, obstacle === undefined);
+  if (obstacle === undefined) log.info('ready');
+  else log.warn(`not ready: ${obstacle}`);
 }
 
 function setServing(server: GrpcServer, serving: boolean): void {

@@ -255,7 +255,11 @@ export const SETTINGS = {
 
   heartbeatInterval: etcd(
     'heartbeatInterval',
-    countSetting('milliseconds between heartbeats', { min: 10, max: 10_000, default: 100 }),
+    countSetting('milliseconds between heartbeats while the leader is in doubt', {
+      min: 10,
+      max: 10_000,
+      default: 100,
+    }),
   ),
   electionTimeout: etcd(
     'electionTimeout',

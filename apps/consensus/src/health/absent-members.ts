@@ -1,4 +1,4 @@
-import type { Cancel, Log, Probes, Timers } from '@synod/runtime';
+import { type Clock, type Log, type Probes, Ticker, type Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { Membership } from '../membership/membership';
 import type { MemberCommands } from '../requests/member-commands';
@@ -35,35 +35,47 @@ interface Attendance {
  */
 export class AbsentMembers implements BackgroundTask {
   private attendance = new Map<bigint, Attendance>();
-  private cancel: Cancel | undefined;
+  /** Source of checks; undefined unless this member leads. */
+  private ticker: Ticker | undefined;
   private proposing = false;
 
   constructor(
-    private readonly ports: { readonly timers: Timers; readonly log: Log; readonly probes: Probes },
+    private readonly ports: {
+      readonly clock: Clock;
+      readonly timers: Timers;
+      readonly log: Log;
+      readonly probes: Probes;
+    },
     private readonly options: AbsentMembersOptions,
   ) {}
 
   lead(): void {
     this.resign();
-    this.checkLater();
+    this.ticker = new Ticker(this.ports, { busyUs: this.options.electionTimeoutUs }, () => this.check());
+    this.ticker.wake();
+  }
+
+  applied(): void {
+    this.ticker?.wake();
   }
 
   resign(): void {
-    this.cancel?.();
+    this.ticker?.stop();
+    this.ticker = undefined;
     this.attendance.clear();
   }
 
-  private checkLater(): void {
-    this.cancel = this.ports.timers.after(this.options.electionTimeoutUs, () => this.check());
-  }
-
-  private check(): void {
-    this.checkLater();
+  /** Returns whether any alarm needs further checks. */
+  private check(): boolean {
     const alarms = this.options.alarms.stored.filter(
       ({ automatic, member, type }) => automatic && (member !== 0n || type !== 'corrupt'),
     );
     this.attendance = new Map(alarms.map(({ member }) => [member, this.observe(member)]));
-    if (this.proposing) return;
+    if (!this.proposing) this.propose(alarms);
+    return alarms.length > 0;
+  }
+
+  private propose(alarms: readonly Alarm[]): void {
     const changes = alarms.flatMap((alarm) => this.changesFor(alarm));
     if (changes.length === 0) return;
     this.proposing = true;

@@ -1,8 +1,8 @@
-import type { Cancel, Timers } from '@synod/runtime';
+import { type Clock, Ticker, type Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import { type Alarms, isSuspended } from './alarms';
 
-/** Interval at which this member checks for a corruption alarm about itself. */
+/** Maximum time between a change of the state and the check for a corruption alarm about this member. */
 const CHECK_US = 1_000_000;
 
 export interface CorruptionAlarmOptions {
@@ -24,13 +24,14 @@ export interface CorruptionAlarmOptions {
  * If no majority agrees, the correct state is unknown. In that case the alarm names no member, and stays until an operator clears it.
  */
 export class CorruptionAlarm implements BackgroundTask {
-  private cancel: Cancel;
+  private readonly ticker: Ticker;
 
   constructor(
-    private readonly ports: { readonly timers: Timers },
+    ports: { readonly clock: Clock; readonly timers: Timers },
     private readonly options: CorruptionAlarmOptions,
   ) {
-    this.cancel = ports.timers.after(CHECK_US, () => this.check());
+    this.ticker = new Ticker(ports, { busyUs: CHECK_US }, () => this.check());
+    this.ticker.wake();
   }
 
   /**
@@ -45,11 +46,19 @@ export class CorruptionAlarm implements BackgroundTask {
     await alarms.changeAutomatically('raise', { member, type: 'corrupt' });
   }
 
-  stop(): void {
-    this.cancel();
+  applied(): void {
+    this.ticker.wake();
   }
 
-  private check(): void {
+  reloaded(): void {
+    this.ticker.wake();
+  }
+
+  stop(): void {
+    this.ticker.stop();
+  }
+
+  private check(): boolean {
     const { alarms, self, differs } = this.options;
     const named = alarms.stored.some(
       (alarm) =>
@@ -58,7 +67,10 @@ export class CorruptionAlarm implements BackgroundTask {
         alarm.member === self() &&
         (alarm.type === 'corrupt' || isSuspended(alarm)),
     );
-    if (named) differs();
-    else this.cancel = this.ports.timers.after(CHECK_US, () => this.check());
+    if (named) {
+      this.stop();
+      differs();
+    }
+    return false;
   }
 }

@@ -1,8 +1,4 @@
-import type { Cancel, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
-
-/** Polling interval for detecting leader changes. It is shorter than the election timeout, so that even short-lived leaders are noticed. */
-const CHECK_US = 100_000;
 
 /** Counter of leader changes seen by this member. */
 export class LeaderChanges implements BackgroundTask {
@@ -10,7 +6,6 @@ export class LeaderChanges implements BackgroundTask {
   private known: string | undefined;
   /** Id of the most recent leader. The id is kept while the cluster has no leader. */
   private latest: string | undefined;
-  private cancel: Cancel = () => undefined;
 
   /**
    * Starts counting leader changes.
@@ -18,22 +13,17 @@ export class LeaderChanges implements BackgroundTask {
    * @param changed receives the leader before each change; undefined if this member knew none
    */
   constructor(
-    private readonly timers: Timers,
     private readonly leader: () => string | undefined,
     private readonly changed: (previous: string | undefined) => void = () => undefined,
   ) {
-    this.check();
+    this.leaderChanged();
   }
 
   get count(): number {
     return this.changes;
   }
 
-  stop(): void {
-    this.cancel();
-  }
-
-  private check(): void {
+  leaderChanged(): void {
     const leader = this.leader();
     if (leader !== undefined && leader !== this.known) {
       this.changes++;
@@ -41,6 +31,5 @@ export class LeaderChanges implements BackgroundTask {
       this.latest = leader;
     }
     this.known = leader;
-    this.cancel = this.timers.after(CHECK_US, () => this.check());
   }
 }

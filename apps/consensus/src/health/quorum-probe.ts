@@ -1,4 +1,4 @@
-import type { Cancel, Clock, Timers } from '@synod/runtime';
+import { type Cancel, type Clock, type Timers, untilNextTick } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 
 const CHECK_US = 1_000_000;
@@ -31,9 +31,11 @@ export class QuorumProbe implements BackgroundTask {
   }
 
   private check(): void {
-    this.cancel = this.ports.timers.after(CHECK_US, () => this.check());
-    if (!this.asking) void this.ask();
+    this.cancel = this.ports.timers.after(untilNextTick(this.ports.clock, CHECK_US), () => this.check());
     const now = this.ports.clock.monotonicUs();
+    // A ready member skips every other barrier. The second half of the grace period still outlasts an election.
+    const isFresh = this.isReady && now - (this.passedAtUs ?? 0) < CHECK_US && this.timeoutUs >= 4 * CHECK_US;
+    if (!this.asking && !(isFresh && Math.floor(now / CHECK_US) % 2 === 1)) void this.ask();
     if (this.isReady && now - (this.passedAtUs ?? 0) > this.timeoutUs) this.set(false);
   }
 

@@ -1,5 +1,5 @@
 import { DiskReserve } from '@synod/membership';
-import type { Cancel, Log, Timers } from '@synod/runtime';
+import { type Clock, type Log, Ticker, type Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import { EtcdError } from '../state/errors';
 import type { Alarms } from './alarms';
@@ -19,7 +19,8 @@ export interface QuotaLimits {
   readonly reserveBytes: number;
 }
 
-const MEASURE_US = 500_000;
+/** Intervals between two measurements. While nothing is written, only other programs can use up the disk. */
+const MEASURE_PERIODS = { busyUs: 500_000, idleUs: 1_000_000 };
 /** Estimated log and store overhead per request, in bytes. */
 const OVERHEAD_BYTES = 512;
 /** Threshold for clearing a NOSPACE alarm, as a fraction of the quota. The margin keeps the alarm from flapping. */
@@ -43,11 +44,12 @@ export class Quota implements BackgroundTask {
   /** Total bytes of the requests admitted since the store's size was last measured. */
   private admittedBytes = 0;
   private changing = false;
-  private cancelMeasure: Cancel | undefined;
+  private measuring = false;
+  private readonly ticker: Ticker;
   private stopped = false;
 
   constructor(
-    private readonly ports: { readonly timers: Timers; readonly log: Log },
+    private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log },
     private readonly gauge: StorageGauge,
     private readonly limits: QuotaLimits,
     private readonly alarms: Alarms,
@@ -56,6 +58,11 @@ export class Quota implements BackgroundTask {
   ) {
     this.reserve = new DiskReserve(gauge, limits.reserveBytes, ports.log);
     this.usage = gauge.usage();
+    this.ticker = new Ticker(ports, MEASURE_PERIODS, () => {
+      if (!this.measuring) void this.measure();
+      return false;
+    });
+    this.ticker.wake();
     void this.measure();
   }
 
@@ -73,6 +80,7 @@ export class Quota implements BackgroundTask {
    * @throws {EtcdError} `no-space` if the request does not fit
    */
   admit(requestBytes: number): void {
+    this.ticker.wake();
     const bytes = requestBytes + OVERHEAD_BYTES;
     if (this.usedBytes + bytes <= this.limits.quotaBytes && this.reserve.fits(bytes)) {
       this.admittedBytes += bytes;
@@ -83,9 +91,17 @@ export class Quota implements BackgroundTask {
     throw new EtcdError('no-space');
   }
 
+  applied(): void {
+    this.ticker.wake();
+  }
+
+  reloaded(): void {
+    this.ticker.wake();
+  }
+
   stop(): void {
     this.stopped = true;
-    this.cancelMeasure?.();
+    this.ticker.stop();
   }
 
   private get usedBytes(): number {
@@ -101,13 +117,18 @@ export class Quota implements BackgroundTask {
   }
 
   private async measure(): Promise<void> {
+    this.measuring = true;
     await this.reserve.measure();
+    this.measuring = false;
     if (this.stopped) return;
+    const before = this.usage;
     this.usage = this.gauge.usage();
     this.admittedBytes = 0;
     if (this.isFull(1)) this.change('raise');
     else if (this.hasRoomAgain) this.change('clear');
-    this.cancelMeasure = this.ports.timers.after(MEASURE_US, () => void this.measure());
+    // The store's size follows the writes with a delay.
+    const isSettled = this.usage.inUseBytes === before.inUseBytes && !this.changing;
+    if (!isSettled || !this.hasRoomAgain) this.ticker.wake();
   }
 
   private change(action: 'raise' | 'clear'): void {

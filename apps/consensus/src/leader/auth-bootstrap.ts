@@ -4,6 +4,7 @@ import type { BackgroundTask } from '../background-task';
 import type { MemberCommands } from '../requests/member-commands';
 import { ROOT, type AuthCommand } from '../state/auth/auth-commands';
 import type { AuthSpace } from '../state/auth/auth-space';
+import type { Applied } from '../state/state-machine';
 
 const CHECK_US = 1_000_000;
 
@@ -34,15 +35,24 @@ export class AuthBootstrap implements BackgroundTask {
     void this.check();
   }
 
+  applied({ authChanged }: Pick<Applied, 'authChanged'>): void {
+    // While members restart one by one, a member that is not secure yet can still disable authentication.
+    if (authChanged) this.checkLater();
+  }
+
   resign(): void {
     this.leads = false;
     this.cancelNext();
   }
 
   private async check(): Promise<void> {
-    if (!this.space.meta(this.store).enabled) await this.enable();
+    if (this.space.meta(this.store).enabled) return;
+    await this.enable();
+    this.checkLater();
+  }
+
+  private checkLater(): void {
     this.cancelNext();
-    // Keep checking. While members restart one by one, a member that is not secure yet can still disable authentication.
     if (this.leads) this.cancelNext = this.ports.timers.after(CHECK_US, () => void this.check());
   }
 

@@ -1,5 +1,5 @@
 import { invariant } from '@synod/invariant';
-import { type Cancel, type Clock, type StoreReader, SynodError, type Timers } from '@synod/runtime';
+import { type Clock, type StoreReader, SynodError, Ticker, type Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { Lease } from '../state/key-space';
 import type { KeySpaces } from '../state/key-spaces';
@@ -53,7 +53,8 @@ interface Held {
  */
 export class Lessor implements BackgroundTask {
   private readonly held = new Map<LeaseId, Held>();
-  private cancelSweep: Cancel | undefined;
+  /** Source of sweeps; undefined unless this member leads. Sweeps also reveal a pause of the process, so they never rest. */
+  private ticker: Ticker | undefined;
   private sweptAtUs = 0;
 
   constructor(
@@ -68,17 +69,21 @@ export class Lessor implements BackgroundTask {
     this.resign();
     for (const lease of this.keySpaces.leases(this.store)) this.hold(lease);
     this.sweptAtUs = this.ports.clock.monotonicUs();
-    this.sweepLater();
+    this.ticker = new Ticker(this.ports, { busyUs: SWEEP_US }, () => {
+      this.sweep();
+      return true;
+    });
+    this.ticker.wake();
   }
 
   resign(): void {
-    this.cancelSweep?.();
-    this.cancelSweep = undefined;
+    this.ticker?.stop();
+    this.ticker = undefined;
     this.held.clear();
   }
 
   applied({ leases }: Pick<Applied, 'leases'>): void {
-    if (this.cancelSweep === undefined) return;
+    if (this.ticker === undefined) return;
     for (const change of leases) {
       if (change.kind === 'granted') this.hold({ ...change, remainingSeconds: change.ttlSeconds });
       else this.held.delete(change.id);
@@ -123,8 +128,7 @@ export class Lessor implements BackgroundTask {
   }
 
   private mustLead(): void {
-    if (this.cancelSweep === undefined)
-      throw new SynodError('not-leader', 'this member does not keep the time of leases');
+    if (this.ticker === undefined) throw new SynodError('not-leader', 'this member does not keep the time of leases');
   }
 
   private hold({ id, ttlSeconds, remainingSeconds }: Lease): void {
@@ -133,13 +137,6 @@ export class Lessor implements BackgroundTask {
     const checkpointAtUs = nextCheckpoint(now, expiresAtUs);
     const checkpointed = remainingSeconds < ttlSeconds;
     this.held.set(id, { ttlSeconds, expiresAtUs, checkpointAtUs, checkpointed, renewals: 0, revoking: false });
-  }
-
-  private sweepLater(): void {
-    this.cancelSweep = this.ports.timers.after(SWEEP_US, () => {
-      this.sweep();
-      this.sweepLater();
-    });
   }
 
   private sweep(): void {

@@ -13,7 +13,12 @@ let address: string;
 
 beforeAll(async () => {
   const { host, time } = (await SecureBench.ready()).cluster;
-  const node = { host, cluster: { clusterId: 'c' }, members: [], ports: { timers: time } } as unknown as ConsensusNode;
+  const node = {
+    host,
+    cluster: { clusterId: 'c' },
+    members: [],
+    ports: { clock: time, timers: time },
+  } as unknown as ConsensusNode;
   addEtcdServices(server, node, new Passwords(4));
   grpcTransport({ ...ports, server, channels }).serve(oracleProtocol(), () => ({
     receive: jest.fn(),

@@ -1,7 +1,6 @@
 import type { etcdserverpb } from '@synod/messages';
 import type { CallContext, ResponseWriter, ServiceHandlers } from '@synod/rpc';
 import { callerOf } from './guards/caller-of';
-import { whileLed } from './leader-watch';
 import { wantsLeader, type ServedMember } from './member';
 
 /** Maximum number of renewals in progress on one stream. Concurrent renewals share the leader's round trip to a majority. */
@@ -20,7 +19,7 @@ export function leaseService(member: ServedMember): ServiceHandlers<'etcdserverp
     LeaseKeepAlive: (requests, responses, context) =>
       member.answer(context, async () => {
         const serving = renewAll(member, requests, responses, context);
-        await (wantsLeader(context) ? whileLed(member, member.node.ports.timers, serving) : serving);
+        await (wantsLeader(context) ? member.host.leaderWatch.whileLed(serving) : serving);
       }),
     LeaseTimeToLive: ({ ID, keys }, context) =>
       member.answer(context, async () => {

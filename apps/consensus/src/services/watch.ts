@@ -9,23 +9,24 @@ import { watchedKey, WatchStream, type WatchStreamRequest } from '../watch/watch
 import { callerOf } from './guards/caller-of';
 import { decodeWatch } from './wire/decode';
 import { encodeWatch } from './wire/encode';
-import { whileLed } from './leader-watch';
 import { statusText, wantsLeader, type ServedMember } from './member';
+import { Pulses } from './pulses';
 import { endWithCredential, refuseExcess } from './guards/secure-watch';
 
 type Create = Extract<WatchStreamRequest, { readonly kind: 'create' }>;
 
 export function watchService(member: ServedMember): ServiceHandlers<'etcdserverpb.Watch'> {
+  const pulses = new Pulses(member.node.ports);
   return {
     Watch: (requests, responses, context) =>
       member.answer(context, async () => {
         const stream = openStream(member, responses);
         // An aborted call refuses every response. An open stream would retry in a loop that blocks the whole process.
         context.signal.addEventListener('abort', () => stream.close(), { once: true });
-        const serving = serve(member, stream, requests, context);
+        const serving = serve(member, stream, requests, context).finally(pulses.add(responses, context));
         if (!wantsLeader(context)) return serving;
         try {
-          await whileLed(member, member.node.ports.timers, serving);
+          await member.host.leaderWatch.whileLed(serving);
         } catch (error) {
           if (error instanceof EtcdError) stream.cancelAll(error.message);
           throw error;

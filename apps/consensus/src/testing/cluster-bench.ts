@@ -34,7 +34,7 @@ class MemberGroup implements Group<ApplyResult> {
     private readonly names: readonly NodeId[],
     private readonly log: SharedLog,
     private readonly machine: EtcdStateMachine,
-    private readonly tasks: BackgroundTasks,
+    readonly tasks: BackgroundTasks,
     private readonly time: ManualTime,
     private readonly appended: () => void,
   ) {}
@@ -156,6 +156,7 @@ export class ClusterBench {
     this.log.leader = name;
     if (before !== undefined) this.member(before).group.tell(false);
     if (name !== undefined) this.member(name).group.tell(true);
+    for (const { group } of this.members.values()) group.tasks.leaderChanged();
     await this.time.settle();
   }
 

@@ -38,7 +38,7 @@ export class SecureBench {
 
   constructor(tokens?: TokenProvider) {
     this.cluster = new ClusterBench(['n1', 'n2'], tokens, undefined, this.security);
-    const ports = { timers: this.cluster.time, random: systemRandom };
+    const ports = { clock: this.cluster.time, timers: this.cluster.time, random: systemRandom };
     for (const [name, { host }] of this.cluster.members) {
       const coordination = new LocalCoordination(host);
       const node = { host, coordination, cluster: { clusterId: 'c' }, members: [], ports } as unknown as ConsensusNode;

@@ -11,7 +11,7 @@ import {
   type SchedulerEvent,
   TICK_MS,
 } from '@synod/mapreduce';
-import { type Cancel, type Span, SynodError } from '@synod/runtime';
+import { type Span, SynodError, Ticker } from '@synod/runtime';
 import type { AcceptedJob, JobPayloads, Program } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Term } from '../leadership/term';
@@ -29,6 +29,8 @@ import { Timelines } from './timelines';
 const SCHEDULER = 'scheduler/';
 /** Maximum time for which a submit call waits to find out whether the job's input in the store is empty. */
 const SURVEY_US = 2_000_000;
+/** Interval between two ticks while no job runs. These ticks only find the workers that have fallen silent. */
+const IDLE_TICK_MS = 500;
 
 export interface LeaderParts extends ResourcePorts {
   readonly guard: Guard;
@@ -65,7 +67,8 @@ export class Leader {
   private readonly originMs: number;
   /** Position of the latest journal write for which no flush has started yet. */
   private unflushed: number | undefined;
-  private cancelTick: Cancel = () => undefined;
+  private readonly ticker: Ticker;
+  private tickedMs: number;
 
   /** Resumes all jobs from the entries of the journal. */
   constructor(
@@ -74,6 +77,7 @@ export class Leader {
     entries: ReadonlyMap<string, string>,
   ) {
     this.originMs = parts.clock.wallMs() - parts.clock.monotonicUs() / 1_000;
+    this.tickedMs = this.nowMs;
     this.sinceMs = Math.round(this.nowMs);
     const journal = [...entries]
       .filter(([key]) => key.startsWith(SCHEDULER))
@@ -82,10 +86,12 @@ export class Leader {
     this.bundles = new Bundles(term.journal, entries);
     this.admission = new Admission(parts, this.bundles, term.ended);
     this.tokens = new JobTokens(parts, term, (job, reason) => this.cancel(job, reason));
+    this.ticker = new Ticker(parts, { busyUs: TICK_MS * 1_000, idleUs: IDLE_TICK_MS * 1_000 }, () => this.tick());
     this.inheritJobs();
     term.ended.addEventListener('abort', () => this.stop());
     parts.sessions.open(term.epoch, (event) => this.step(event));
     this.tick();
+    this.ticker.wake();
   }
 
   /** State of all jobs and workers. */
@@ -187,12 +193,15 @@ export class Leader {
     return running;
   }
 
-  private tick(): void {
-    this.cancelTick = this.parts.timers.after(TICK_MS * 1_000, () => this.tick());
-    this.parts.sessions.tick();
+  /** Returns whether a job runs. */
+  private tick(): boolean {
+    // A longer gap is a pause of this master, which must not make the workers look silent.
+    this.parts.sessions.tick(Math.min(this.nowMs - this.tickedMs, this.running.size > 0 ? TICK_MS : IDLE_TICK_MS));
+    this.tickedMs = this.nowMs;
     this.step({ kind: 'tick' });
     this.timelines.sweep((attempt) => this.fateOf(attempt), this.nowMs);
     this.flush();
+    return this.running.size > 0;
   }
 
   /** Infers the state of a task attempt that has not sent a final report. */
@@ -204,6 +213,7 @@ export class Leader {
 
   private step(event: SchedulerEvent<JobPayloads>): void {
     if (this.term.ended.aborted) return;
+    if (event.kind !== 'tick') this.ticker.wake();
     if (event.kind === 'report') this.timelines.reported(event.report, this.nowMs);
     if (event.kind === 'register') for (const report of event.reports) this.timelines.reported(report, this.nowMs);
     for (const effect of this.scheduler.step(event, this.nowMs)) this.obey(effect);
@@ -310,7 +320,7 @@ export class Leader {
   }
 
   private stop(): void {
-    this.cancelTick();
+    this.ticker.stop();
     this.parts.sessions.close();
     const cause = this.term.writer?.obstacle ?? 'this master stopped leading';
     const unknown = new SynodError('outcome-unknown', `${cause}; send the same request again`);

@@ -7,7 +7,7 @@ import {
   prefixRange,
   RangeMirror,
 } from '@synod/metadata';
-import { SynodError } from '@synod/runtime';
+import { SynodError, untilNextTick } from '@synod/runtime';
 import { ConsensusJournal } from '../journal/consensus-journal';
 import { deposed, epochIs, FencedWriter } from '../journal/fenced-writer';
 import type { Ports } from '../ports';
@@ -16,7 +16,7 @@ import type { Candidate } from './term';
 
 /** Time after which a standby replaces a silent leader. */
 const LEASE_SECONDS = 3;
-const RENEW_US = 750_000;
+const RENEW_US = 1_000_000;
 /** Time limit for giving up the lease when the master stops. */
 const FAREWELL_US = 500_000;
 
@@ -152,9 +152,9 @@ export class Election {
    * @throws {SynodError} if the coordination store is unreachable; clients must then use another master
    */
   private async holdLease(epoch: number, ended: AbortSignal): Promise<void> {
-    const { coordination, timers } = this.ports;
+    const { clock, coordination, timers } = this.ports;
     for (;;) {
-      await pause(timers, RENEW_US, ended);
+      await pause(timers, untilNextTick(clock, RENEW_US), ended);
       if (ended.aborted) return;
       if ((await coordination.keepLeaseAlive(this.lease ?? 0n)) > 0 || ended.aborted) continue;
       const request = { compare: [epochIs(epoch)], success: [await this.announcement()], failure: [] };

@@ -1,4 +1,4 @@
-import { type JobId, type SchedulerEvent, TICK_MS, type WorkerId } from '@synod/mapreduce';
+import { type JobId, type SchedulerEvent, type WorkerId } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
 import type { Connection, ConnectionHandler } from '@synod/runtime';
 import type { JobPayloads } from '../job';
@@ -6,7 +6,7 @@ import type { Ports } from '../ports';
 import { type MasterMessage, PROTOCOL_VERSION, type WorkerMessage } from './session-protocol';
 import { reportOf } from './task-messages';
 
-/** Interval at which workers send heartbeats. */
+/** Interval at which workers send heartbeats while they hold work of a job. */
 const HEARTBEAT_MS = 500;
 
 export interface SessionPorts extends Ports {
@@ -71,12 +71,12 @@ export class WorkerSessions {
     for (const session of this.greeted) this.drop(session);
   }
 
-  /** Sends delayed messages, and declares silent workers lost. The leader calls this method every `TICK_MS`. */
-  tick(): void {
+  /** Sends delayed messages, and declares silent workers lost. `elapsedMs` is the time since the last call. */
+  tick(elapsedMs: number): void {
     const { sessionTimeoutMs } = this.ports;
     for (const session of this.greeted) {
       this.flush(session);
-      session.silentMs += TICK_MS;
+      session.silentMs += elapsedMs;
       if (session.silentMs <= sessionTimeoutMs) continue;
       this.drop(session);
       if (session.worker !== undefined) this.lose(session.worker.id, `it was silent for ${sessionTimeoutMs} ms`);

@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openDisk, silentLog as log, systemTimers, type Timers } from '@synod/runtime';
+import { openDisk, silentLog as log, systemClock, systemTimers, type Timers } from '@synod/runtime';
 import { RestartRequested } from '@synod/service-kit';
 import { writeBootstrapLog } from '@synod/groups';
 import { DiskWatch } from './disk-watch';
@@ -23,7 +23,14 @@ async function start() {
   const withdrawal = { canBeSpared: true, position: 0, begin: jest.fn() };
   let end!: (error: unknown) => void;
   const ended = new Promise((resolve) => (end = resolve));
-  const watch = new DiskWatch({ folder: storage, store, withdrawal, periodUs: 1, end, ports: { timers, log } });
+  const watch = new DiskWatch({
+    folder: storage,
+    store,
+    withdrawal,
+    periodUs: 1,
+    end,
+    ports: { clock: systemClock, timers, log },
+  });
   return { data: storage.data, store, found, withdrawal, watch, ended };
 }
 

@@ -1,11 +1,11 @@
 import { LostData } from '@synod/groups';
 import { Scrubber, SelfRepair, type Standing } from '@synod/membership';
-import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
+import { type Clock, type Log, type SynodError, Ticker, type Timers } from '@synod/runtime';
 import { RestartRequested } from '@synod/service-kit';
 import type { TableStore } from '@synod/store';
 
-/** Interval between two checks that the data folder still exists. */
-const CHECK_US = 500_000;
+/** Intervals between two checks that the data folder still exists. A node that writes nothing loses no writes while it waits. */
+const CHECK_PERIODS = { busyUs: 500_000, idleUs: 5_000_000 };
 
 /** Data folder of a running node. */
 export interface WatchedFolder {
@@ -29,7 +29,7 @@ export interface DiskWatchOptions {
   readonly periodUs: number;
   /** Stops the service with an error. If the error is `RestartRequested`, the service then restarts. */
   readonly end: (error: unknown) => void;
-  readonly ports: { readonly timers: Timers; readonly log: Log };
+  readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log };
 }
 
 /**
@@ -39,7 +39,8 @@ export interface DiskWatchOptions {
 export class DiskWatch {
   private readonly repair: SelfRepair;
   private readonly scrubber: Scrubber;
-  private cancelCheck: Cancel | undefined;
+  private readonly ticker: Ticker;
+  private checking = false;
   /** Corruption that forces the node to stop or restart. */
   private fatal: SynodError | undefined;
   private stopped = false;
@@ -58,7 +59,16 @@ export class DiskWatch {
       void this.repair.handleCorruption(corruption);
     };
     this.scrubber = new Scrubber({ store, periodUs, found: folder.onCorruption, ports });
-    this.checkLater();
+    this.ticker = new Ticker(ports, CHECK_PERIODS, () => {
+      if (!this.checking) void this.check();
+      return false;
+    });
+    this.written();
+  }
+
+  /** Reports that the node has written to its folder, so that the next check comes soon. */
+  written(): void {
+    this.ticker.wake();
   }
 
   /** Corruption found since the node started, if any. */
@@ -77,7 +87,7 @@ export class DiskWatch {
   async close(): Promise<void> {
     const { store, folder, ports } = this.options;
     this.stopped = true;
-    this.cancelCheck?.();
+    this.ticker.stop();
     this.scrubber.stop();
     this.repair.stop();
     await store.close().catch((error: unknown) => {
@@ -95,13 +105,10 @@ export class DiskWatch {
     this.options.end(new RestartRequested(damage.message));
   }
 
-  private checkLater(): void {
-    if (!this.stopped) this.cancelCheck = this.options.ports.timers.after(CHECK_US, () => void this.check());
-  }
-
   private async check(): Promise<void> {
+    this.checking = true;
     const loss = await this.options.folder.findLoss();
-    if (loss === undefined) this.checkLater();
+    if (loss === undefined) this.checking = false;
     else this.restart(loss);
   }
 }

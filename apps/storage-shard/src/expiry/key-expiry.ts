@@ -40,16 +40,18 @@ export class KeyExpiry {
   /**
    * Estimates from the local clock whether any key has expired, without asking the timestamp oracle. The estimate alone never causes a
    * deletion.
+   * @param withinUs time from now within which an expiry counts too
    */
-  private mayBeDue(): boolean {
+  mayBeDue(withinUs = 0): boolean {
     const { rows, highestTs } = this.state;
     if (rows.earliestDeadline === NEVER) return false;
     if (this.seen === undefined) return true;
     const nowUs = this.ports.clock.monotonicUs();
     const estimate = this.seen.ts + (BigInt(Math.floor((nowUs - this.seen.atUs) / 1_000)) << LOGICAL_BITS);
-    if (highestTs <= estimate) return rows.earliestDeadline <= estimate;
+    const ahead = BigInt(Math.floor(withinUs / 1_000)) << LOGICAL_BITS;
+    if (highestTs <= estimate) return rows.earliestDeadline <= estimate + ahead;
     this.seen = { ts: highestTs, atUs: nowUs };
-    return rows.earliestDeadline <= highestTs;
+    return rows.earliestDeadline <= highestTs + ahead;
   }
 
   private async deleteDue(now: Timestamp): Promise<void> {

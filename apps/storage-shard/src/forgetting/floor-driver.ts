@@ -2,7 +2,7 @@ import type { Routing } from '@synod/routing';
 import { FLOOR_SHARD, type FloorReport, type FloorTarget } from '@synod/messages';
 import { type Clock, type Log, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
-import type { BackgroundTask } from '../background-task';
+import { type BackgroundTask, IDLE_TICK_US } from '../background-task';
 import type { ShardRouter, TimestampSource } from '../host/ports';
 import { earlier, later, spanOf } from './timestamps';
 
@@ -59,13 +59,22 @@ export class FloorDriver implements BackgroundTask {
     const { retentionMs } = routing.store.settings;
     const nowUs = this.ports.clock.monotonicUs();
     this.waitingSinceUs ??= nowUs;
-    const intervalMs = Math.min(retentionMs / ROUNDS_PER_RETENTION, ROUND_INTERVAL_MAX_MS);
-    if (nowUs - this.waitingSinceUs < intervalMs * 1_000) return;
+    if (nowUs - this.waitingSinceUs < this.intervalUs) return;
     this.waitingSinceUs = nowUs;
     this.running = true;
     void this.round(retentionMs)
       .catch((error: unknown) => this.failed(error))
       .finally(() => (this.running = false));
+  }
+
+  /** Reports whether garbage waits for a round that is due before the next idle tick. */
+  hasWork(): boolean {
+    if (this.idle || this.waitingSinceUs === undefined) return false;
+    return this.waitingSinceUs + this.intervalUs < this.ports.clock.monotonicUs() + IDLE_TICK_US;
+  }
+
+  private get intervalUs(): number {
+    return 1_000 * Math.min(this.node.routing.store.settings.retentionMs / ROUNDS_PER_RETENTION, ROUND_INTERVAL_MAX_MS);
   }
 
   private async round(retentionMs: number): Promise<void> {

@@ -36,6 +36,10 @@ export class DiskSpace implements BackgroundTask {
     if (this.reserve !== undefined && !this.measuring) void this.measure(this.reserve);
   }
 
+  hasWork(): boolean {
+    return this.full;
+  }
+
   /**
    * Checks that there is enough disk space for a request. Always allows reads, deletions and the completion of prepared transactions.
    * @throws {SynodError} `no-space` if the request adds data and a replica of the shard is on a full disk

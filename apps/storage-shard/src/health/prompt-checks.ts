@@ -46,6 +46,13 @@ export class PromptChecks implements BackgroundTask {
     }
   }
 
+  hasWork(): boolean {
+    if (!this.routing.store.supports('disputed-rows')) return false;
+    return [...this.replicas.hosts].some(
+      ([shard, { leads, disputes }]) => leads && (disputes.dispute !== undefined || this.digests.proofs.isOwed(shard)),
+    );
+  }
+
   leadershipChanged(shard: ShardId): void {
     this.retryAtUs.delete(shard);
   }

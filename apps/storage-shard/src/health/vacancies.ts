@@ -23,6 +23,10 @@ export class Vacancies implements BackgroundTask {
     this.observe();
   }
 
+  hasWork(): boolean {
+    return [...this.replicas.groups.keys()].some((shard) => this.ledAt.get(shard) !== this.ticks);
+  }
+
   /** Returns the number of shards without a leader. Ignores the shards in which this node is only a learner. */
   count(): number {
     this.observe();

@@ -5,7 +5,7 @@ import type { StorageRequest, StorageResponse } from '@synod/messages';
 import type { Registration } from '@synod/metadata';
 import { hasQuorum } from '@synod/paxos';
 import { SynodError } from '@synod/runtime';
-import type { BackgroundTask } from '../background-task';
+import type { BackgroundTask, BackgroundTasks } from '../background-task';
 import { successors } from '../replicas/next-action';
 import type { ShardReplicas } from '../replicas/shard-replicas';
 
@@ -19,7 +19,12 @@ export class Withdrawal implements BackgroundTask, Standing {
   private reason: string | undefined;
 
   constructor(
-    private readonly node: { readonly nodeId: NodeId; readonly replicas: ShardReplicas; readonly routing: Routing },
+    private readonly node: {
+      readonly nodeId: NodeId;
+      readonly replicas: ShardReplicas;
+      readonly routing: Routing;
+      readonly tasks: BackgroundTasks;
+    },
     private readonly registration: Registration,
   ) {}
 
@@ -58,6 +63,7 @@ export class Withdrawal implements BackgroundTask, Standing {
     this.reason = `the data folder of ${this.node.nodeId} is corrupt: ${corruption.message}`;
     this.registration.update({ corrupt: true });
     this.tick();
+    this.node.tasks.wake();
   }
 
   /** Returns the error for a request that has failed. If the request has met this node's damage, the caller should try a sound replica. */
@@ -68,6 +74,10 @@ export class Withdrawal implements BackgroundTask, Standing {
 
   tick(): void {
     if (this.reason !== undefined) for (const group of this.node.replicas.groups.values()) void this.stepDown(group);
+  }
+
+  hasWork(): boolean {
+    return this.reason !== undefined;
   }
 
   /**

@@ -305,6 +305,11 @@ export class ShardHost {
     }
   }
 
+  /** Reports whether `sweep` may have work within the given time, even if no further command is applied. */
+  needsSweepWithin(us: number): boolean {
+    return this.leads && (this.inDoubt.size > 0 || this.expiry.mayBeDue(us));
+  }
+
   /**
    * Throws if this replica has been removed from its shard (invariant `no-read-after-removal`). Removal erases the replica's data, so a
    * read that was waiting for the disk at the time may have seen incomplete data.

@@ -58,6 +58,13 @@ export class Mover implements BackgroundTask {
     }
   }
 
+  hasWork(): boolean {
+    return this.replicas.led().some(([shard, group]) => {
+      const wanted = this.routing.store.targetOf(shard)?.leader;
+      return this.dueStep(shard, group) !== undefined || (wanted !== undefined && wanted !== group.status().leader);
+    });
+  }
+
   /** Reports whether a shard's move has finished copying, and now compares the replicas. */
   compares(shard: ShardId): boolean {
     return this.comparing.has(shard);

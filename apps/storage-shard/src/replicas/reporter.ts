@@ -37,6 +37,10 @@ export class Reporter implements BackgroundTask {
     for (const [shard] of this.replicas.led()) this.update(shard);
   }
 
+  hasWork(): boolean {
+    return this.publishing.size > 0;
+  }
+
   leadershipChanged(shard: ShardId): void {
     this.update(shard);
   }

@@ -79,6 +79,10 @@ export class ShardReplicas {
       },
       walFolder: WAL_FOLDER,
       failed,
+      applied: () => {
+        this.tasks.wake();
+        this.options.applied?.();
+      },
       ...(times === undefined ? {} : { times }),
       ...(observer === undefined ? {} : { observer }),
     });
@@ -169,6 +173,7 @@ export class ShardReplicas {
         host.leadershipChanged(leads);
         this.tasks.leadershipChanged(shard, leads);
       },
+      leaderChanged: () => this.tasks.leaderChanged(),
       configurationChanged: () => this.tasks.configurationChanged(shard),
       removed: () => {
         host.retire();

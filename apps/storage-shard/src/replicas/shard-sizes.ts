@@ -40,6 +40,12 @@ export class ShardSizes implements BackgroundTask {
     );
   }
 
+  hasWork(): boolean {
+    return this.replicas
+      .led()
+      .some(([shard, group]) => this.sizes.get(shard)?.appliedThrough !== group.status().appliedThrough);
+  }
+
   leadershipChanged(shard: ShardId): void {
     this.sizes.delete(shard);
   }

@@ -298,6 +298,7 @@ export class EtcdCoordination implements Coordination {
       metadata: this.session.metadata,
       observe,
       heard: () => this.silence.heard(address),
+      pulsed: () => this.silence.pulsed(address),
     };
   }
 

@@ -10,4 +10,6 @@ export interface Member {
   observe(silent: (error: SynodError) => void): Cancel;
   /** Records a message from the member as a sign of life. */
   heard(): void;
+  /** Reports a pulse from the member. */
+  pulsed(): void;
 }

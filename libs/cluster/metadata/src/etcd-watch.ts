@@ -4,6 +4,7 @@ import type { Member } from './etcd-member';
 import { byRevision, rangeEndToWire } from './etcd-messages';
 import type { EtcdSession } from './etcd-session';
 import type { WatchHandler, WatchRange } from './port';
+import { PULSE } from './silence-detector';
 
 const WATCH = serviceDefinition('etcdserverpb.Watch').Watch;
 /** Pause before the next try, if the connection's queue is full or the cluster has refused the stream. */
@@ -178,7 +179,10 @@ class WatchStream {
       closed: (error: SynodError | undefined) =>
         ended(error ?? new SynodError('unavailable', `${address} ended the watches`)),
     };
-    this.stream = ports.channels.openStream(address, WATCH, handler, { idempotent: true, metadata });
+    this.stream = ports.channels.openStream(address, WATCH, handler, {
+      idempotent: true,
+      metadata: { ...metadata, [PULSE.header]: 'true' },
+    });
   }
 
   create(watch: Watch): void {
@@ -217,6 +221,7 @@ class WatchStream {
 
   private receive(response: Response): void {
     const { created, canceled, watchId, fragment } = response;
+    if (watchId === PULSE.watchId) return this.member.pulsed();
     this.member.heard();
     for (const event of response.events) this.fragments.push(event);
     if (fragment) return;

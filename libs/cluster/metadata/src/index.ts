@@ -82,3 +82,4 @@ export { decodeHolder, encodeHolder, lockNameOf, placeKey, queueRange } from './
 export { EtcdCoordination, type EtcdOptions, type EtcdPorts } from './etcd-client';
 export type { EtcdCredentials, PasswordCredentials } from './etcd-session';
 export { credentialsSetting, readCredentials } from './etcd-credentials';
+export { PULSE } from './silence-detector';

@@ -1,4 +1,4 @@
-import { type Cancel, type Clock, type Log, type Random, SynodError, type Timers } from '@synod/runtime';
+import { type Cancel, type Clock, type Log, type Random, SynodError, type Timers, untilNextTick } from '@synod/runtime';
 import { nodeCodec, nodeKey, nodesPrefix, prefixRange, type NodeRegistration, type Service } from './metadata';
 import type { Coordination, CoordinationEntry } from './port';
 import { RangeMirror } from './range-mirror';
@@ -6,8 +6,8 @@ import { STORE_VERSION } from './store/records';
 
 /** TTL of a node's registration, in seconds. */
 const REGISTRATION_TTL_SECONDS = 10;
-/** Interval between lease renewals: one third of the lease's time to live. */
-const KEEP_ALIVE_US = (REGISTRATION_TTL_SECONDS / 3) * 1_000_000;
+/** Interval between lease renewals. All nodes renew at the same ticks, so that the leader confirms its leadership once for many. */
+const KEEP_ALIVE_US = 4_000_000;
 const RETRY_US = 500_000;
 /** Time limit for removing the registration when the node stops. */
 const FAREWELL_US = 500_000;
@@ -35,6 +35,8 @@ export class Registration {
   constructor(
     private readonly ports: RegistryPorts,
     node: NodeRegistration,
+    /** Called when `registered` may have changed. */
+    private readonly changed: () => void = () => undefined,
   ) {
     this.current = { storeVersion: STORE_VERSION, ...withReachableHttp(node) };
   }
@@ -76,7 +78,7 @@ export class Registration {
     if (this.stopped) return;
     this.cancelNext();
     this.cancelNext = this.ports.timers.after(delayUs, () => {
-      this.running = this.running.then(() => this.turn());
+      this.running = this.running.then(() => this.turn()).then(this.changed);
     });
   }
 
@@ -86,7 +88,7 @@ export class Registration {
       if (this.lease !== undefined && (await this.ports.coordination.keepLeaseAlive(this.lease)) <= 0) this.loseLease();
       this.lease ??= await this.ports.coordination.grantLease(REGISTRATION_TTL_SECONDS);
       if (!this.announced) this.announced = await this.announce(this.lease, this.current);
-      this.soon(this.announced ? KEEP_ALIVE_US : RETRY_US);
+      this.soon(this.announced ? untilNextTick(this.ports.clock, KEEP_ALIVE_US) : RETRY_US);
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       // Try again after any error. It is safe to write the same registration twice.

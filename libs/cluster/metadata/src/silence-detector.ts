@@ -2,6 +2,11 @@ import { serviceDefinition } from '@synod/messages';
 import type { Cancel, Channels, Clock, Timers } from '@synod/runtime';
 
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
+/**
+ * Sign of life that a consensus member sends on a watch stream with the metadata `header`: an empty response with the id `watchId`. etcd
+ * and earlier releases send none.
+ */
+export const PULSE = { header: 'synod-pulse', watchId: '-2', periodUs: 1_000_000 } as const;
 /** Pause between two health checks of a member. */
 const PAUSE_US = 750_000;
 /** Polling interval while the client waits for the response to a health check. */
@@ -11,14 +16,18 @@ const LOOK_US = 250_000;
  * single timeout: after a pause of the client process, a timeout can fire although the response has arrived.
  */
 const LOOKS_MAX = 3;
+/** Time after a pulse at which the next one is overdue. The delay counts as the first look. */
+const PULSE_LATE_US = PULSE.periodUs + LOOK_US;
 /** Timeout of a health check. Prevents an abandoned check from staying open forever. */
 const CHECK_MS = 5_000;
 
-/** Cool-down period before the client uses an unresponsive member again. */
-const AVOID_US = 10_000_000;
-
 interface Observed {
   readonly listeners: Set<() => void>;
+  /** Listeners that have joined since the last answered check. A pulse does not show that their requests have reached the member. */
+  readonly unchecked: Set<() => void>;
+  /** Time of the latest pulse since the last check. */
+  pulsedAtUs: number | undefined;
+  isChecking: boolean;
   cancel: Cancel;
   /** Whether the member has sent anything since the latest health check began. */
   answered: boolean;
@@ -27,23 +36,10 @@ interface Observed {
 /** Detects consensus members that keep their connections open but do not answer, for example because their process is suspended. */
 export class SilenceDetector {
   private readonly members = new Map<string, Observed>();
-  /** Unresponsive members to avoid, each with an expiry time. */
-  private readonly avoided = new Map<string, number>();
 
   constructor(
     private readonly ports: { readonly channels: Channels; readonly clock: Clock; readonly timers: Timers },
   ) {}
-
-  /**
-   * Returns the index of the next member to try after `index`. Skips members that were recently unresponsive, unless no other member is
-   * left.
-   */
-  next(endpoints: readonly string[], index: number): number {
-    const now = this.ports.clock.monotonicUs();
-    const following = endpoints.map((_, step) => (index + 1 + step) % endpoints.length);
-    const usable = following.find((each) => (this.avoided.get(endpoints[each] ?? '') ?? -Infinity) <= now);
-    return usable ?? (index + 1) % endpoints.length;
-  }
 
   /**
    * Monitors a member's responsiveness. Returns a function that stops the monitoring.
@@ -52,14 +48,23 @@ export class SilenceDetector {
   observe(address: string, silent: () => void): Cancel {
     let member = this.members.get(address);
     if (member === undefined) {
-      member = { listeners: new Set(), cancel: () => undefined, answered: false };
+      member = {
+        listeners: new Set(),
+        unchecked: new Set(),
+        pulsedAtUs: undefined,
+        isChecking: false,
+        answered: false,
+        cancel: () => undefined,
+      };
       this.members.set(address, member);
       this.checkLater(address, member);
     }
-    const { listeners } = member;
+    const { listeners, unchecked } = member;
     const listener = (): void => silent();
     listeners.add(listener);
+    unchecked.add(listener);
     return () => {
+      unchecked.delete(listener);
       if (!listeners.delete(listener) || listeners.size > 0 || this.members.get(address) !== member) return;
       this.members.delete(address);
       member.cancel();
@@ -72,26 +77,49 @@ export class SilenceDetector {
     if (member !== undefined) member.answered = true;
   }
 
-  private checkLater(address: string, member: Observed): void {
-    member.cancel = this.ports.timers.after(PAUSE_US, () => {
-      member.answered = false;
-      const options = { idempotent: true, deadlineMs: CHECK_MS };
-      const done = (): void => void (member.answered = true);
-      // An error is an answer as well. If the member does not run, the observed calls fail by themselves.
-      this.ports.channels.callUnary(address, HEALTH.Check, {}, options).then(done, done);
-      let looks = 0;
-      const look = (): void => {
-        if (member.answered) this.checkLater(address, member);
-        else if (++looks < LOOKS_MAX) member.cancel = this.ports.timers.after(LOOK_US, look);
-        else this.report(address, member);
-      };
-      member.cancel = this.ports.timers.after(LOOK_US, look);
+  /** Records a pulse from a member, which postpones the next health check. */
+  pulsed(address: string): void {
+    const member = this.members.get(address);
+    if (member === undefined) return;
+    member.pulsedAtUs = this.ports.clock.monotonicUs();
+    if (member.unchecked.size === 0 && !member.isChecking) this.checkLater(address, member, PULSE_LATE_US);
+  }
+
+  private checkLater(address: string, member: Observed, delayUs = PAUSE_US): void {
+    member.cancel();
+    member.isChecking = false;
+    member.cancel = this.ports.timers.after(delayUs, () => {
+      const { pulsedAtUs, unchecked } = member;
+      if (pulsedAtUs === undefined) return this.check(address, member, LOOKS_MAX);
+      const leftUs = pulsedAtUs + PULSE_LATE_US - this.ports.clock.monotonicUs();
+      if (leftUs <= 0) this.check(address, member, LOOKS_MAX - 1);
+      else if (unchecked.size > 0) this.check(address, member, LOOKS_MAX);
+      else this.checkLater(address, member, leftUs);
     });
+  }
+
+  private check(address: string, member: Observed, looksMax: number): void {
+    member.isChecking = true;
+    member.pulsedAtUs = undefined;
+    const covered = [...member.unchecked];
+    member.answered = false;
+    const options = { idempotent: true, deadlineMs: CHECK_MS };
+    const done = (): void => void (member.answered = true);
+    // An error is an answer as well. If the member does not run, the observed calls fail by themselves.
+    this.ports.channels.callUnary(address, HEALTH.Check, {}, options).then(done, done);
+    let looks = 0;
+    const look = (): void => {
+      if (member.answered) {
+        for (const listener of covered) member.unchecked.delete(listener);
+        this.checkLater(address, member);
+      } else if (++looks < looksMax) member.cancel = this.ports.timers.after(LOOK_US, look);
+      else this.report(address, member);
+    };
+    member.cancel = this.ports.timers.after(LOOK_US, look);
   }
 
   private report(address: string, { listeners }: Observed): void {
     this.members.delete(address);
-    this.avoided.set(address, this.ports.clock.monotonicUs() + AVOID_US);
     for (const silent of listeners) silent();
   }
 }

@@ -7,7 +7,6 @@ import { ClusterBench } from '../../testing/cluster-bench';
 import { authService } from '../auth';
 import { clusterService } from '../cluster';
 import { kvService } from '../kv/kv';
-import { whileLed } from '../leader-watch';
 import { maintenanceService } from '../maintenance';
 import { ServedMember } from '../member';
 
@@ -137,7 +136,7 @@ describe('without a leader', () => {
   it('a stream that requires a leader ends after three checks without one, an election timeout apart', async () => {
     const { cluster, member } = await Bench.led();
     let ended: unknown;
-    whileLed(member, cluster.time, new Promise<void>(() => undefined)).catch((error: unknown) => (ended = error));
+    member.host.leaderWatch.whileLed(new Promise<void>(() => undefined)).catch((error: unknown) => (ended = error));
     // A new leader resets the count of checks without a leader. So a short election does not cause the error `no leader`.
     await cluster.lead(undefined);
     await cluster.time.advance(2.5 * ELECTION_US);

@@ -22,7 +22,7 @@ export interface Registration<P extends Payloads = Payloads> {
 
 /** Input event of the scheduler. The host forwards a worker's messages in order, and only from that worker's latest session. */
 export type SchedulerEvent<P extends Payloads = Payloads> =
-  /** Passage of time. The host sends a tick right after creating the scheduler, and then every `TICK_MS`. */
+  /** Passage of time. The host sends a tick right after creating the scheduler, and then every `TICK_MS` while a job runs. */
   | { readonly kind: 'tick' }
   /** All journal writes up to and including `position` are durable. */
   | { readonly kind: 'journaled'; readonly position: number }

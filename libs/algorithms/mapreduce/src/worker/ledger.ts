@@ -33,6 +33,11 @@ export class WorkerLedger<Session, Report> {
     return this.current;
   }
 
+  /** Whether the worker has received an attempt of any job that it has not forgotten yet. */
+  get holdsJobs(): boolean {
+    return this.jobs.size > 0;
+  }
+
   /**
    * Switches to a master's session, and returns the state that the worker must report in its registration. Returns undefined if the worker
    * has already seen a newer master.
