@@ -13,6 +13,7 @@ import { sometimesUpgraded, UPGRADE_STATES } from './upgrade';
 import { runSdkSeed, SDK_STATES } from './sdk/sdk-area';
 import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
+import { IDLE_STATES, runIdleSeed } from './idle/idle-area';
 import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
 
 /** Part of the system that a simulation tests. The simulator's README describes each area. */
@@ -24,6 +25,7 @@ export type AreaName =
   | 'forgetting'
   | 'consensus'
   | 'healing'
+  | 'idle'
   | 'users'
   | 'backup'
   | 'jobs'
@@ -41,6 +43,7 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   elastic: { few: 3, many: 120, campaign: 1_000 },
   forgetting: { few: 2, many: 80, campaign: 1_000 },
   healing: { few: 5, many: 200, campaign: 1_000 },
+  idle: { few: 2, many: 80, campaign: 1_000 },
   backup: { few: 3, many: 120, campaign: 1_000 },
   consensus: { few: 20, many: 800, campaign: 1_000 },
   users: { few: 20, many: 800, campaign: 1_000 },
@@ -102,6 +105,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     ],
     rareStatesFromSeeds: 50,
   },
+  idle: { runSeed: runIdleSeed, rareStates: IDLE_STATES, rareStatesFromSeeds: 50 },
   jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 1000 },
   sdk: { runSeed: runSdkSeed, rareStates: SDK_STATES, rareStatesFromSeeds: 200 },
   users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },

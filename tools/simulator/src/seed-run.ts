@@ -13,7 +13,7 @@ export interface SeedOptions {
 
 export interface SeedRunOptions<H> {
   readonly world: World;
-  readonly nemesis: Nemesis;
+  readonly nemesis: Pick<Nemesis, 'counts'>;
   readonly workloads: readonly Workload<H>[];
   readonly tally: Tally;
   /** Maximum pause between two operations of a client. */

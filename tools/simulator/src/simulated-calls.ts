@@ -103,7 +103,9 @@ export function simulatedServer({ transport, timers }: Ports): Pick<GrpcServer, 
         const method = methods[key];
         if (method === undefined || (method.responseStream && !method.requestStream)) continue;
         transport.serve(protocolOf(method.path), (connection) => {
-          const call = new ServedCall(method, handler, timers, (answered) => connection.send(answered));
+          const call = new ServedCall(method, handler, timers, connection.caller?.peer ?? '', (answered) =>
+            connection.send(answered),
+          );
           return { receive: (asked) => call.receive(asked), closed: () => call.end() };
         });
       }
@@ -120,6 +122,7 @@ class ServedCall {
     private readonly method: AnyMethod,
     private readonly handler: AnyHandler,
     private readonly timers: Timers,
+    private readonly peer: string,
     private readonly send: (answered: Answered) => boolean,
   ) {}
 
@@ -140,6 +143,7 @@ class ServedCall {
     const { signal } = this.gone;
     const context = {
       ...certificate,
+      peer: this.peer,
       token: metadata['token'],
       signal,
       get aborted() {

@@ -39,6 +39,8 @@ export interface ClusterShape {
   readonly checkPeriodUs?: number;
   /** Whether storage nodes and coordinators check their callers. */
   readonly secure?: boolean;
+  /** Whether the nodes run only the timers of a real cluster. Rules out `turbulent`, and frequent digests of the consensus members. */
+  readonly undisturbed?: boolean;
   /** Store version in which the cluster begins. By default, the newest. */
   readonly initialStoreVersion?: number;
 }
@@ -226,7 +228,7 @@ export class SimulatedCluster {
       failed: (error) => this.world.fail(error),
       observer: this.watcher,
       logLimits: this.shape.logLimits,
-      maintenance: { digestPeriodUs: AUDIT_PERIOD_US },
+      maintenance: this.shape.undisturbed === true ? {} : { digestPeriodUs: AUDIT_PERIOD_US },
     });
     const { coordination } = node;
     const shape = {
@@ -269,7 +271,7 @@ export class SimulatedCluster {
       this.stores.set(name, engine.reader);
       return engine;
     });
-    this.transferLater(node, ports);
+    if (this.shape.undisturbed !== true) this.transferLater(node, ports);
     return node;
   }
 

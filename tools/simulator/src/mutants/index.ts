@@ -5,6 +5,7 @@ import { CONTENTION_MUTANTS } from './contention';
 import { ELASTIC_MUTANTS } from './elastic';
 import { FORGETTING_MUTANTS } from './forgetting';
 import { HEALING_MUTANTS } from './healing';
+import { IDLE_MUTANTS } from './idle';
 import { JOBS_MUTANTS } from './jobs';
 import { JOINT_MUTANTS } from './joint';
 import type { Mutant } from './mutant';
@@ -22,6 +23,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONTENTION_MUTANTS,
   ...USERS_MUTANTS,
   ...HEALING_MUTANTS,
+  ...IDLE_MUTANTS,
   ...ELASTIC_MUTANTS,
   ...JOINT_MUTANTS,
   ...BACKUP_MUTANTS,

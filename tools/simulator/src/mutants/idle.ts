@@ -1,0 +1,44 @@
+import type { Mutant } from './mutant';
+
+export const IDLE_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'pulse-excuses-silence',
+    area: 'idle',
+    breaks: 'A pulse postpones the health check only until the next pulse is overdue.',
+    file: 'libs/cluster/metadata/src/silence-detector.ts',
+    find: 'if (leftUs <= 0) this.check(address, member, LOOKS_MAX - 1);',
+    replace: 'if (leftUs <= 0) this.checkLater(address, member);',
+    killedBy: ['idle-watch-fails-over'],
+    seed: 1,
+  },
+  {
+    name: 'waiting-replica-sleeps',
+    area: 'idle',
+    breaks: 'A replica that begins to wait for a message wakes the ticks of its node, which repeat lost messages.',
+    file: 'libs/replication/groups/src/replica-host.ts',
+    find: 'if (group.replica.needsTicks) this.tickers?.replicas.wake();',
+    replace: '',
+    killedBy: ['idle-replicas-agree', 'idle-leader-is-replaced', 'cluster-bootstrapped'],
+    seed: 1,
+  },
+  {
+    name: 'idle-shard-misses-deadline',
+    area: 'idle',
+    breaks: 'A storage node returns to short ticks before a key is due to expire.',
+    file: 'apps/storage-shard/src/host/shard-host.ts',
+    find: 'this.expiry.mayBeDue(us)',
+    replace: 'us < 0',
+    killedBy: ['idle-key-expires'],
+    seed: 5,
+  },
+  {
+    name: 'doubt-never-ends',
+    area: 'idle',
+    breaks: 'Heartbeats slow down again once every leader is known.',
+    file: 'libs/replication/groups/src/peers/peers.ts',
+    find: 'return hasDoubt;',
+    replace: 'return hasDoubt || this.ledVersion > 3;',
+    killedBy: ['idle-node-rests'],
+    seed: 1,
+  },
+];
