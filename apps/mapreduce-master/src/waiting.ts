@@ -1,27 +1,8 @@
 import { setMaxListeners } from 'node:events';
-import { SynodError, type Timers } from '@synod/runtime';
+import type { Timers } from '@synod/runtime';
 
 /** Pause before the retry of an action after a transient error. */
 export const RETRY_US = 200_000;
-
-const TRANSIENT_KINDS = ['unavailable', 'outcome-unknown', 'overloaded', 'conflict', 'no-space'];
-const DISK_FAULT_CODES = ['EIO', 'ESTALE'];
-const TRANSIENT_CODES = ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE', ...DISK_FAULT_CODES];
-
-/** Reports whether `error` is transient, so that retrying an idempotent action may succeed. */
-export function isTransient(error: unknown): error is Error {
-  if (error instanceof SynodError) return TRANSIENT_KINDS.includes(error.kind);
-  return isSystemError(error) && TRANSIENT_CODES.includes(error.code ?? '');
-}
-
-/** Reports whether a disk or a network file system has failed. */
-export function isDiskFault(error: unknown): boolean {
-  return isSystemError(error) && DISK_FAULT_CODES.includes(error.code ?? '');
-}
-
-export function isSystemError(error: unknown): error is NodeJS.ErrnoException {
-  return typeof error === 'object' && error !== null && 'syscall' in error;
-}
 
 /** Waits until the delay has passed or one of the signals has aborted. Never rejects. */
 export function pause(timers: Timers, delayUs: number, ...signals: AbortSignal[]): Promise<void> {

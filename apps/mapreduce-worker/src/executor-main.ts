@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
+import { localFiles } from '@synod/files';
 import { dialCluster, StoreClient } from '@synod/routing';
 import { readCredentials } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
@@ -44,7 +45,7 @@ function createExecutor(token: string | undefined, tracer: TraceRelay): Executor
     return new StoreClient(link.etcd, () => link.endpoints, link.ports);
   });
   const channels = new GrpcChannels({}, channelTls(tls && new TlsMaterial(tls, silentLog)));
-  return new Executor({ report, shuffle: grpcShuffle(channels, token), store });
+  return new Executor({ report, shuffle: grpcShuffle(channels, token), store, fileSystem: localFiles });
 }
 
 function report(message: ExecutorReport): void {

@@ -1,9 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { localFiles } from '@synod/files';
+import { findFiles } from '@synod/engine';
 import { Permit } from '@synod/access';
 import { DataFolder } from '@synod/service-kit';
-import { findFiles } from './glob-walk';
 import { JobFolders } from './job-folders';
 
 const root = mkdtempSync(path.join(tmpdir(), 'synod-job-folders-'));
@@ -27,7 +28,8 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(root, { recursive: true }));
 
-const find = async (glob: string, user = 'ann') => findFiles(at(glob), await folders.checkFor(user, permit));
+const find = async (glob: string, user = 'ann') =>
+  findFiles(localFiles, at(glob), await folders.checkFor(user, permit));
 const write = async (output: string) => (await folders.checkFor('ann', permit))(Buffer.from(at(output)));
 
 describe('a job in a secure cluster', () => {

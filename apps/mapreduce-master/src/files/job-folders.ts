@@ -1,11 +1,9 @@
 import { realpath } from 'node:fs/promises';
 import path from 'node:path';
 import type { Permit } from '@synod/access';
+import type { PathCheck } from '@synod/engine';
 import { SynodError } from '@synod/runtime';
 import { isDataFolder } from '@synod/service-kit';
-
-/** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
-export type PathCheck = (file: Buffer) => Promise<void>;
 
 /** Stand-in for a user's `Permit`, used when the caller is anonymous. */
 const NO_CALLER: Pick<Permit, 'deny'> = {

@@ -1,7 +1,7 @@
 import { appendFile, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { crc32, SynodError, type Timers } from '@synod/runtime';
-import { syncFolder } from '../files/sync-folder';
+import { syncFolder } from '@synod/files';
 import { GroupCommit } from './group-commit';
 import type { Journal } from './journal';
 

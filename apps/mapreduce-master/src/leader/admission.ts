@@ -1,11 +1,9 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
+import { findFiles, OutputFolder, type PathCheck } from '@synod/engine';
 import type { JobId } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import { findFiles } from '../files/glob-walk';
-import type { PathCheck } from '../files/job-folders';
-import { OutputFolder } from '../files/output-folder';
 import type { AcceptedJob, JobSpec } from '../job';
 import { isQuickToPlan, journalBytes, type Plan, planFiles } from '../planning/job-plan';
 import type { Bundles } from './bundles';
@@ -108,7 +106,10 @@ export class Admission {
   private async prepare(id: JobId, { spec, owner, requestId, checkPath }: Submission, slots: number) {
     const { input, output } = spec;
     const readTs = input.kind === 'store' ? String(await this.ports.store.openSnapshot()) : undefined;
-    const files = input.kind === 'files' ? await findFiles(input.glob, checkPath, this.termEnded) : undefined;
+    const files =
+      input.kind === 'files'
+        ? await findFiles(this.ports.fileSystem, input.glob, checkPath, this.termEnded)
+        : undefined;
     const quick = files !== undefined && isQuickToPlan(spec, files, slots);
     const plan = quick ? await planFiles(spec, files, slots, this.termEnded) : undefined;
     if (plan !== undefined) this.reserve(id, journalBytes(plan));

@@ -1,6 +1,6 @@
+import { isSystemError } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { type Log, SynodError } from '@synod/runtime';
-import { isSystemError } from '../waiting';
 
 /**
  * Converts an error from handling a job's input or output into an error for the user. Even a bug in the master fails only the job. Crashing

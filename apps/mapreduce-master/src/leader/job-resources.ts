@@ -1,15 +1,14 @@
-import { partExtension } from '@synod/engine';
+import { type FileSystem, isDiskFault, isTransient } from '@synod/files';
+import { partExtension, findFiles, OutputFolder } from '@synod/engine';
 import type { AttemptId, JobId, SchedulerEvent } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import { findFiles } from '../files/glob-walk';
 import type { JobFolders } from '../files/job-folders';
-import { OutputFolder } from '../files/output-folder';
 import type { AcceptedJob, JobPayloads } from '../job';
 import type { Term } from '../leadership/term';
 import { type Plan, planFiles, planRows } from '../planning/job-plan';
 import type { Ports } from '../ports';
 import type { JobStore } from '../store/job-store';
-import { isDiskFault, isTransient, pause, RETRY_US, sharedController } from '../waiting';
+import { pause, RETRY_US, sharedController } from '../waiting';
 import { jobError } from './job-error';
 import type { JobTokens } from './job-tokens';
 
@@ -18,6 +17,7 @@ type Answer = Promise<SchedulerEvent<JobPayloads>>;
 export interface ResourcePorts extends Ports {
   readonly store: JobStore;
   readonly folders: JobFolders;
+  readonly fileSystem: FileSystem;
 }
 
 /** Input, output, snapshot and token of a running job. Carries out the scheduler's effects `plan`, `open`, `commit` and `release`. */
@@ -113,7 +113,12 @@ export class JobResources {
   private async divide(slots: number): Promise<Plan> {
     const { job, ports } = this;
     if (job.input.kind === 'store') return planRows(job, job.input.prefix, ports.store, slots);
-    const files = await findFiles(job.input.glob, await ports.folders.checkFor(job.owner), this.planning.signal);
+    const files = await findFiles(
+      ports.fileSystem,
+      job.input.glob,
+      await ports.folders.checkFor(job.owner),
+      this.planning.signal,
+    );
     return planFiles(job, files, slots, this.planning.signal);
   }
 

@@ -1,7 +1,6 @@
-import { createReadStream } from 'node:fs';
-import { CsvScanner, fileFormat, type JobSettings } from '@synod/engine';
+import { CsvScanner, fileFormat, type JobSettings, type InputFile, type InputFiles } from '@synod/engine';
+import type { Source } from '@synod/files';
 import { planSplits } from '@synod/mapreduce';
-import type { InputFile, InputFiles } from '../files/glob-walk';
 import type { SizedSplit } from '../job';
 
 const BYTE_ORDER_MARK = Buffer.from('\uFEFF');
@@ -17,15 +16,15 @@ export function needsScan({ document, size }: InputFile, settings: JobSettings, 
 
 /** Divides files into splits of about `splitBytes`. Large files are cut, and small files share a split. */
 export async function splitFiles(
-  { folder, files }: InputFiles,
+  input: InputFiles,
   settings: JobSettings,
   splitBytes: number,
   signal: AbortSignal,
 ): Promise<SizedSplit[]> {
   const pieces: { document: string; stamp: string; start: number; end: number }[] = [];
-  for (const file of files) {
+  for (const file of input.files) {
     const starts = needsScan(file, settings, splitBytes)
-      ? await rowStarts(Buffer.concat([folder, file.document]), file.size, settings.delimiter, splitBytes, signal)
+      ? await rowStarts(await input.open(file), settings.delimiter, splitBytes, signal)
       : evenStarts(file, settings, splitBytes);
     const document = file.document.toString('base64');
     for (const [index, start] of starts.entries())
@@ -36,7 +35,7 @@ export async function splitFiles(
   return planSplits(sizes, splitBytes).map((group) => {
     const ranges = group.flatMap(({ document: piece }) => pieces[piece] ?? []);
     const bytes = ranges.reduce((sum, { start, end }) => sum + end - start, 0);
-    return { split: { files: { folder: folder.toString('base64'), ranges } }, bytes };
+    return { split: { files: { folder: input.folder.toString('base64'), ranges } }, bytes };
   });
 }
 
@@ -45,10 +44,9 @@ function evenStarts({ document, size }: InputFile, settings: JobSettings, splitB
   return Array.from({ length: Math.ceil(size / splitBytes) }, (_, index) => index * splitBytes);
 }
 
-/** Returns offsets of CSV rows that are at least `splitBytes` apart, beginning with 0. */
+/** Returns offsets of CSV rows that are at least `splitBytes` apart, beginning with 0. Closes the source. */
 async function rowStarts(
-  file: Buffer,
-  size: number,
+  source: Source,
   delimiter: string,
   splitBytes: number,
   signal: AbortSignal,
@@ -57,23 +55,26 @@ async function rowStarts(
   const starts = [0];
   let offset = 0;
   let due = splitBytes;
-  for await (const block of createReadStream(file, {
-    end: size - 1,
-    highWaterMark: 2 ** 20,
-  }) as AsyncIterable<Buffer>) {
-    signal.throwIfAborted();
-    const marked = offset === 0 && BYTE_ORDER_MARK.equals(block.subarray(0, BYTE_ORDER_MARK.length));
-    for (
-      let end = scanner.rowEnd(block, marked ? BYTE_ORDER_MARK.length : 0);
-      end >= 0;
-      end = scanner.rowEnd(block, end)
-    ) {
-      if (offset + end < due) continue;
-      starts.push(offset + end);
-      due = offset + end + splitBytes;
+  const buffer = Buffer.allocUnsafe(2 ** 20);
+  try {
+    while (due < source.size) {
+      const block = buffer.subarray(0, await source.read(offset, buffer, source.size));
+      if (block.length === 0) break;
+      signal.throwIfAborted();
+      const marked = offset === 0 && BYTE_ORDER_MARK.equals(block.subarray(0, BYTE_ORDER_MARK.length));
+      for (
+        let end = scanner.rowEnd(block, marked ? BYTE_ORDER_MARK.length : 0);
+        end >= 0;
+        end = scanner.rowEnd(block, end)
+      ) {
+        if (offset + end < due) continue;
+        starts.push(offset + end);
+        due = offset + end + splitBytes;
+      }
+      offset += block.length;
     }
-    offset += block.length;
-    if (due >= size) break;
+  } finally {
+    source.close();
   }
   return starts;
 }

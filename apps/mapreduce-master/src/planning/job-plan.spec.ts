@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { DEFAULT_SETTINGS } from '@synod/engine';
-import { findFiles } from '../files/glob-walk';
+import { localFiles } from '@synod/files';
+import { DEFAULT_SETTINGS, findFiles } from '@synod/engine';
 import { bytesOf, type JobSpec } from '../job';
 import { describeSplit, planFiles } from './job-plan';
 import { splitBytesFor } from './sizes';
@@ -24,7 +24,7 @@ async function plan(name: string, text: string, change: Partial<JobSpec>) {
   writeFileSync(file, name.endsWith('.gz') ? gzipSync(text) : text);
   return planFiles(
     { ...SPEC, ...change },
-    await findFiles(file, () => Promise.resolve()),
+    await findFiles(localFiles, file, () => Promise.resolve()),
     2,
     new AbortController().signal,
   );

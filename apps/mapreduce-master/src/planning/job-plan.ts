@@ -1,6 +1,6 @@
+import { type InputFiles, totalBytes } from '@synod/engine';
 import type { JobPlan } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import { type InputFiles, totalBytes } from '../files/glob-walk';
 import { type AcceptedJob, type Base64, bytesOf, type JobPayloads, type JobSpec, type SizedSplit } from '../job';
 import type { JobStore } from '../store/job-store';
 import { needsScan, splitFiles } from './file-splits';

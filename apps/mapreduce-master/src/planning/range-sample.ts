@@ -1,9 +1,7 @@
 // Range partitions for a sort in one total order. Source: O'Malley, "TeraByte Sort on Apache Hadoop", 2008.
 // The sample affects only the balance of the partitions. Any boundaries give a correct order.
-import { open } from 'node:fs/promises';
 import { constants, gunzipSync } from 'node:zlib';
-import { fileFormat, type JobSettings } from '@synod/engine';
-import { type InputFiles, totalBytes } from '../files/glob-walk';
+import { fileFormat, type JobSettings, type InputFiles, totalBytes } from '@synod/engine';
 import type { Base64 } from '../job';
 
 /** Number of evenly spaced offsets at which the input is sampled. */
@@ -21,10 +19,11 @@ export async function sampleLines(input: InputFiles, settings: JobSettings): Pro
   const buffer = Buffer.alloc(PROBE_BYTES);
   const sample: Buffer[] = [];
   let offset = 0;
-  for (const { document, size } of input.files) {
+  for (const file of input.files) {
+    const { document, size } = file;
     if (offset < size) {
-      const file = await open(Buffer.concat([input.folder, document]));
-      const readAt = async (at: number) => buffer.subarray(0, (await file.read(buffer, 0, PROBE_BYTES, at)).bytesRead);
+      const source = await input.open(file);
+      const readAt = async (at: number) => buffer.subarray(0, await source.read(at, buffer));
       try {
         const probes = Math.ceil((size - offset) / step);
         if (fileFormat(document.toString(), settings).gzip) {
@@ -36,7 +35,7 @@ export async function sampleLines(input: InputFiles, settings: JobSettings): Pro
         }
         offset += probes * step;
       } finally {
-        await file.close();
+        source.close();
       }
     }
     offset -= size;

@@ -1,7 +1,7 @@
+import { OutputFolder } from '@synod/engine';
 import { invariant } from '@synod/invariant';
 import type { Assignment, AttemptReport, Scheduler, WorkerEffect } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
-import { OutputFolder } from '../files/output-folder';
 import { type AcceptedJob, BUILT_IN_PROGRAMS, type JobPayloads } from '../job';
 import type { MasterMessage } from './session-protocol';
 

@@ -30,7 +30,7 @@ function forEachLine(bytes: Uint8Array, visit: (start: number, end: number) => v
 
 function bytesSource(bytes: Uint8Array): ByteSource {
   return {
-    read: (offset, into) => {
+    read: async (offset, into) => {
       const piece = bytes.subarray(offset, offset + into.length);
       into.set(piece);
       return piece.length;
@@ -38,14 +38,30 @@ function bytesSource(bytes: Uint8Array): ByteSource {
   };
 }
 
-function readRange(bytes: Uint8Array, start: number, end: number, table: Separators, limits = LIMITS): string[] {
+async function readRange(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  table: Separators,
+  limits = LIMITS,
+): Promise<string[]> {
   const chunks: string[] = [];
-  for (const chunk of recordChunks(bytesSource(bytes), { start, end }, table, limits)) {
+  for await (const chunk of recordChunks(bytesSource(bytes), { start, end }, table, limits)) {
     const copy = Buffer.from(chunk.bytes);
     expect(Buffer.compare(copy, Buffer.from(bytes.subarray(chunk.offset, chunk.offset + copy.length)))).toBe(0);
     chunks.push(copy.toString('latin1'));
   }
   return chunks;
+}
+
+async function readSplits(
+  bytes: Uint8Array,
+  splitBytes: number,
+  table: Separators,
+  limits = LIMITS,
+): Promise<string[]> {
+  const ranges = planSplits([bytes.length], splitBytes).flat();
+  return (await Promise.all(ranges.map(({ start, end }) => readRange(bytes, start, end, table, limits)))).flat();
 }
 
 function words(chunks: readonly string[]): string[] {
@@ -83,11 +99,9 @@ describe('recordChunks', () => {
     it.each([
       ['lines', LINE_SEPARATORS],
       ['words', WORD_SEPARATORS],
-    ])('yields the same bytes in the same order for every split size (%s)', (_name, table) => {
+    ])('yields the same bytes in the same order for every split size (%s)', async (_name, table) => {
       for (let splitBytes = 1; splitBytes <= bytes.length + 1; splitBytes++) {
-        const chunks = planSplits([bytes.length], splitBytes).flatMap((split) =>
-          split.flatMap(({ start, end }) => readRange(bytes, start, end, table)),
-        );
+        const chunks = await readSplits(bytes, splitBytes, table);
         expect(chunks.join('')).toBe(bytes.toString('latin1'));
         // Every chunk except the last must end with a separator.
         for (const chunk of chunks.slice(0, -1)) expect(table[chunk.charCodeAt(chunk.length - 1)]).toBe(1);
@@ -95,10 +109,10 @@ describe('recordChunks', () => {
     });
   });
 
-  it('finds the same words and lines as a sequential program, wherever the cuts are', () => {
+  it('finds the same words and lines as a sequential program, wherever the cuts are', async () => {
     const byte = fc.constantFrom(0x61, 0x62, 0x20, 0x0a, 0x0d, 0x09, 0x0b, 0x00, 0xc3, 0xa9);
-    fc.assert(
-      fc.property(
+    await fc.assert(
+      fc.asyncProperty(
         fc.uint8Array({ maxLength: 200 }).chain((any) =>
           fc.oneof(
             fc.constant(any),
@@ -107,33 +121,32 @@ describe('recordChunks', () => {
         ),
         fc.integer({ min: 1, max: 50 }),
         fc.integer({ min: 1, max: 20 }),
-        (bytes, splitBytes, blockBytes) => {
+        async (bytes, splitBytes, blockBytes) => {
           const limits = { blockBytes, recordBytesMax: 4096 };
           const text = Buffer.from(bytes).toString('latin1');
-          const read = (table: Separators): string[] =>
-            planSplits([bytes.length], splitBytes).flatMap((split) =>
-              split.flatMap(({ start, end }) => readRange(bytes, start, end, table, limits)),
-            );
-          expect(words(read(WORD_SEPARATORS))).toEqual(text.split(/[\t\n\v\f\r ]+/).filter((word) => word !== ''));
+          const read = (table: Separators) => readSplits(bytes, splitBytes, table, limits);
+          expect(words(await read(WORD_SEPARATORS))).toEqual(
+            text.split(/[\t\n\v\f\r ]+/).filter((word) => word !== ''),
+          );
           const expected = text.split('\n').map((line) => line.replace(/\r$/, ''));
           // Text after the last LF counts as a line only if it is not empty. A CR without LF is part of the line.
           if (text.endsWith('\n') || text === '') expected.pop();
           else expected[expected.length - 1] = text.slice(text.lastIndexOf('\n') + 1);
-          expect(lines(read(LINE_SEPARATORS))).toEqual(expected);
+          expect(lines(await read(LINE_SEPARATORS))).toEqual(expected);
         },
       ),
     );
   });
 
-  it('stops at the end of a document that has shrunk, and ignores appended text', () => {
+  it('stops at the end of a document that has shrunk, and ignores appended text', async () => {
     const bytes = Buffer.from('one\ntwo\nthree\n');
-    expect(readRange(bytes, 4, 400, LINE_SEPARATORS).join('')).toBe('two\nthree\n');
-    expect(readRange(bytes, 0, 8, LINE_SEPARATORS).join('')).toBe('one\ntwo\n');
+    expect((await readRange(bytes, 4, 400, LINE_SEPARATORS)).join('')).toBe('two\nthree\n');
+    expect((await readRange(bytes, 0, 8, LINE_SEPARATORS)).join('')).toBe('one\ntwo\n');
   });
 
-  it('throws if a record is too long, and names its position', () => {
+  it('throws if a record is too long, and names its position', async () => {
     const bytes = Buffer.concat([Buffer.from('ok\n'), Buffer.alloc(5000, 0x78)]);
-    expect(() => readRange(bytes, 0, bytes.length, LINE_SEPARATORS)).toThrow(new RecordTooLongError(3, 4096));
+    await expect(readRange(bytes, 0, bytes.length, LINE_SEPARATORS)).rejects.toThrow(new RecordTooLongError(3, 4096));
   });
 });
 

@@ -6,7 +6,7 @@ export interface ByteSource {
    * Reads from the document at `offset` into a buffer.
    * @returns the number of bytes read; 0 only at the end of the document
    */
-  read(offset: number, into: Uint8Array): number;
+  read(offset: number, into: Uint8Array): Promise<number>;
 }
 
 /** Range of bytes in a document. `end` is not included. */
@@ -42,12 +42,12 @@ export class RecordTooLongError extends Error {
  * Yields the records that start within a byte range, in chunks of whole records. Skips a partial first record, and reads past the range to
  * finish the last one.
  */
-export function* recordChunks(
+export async function* recordChunks(
   source: ByteSource,
   range: ByteRange,
   table: Separators,
   limits: RecordLimits,
-): Generator<RecordChunk> {
+): AsyncGenerator<RecordChunk> {
   if (range.end <= range.start) return;
   let buffer = new Uint8Array(Math.min(limits.blockBytes, range.end - range.start + READ_PAST_BYTES));
   let skipping = range.start > 0;
@@ -55,7 +55,7 @@ export function* recordChunks(
   let base = skipping ? range.start - 1 : 0;
   let filled = 0;
   for (;;) {
-    const count = source.read(base + filled, buffer.subarray(filled));
+    const count = await source.read(base + filled, buffer.subarray(filled));
     filled += count;
     let from = 0;
     if (skipping) {

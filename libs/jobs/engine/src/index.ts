@@ -3,8 +3,10 @@ export * from './jobs';
 // Settings, and the file formats that a planner must know.
 export { DEFAULT_SETTINGS, type JobSettings, parseSettings } from './settings/settings';
 export { fileFormat, partExtension } from './settings/file-formats';
-export { fileStamp, growingFileStamp } from './input/file-stamp';
 export { CsvScanner } from './input/csv';
+// Input files and output folders.
+export { findFiles, type InputFile, type InputFiles, type PathCheck, totalBytes } from './files/glob-walk';
+export { OutputFolder } from './files/output-folder';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor } from './tasks/executor';
 export type { ExecutorPorts } from './tasks/context';

@@ -1,6 +1,6 @@
-import { closeSync, openSync, readSync } from 'node:fs';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+import type { FileSystem, Source } from '@synod/files';
 import { type ByteRange, type RecordChunk, recordChunks, RecordTooLongError, type Separators } from '@synod/mapreduce';
 import { fileFormat } from '../settings/file-formats';
 import type { JobSettings } from '../settings/settings';
@@ -8,7 +8,6 @@ import { badInput, badPath, PATH_ERRORS } from '../tasks/failure';
 import type { FileRange } from '../tasks/orders';
 import { type Block, BLOCK_BYTES, Document, RECORD_BYTES_MAX } from './block';
 import { CsvScanner } from './csv';
-import { compareWithStamp, stampedSize } from './file-stamp';
 import { byteOrderMarkSize, takePreamble } from './preamble';
 import { type LastRecordEnd, streamRecords } from './stream-records';
 
@@ -20,12 +19,11 @@ const GZIP_ERRORS = ['Z_DATA_ERROR', 'Z_BUF_ERROR'];
 export class FileInput {
   private readonly document: Document;
   private readonly gzip: boolean;
-  /** Size of the file when the job was planned. Reads stop at this size, so that all attempts see the same data in a growing file. */
-  private readonly size: number;
   /** Position in the file after the last read. */
   private position: number;
 
   constructor(
+    private readonly fileSystem: FileSystem,
     private readonly folder: Uint8Array,
     private readonly range: FileRange,
     private readonly separators: Separators,
@@ -35,7 +33,6 @@ export class FileInput {
     const { format, gzip } = fileFormat(name.toString(), settings);
     this.document = new Document(name, format);
     this.gzip = gzip;
-    this.size = range.stamp ? stampedSize(range.stamp) : Infinity;
     this.position = range.start;
   }
 
@@ -46,9 +43,9 @@ export class FileInput {
 
   async *blocks(): AsyncGenerator<Block> {
     const { document, range } = this;
-    let file: number | undefined;
+    let file: Source | undefined;
     try {
-      file = openSync(Buffer.concat([this.folder, range.document]), 'r');
+      file = await this.fileSystem.open(Buffer.concat([this.folder, range.document]), range.stamp);
       this.checkUnchanged(file);
       if (document.format === 'csv' && range.start > 0) await this.readHeader(file);
       for await (const chunk of this.chunks(file, range)) yield this.block(chunk);
@@ -56,13 +53,12 @@ export class FileInput {
     } catch (error) {
       throw this.classified(error);
     } finally {
-      if (file !== undefined) closeSync(file);
+      file?.close();
     }
   }
 
-  private checkUnchanged(file: number): void {
-    const { stamp = '' } = this.range;
-    const state = stamp === '' ? 'intact' : compareWithStamp(file, stamp);
+  private checkUnchanged(file: Source): void {
+    const state = file.state();
     if (state === 'intact') return;
     if (state === 'grown-mid-line' && !this.gzip) {
       throw badInput(
@@ -72,7 +68,7 @@ export class FileInput {
     throw badInput(`${this.document.name} changed while the job ran; run the job again`);
   }
 
-  private async readHeader(file: number): Promise<void> {
+  private async readHeader(file: Source): Promise<void> {
     for await (const first of this.chunks(file, { start: 0, end: this.range.start })) {
       takePreamble(this.block(first), this.settings);
       return;
@@ -87,12 +83,12 @@ export class FileInput {
     return { document: this.document, offset, bytes };
   }
 
-  private chunks(file: number, range: ByteRange): Iterable<RecordChunk> | AsyncIterable<RecordChunk> {
+  private chunks(file: Source, range: ByteRange): AsyncIterable<RecordChunk> {
     if (this.gzip) return streamRecords(gunzipped(this.pieces(file, range)), 0, this.framing(0));
     if (this.document.format === 'csv') {
       return streamRecords(this.pieces(file, range), range.start, this.framing(range.start));
     }
-    const source = { read: (offset: number, into: Uint8Array) => this.read(file, offset, into) };
+    const source = { read: (offset: number, into: Uint8Array) => this.read(file, offset, into, range.end) };
     return recordChunks(source, range, this.separators, { blockBytes: BLOCK_BYTES, recordBytesMax: RECORD_BYTES_MAX });
   }
 
@@ -109,17 +105,17 @@ export class FileInput {
     };
   }
 
-  private *pieces(file: number, { start, end }: ByteRange): Generator<Buffer> {
+  private async *pieces(file: Source, { start, end }: ByteRange): AsyncGenerator<Buffer> {
     for (let at = start; at < end;) {
       const piece = Buffer.allocUnsafe(Math.min(BLOCK_BYTES, end - at));
-      const count = this.read(file, at, piece);
+      const count = await this.read(file, at, piece, end);
       at += count;
       yield piece.subarray(0, count);
     }
   }
 
-  private read(file: number, offset: number, into: Uint8Array): number {
-    const count = readSync(file, into, 0, Math.min(into.length, this.size - offset), offset);
+  private async read(file: Source, offset: number, into: Uint8Array, until: number): Promise<number> {
+    const count = await file.read(offset, into, until);
     if (count === 0 && offset < this.range.end)
       throw badInput(`${this.document.name} became shorter while the job ran`);
     this.position = offset + count;
@@ -134,7 +130,7 @@ export class FileInput {
   }
 }
 
-function gunzipped(pieces: Iterable<Buffer>): AsyncIterable<Buffer> {
+function gunzipped(pieces: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
   const source = Readable.from(pieces, { objectMode: false });
   // The reader of the result receives the errors of both streams, so the callback has nothing to do.
   return pipeline(source, createGunzip({ chunkSize: BLOCK_BYTES }), () => undefined);

@@ -1,10 +1,10 @@
 import { appendFileSync, mkdtempSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { growingFileStamp, localFiles } from '@synod/files';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { FileInput } from './file-input';
-import { growingFileStamp } from './file-stamp';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-stamp-'));
 const file = path.join(folder, 'log');
@@ -23,6 +23,7 @@ async function readAfter(change: () => void, planned = 'old\n'): Promise<string>
   change();
   let text = '';
   for await (const { bytes } of new FileInput(
+    localFiles,
     Buffer.from(`${folder}/`),
     range,
     LINE_SEPARATORS,

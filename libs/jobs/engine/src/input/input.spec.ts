@@ -1,6 +1,7 @@
 import { truncateSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
+import { localFiles } from '@synod/files';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import { defineJob } from '../api/define-job';
 import { inTemporaryFolder } from '../local/local-tasks';
@@ -41,7 +42,7 @@ describe('text input', () => {
       truncateSync(`${folder}/giant`, 2 ** 30);
       const firstBlock = (start: number) => {
         const range = { document: Buffer.from('/giant'), start, end: start + 10 };
-        return new FileInput(Buffer.from(folder), range, LINE_SEPARATORS, DEFAULT_SETTINGS).blocks().next();
+        return new FileInput(localFiles, Buffer.from(folder), range, LINE_SEPARATORS, DEFAULT_SETTINGS).blocks().next();
       };
       await expect(firstBlock(0)).rejects.toMatchObject(
         inputFailure('giant: the record at byte 0 is longer than 134217728'),

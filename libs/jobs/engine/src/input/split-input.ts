@@ -1,3 +1,4 @@
+import type { FileSystem } from '@synod/files';
 import type { Separators } from '@synod/mapreduce';
 import type { Attempt } from '../tasks/attempt';
 import type { SplitOrder } from '../tasks/orders';
@@ -10,6 +11,7 @@ export interface InputContext {
   readonly attempt: Attempt;
   readonly separators: Separators;
   readonly store: StorePort;
+  readonly fileSystem: FileSystem;
   /** Position of the first record to yield. An earlier attempt has saved the results of all records before the position. */
   readonly resumeAt: number;
 }
@@ -49,12 +51,12 @@ export async function* readSplit(split: SplitOrder, context: InputContext): Inpu
 
 async function* fileBlocks(
   { folder, ranges }: SplitOrder & { kind: 'files' },
-  { attempt, separators }: InputContext,
+  { attempt, separators, fileSystem }: InputContext,
 ): AsyncGenerator<Read> {
   const totalBytes = ranges.reduce((sum, { start, end }) => sum + end - start, 0);
   let finishedBytes = 0;
   for (const range of ranges) {
-    const file = new FileInput(folder, range, separators, attempt.settings);
+    const file = new FileInput(fileSystem, folder, range, separators, attempt.settings);
     for await (const block of file.blocks()) {
       yield { group: [block], shareRead: (finishedBytes + file.bytesRead) / totalBytes };
     }

@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { types } from 'node:util';
+import { localFiles } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
 import type { JobDefinition, PlainJob, Value } from '../api/job';
 import { LINE_FORMATS } from '../output/line-formats';
@@ -44,7 +45,7 @@ export async function runLocal<Data>(job: JobDefinition<Data> | PlainJob, record
   const reports = await inTemporaryFolder((folder) => {
     const splits = ['store' in input ? ALL_ROWS : writeFiles(path.join(folder, 'input'), documents)];
     const plan = { program: userProgram(job), settings, splits, partitions: 1, folder, outputOf: () => INTO_STORE };
-    return runTasks(plan, { store, report: () => undefined });
+    return runTasks(plan, { store, fileSystem: localFiles, report: () => undefined });
   });
   if (!settings.mapOnly) pairs.sort((a, b) => a[0].compare(b[0]) || a[1].compare(b[1]));
   const counters = {};

@@ -1,6 +1,5 @@
-import { closeSync, fsyncSync, openSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
 import { gzipSync } from 'node:zlib';
+import type { FileSystem, Sink } from '@synod/files';
 import type { Format } from '../api/job';
 import type { JobSettings } from '../settings/settings';
 import { badPath, PATH_ERRORS } from '../tasks/failure';
@@ -18,15 +17,13 @@ export class PartFile implements ResultSink {
   readonly due = false;
   readonly format: Format;
   private readonly lines: LineFormat;
-  private readonly file: number;
   private readonly buffer = Buffer.allocUnsafe(BUFFER_BYTES);
   private used: number;
 
   constructor(
-    private readonly name: string,
+    private readonly sink: Sink,
     private readonly settings: JobSettings,
   ) {
-    this.file = createFile(name);
     this.format = settings.outputFormat;
     this.lines = LINE_FORMATS[settings.outputFormat];
     this.used = this.buffer.write(this.lines.header);
@@ -54,12 +51,11 @@ export class PartFile implements ResultSink {
 
   async finish(): Promise<void> {
     this.flush();
-    fsyncSync(this.file);
-    syncFolder(path.dirname(this.name));
+    await this.sink.finish();
   }
 
   async close(): Promise<void> {
-    closeSync(this.file);
+    this.sink.close();
   }
 
   private flush(): void {
@@ -69,7 +65,7 @@ export class PartFile implements ResultSink {
 
   private write(bytes: Uint8Array): void {
     // A gzip file may consist of several members (RFC 1952, §2.2).
-    writeFileSync(this.file, this.settings.outputGzip ? gzipSync(bytes) : bytes);
+    this.sink.write(this.settings.outputGzip ? gzipSync(bytes) : bytes);
   }
 }
 
@@ -77,21 +73,12 @@ export class PartFile implements ResultSink {
  * Creates an output file, but never its parent folder. The folder may be missing because the job has ended, and an ended job must write
  * nothing.
  */
-function createFile(name: string): number {
+export function createPart(fileSystem: FileSystem, name: string, scratchPrefix: string): Sink {
   try {
-    return openSync(name, 'wx');
+    return fileSystem.create(name, `${scratchPrefix}.spool`);
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
     if (!PATH_ERRORS.includes(code)) throw error;
     throw badPath(`cannot write the output: ${message}; choose a folder that every worker can write to`);
-  }
-}
-
-function syncFolder(name: string): void {
-  const folder = openSync(name, 'r');
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
   }
 }

@@ -1,9 +1,10 @@
+import type { FileSystem } from '@synod/files';
 import type { Format } from '../api/job';
 import type { Attempt } from '../tasks/attempt';
 import { badInput } from '../tasks/failure';
 import type { Order, OutputOrder } from '../tasks/orders';
 import type { StorePort } from '../tasks/store-port';
-import { PartFile } from './part-file';
+import { createPart, PartFile } from './part-file';
 import type { ResultSink } from './result-sink';
 
 /**
@@ -90,12 +91,16 @@ export class Results {
 export async function writeResults(
   order: Order,
   output: OutputOrder,
-  { attempt, store }: { readonly attempt: Attempt; readonly store: StorePort },
+  {
+    attempt,
+    store,
+    fileSystem,
+  }: { readonly attempt: Attempt; readonly store: StorePort; readonly fileSystem: FileSystem },
   produce: (results: Results) => Promise<void>,
 ): Promise<void> {
   const sink: ResultSink =
     output.kind === 'file'
-      ? new PartFile(output.path, order.settings)
+      ? new PartFile(createPart(fileSystem, output.path, order.scratchPrefix), order.settings)
       : await attempt.progress.during(store.openSink(order, output));
   try {
     if (sink.resumed !== undefined) attempt.resume(sink.resumed);

@@ -1,3 +1,4 @@
+import type { FileSystem } from '@synod/files';
 import type { Program } from '../programs/program';
 import type { ShuffleClient } from '../shuffle/shuffle-client';
 import type { Attempt } from './attempt';
@@ -9,6 +10,7 @@ export interface ExecutorPorts {
   readonly report: (report: ExecutorReport) => void;
   readonly shuffle: ShuffleClient;
   readonly store: StorePort;
+  readonly fileSystem: FileSystem;
   /** Size at which a table of pairs spills to disk.  */
   readonly memoryBytes?: number | undefined;
 }

@@ -1,8 +1,9 @@
 import { writeFileSync } from 'node:fs';
+import { localFiles } from '@synod/files';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import { ALL_ROWS, pagesOf } from '../local/local-input';
 import { inTemporaryFolder } from '../local/local-tasks';
-import { PartFile } from '../output/part-file';
+import { createPart } from '../output/part-file';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { Executor } from './executor';
 import type { ExecutorReport } from './orders';
@@ -26,7 +27,7 @@ function lastReport({ bundle = withMap('emit(1, 1)'), storeError, runFile = 'run
     };
     const reports: ExecutorReport[] = [];
     const ports = { store: { pages, openSink: jest.fn() }, shuffle: { fetch: jest.fn() } };
-    await new Executor({ ...ports, report: (report) => reports.push(report) }).run({
+    await new Executor({ ...ports, fileSystem: localFiles, report: (report) => reports.push(report) }).run({
       kind: 'map',
       attempt: 'm0',
       program: { kind: 'user', path },
@@ -55,7 +56,7 @@ it.each<[string, string, string, Scenario]>([
 
 it('a missing staging folder is a failure of the path', () =>
   inTemporaryFolder(async (folder) => {
-    expect(() => new PartFile(`${folder}/gone/m0/part`, DEFAULT_SETTINGS)).toThrow(
+    expect(() => createPart(localFiles, `${folder}/gone/m0/part`, folder)).toThrow(
       expect.objectContaining({
         failure: { kind: 'path', message: expect.stringContaining('ENOENT') as string },
       }) as Error,

@@ -11,7 +11,7 @@ import type { Finished, MapOrder, ShuffleOrder } from './orders';
  * Source: Dean & Ghemawat, OSDI 2004, §3.1 steps 3 and 4, §4.3 (combiner).
  */
 export async function runMap(order: MapOrder, context: TaskContext): Promise<Finished> {
-  const { program, attempt, store } = context;
+  const { program, attempt, store, fileSystem } = context;
   const { output } = order;
   if (program.kind === 'map-reduce' && output.kind === 'shuffle') return collect(order, output, program, context);
   if (program.kind === 'map-reduce' || output.kind === 'shuffle') {
@@ -19,7 +19,7 @@ export async function runMap(order: MapOrder, context: TaskContext): Promise<Fin
   }
   await writeResults(order, output, context, (results) => {
     const resumeAt = Number(results.resumeAfter ?? 0);
-    const input = readSplit(order.split, { attempt, store, separators: program.separators, resumeAt });
+    const input = readSplit(order.split, { attempt, store, fileSystem, separators: program.separators, resumeAt });
     return program.map(input, results, attempt);
   });
   return attempt.finished();
@@ -29,14 +29,14 @@ async function collect(
   { split, scratchPrefix }: MapOrder,
   { partitions, runFile, inlineBytes }: ShuffleOrder,
   program: MapReduceProgram,
-  { attempt, store, memoryBytes }: TaskContext,
+  { attempt, store, fileSystem, memoryBytes }: TaskContext,
 ): Promise<Finished> {
   const { fold, separators } = program;
   const combine = program.combiner?.(attempt);
   const progress = (): void => attempt.progress.report();
   const collector = new Collector({ fold, partitions, combine, scratchPrefix, memoryBytes, progress });
   try {
-    await program.map(readSplit(split, { attempt, store, separators, resumeAt: 0 }), collector, attempt);
+    await program.map(readSplit(split, { attempt, store, fileSystem, separators, resumeAt: 0 }), collector, attempt);
     const { offsets, inline, digest, emitted, pairs, spills } = collector.finish(runFile, inlineBytes);
     const { counters } = attempt;
     counters['map-output-pairs'] = emitted;

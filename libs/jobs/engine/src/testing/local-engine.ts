@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { localFiles } from '@synod/files';
 import { addCounters, planSplits } from '@synod/mapreduce';
 import { ALL_ROWS, INTO_STORE, pagesOf, writeFiles } from '../local/local-input';
 import { inTemporaryFolder, runTasks } from '../local/local-tasks';
@@ -48,7 +49,7 @@ export function runLocally(job: LocalJob): Promise<LocalOutcome> {
       openSink ? INTO_STORE : { kind: 'file', path: (files[index] = path.join(folder, `output-${index}`)) };
     const store = { pages: () => pagesOf(documents), openSink: async () => openSink!() };
     const plan = { program, settings, splits, partitions, outputOf, folder, skip, placeFile };
-    const reports = await runTasks(plan, { store, report, memoryBytes });
+    const reports = await runTasks(plan, { store, fileSystem: localFiles, report, memoryBytes });
     const counters = {};
     for (const finished of reports) addCounters(counters, finished.counters);
     return { parts: files.map((file) => readFileSync(file)), counters, reports };

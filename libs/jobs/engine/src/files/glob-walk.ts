@@ -1,10 +1,10 @@
-import { readdir, stat } from 'node:fs/promises';
-import { fileStamp, growingFileStamp } from '@synod/engine';
+import { type FileInfo, type FileSystem, isTransient, type Source } from '@synod/files';
 import { everythingBelow, type Glob, type GlobSegment, parseGlob, unescapeGlob } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import { isTransient } from '../waiting';
-import type { PathCheck } from './job-folders';
 import { isStagingFolder } from './output-folder';
+
+/** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
+export type PathCheck = (file: Buffer) => Promise<void>;
 
 /** Input file of a job. */
 export interface InputFile {
@@ -19,6 +19,8 @@ export interface InputFiles {
   readonly folder: Buffer;
   /** Files in byte order of their names, without duplicates. */
   readonly files: readonly InputFile[];
+  /** Opens the version of a file that the search found. */
+  open(file: InputFile): Promise<Source>;
 }
 
 export function totalBytes({ files }: InputFiles): number {
@@ -41,38 +43,46 @@ const GROWING_FILES_MAX = 100;
  * @param check called for each folder and symbolic link, before the search looks inside
  * @throws {SynodError} `not-found` if nothing matches; `failed-precondition` if a folder cannot be read
  */
-export async function findFiles(pattern: string, check: PathCheck, signal?: AbortSignal): Promise<InputFiles> {
-  const glob = await globOf(pattern, check);
+export async function findFiles(
+  fileSystem: FileSystem,
+  pattern: string,
+  check: PathCheck,
+  signal?: AbortSignal,
+): Promise<InputFiles> {
+  const glob = await globOf(fileSystem, pattern, check);
   const folder = Buffer.from(glob.prefix);
-  if (!(await isFolder(folder))) throw new SynodError('not-found', `there is no folder ${glob.prefix}`);
-  const found = new Map<string, Buffer>();
-  const search = { folder, check, signal, found, foldersRead: 0 };
+  if (!(await isFolder(fileSystem, folder))) throw new SynodError('not-found', `there is no folder ${glob.prefix}`);
+  const found = new Map<string, Found>();
+  const search = { fileSystem, folder, check, signal, found, foldersRead: 0 };
   for (const segments of glob.alternatives) await walk(search, Buffer.alloc(0), segments, new Set([0]));
   if (found.size === 0) throw new SynodError('not-found', `no file matches ${pattern}`);
-  const documents = [...found.values()].sort((a, b) => a.compare(b));
-  return { folder, files: await stampFiles(folder, documents) };
+  const sorted = [...found.values()].sort((a, b) => a.document.compare(b.document));
+  const files = await stampFiles(search, sorted);
+  return { folder, files, open: ({ document, stamp }) => fileSystem.open(Buffer.concat([folder, document]), stamp) };
 }
 
-async function stampFiles(folder: Buffer, documents: readonly Buffer[]): Promise<InputFile[]> {
-  const files = await inParallel(documents, async (document) => {
-    const { size, mtimeMs } = await stat(Buffer.concat([folder, document]));
-    return { document, size, mtimeMs, stamp: fileStamp({ size, mtimeMs }) };
+async function stampFiles({ fileSystem, folder }: Search, found: readonly Found[]): Promise<InputFile[]> {
+  const files = await inParallel(found, async ({ document, info: listed }) => {
+    const file = Buffer.concat([folder, document]);
+    const info = listed ?? (await fileSystem.stat(file));
+    if (info === undefined) throw new SynodError('not-found', `${file.toString()} vanished during the search`);
+    return { ...info, document };
   });
-  const newest = files.toSorted((a, b) => b.mtimeMs - a.mtimeMs).slice(0, GROWING_FILES_MAX);
+  const newest = files.toSorted((a, b) => b.modifiedMs - a.modifiedMs).slice(0, GROWING_FILES_MAX);
   await inParallel(newest, async (file) => {
     // Perhaps only the workers may read the file. Otherwise the map task reports the problem.
-    file.stamp = await growingFileStamp(Buffer.concat([folder, file.document]), file).catch(() => file.stamp);
+    file.stamp = await fileSystem.growingStamp(Buffer.concat([folder, file.document]), file).catch(() => file.stamp);
   });
   return files;
 }
 
 /** Parses a glob pattern. If the pattern is the path of a folder, the result matches all files below the folder. */
-async function globOf(pattern: string, check: PathCheck): Promise<Glob> {
+async function globOf(fileSystem: FileSystem, pattern: string, check: PathCheck): Promise<Glob> {
   try {
     const glob = parseGlob(pattern);
     const root = glob.plain ? unescapeGlob(pattern) : glob.prefix;
     await check(Buffer.from(root));
-    if (!glob.plain || !(await isFolder(Buffer.from(root)))) return glob;
+    if (!glob.plain || !(await isFolder(fileSystem, Buffer.from(root)))) return glob;
     return everythingBelow(root);
   } catch (error) {
     if (error instanceof SyntaxError)
@@ -81,11 +91,17 @@ async function globOf(pattern: string, check: PathCheck): Promise<Glob> {
   }
 }
 
+interface Found {
+  readonly document: Buffer;
+  readonly info: FileInfo | undefined;
+}
+
 interface Search {
+  readonly fileSystem: FileSystem;
   readonly folder: Buffer;
   readonly check: PathCheck;
   readonly signal: AbortSignal | undefined;
-  readonly found: Map<string, Buffer>;
+  readonly found: Map<string, Found>;
   foldersRead: number;
 }
 
@@ -104,17 +120,17 @@ async function walk(
   for (const at of positions) if (segments[at]?.kind === 'any-depth') positions.add(at + 1);
   for (const entry of await entriesOf(search, below)) {
     const name = entry.name.toString();
-    if (entry.isDirectory() && isStagingFolder(name)) continue;
+    if (entry.kind === 'folder' && isStagingFolder(name)) continue;
     const document = Buffer.concat([below, entry.name]);
     const inside = new Set<number>();
     for (const at of positions) {
       const segment = segments[at];
       if (segment?.kind === 'any-depth') {
-        if (entry.isDirectory() && (segment.hidden || !name.startsWith('.'))) inside.add(at);
+        if (entry.kind === 'folder' && (segment.hidden || !name.startsWith('.'))) inside.add(at);
       } else if (segment?.matches(name) === true) {
-        const kind = entry.isSymbolicLink() ? await followLink(search, document) : kindOf(entry);
+        const kind = entry.kind === 'link' ? await followLink(search, document) : entry.kind;
         const last = at === segments.length - 1;
-        if (last && kind === 'file') search.found.set(document.toString('latin1'), document);
+        if (last && kind === 'file') search.found.set(document.toString('latin1'), { document, info: entry.info });
         else if (!last && kind === 'folder') inside.add(at + 1);
       }
     }
@@ -124,10 +140,10 @@ async function walk(
     throw new SynodError('invalid-argument', `the glob matches more than ${FILES_MAX} files`);
 }
 
-async function followLink({ folder, check }: Search, document: Buffer): ReturnType<typeof targetKind> {
+async function followLink({ fileSystem, folder, check }: Search, document: Buffer): ReturnType<typeof targetKind> {
   const link = Buffer.concat([folder, document]);
   await check(link);
-  return targetKind(link);
+  return targetKind(fileSystem, link);
 }
 
 const SLASH = Buffer.from('/');
@@ -140,31 +156,27 @@ async function entriesOf(search: Search, below: Buffer) {
   const folder = Buffer.concat([search.folder, below]);
   await search.check(folder);
   try {
-    return await readdir(folder, { withFileTypes: true, encoding: 'buffer' });
+    return await search.fileSystem.list(folder, search.signal);
   } catch (error) {
-    if (isTransient(error)) throw error;
+    if (error instanceof SynodError || isTransient(error)) throw error;
     throw new SynodError('failed-precondition', `cannot read ${folder.toString()}: ${(error as Error).message}`, {
       cause: error,
     });
   }
 }
 
-function kindOf(entry: { isFile(): boolean; isDirectory(): boolean }): 'file' | 'folder' | 'other' {
-  return entry.isFile() ? 'file' : entry.isDirectory() ? 'folder' : 'other';
-}
-
 /** Returns the file type of a symbolic link's target, or `other` if the target does not exist. */
-async function targetKind(path: Buffer): Promise<'file' | 'folder' | 'other'> {
+async function targetKind(fileSystem: FileSystem, path: Buffer): Promise<FileInfo['kind']> {
   try {
-    return kindOf(await stat(path));
+    return (await fileSystem.stat(path))?.kind ?? 'other';
   } catch (error) {
-    if (isTransient(error)) throw error;
+    if (error instanceof SynodError || isTransient(error)) throw error;
     return 'other';
   }
 }
 
-async function isFolder(path: Buffer): Promise<boolean> {
-  return (await targetKind(path)) === 'folder';
+async function isFolder(fileSystem: FileSystem, path: Buffer): Promise<boolean> {
+  return (await targetKind(fileSystem, path)) === 'folder';
 }
 
 async function inParallel<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { growingFileStamp } from '@synod/engine';
+import { growingFileStamp, localFiles } from '@synod/files';
 import { findFiles } from './glob-walk';
 import { OutputFolder } from './output-folder';
 
@@ -22,7 +22,7 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 async function find(pattern: string): Promise<string[]> {
-  const { files } = await findFiles(path.join(folder, pattern), anyPath);
+  const { files } = await findFiles(localFiles, path.join(folder, pattern), anyPath);
   return files.map(({ document }) => document.toString('latin1'));
 }
 
@@ -46,7 +46,7 @@ describe('findFiles', () => {
 
   it('reads each folder once, however many ways lead there', async () => {
     const check = jest.fn(anyPath);
-    const { files } = await findFiles(path.join(folder, 'a/**/**/*/**/z.md'), check);
+    const { files } = await findFiles(localFiles, path.join(folder, 'a/**/**/*/**/z.md'), check);
     expect(files).toHaveLength(1);
     expect(check).toHaveBeenCalledTimes(3); // The prefix, `a` and `a/b`.
   });
@@ -62,7 +62,9 @@ describe('findFiles', () => {
   });
 
   it('stops at an abort', async () => {
-    await expect(findFiles(folder, anyPath, AbortSignal.abort())).rejects.toMatchObject({ kind: 'unavailable' });
+    await expect(findFiles(localFiles, folder, anyPath, AbortSignal.abort())).rejects.toMatchObject({
+      kind: 'unavailable',
+    });
   });
 
   it('skips the uncommitted files of a job', async () => {
@@ -74,13 +76,13 @@ describe('findFiles', () => {
 
   it('lets a recent file grow', async () => {
     const file = path.join(folder, 'top.md');
-    expect((await findFiles(file, anyPath)).files).toMatchObject([
+    expect((await findFiles(localFiles, file, anyPath)).files).toMatchObject([
       { stamp: await growingFileStamp(file, statSync(file)) },
     ]);
   });
 
   it('knows sizes, of link targets too', async () => {
-    const { files } = await findFiles(path.join(folder, '{link,top}.md'), anyPath);
+    const { files } = await findFiles(localFiles, path.join(folder, '{link,top}.md'), anyPath);
     expect(files.map(({ size }) => size)).toEqual([6, 6]);
   });
 });

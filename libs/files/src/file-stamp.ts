@@ -2,8 +2,9 @@
 import { fstatSync, readSync, type Stats } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { crc32 } from '@synod/runtime';
+import type { FileState } from './file-system';
 
-type FileState = Pick<Stats, 'size' | 'mtimeMs'>;
+type SizeAndTime = Pick<Stats, 'size' | 'mtimeMs'>;
 
 /**
  * Number of bytes to checksum at the end of a file, to distinguish an append from a rewrite. The inode number cannot show the difference,
@@ -13,12 +14,12 @@ const TAIL_BYTES = 4096;
 const NEWLINE = 0x0a;
 
 /** Returns the stamp (fingerprint) of a file that must not change. */
-export function fileStamp({ size, mtimeMs }: FileState): string {
+export function fileStamp({ size, mtimeMs }: SizeAndTime): string {
   return `${size} ${Math.floor(mtimeMs)}`;
 }
 
 /** Returns the stamp (fingerprint) of a file that may grow, such as a log. Reads the end of the file. */
-export async function growingFileStamp(path: Buffer | string, state: FileState): Promise<string> {
+export async function growingFileStamp(path: Buffer | string, state: SizeAndTime): Promise<string> {
   const file = await open(path);
   try {
     const tail = Buffer.alloc(Math.min(state.size, TAIL_BYTES));
@@ -37,7 +38,7 @@ export function stampedSize(stamp: string): number {
  * Checks whether an open file has changed since the job was planned. A file that has only grown counts as intact, unless the planned part
  * ended in the middle of a line.
  */
-export function compareWithStamp(file: number, stamp: string): 'intact' | 'grown-mid-line' | 'changed' {
+export function compareWithStamp(file: number, stamp: string): FileState {
   const [size = 0, mtimeMs, tailChecksum] = stamp.split(' ').map(Number);
   const now = fstatSync(file);
   if (now.size <= size) return now.size === size && Math.floor(now.mtimeMs) === mtimeMs ? 'intact' : 'changed';

@@ -1,9 +1,8 @@
 import { lstat, mkdir, mkdtemp, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
+import { isSystemError, syncFolder } from '@synod/files';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import { isSystemError } from '../waiting';
-import { syncFolder } from './sync-folder';
 
 /** Maximum number of characters that the staging folder's name copies from the output's name. Keeps the name within 255 bytes. */
 const NAME_LENGTH_MAX = 40;

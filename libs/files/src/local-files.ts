@@ -1,0 +1,90 @@
+import { closeSync, fstatSync, fsyncSync, openSync, readSync, type Stats, writeFileSync } from 'node:fs';
+import { readdir, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { compareWithStamp, fileStamp, growingFileStamp, stampedSize } from './file-stamp';
+import type { FileInfo, FileState, FileSystem, Path, Sink, Source } from './file-system';
+import { syncFolder } from './sync-folder';
+
+/** Codes of the errors for a path that leads to nothing. */
+const ABSENT = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENAMETOOLONG'];
+
+/** Files of this machine. Errors are those of `node:fs`. */
+export const localFiles: FileSystem = {
+  async stat(path) {
+    try {
+      const stats = await stat(path);
+      return { kind: kindOf(stats), size: stats.size, modifiedMs: stats.mtimeMs, stamp: fileStamp(stats) };
+    } catch (error) {
+      if (ABSENT.includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
+      throw error;
+    }
+  },
+  async list(folder) {
+    const entries = await readdir(folder, { withFileTypes: true, encoding: 'buffer' });
+    return entries.map((entry) => ({ name: entry.name, kind: entry.isSymbolicLink() ? 'link' : kindOf(entry) }));
+  },
+  growingStamp: (path, { size, modifiedMs }) => growingFileStamp(path, { size, mtimeMs: modifiedMs }),
+  open: async (path, stamp) => new LocalSource(openSync(path, 'r'), stamp),
+  create: (path) => new LocalSink(path),
+};
+
+function kindOf(entry: Pick<Stats, 'isFile' | 'isDirectory'>): FileInfo['kind'] {
+  return entry.isFile() ? 'file' : entry.isDirectory() ? 'folder' : 'other';
+}
+
+/** Local file. Reads are synchronous, because a detour through the thread pool costs more than a read from the page cache. */
+class LocalSource implements Source {
+  readonly size: number;
+
+  constructor(
+    private readonly file: number,
+    private readonly stamp: string | undefined,
+  ) {
+    this.size = stamp ? stampedSize(stamp) : fstatSync(file).size;
+  }
+
+  async read(offset: number, into: Uint8Array): Promise<number> {
+    const wanted = Math.min(into.length, this.size - offset);
+    let filled = 0;
+    while (filled < wanted) {
+      const count = readSync(this.file, into, filled, wanted - filled, offset + filled);
+      if (count === 0) break;
+      filled += count;
+    }
+    return filled;
+  }
+
+  async slice(start: number, end: number): Promise<Buffer<ArrayBuffer>> {
+    const bytes = Buffer.allocUnsafeSlow(Math.max(0, Math.min(end, this.size) - start));
+    return bytes.subarray(0, await this.read(start, bytes));
+  }
+
+  state(): FileState {
+    return this.stamp ? compareWithStamp(this.file, this.stamp) : 'intact';
+  }
+
+  close(): void {
+    closeSync(this.file);
+  }
+}
+
+class LocalSink implements Sink {
+  private readonly file: number;
+
+  constructor(private readonly path: Path) {
+    this.file = openSync(path, 'wx');
+  }
+
+  write(bytes: Uint8Array): void {
+    writeFileSync(this.file, bytes);
+  }
+
+  async finish(): Promise<void> {
+    fsyncSync(this.file);
+    await syncFolder(dirname(this.path.toString()));
+  }
+
+  close(): void {
+    closeSync(this.file);
+  }
+}
