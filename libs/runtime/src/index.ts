@@ -53,6 +53,7 @@ export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder }
 // Functions that all implementations of an interface share.
 export { compareBytes, prefixEnd, successor } from './byte-order';
 export { crc32 } from './crc32';
+export { decodeText, markedEncoding } from './text';
 export { ByteReader, ByteWriter } from './record-bytes';
 export { diskFolderParts, diskNameParts } from './disk-name';
 

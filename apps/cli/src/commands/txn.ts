@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
 import type { Client } from '@synod/client';
-import { SynodError } from '@synod/runtime';
+import { decodeText, SynodError } from '@synod/runtime';
 import { escapeBytes } from '../format';
 import { withClient, withEndpoints, type EndpointOptions } from '../session';
 import { parseScript, type Step } from '../txn-script';
@@ -18,7 +18,8 @@ export function txnCommand(): Command {
       if (file === '-' && process.stdin.isTTY) {
         process.stderr.write('Type lines such as put "a" "1" and get "a". Ctrl-D runs them, Ctrl-C runs nothing.\n');
       }
-      const steps = parseScript(file === '-' ? await text(process.stdin) : await contentOf(file));
+      const bytes = await (file === '-' ? buffer(process.stdin) : contentOf(file));
+      const steps = parseScript(decodeText(bytes, file === '-' ? 'the script' : `the script ${file}`));
       const gets = await withClient(options, (client) => run(client, steps));
       // Print values only after the commit. Values from a run that did not commit may be wrong.
       for (const { key, value } of gets) {
@@ -49,9 +50,9 @@ function run(client: Client, steps: readonly Step[]): Promise<{ key: Buffer; val
   });
 }
 
-async function contentOf(file: string): Promise<string> {
+async function contentOf(file: string): Promise<Buffer> {
   try {
-    return await readFile(file, 'utf8');
+    return await readFile(file);
   } catch (error) {
     throw new SynodError('not-found', `the script ${file} cannot be read: ${(error as Error).message}`);
   }

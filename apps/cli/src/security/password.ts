@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
+import { decodeText } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 
 /** Asks for a password on the terminal, without showing the typed characters. */
@@ -19,8 +20,10 @@ export async function askPassword(prompt: string): Promise<string> {
 /** Reads a new password. Asks twice on a terminal, and otherwise takes the first line of standard input. */
 export async function readNewPassword(user: string): Promise<string> {
   const { isTTY } = process.stdin;
-  const input = isTTY ? await askPassword(`New password of ${user}`) : await text(process.stdin);
-  const [password = ''] = input.split(/\r?\n/);
+  const input = isTTY
+    ? await askPassword(`New password of ${user}`)
+    : decodeText(await buffer(process.stdin), 'the password');
+  const [password = ''] = input.split('\n');
   if (password === '') throw new UsageError('the password is empty; type a password, or send one to standard input');
   if (isTTY && (await askPassword('Repeat the password')) !== password) {
     throw new UsageError('the two passwords differ; nothing was changed');

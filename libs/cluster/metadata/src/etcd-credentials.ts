@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';
+import { decodeText } from '@synod/runtime';
 import type { PasswordCredentials } from './etcd-session';
 
 /** User and password for the coordination store, with the path of the file that contains them. */
@@ -12,7 +13,7 @@ export interface FileCredentials extends PasswordCredentials {
  * @throws {Error} if the file cannot be used; the message describes the problem
  */
 export function readCredentials(file: string): FileCredentials {
-  const [line = ''] = readFileSync(file, 'utf8').split(/\r?\n/);
+  const [line = ''] = decodeText(readFileSync(file), file).split('\n');
   const [user = '', ...rest] = line.split(':');
   if (user === '' || rest.length === 0) throw new Error(`${file} does not begin with user:password`);
   return { file, user, password: rest.join(':') };

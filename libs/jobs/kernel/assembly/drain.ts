@@ -1,7 +1,7 @@
 // Writes the content of the table as blocks. A map task orders the keys by partition only. A reduce task sorts the keys.
 import { BLOCK_BYTES, BlockReader, writePair } from './block';
 import { equal, partitionHash } from './bytes';
-import { Fold, fold, foldsNumbers, looseKeys } from './fold';
+import { Fold, fold, foldsNumbers, looseKeys, numberSize } from './fold';
 import { input, output, Region } from './memory';
 import { prefetch, PREFETCH_COUNT } from './prefetch';
 import { countUpTo, Item, ITEM_BYTES, itemAt, rankFrom, setItem, sortByBytes, sortByRank } from './sort';
@@ -93,7 +93,7 @@ function listValues(newest: Value): void {
   let item = values.renew(size) + size;
   for (let value: Value | null = newest; value != null; value = value.next) {
     item -= ITEM_BYTES;
-    if (foldsNumbers()) setItem(item, changetype<usize>(value), sizeof<f64>(), 1);
+    if (foldsNumbers()) setItem(item, changetype<usize>(value), numberSize(value), 1);
     else setItem(item, value.start, value.size, value.repeats);
   }
   if (size > ITEM_BYTES) sortByBytes(values, scratch);

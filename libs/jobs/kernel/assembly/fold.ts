@@ -30,6 +30,8 @@ class QueuedPair {
   repeats: u32;
 }
 
+/** Must match `NO_REMAINDER` in `../src/block.ts`. */
+const NO_REMAINDER: u32 = 0x80000000;
 const QUEUED_BYTES = u32(offsetof<QueuedPair>());
 const queue = memory.data(PREFETCH_COUNT * QUEUED_BYTES, 16);
 let queueEnd = queue;
@@ -110,7 +112,7 @@ export function foldQueue(): void {
   for (let at = queue; at < end; at += QUEUED_BYTES) {
     const pair = changetype<QueuedPair>(at);
     const values = valuesOf(pair.key, pair.keySize, pair.keyHash);
-    if (foldsNumbers()) foldNumber(values, load<f64>(pair.value));
+    if (foldsNumbers()) foldNumber(values, load<f64>(pair.value), remainderOf(pair));
     else if (repeatsNewest(values, pair)) values.repeats += pair.repeats;
     else prepend(values, pair);
   }
@@ -173,11 +175,30 @@ function prepend(values: Value, pair: QueuedPair): void {
   values.repeats = pair.repeats;
 }
 
-function foldNumber(values: Value, number: f64): void {
-  if (fold == Fold.Sum) addExactly(values, number);
-  else if (values.repeats == 0) values.number = number;
-  else values.number = fold == Fold.Min ? min(values.number, number) : max(values.number, number);
-  values.repeats = 1;
+/** Returns the amount by which a large integer exceeds its float, plus `NO_REMAINDER`. */
+function remainderOf(pair: QueuedPair): u32 {
+  return pair.valueSize > sizeof<f64>() ? load<u32>(pair.value, sizeof<f64>()) : NO_REMAINDER;
+}
+
+/** A minimum or maximum keeps its remainder in `repeats`, directly after the float, as a block does. */
+function foldNumber(values: Value, number: f64, remainder: u32): void {
+  if (fold == Fold.Sum) {
+    addExactly(values, number);
+    if (remainder != NO_REMAINDER) addExactly(values, f64(remainder) - f64(NO_REMAINDER));
+    values.repeats = 1;
+  } else if (values.repeats != 0 && number == values.number) {
+    // Equal floats can still differ in the sign of a zero.
+    values.number = fold == Fold.Min ? min(values.number, number) : max(values.number, number);
+    values.repeats = fold == Fold.Min ? min(values.repeats, remainder) : max(values.repeats, remainder);
+  } else if (values.repeats == 0 || (fold == Fold.Min ? number < values.number : number > values.number)) {
+    values.number = number;
+    values.repeats = remainder;
+  }
+}
+
+/** Returns the size of a folded number in a block. */
+export function numberSize(value: Value): usize {
+  return fold == Fold.Sum || value.repeats == NO_REMAINDER ? sizeof<f64>() : sizeof<f64>() + sizeof<u32>();
 }
 
 /**

@@ -10,10 +10,17 @@ import { MemoryLimitError } from './instance';
  * | 4 | number of times that the pair occurs |
  * | varies | key; absent after `SAME_KEY` |
  * | varies | value; a number is a 64-bit float |
+ *
+ * A bigint is the nearest float, followed by 4 bytes: the remainder plus `NO_REMAINDER`.
  */
 export const HEADER_BYTES = 12;
 /** Marks a pair with the same key as the previous pair of the block. */
 export const SAME_KEY = -1;
+
+/** Offset that makes the remainder of a bigint positive. */
+export const NO_REMAINDER = 2 ** 31;
+/** Bound on the magnitude of a bigint, below which its remainder fits into 4 bytes. */
+export const BIGINT_BOUND = 2 ** 80;
 
 /** Limit on the size of a block. Only a single record with a huge output can reach the limit. */
 const BLOCK_BYTES_MAX = 512 * 1024 * 1024;
@@ -43,18 +50,19 @@ export class BlockWriter {
    * Appends a pair with a numeric value, for `sum`, `min` and `max`.
    * @throws {RangeError} if the number is NaN or too large
    */
-  addNumber(key: string | Uint8Array, value: number): void {
+  addNumber(key: string | Uint8Array, value: number | bigint): void {
     const keyEnd = this.put(this.size + HEADER_BYTES, key);
     this.endPair(keyEnd, this.putNumber(keyEnd, value));
   }
 
   /** Appends a pair whose key is a range of `bytes`. Only the folds `sum`, `min` and `max` take a number. */
-  addSlice(bytes: Uint8Array, start: number, end: number, value: string | Uint8Array | number): void {
+  addSlice(bytes: Uint8Array, start: number, end: number, value: string | Uint8Array | number | bigint): void {
     if (start !== start >>> 0 || end !== end >>> 0 || start > end || end > bytes.length) {
       throw new RangeError(`${start} to ${end} is not a range within ${bytes.length} bytes`);
     }
     const keyEnd = this.putBytes(this.size + HEADER_BYTES, bytes, start, end);
-    this.endPair(keyEnd, typeof value === 'number' ? this.putNumber(keyEnd, value) : this.put(keyEnd, value));
+    const numeric = typeof value === 'number' || typeof value === 'bigint';
+    this.endPair(keyEnd, numeric ? this.putNumber(keyEnd, value) : this.put(keyEnd, value));
   }
 
   /** Returns the block, and starts an empty block. The bytes are valid until the next pair is added. */
@@ -106,13 +114,27 @@ export class BlockWriter {
     return at + size;
   }
 
-  private putNumber(at: number, value: number): number {
+  private putNumber(at: number, value: number | bigint): number {
+    if (typeof value === 'bigint') return this.putBigint(at, value);
     if (!(Math.abs(value) <= NUMBER_MAX)) {
       throw new RangeError(`sum, min and max need a number between -${NUMBER_MAX} and ${NUMBER_MAX}, not ${value}`);
     }
     this.reserve(at + 8);
     this.view.setFloat64(at, value, true);
     return at + 8;
+  }
+
+  private putBigint(at: number, value: bigint): number {
+    const nearest = Number(value);
+    if (Math.abs(nearest) >= BIGINT_BOUND) {
+      throw new RangeError(
+        `sum, min and max need a bigint between -2^80 and 2^80, not ${value}; write a reduce function`,
+      );
+    }
+    this.reserve(at + 12);
+    this.view.setFloat64(at, nearest, true);
+    this.view.setUint32(at + 8, Number(value - BigInt(nearest)) + NO_REMAINDER, true);
+    return at + 12;
   }
 
   private reserve(size: number): Buffer {

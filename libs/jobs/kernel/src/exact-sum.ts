@@ -1,8 +1,22 @@
+/** Returns the sum of numbers. A whole sum that is no safe integer and lies within `±bound` is a bigint; any other sum is rounded once. */
+export function exactTotal(numbers: readonly number[], bound: number): number | bigint {
+  const rounded = numbers.length === 2 ? numbers[0]! + numbers[1]! : exactSum(numbers);
+  if (Math.abs(rounded) <= Number.MAX_SAFE_INTEGER || Math.abs(rounded) >= bound) return rounded;
+  const rest = [...numbers];
+  let total = 0n;
+  for (let part = rounded; part !== 0; part = exactSum(rest)) {
+    if (!Number.isInteger(part)) return rounded;
+    total += BigInt(part);
+    rest.push(-part);
+  }
+  return total;
+}
+
 /**
  * Adds numbers exactly, and rounds only the total. The result does not depend on the order of the numbers.
  * Source: Shewchuk, "Adaptive Precision Floating-Point Arithmetic", 1997, §2.4; the final rounding follows Python's `math.fsum`.
  */
-export function exactSum(numbers: readonly number[]): number {
+function exactSum(numbers: readonly number[]): number {
   // The terms ascend in magnitude, and their bits do not overlap.
   const terms: number[] = [];
   for (let carry of numbers) {

@@ -1,5 +1,5 @@
-import { HEADER_BYTES, SAME_KEY } from './block';
-import { exactSum } from './exact-sum';
+import { BIGINT_BOUND, HEADER_BYTES, NO_REMAINDER, SAME_KEY } from './block';
+import { exactTotal } from './exact-sum';
 import type { Fold } from './table';
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
@@ -69,19 +69,28 @@ export class Groups {
     };
   }
 
-  /** Returns the sum, minimum or maximum of the current key's values. For other folds, returns the number of values. */
-  number(): number {
+  /**
+   * Returns the sum, minimum or maximum of the current key's values. For other folds, returns the number of values. An integer beyond
+   * ±(2^53 - 1) is a bigint, unless it is far beyond the range of the bigints that a block can hold.
+   */
+  number(): number | bigint {
     const { fold, pairs } = this;
     if (fold !== 'sum' && fold !== 'min' && fold !== 'max') {
       while (this.nextValue());
       return this.pairs - pairs;
     }
-    const numbers: number[] = [];
-    while (this.nextValue()) numbers.push(this.block.readDoubleLE(this.valueStart));
+    const terms: number[] = [];
+    const sign = fold === 'min' ? -1 : 1;
+    while (this.nextValue()) {
+      const { block, valueStart } = this;
+      const number = block.readDoubleLE(valueStart);
+      const remainder = this.at - valueStart > 8 ? block.readUInt32LE(valueStart + 8) - NO_REMAINDER : 0;
+      if (fold === 'sum' || terms.length === 0) terms.push(number, remainder);
+      else if (sign * (number - terms[0]! || remainder - terms[1]!) > 0) terms.splice(0, 2, number, remainder);
+    }
     // The number of terms depends on rounding errors and spills.
     this.pairs = pairs + 1;
-    if (numbers.length === 1) return numbers[0]!;
-    return fold === 'min' || fold === 'max' ? numbers.reduce((a, b) => Math[fold](a, b)) : exactSum(numbers);
+    return exactTotal(terms, fold === 'sum' ? BIGINT_BOUND * 2 ** 40 : BIGINT_BOUND);
   }
 
   private nextValue(): boolean {

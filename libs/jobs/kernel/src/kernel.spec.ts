@@ -105,7 +105,7 @@ describe('the kernel agrees with its twin', () => {
     fc.assert(
       fc.property(runsOf(pairsOf(number, stringOf(['k'], 12))), (runs) => {
         const results = twin.groups(runs.flat()).map(([key, numbers]) => [key, expected(numbers)]);
-        expect(read(merged(fold, runs), fold, (groups) => groups.number())).toEqual(results);
+        expect(read(merged(fold, runs), fold, (groups) => Number(groups.number()))).toEqual(results);
       }),
       { numRuns: 40, examples: [[[[2 ** 53, 1, 2 ** -60].map((tie): Pair<number> => ['k', tie])]]] },
     );

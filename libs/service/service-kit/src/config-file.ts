@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isMap, isNode, LineCounter, parseDocument } from 'yaml';
+import { decodeText } from '@synod/runtime';
 import { UsageError } from './usage-error';
 
 /** Maximum number of lines to test when locating a syntax error. Each test parses the file once. */
@@ -67,7 +68,7 @@ function wrongLine(text: string, reported: number): number {
 
 function contentOf(path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return decodeText(readFileSync(path), 'it');
   } catch (error) {
     throw new UsageError(`the configuration file ${path} cannot be read: ${(error as Error).message}`);
   }

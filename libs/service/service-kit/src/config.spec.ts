@@ -105,6 +105,15 @@ describe('loadConfig', () => {
     expect(load([...needed, ...argv])).toMatchObject(addresses);
   });
 
+  it.each([
+    ['CR line ends', Buffer.from('# A comment.\rlogLevel: info\rslots: 3\r')],
+    ['UTF-16', Buffer.from('\ufefflogLevel: info\r\nslots: 3\r\n', 'utf16le')],
+  ])('a file with %s has the same settings', (_name, bytes) => {
+    const config = file('');
+    writeFileSync(config, bytes);
+    expect(load([...needed, '--config', config])).toMatchObject({ slots: 3 });
+  });
+
   it('--version prints the release, whatever else is given', () => {
     const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly version: string };
     for (const argv of [['--version'], [...needed, '--version']]) {

@@ -1,8 +1,8 @@
 /** Key of a pair. A number becomes its decimal text. */
-export type Key = string | number | Uint8Array;
+export type Key = string | number | bigint | Uint8Array;
 
-/** Value of a pair. Strings and bytes stay unchanged, and all other values become JSON text. */
-export type Value = string | number | boolean | object | null;
+/** Value of a pair. Strings and bytes stay unchanged, and all other values become JSON text, in which a bigint keeps all its digits. */
+export type Value = string | number | bigint | boolean | object | null;
 
 /** Emits a key-value pair. Bytes are copied immediately. */
 export type Emit = (key: Key, value: Value) => void;

@@ -96,7 +96,7 @@ function joiner(): (blocks: readonly Block[]) => Buffer {
  * @param layout line format to use if the output is a text file
  * @param valueOf computes a key's result if the output is not a text file
  */
-function reduceTo(layout: Layout, valueOf: (group: Groups) => string | number): MapReduceProgram['reduce'] {
+function reduceTo(layout: Layout, valueOf: (group: Groups) => string | number | bigint): MapReduceProgram['reduce'] {
   return async (sorter, results, attempt) => {
     if (!results.takesLines) {
       const groups = sorter.groups();

@@ -1,8 +1,9 @@
+import { stringifyJson } from '../input/exact-json';
 import type { Results } from '../output/results';
 import { badInput } from '../tasks/failure';
 
 /** Adds a result of a built-in program. Fails the job if the output cannot hold the pair. In JSON, invalid UTF-8 in a value is replaced. */
-export function addResult(results: Results, key: Buffer, value: Buffer | string | number): void {
+export function addResult(results: Results, key: Buffer, value: Buffer | string | number | bigint): void {
   const bytes =
     results.format === 'jsonl' ? asJson(value) : typeof value === 'object' ? value : Buffer.from(String(value));
   const refusal = results.refusal(key, bytes);
@@ -11,6 +12,6 @@ export function addResult(results: Results, key: Buffer, value: Buffer | string 
   results.add(key, bytes);
 }
 
-function asJson(value: Buffer | string | number): Buffer {
-  return Buffer.from(JSON.stringify(typeof value === 'object' ? value.toString() : value));
+function asJson(value: Buffer | string | number | bigint): Buffer {
+  return Buffer.from(stringifyJson(typeof value === 'object' ? value.toString() : value)!);
 }

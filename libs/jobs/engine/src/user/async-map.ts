@@ -156,7 +156,8 @@ class WaitingCall extends Call {
 
   protected override add(key: string | Uint8Array, value: Encoded): void {
     this.pairs.push([copied(key), copied(value)]);
-    this.pairBytes += key.length + (typeof value === 'number' ? 0 : value.length) + PAIR_OVERHEAD_BYTES;
+    this.pairBytes +=
+      key.length + (typeof value === 'string' || typeof value === 'object' ? value.length : 0) + PAIR_OVERHEAD_BYTES;
   }
 }
 

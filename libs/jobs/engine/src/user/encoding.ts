@@ -1,8 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { inspect, types } from 'node:util';
+import { stringifyJson } from '../input/exact-json';
 
 /** Emitted value in the form that the next stage stores. */
-export type Encoded = string | number | Uint8Array;
+export type Encoded = string | number | bigint | Uint8Array;
 
 /**
  * Converts an emitted value into the form that the next stage stores.
@@ -17,8 +18,8 @@ export function asKey(key: unknown): string | Uint8Array {
   throw new TypeError(`emit needs a string, a number or bytes as key, not ${shown(key)}`);
 }
 
-export function asNumber(value: unknown): number {
-  if (typeof value === 'number') return value;
+export function asNumber(value: unknown): number | bigint {
+  if (typeof value === 'number' || typeof value === 'bigint') return value;
   throw new TypeError(`sum, min and max need a number as value, not ${shown(value)}`);
 }
 
@@ -33,7 +34,7 @@ export function asTextOrBytes(value: unknown): string | Uint8Array {
 }
 
 export function asJson(value: unknown): string {
-  const json = JSON.stringify(types.isUint8Array(value) ? strictText(value) : value) as string | undefined;
+  const json = stringifyJson(types.isUint8Array(value) ? strictText(value) : value);
   if (json === undefined) throw notJson('', value);
   // A replacer is slow, so only a text with a trace of a loss gets the second pass.
   if (json.includes('{}') || json.includes('null')) JSON.stringify(value, refuseLoss);
@@ -42,10 +43,11 @@ export function asJson(value: unknown): string {
 
 /** Throws for a value that JSON silently turns into `null` or `{}`, such as NaN, a set or a promise. */
 function refuseLoss(field: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return 0;
   if (typeof value === 'number' && !Number.isFinite(value)) throw notJson(field, value);
   if (typeof value !== 'object' || Array.isArray(value)) return value;
   const ordinary = Object.prototype.toString.call(value) === '[object Object]';
-  if (!ordinary && JSON.stringify(value) === '{}') throw notJson(field, value);
+  if (!ordinary && stringifyJson(value) === '{}') throw notJson(field, value);
   return value;
 }
 

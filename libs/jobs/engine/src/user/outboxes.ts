@@ -48,7 +48,7 @@ export class ShuffleOutbox implements Outbox {
   }
 
   add(key: string | Uint8Array, value: Encoded): void {
-    if (typeof value === 'number') this.collector.pairs.addNumber(key, value);
+    if (typeof value === 'number' || typeof value === 'bigint') this.collector.pairs.addNumber(key, value);
     else this.collector.pairs.add(key, value);
   }
 

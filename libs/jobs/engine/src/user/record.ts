@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Count, Emit, JobRecord } from '../api/job';
 import { csvFields } from '../input/csv';
+import { parseJson } from '../input/exact-json';
 import type { JobSettings } from '../settings/settings';
 import type { Call } from './call';
 import type { RecordSpan } from './subjects';
@@ -25,8 +26,7 @@ export class LazyRecord implements JobRecord {
   }
 
   get data(): unknown {
-    return (this.parsed ??=
-      this.span.block.document.format === 'csv' ? this.parseRow() : (JSON.parse(this.value) as unknown));
+    return (this.parsed ??= this.span.block.document.format === 'csv' ? this.parseRow() : parseJson(this.value));
   }
 
   get key(): string {
