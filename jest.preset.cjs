@@ -9,7 +9,9 @@ module.exports = {
   roots: ['<rootDir>/apps', '<rootDir>/libs', '<rootDir>/tools'],
   maxWorkers: 2,
   setupFilesAfterEnv: ['<rootDir>/tools/test/equal-buffers.cjs'],
-  transform: { '^.+\\.ts$|/tools/.+\\.mjs$': '<rootDir>/tools/build/jest-transform.cjs' },
+  transform: { '^.+\\.ts$|/tools/.+\\.mjs$|/hyparquet[a-z-]*/.+\\.js$': '<rootDir>/tools/build/jest-transform.cjs' },
+  // These packages exist only as ES modules.
+  transformIgnorePatterns: ['/node_modules/(?!hyparquet)'],
   moduleNameMapper: Object.fromEntries([
     ...Object.entries(paths).map(([name, [file]]) => [`^${name}$`, file.replace('.', '<rootDir>')]),
     // The playground loads its stages with `import()`, for which TypeScript demands the name of the compiled file.

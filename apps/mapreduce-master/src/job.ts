@@ -1,4 +1,4 @@
-import type { JobSettings } from '@synod/engine';
+import { type JobSettings, settingsFor } from '@synod/engine';
 import type { mapreduceV1 } from '@synod/messages';
 
 /** Bytes encoded as base64, so that they can be stored in JSON. The protobuf encoder accepts the same form. */
@@ -21,10 +21,13 @@ interface StorePrefix {
   readonly prefix: Base64;
 }
 
+/** Place of one input. */
+export type Place = { readonly kind: 'files'; readonly glob: string } | StorePrefix;
+
 /** A client's validated description of a job. All paths are absolute. */
 export interface JobSpec {
   readonly program: Program;
-  readonly input: { readonly kind: 'files'; readonly glob: string } | StorePrefix;
+  readonly input: Place | { readonly kind: 'named'; readonly places: Readonly<Record<string, Place>> };
   readonly output: { readonly kind: 'folder'; readonly path: string } | StorePrefix;
   readonly settings: JobSettings;
   /** Number of reduce tasks. By default, it is derived from the size of the map outputs. */
@@ -40,7 +43,7 @@ export interface AcceptedJob extends JobSpec {
   readonly requestId: string;
   /** Secret token that gives the job its owner's permissions; present only in a secure cluster. */
   readonly token: string | undefined;
-  /** Timestamp at which the job reads the store, in decimal; absent if the job reads files. */
+  /** Timestamp at which the job reads the store, in decimal; absent if the job reads only files. */
   readonly readTs: string | undefined;
   /** Number of input files. */
   readonly documents: number;
@@ -49,7 +52,7 @@ export interface AcceptedJob extends JobSpec {
 }
 
 /** Input of one map task, in the form of the message to the worker. Bytes are `Base64`. */
-export type Split = Pick<mapreduceV1.RunMap, 'files' | 'store'>;
+export type Split = Pick<mapreduceV1.RunMap, 'files' | 'store' | 'source'>;
 
 /** A split and its estimated size. */
 export interface SizedSplit {
@@ -63,6 +66,24 @@ export interface JobPayloads {
   /** Splits of the input, and the boundary keys between range partitions. Hash partitioning has no boundaries. */
   readonly input: { readonly splits: readonly Split[]; readonly boundaries: readonly Base64[] };
   readonly record: mapreduceV1.BadRecord__Output;
+}
+
+/** One input of a job. */
+export interface Source {
+  /** Empty unless the job has named inputs. */
+  readonly name: string;
+  readonly input: Place;
+  readonly settings: JobSettings;
+}
+
+export function sourcesOf({ input, settings }: JobSpec): Source[] {
+  const places = input.kind === 'named' ? Object.entries(input.places) : [['', input] as const];
+  return places.map(([name, place]) => ({ name, input: place, settings: settingsFor(settings, name) }));
+}
+
+/** Returns the prefixes of a job's inputs in the store. */
+export function inputPrefixes(spec: JobSpec): Buffer[] {
+  return sourcesOf(spec).flatMap(({ input }) => (input.kind === 'store' ? [bytesOf(input.prefix)] : []));
 }
 
 export function bytesOf(text: Base64): Buffer {

@@ -1,4 +1,6 @@
 import { availableParallelism } from 'node:os';
+import { z } from 'zod';
+import { PASSED_VARIABLES } from '@synod/engine';
 import { credentialsSetting } from '@synod/metadata';
 import {
   addressesSetting,
@@ -26,6 +28,18 @@ const SETTINGS = {
     default: Math.min(2, availableParallelism()),
   }),
   executorHeapMb: countSetting('JavaScript heap of an executor', { min: 64, max: 65_536, default: 512 }),
+  passEnv: z
+    .union([z.string(), z.array(z.string())], { error: 'names of variables are wanted, NAME,NAME,…' })
+    .transform((given) => (typeof given === 'string' ? given.split(',').map((name) => name.trim()) : given))
+    .refine(
+      (names) => names.every((name) => /^([A-Za-z_]\w*)?$/.test(name)),
+      'write only the names of variables, NAME,NAME,…',
+    )
+    .transform((names) => names.flatMap((name) => (name === 'default' ? PASSED_VARIABLES : [name])))
+    .prefault('default')
+    .describe(
+      'environment variables that jobs see; "default" stands for TZ, NODE_EXTRA_CA_CERTS and the proxy settings',
+    ),
   noProgressMs: countSetting('an attempt that shows no progress for so long is killed', {
     min: 1_000,
     max: 86_400_000,

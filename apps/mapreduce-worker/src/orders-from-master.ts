@@ -1,4 +1,11 @@
-import { type BuiltInName, type OutputOrder, parseSettings, type ProgramOrder, type SplitOrder } from '@synod/engine';
+import {
+  type BuiltInName,
+  type OutputOrder,
+  parseSettings,
+  type ProgramOrder,
+  settingsFor,
+  type SplitOrder,
+} from '@synod/engine';
 import { type mapreduceV1, required } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { MapOutputs } from './map-outputs';
@@ -42,7 +49,9 @@ export function orderOf(task: Task, { bundle, runFile, outputs }: TaskFiles): Ta
   const partitions = task.boundaries.length > 0 ? task.boundaries : program.partitions;
   const shuffle = { kind: 'shuffle', partitions, runFile, inlineBytes: outputs.inlineBytes } as const;
   const output = partitions === 0 ? resultsOrder(task, program) : shuffle;
-  return { ...common, kind: 'map', split: splitOrder(task), output };
+  const { source } = task;
+  const input = { source, settings: settingsFor(common.settings, source), split: splitOrder(task) };
+  return { ...common, ...input, kind: 'map', lookupTs: BigInt(task.lookupTs) || undefined, output };
 }
 
 function programOrder({ builtIn }: mapreduceV1.JobProgram__Output, bundle: string | undefined): ProgramOrder {

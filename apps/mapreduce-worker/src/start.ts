@@ -1,3 +1,4 @@
+import { passedVariables } from '@synod/engine';
 import { randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -83,6 +84,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     credentialsFile: config.consensusCredentials?.file,
     certsDir,
     heapMb,
+    environment: passedVariables(config.passEnv, process.env),
     slots,
     noProgressMs,
     scratch,

@@ -5,7 +5,9 @@ import { parseSize } from '../units';
 
 /** Flags that describe a job. */
 export interface JobFlags {
-  readonly input?: string;
+  readonly input?: readonly string[];
+  readonly param?: readonly string[];
+  readonly sideFile?: readonly string[];
   readonly output?: string;
   readonly reducers?: number;
   readonly splitSize?: number;
@@ -22,7 +24,13 @@ export function withJobArguments(command: Command): Command {
       if (args.length > 1)
         throw new UsageError(`unexpected argument ${args[1]}; put a glob in quotes, as in --input '*.txt'`);
     })
-    .option('--input <glob>', "files, a folder, or store:PREFIX (default: the job's own)")
+    .option(
+      '--input <glob>',
+      "files, a folder, or store:PREFIX; NAME=… for a named input (default: the job's own)",
+      collect,
+    )
+    .option('--param <name=value>', 'value of a parameter that the job declares; may be repeated', collect)
+    .option('--side-file <name=path>', "file for a side file that the job declares (default: the job's own)", collect)
     .option('--output <place>', "a new folder, or store:PREFIX (default: the job's own)")
     .option('--reducers <count>', 'number of reduce tasks and output files (default: by size)', parseCount)
     .option('--split-size <size>', 'input for one map task, such as 16MiB (default: by size)', parseSize)
@@ -34,12 +42,13 @@ export function withJobArguments(command: Command): Command {
 
 /** Checks the arguments, and loads the program. Needs no cluster. */
 export async function requestOf(name: string, flags: JobFlags): Promise<JobRequest> {
-  const { input, output, reducers, splitSize, pattern, words } = flags;
+  const { output, reducers, splitSize, pattern, words } = flags;
   const program = await loadProgram(name).catch((error: Error) => {
     // A name without an extension is a mistyped built-in program.
     throw name.includes('.') ? error : new UsageError(error.message);
   });
-  for (const place of ['input', 'output'] as const) {
+  const named = typeof program !== 'string' && program.inputs !== undefined;
+  for (const place of named ? (['output'] as const) : (['input', 'output'] as const)) {
     if (flags[place] === undefined && (typeof program === 'string' || program[place] === undefined))
       throw new UsageError(`${name} names no ${place}; add --${place}`);
   }
@@ -48,7 +57,29 @@ export async function requestOf(name: string, flags: JobFlags): Promise<JobReque
   if (program !== 'wordcount' && program !== 'index' && words !== undefined)
     throw new UsageError('--words is only for wordcount and index');
   const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
-  return { program, input, output, reducers, splitBytes: splitSize, settings };
+  const input = named ? { inputs: byName('--input', flags.input) } : { input: flags.input?.at(-1) };
+  const choices = { params: byName('--param', flags.param), sideFiles: byName('--side-file', flags.sideFile) };
+  return { program, ...input, ...choices, output, reducers, splitBytes: splitSize, settings };
+}
+
+function collect(text: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, text];
+}
+
+/** Parses the values of a flag that have the form `NAME=VALUE`. */
+function byName(flag: string, texts: readonly string[] = []): Record<string, string> {
+  const values = new Map<string, string>();
+  for (const [name, value] of texts.map((text) => splitAtName(flag, text))) {
+    if (values.has(name)) throw new UsageError(`${flag} names ${name} twice`);
+    values.set(name, value);
+  }
+  return Object.fromEntries(values);
+}
+
+function splitAtName(flag: string, text: string): [name: string, value: string] {
+  const at = text.indexOf('=');
+  if (at < 1) throw new UsageError(`${flag} ${text} has no name; write ${flag} NAME=${text}`);
+  return [text.slice(0, at), text.slice(at + 1)];
 }
 
 function parseCount(text: string): number {

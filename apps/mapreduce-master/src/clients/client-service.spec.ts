@@ -34,6 +34,7 @@ describe('a job as it was asked for', () => {
     splitBytes: '0',
     storeOutput: null,
     settings: '',
+    inputs: [] as never[],
   } as const;
 
   it('has its defaults', () => {
@@ -58,10 +59,13 @@ describe('a job as it was asked for', () => {
     [{ ...spec, files: { glob: 'in/*' } }, 'files.glob "in/*" is not an absolute path'],
     [{ ...spec, reducers: 5_000 }, 'reducers 5000 is above 4096'],
     [{ ...spec, builtIn: 'BUILT_IN_PROGRAM_UNSPECIFIED' as const }, 'program is missing: built_in or user'],
-    [{ ...spec, program: 'user' as const, user: { name: 'x', bundle: Buffer.alloc(0) } }, 'user.bundle is empty'],
     [
-      { ...spec, program: 'user' as const, user: { name: 'x', bundle: Buffer.alloc(4_000_000) } },
-      'user.bundle has 4000000 bytes, more than 3145728; leave large data out of it',
+      { ...spec, program: 'user' as const, user: { name: 'x', bundle: Buffer.alloc(0), sideFiles: [] } },
+      'user.bundle is empty',
+    ],
+    [
+      { ...spec, program: 'user' as const, user: { name: 'x', bundle: Buffer.alloc(9_000_000), sideFiles: [] } },
+      'user.bundle has 9000000 bytes, more than 8388608; leave large data out of it',
     ],
   ])('is refused naming the field', (wrong, message) => {
     expect(() => jobSpecOf(wrong)).toThrow(expect.objectContaining({ kind: 'invalid-argument', message }) as Error);

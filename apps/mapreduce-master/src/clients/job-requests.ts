@@ -3,11 +3,11 @@ import type { JobId, JobView } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
 import { prefixEnd, type Random, SynodError } from '@synod/runtime';
 import type { JobFolders } from '../files/job-folders';
-import { bytesOf, type JobPayloads, type JobSpec } from '../job';
+import { bytesOf, inputPrefixes, type JobPayloads, type JobSpec } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Leader } from '../leader/leader';
 import type { WorkerSessions } from '../workers/worker-sessions';
-import { jobSpecOf } from './job-spec';
+import { bundleOf, jobSpecOf } from './job-spec';
 import { jobMessage, taskMessage } from './job-view';
 
 const REQUEST_ID_LENGTH_MAX = 128;
@@ -40,7 +40,8 @@ export class JobRequests {
   ) {}
 
   async submit({ requestId, spec }: mapreduceV1.SubmitJobRequest__Output): Promise<mapreduceV1.SubmitJobResponse> {
-    return { jobId: await this.start(requestId, jobSpecOf(spec), spec?.user?.bundle) };
+    const bundle = bundleOf(spec?.user);
+    return { jobId: await this.start(requestId, jobSpecOf(spec, bundle), bundle) };
   }
 
   async retry({ requestId, jobId }: mapreduceV1.RetryJobRequest__Output): Promise<mapreduceV1.RetryJobResponse> {
@@ -125,10 +126,7 @@ export class JobRequests {
       throw new SynodError('invalid-argument', `request_id is longer than ${REQUEST_ID_LENGTH_MAX} characters`);
     }
     const { permit, parts } = this;
-    if (spec.input.kind === 'store') {
-      const prefix = bytesOf(spec.input.prefix);
-      permit.checkScan(prefix, prefixEnd(prefix) ?? Buffer.alloc(0));
-    }
+    for (const prefix of inputPrefixes(spec)) permit.checkScan(prefix, prefixEnd(prefix) ?? Buffer.alloc(0));
     if (spec.output.kind === 'store') permit.checkKey('write', bytesOf(spec.output.prefix));
     const owner = permit.user?.name ?? '';
     const checkPath = await parts.folders.checkFor(owner, permit.user && permit);

@@ -1,13 +1,16 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
-import { BUNDLE_BYTES_MAX, type JobSettings, parseSettings } from '@synod/engine';
+import { BUNDLE_BYTES_MAX, type JobSettings, parseSettings, unknownSource, withSideFiles } from '@synod/engine';
 import { KEY_BYTES_MAX, type mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import { type Base64, BUILT_IN_PROGRAMS, type JobSpec, type Program } from '../job';
+import { type Base64, BUILT_IN_PROGRAMS, type JobSpec, type Place, type Program } from '../job';
 import { PARTITIONS_MAX } from '../planning/sizes';
 
 const NAME_LENGTH_MAX = 255;
-const SETTINGS_LENGTH_MAX = 8_192;
+const SETTINGS_LENGTH_MAX = 16_384;
+const INPUTS_MAX = 32;
+/** Settings that only a user program can obey. */
+const USER_SETTINGS = ['inputs', 'params', 'sideFiles', 'lookups', 'outputTable'] as const;
 /** Maximum length of a path or glob, as in Linux. */
 const PATH_LENGTH_MAX = 4_096;
 
@@ -15,39 +18,62 @@ const PATH_LENGTH_MAX = 4_096;
  * Checks a job request and converts it.
  * @throws {SynodError} `invalid-argument` if a field is invalid; the message names the field
  */
-export function jobSpecOf(spec: mapreduceV1.JobSpec__Output | null): JobSpec {
+export function jobSpecOf(spec: mapreduceV1.JobSpec__Output | null, bundle = bundleOf(spec?.user)): JobSpec {
   if (spec === null) throw invalid('spec is missing');
   const splitBytes = Number(spec.splitBytes);
   if (splitBytes > 2 ** 40) throw invalid(`the split size of ${splitBytes} bytes is above 1 TiB`);
   if (spec.reducers > PARTITIONS_MAX) throw invalid(`reducers ${spec.reducers} is above ${PARTITIONS_MAX}`);
-  const program = programOf(spec);
+  const program = programOf(spec, bundle);
+  const input = inputsOf(spec);
   return {
     program,
-    input: inputOf(spec),
+    input,
     output: outputOf(spec),
-    settings: settingsOf(spec.settings, program),
+    settings: settingsOf(spec, program, input),
     reducers: spec.reducers === 0 ? undefined : spec.reducers,
     splitBytes: splitBytes === 0 ? undefined : splitBytes,
   };
 }
 
-function settingsOf(json: string, program: Program): JobSettings {
-  if (json.length > SETTINGS_LENGTH_MAX) throw invalid(`settings is longer than ${SETTINGS_LENGTH_MAX} characters`);
-  const settings = parseSettings(json);
-  if (program.kind === 'user') return settings;
+/**
+ * Returns the code of a user program together with its side files.
+ * @throws {SynodError} `invalid-argument` if either is too large
+ */
+export function bundleOf(user: mapreduceV1.UserProgram__Output | null | undefined): Buffer | undefined {
+  if (!user) return undefined;
+  const { bundle, sideFiles } = user;
+  if (bundle.length === 0) throw invalid('user.bundle is empty');
+  if (bundle.length > BUNDLE_BYTES_MAX)
+    throw invalid(`user.bundle has ${bundle.length} bytes, more than ${BUNDLE_BYTES_MAX}; leave large data out of it`);
+  for (const { fileName } of sideFiles) {
+    if (!/^[^/\0]+$/.test(fileName) || /^\.\.?$/.test(fileName) || Buffer.byteLength(fileName) > NAME_LENGTH_MAX)
+      throw invalid(`user.side_files: ${JSON.stringify(fileName.slice(0, NAME_LENGTH_MAX))} is not the name of a file`);
+  }
+  return withSideFiles(bundle, sideFiles);
+}
+
+function settingsOf(spec: mapreduceV1.JobSpec__Output, program: Program, input: JobSpec['input']): JobSettings {
+  if (spec.settings.length > SETTINGS_LENGTH_MAX)
+    throw invalid(`settings is longer than ${SETTINGS_LENGTH_MAX} characters; put a large parameter into a side file`);
+  const settings = parseSettings(spec.settings);
+  const names = input.kind === 'named' ? Object.keys(input.places) : [];
+  const unknown = Object.keys(settings.inputs ?? {}).find((name) => !names.includes(name));
+  if (unknown !== undefined) throw unknownSource(unknown, names);
+  if (program.kind === 'user') {
+    const sideFiles = spec.user?.sideFiles.length === 0 ? undefined : true;
+    const inputs =
+      names.length === 0 ? undefined : { ...Object.fromEntries(names.map((name) => [name, {}])), ...settings.inputs };
+    return parseSettings(JSON.stringify({ ...settings, sideFiles, inputs }));
+  }
+  const unusable = names.length > 0 ? 'inputs' : USER_SETTINGS.find((name) => name in settings);
+  if (unusable !== undefined) throw invalid(`a built-in program takes no ${unusable}`);
   if (program.name === 'grep' && settings.pattern === undefined) throw invalid('grep needs a pattern');
   return { ...settings, mapOnly: program.name === 'grep' };
 }
 
-function programOf(spec: mapreduceV1.JobSpec__Output): Program {
-  if (spec.program === 'user' && spec.user) {
-    const { name, bundle } = spec.user;
-    if (bundle.length === 0) throw invalid('user.bundle is empty');
-    if (bundle.length > BUNDLE_BYTES_MAX) {
-      throw invalid(
-        `user.bundle has ${bundle.length} bytes, more than ${BUNDLE_BYTES_MAX}; leave large data out of it`,
-      );
-    }
+function programOf(spec: mapreduceV1.JobSpec__Output, bundle: Buffer | undefined): Program {
+  if (spec.program === 'user' && spec.user && bundle) {
+    const { name } = spec.user;
     return {
       kind: 'user',
       name: name === '' ? 'user' : name.slice(0, NAME_LENGTH_MAX),
@@ -60,7 +86,17 @@ function programOf(spec: mapreduceV1.JobSpec__Output): Program {
   throw invalid('program is missing: built_in or user');
 }
 
-function inputOf(spec: mapreduceV1.JobSpec__Output): JobSpec['input'] {
+function inputsOf(spec: mapreduceV1.JobSpec__Output): JobSpec['input'] {
+  const { inputs } = spec;
+  if (inputs.length === 0) return inputOf(spec);
+  if (spec.input !== undefined) throw invalid(`inputs and ${spec.input} are both set; choose one`);
+  if (inputs.length > INPUTS_MAX) throw invalid(`a job may have at most ${INPUTS_MAX} inputs`);
+  const places = Object.fromEntries(inputs.map((input) => [input.name, inputOf(input)]));
+  if (Object.keys(places).length < inputs.length) throw invalid('two inputs have the same name');
+  return { kind: 'named', places };
+}
+
+function inputOf(spec: Omit<mapreduceV1.NamedInput__Output, 'name'>): Place {
   if (spec.input === 'store' && spec.store) return { kind: 'store', prefix: prefixOf('store', spec.store) };
   if (spec.input !== 'files' || !spec.files) throw invalid('input is missing: files or store');
   const { glob } = spec.files;

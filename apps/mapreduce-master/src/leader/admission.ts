@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
-import { findFiles, OutputFolder, type PathCheck } from '@synod/engine';
+import { OutputFolder, type PathCheck } from '@synod/engine';
 import type { JobId } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import type { AcceptedJob, JobSpec } from '../job';
-import { isQuickToPlan, journalBytes, type Plan, planFiles } from '../planning/job-plan';
+import { type AcceptedJob, inputPrefixes, type JobSpec } from '../job';
+import { findInputs, isQuickToPlan, journalBytes, type Plan, planJob } from '../planning/job-plan';
 import type { Bundles } from './bundles';
 import { jobError } from './job-error';
 import type { ResourcePorts } from './job-resources';
@@ -104,18 +104,16 @@ export class Admission {
   }
 
   private async prepare(id: JobId, { spec, owner, requestId, checkPath }: Submission, slots: number) {
-    const { input, output } = spec;
-    const readTs = input.kind === 'store' ? String(await this.ports.store.openSnapshot()) : undefined;
-    const files =
-      input.kind === 'files'
-        ? await findFiles(this.ports.fileSystem, input.glob, checkPath, this.termEnded)
-        : undefined;
-    const quick = files !== undefined && isQuickToPlan(spec, files, slots);
-    const plan = quick ? await planFiles(spec, files, slots, this.termEnded) : undefined;
+    const { output } = spec;
+    const readsStore = inputPrefixes(spec).length > 0 || spec.settings.lookups === true;
+    const readTs = readsStore ? String(await this.ports.store.openSnapshot()) : undefined;
+    const inputs = await findInputs(spec, this.ports.fileSystem, checkPath, this.termEnded);
+    const planning = { slots, store: this.ports.store, signal: this.termEnded };
+    const plan = isQuickToPlan(spec, inputs, slots) ? await planJob(spec, inputs, planning) : undefined;
     if (plan !== undefined) this.reserve(id, journalBytes(plan));
     if (output.kind === 'folder') await new OutputFolder(output.path, id).probe();
     const token = owner === '' ? undefined : createJobToken(this.ports.random);
-    const documents = files?.files.length ?? 0;
+    const documents = inputs.reduce((sum, input) => sum + ('found' in input ? input.found.files.length : 0), 0);
     const traceparent = this.ports.tracer?.active()?.traceparent;
     return { job: { ...spec, owner, requestId, token, readTs, documents, traceparent }, plan };
   }

@@ -1,11 +1,11 @@
 import { type FileSystem, isDiskFault, isTransient } from '@synod/files';
-import { partExtension, findFiles, OutputFolder } from '@synod/engine';
+import { partExtension, OutputFolder } from '@synod/engine';
 import type { AttemptId, JobId, SchedulerEvent } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import type { JobFolders } from '../files/job-folders';
 import type { AcceptedJob, JobPayloads } from '../job';
 import type { Term } from '../leadership/term';
-import { type Plan, planFiles, planRows } from '../planning/job-plan';
+import { findInputs, type Plan, planJob } from '../planning/job-plan';
 import type { Ports } from '../ports';
 import type { JobStore } from '../store/job-store';
 import { pause, RETRY_US, sharedController } from '../waiting';
@@ -112,14 +112,9 @@ export class JobResources {
 
   private async divide(slots: number): Promise<Plan> {
     const { job, ports } = this;
-    if (job.input.kind === 'store') return planRows(job, job.input.prefix, ports.store, slots);
-    const files = await findFiles(
-      ports.fileSystem,
-      job.input.glob,
-      await ports.folders.checkFor(job.owner),
-      this.planning.signal,
-    );
-    return planFiles(job, files, slots, this.planning.signal);
+    const { signal } = this.planning;
+    const inputs = await findInputs(job, ports.fileSystem, await ports.folders.checkFor(job.owner), signal);
+    return planJob(job, inputs, { slots, store: ports.store, signal });
   }
 
   /** Repeats an action after transient errors, because a fault of a machine must not fail a job. */

@@ -12,7 +12,7 @@ import {
   TICK_MS,
 } from '@synod/mapreduce';
 import { type Span, SynodError, Ticker } from '@synod/runtime';
-import type { AcceptedJob, JobPayloads, Program } from '../job';
+import { type AcceptedJob, inputPrefixes, type JobPayloads, type Program } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Term } from '../leadership/term';
 import { describeSplit, journalBytes } from '../planning/job-plan';
@@ -115,7 +115,7 @@ export class Leader {
     const job = this.scheduler.spec(id);
     if (job?.owner !== submission.owner || job.requestId !== submission.requestId)
       throw new SynodError('conflict', `another job has the id ${id}; submit the job with a new request_id`);
-    if (job.input.kind === 'store') await this.refuseEmptyInput(id);
+    if (inputPrefixes(job).length > 0) await this.refuseEmptyInput(id);
     return id;
   }
 

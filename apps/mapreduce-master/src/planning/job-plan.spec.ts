@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { localFiles } from '@synod/files';
-import { DEFAULT_SETTINGS, findFiles } from '@synod/engine';
+import { DEFAULT_SETTINGS } from '@synod/engine';
 import { bytesOf, type JobSpec } from '../job';
-import { describeSplit, planFiles } from './job-plan';
+import { noStore } from '../store/job-store';
+import { describeSplit, findInputs, planJob } from './job-plan';
 import { splitBytesFor } from './sizes';
 
 const MIB = 2 ** 20;
@@ -22,12 +23,10 @@ const SPEC: JobSpec = {
 async function plan(name: string, text: string, change: Partial<JobSpec>) {
   const file = path.join(folder, name);
   writeFileSync(file, name.endsWith('.gz') ? gzipSync(text) : text);
-  return planFiles(
-    { ...SPEC, ...change },
-    await findFiles(localFiles, file, () => Promise.resolve()),
-    2,
-    new AbortController().signal,
-  );
+  const spec: JobSpec = { ...SPEC, input: { kind: 'files', glob: file }, ...change };
+  const { signal } = new AbortController();
+  const inputs = await findInputs(spec, localFiles, () => Promise.resolve(), signal);
+  return planJob(spec, inputs, { slots: 2, store: noStore, signal });
 }
 
 describe('the plan of a job', () => {

@@ -1,8 +1,16 @@
-import { type InputFiles, totalBytes } from '@synod/engine';
+import { findFiles, type InputFiles, type PathCheck, totalBytes } from '@synod/engine';
 import type { JobPlan } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import { type AcceptedJob, type Base64, bytesOf, type JobPayloads, type JobSpec, type SizedSplit } from '../job';
-import type { JobStore } from '../store/job-store';
+import {
+  type AcceptedJob,
+  bytesOf,
+  type JobPayloads,
+  type JobSpec,
+  type SizedSplit,
+  type Source,
+  sourcesOf,
+} from '../job';
+import type { InputRows, JobStore } from '../store/job-store';
 import { needsScan, splitFiles } from './file-splits';
 import { boundariesOf, sampleLines } from './range-sample';
 import { checkSplitCount, partitionsFor, splitBytesFor } from './sizes';
@@ -16,26 +24,67 @@ const COMPLETION_BYTES = 500;
 /** Maximum input size of a tiny job, whose tasks finish faster than one write to the journal. */
 const TINY_JOB_BYTES = 64 * 1024;
 
+/** Input of a job, with its files or its prefix in the store. */
+export type FoundInput = Omit<Source, 'input'> & ({ readonly found: InputFiles } | { readonly prefix: Buffer });
+
+/** Dependencies of `planJob`. */
+export interface Planning {
+  /** Number of tasks that the workers can run at once. */
+  readonly slots: number;
+  readonly store: JobStore;
+  readonly signal: AbortSignal;
+}
+
+/** Lists the files of every input. @throws {SynodError} `not-found` if an input has no file */
+export async function findInputs(
+  spec: JobSpec,
+  fileSystem: Parameters<typeof findFiles>[0],
+  check: PathCheck,
+  signal: AbortSignal,
+): Promise<FoundInput[]> {
+  const inputs: FoundInput[] = [];
+  for (const { input, ...source } of sourcesOf(spec)) {
+    if (input.kind === 'store') inputs.push({ ...source, prefix: bytesOf(input.prefix) });
+    else inputs.push({ ...source, found: await findFiles(fileSystem, input.glob, check, signal) });
+  }
+  return inputs;
+}
+
 /**
- * Reports whether a job can be planned quickly, while the submitting client waits. Planning is slow only if an input file must be read in
- * full.
+ * Reports whether a job can be planned quickly, while the submitting client waits. Planning is slow if an input file must be read in full.
+ * The store can be read only after the job is accepted, because that needs the job's token.
  */
-export function isQuickToPlan(spec: JobSpec, input: InputFiles, slots: number): boolean {
-  const splitBytes = splitBytesFor(spec, totalBytes(input), slots);
-  return !input.files.some((file) => needsScan(file, spec.settings, splitBytes));
+export function isQuickToPlan(spec: JobSpec, inputs: readonly FoundInput[], slots: number): boolean {
+  return inputs.every((input) => {
+    if (!('found' in input)) return false;
+    const splitBytes = splitBytesFor(spec, totalBytes(input.found), slots);
+    return !input.found.files.some((file) => needsScan(file, input.settings, splitBytes));
+  });
 }
 
-/** Divides a job over files into tasks. @throws {SynodError} `invalid-argument` if the job is too large */
-export async function planFiles(spec: JobSpec, input: InputFiles, slots: number, signal: AbortSignal): Promise<Plan> {
-  const splits = await splitFiles(input, spec.settings, splitBytesFor(spec, totalBytes(input), slots), signal);
-  return planOf(spec, splits, () => sampleLines(input, spec.settings));
-}
-
-/** Divides a job over the store into tasks. @throws {SynodError} `not-found` if no key has the prefix */
-export async function planRows(job: AcceptedJob, prefix: Base64, store: JobStore, slots: number): Promise<Plan> {
-  const rows = { prefix: bytesOf(prefix), readTs: BigInt(job.readTs ?? 0), token: job.token };
-  const splits = await store.split(rows, (inputBytes) => splitBytesFor(job, inputBytes, slots));
-  return planOf(job, splits, () => store.sample(rows));
+/**
+ * Divides a job into tasks. Each task reads from one input.
+ * @throws {SynodError} `invalid-argument` if the job is too large; `not-found` if no key has the prefix of an input
+ */
+export async function planJob(
+  job: JobSpec & Partial<Pick<AcceptedJob, 'readTs' | 'token'>>,
+  inputs: readonly FoundInput[],
+  { slots, store, signal }: Planning,
+): Promise<Plan> {
+  const splitBytes = (inputBytes: number): number => splitBytesFor(job, inputBytes, slots);
+  const rowsOf = (prefix: Buffer): InputRows => ({ prefix, readTs: BigInt(job.readTs ?? 0), token: job.token });
+  const splits: SizedSplit[] = [];
+  for (const { name, settings, ...input } of inputs) {
+    const own = await ('found' in input
+      ? splitFiles(input.found, settings, splitBytes(totalBytes(input.found)), signal)
+      : store.split(rowsOf(input.prefix), splitBytes));
+    for (const { split, bytes } of own) splits.push({ split: name === '' ? split : { ...split, source: name }, bytes });
+  }
+  // Only the built-in `sort` needs a sample, and it has one input.
+  const first = inputs[0] as FoundInput;
+  return planOf(job, splits, () =>
+    'found' in first ? sampleLines(first.found, first.settings) : store.sample(rowsOf(first.prefix)),
+  );
 }
 
 /** Estimates the size of a job's journal entries after all maps have finished. */

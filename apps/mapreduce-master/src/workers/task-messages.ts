@@ -14,10 +14,11 @@ type Jobs = Pick<Scheduler<JobPayloads>, 'spec' | 'plan'>;
 export function messageOf(effect: WorkerEffect<JobPayloads>, jobs: Jobs, traceparent?: string): MasterMessage {
   switch (effect.kind) {
     case 'assign-map': {
-      const { common, plan, outputFile } = assignmentOf(effect, jobs, traceparent);
+      const { common, job, plan, outputFile } = assignmentOf(effect, jobs, traceparent);
+      const lookups = job.settings.lookups === true && { lookupTs: job.readTs ?? 0 };
       const { splits, boundaries } = plan.input;
       const output = plan.partitions === 0 ? { outputFile } : { boundaries: [...boundaries] };
-      return { runMap: { ...common, ...splits[effect.index], ...output } };
+      return { runMap: { ...common, ...splits[effect.index], ...lookups, ...output } };
     }
     case 'assign-reduce': {
       const { common, outputFile } = assignmentOf(effect, jobs, traceparent);
@@ -68,7 +69,7 @@ function assignmentOf(
   invariant(job !== undefined && plan !== undefined, 'effects-name-running-jobs', () => attempt);
   const program = { jobId, partitions: plan.partitions, ...programOf(job), ...(traceparent && { traceparent }) };
   const outputFile = job.output.kind === 'folder' ? new OutputFolder(job.output.path, jobId).partFile(attempt) : '';
-  return { common: { attempt, program, careful, skip: skip.map(({ id }) => id) }, plan, outputFile };
+  return { common: { attempt, program, careful, skip: skip.map(({ id }) => id) }, job, plan, outputFile };
 }
 
 function programOf({ program, output, settings, token = '' }: AcceptedJob): mapreduceV1.JobProgram {

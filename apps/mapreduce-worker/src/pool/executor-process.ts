@@ -29,6 +29,8 @@ export interface ProcessOptions {
   /** Certificate folder of a secure cluster. An executor reads only the CA certificate from the folder. */
   readonly certsDir?: string | undefined;
   readonly heapMb: number;
+  /** Variables that user code sees; by default only `PATH`. The worker's other variables may hold its secrets. */
+  readonly environment?: NodeJS.ProcessEnv;
 }
 
 export interface ProcessListener {
@@ -58,7 +60,7 @@ export class ExecutorProcess {
   /** @throws {Error} if the folder cannot be created */
   constructor(
     private readonly ports: { readonly timers: Timers; readonly log: Log },
-    { entry, scratch, consensus, credentialsFile = '', certsDir = '', heapMb }: ProcessOptions,
+    { entry, scratch, consensus, credentialsFile = '', certsDir = '', heapMb, environment }: ProcessOptions,
     listener: ProcessListener,
   ) {
     const mark = randomUUID();
@@ -69,8 +71,7 @@ export class ExecutorProcess {
       serialization: 'advanced',
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'pipe', 'ipc'],
-      // Hide the worker's environment variables from user code.
-      env: { PATH: process.env['PATH'], TMPDIR: this.folder, [FAMILY_VARIABLE]: mark },
+      env: { PATH: process.env['PATH'], ...environment, TMPDIR: this.folder, [FAMILY_VARIABLE]: mark },
       // With a small old generation, every few megabytes of new buffers would start a full collection.
       execArgv: [`--max-old-space-size=${heapMb}`, `--initial-old-space-size=${Math.min(128, heapMb >> 2)}`],
     });

@@ -4,6 +4,9 @@ export * from './jobs';
 export { DEFAULT_SETTINGS, type JobSettings, parseSettings } from './settings/settings';
 export { fileFormat, partExtension } from './settings/file-formats';
 export { CsvScanner } from './input/csv';
+export { settingsFor, unknownSource } from './settings/sources';
+export { PASSED_VARIABLES, passedVariables } from './settings/variables';
+export { paramTexts } from './settings/params';
 // Input files and output folders.
 export { findFiles, type InputFile, type InputFiles, type PathCheck, totalBytes } from './files/glob-walk';
 export { OutputFolder } from './files/output-folder';
@@ -21,4 +24,5 @@ export type { FetchedPiece, LocalFile, PartitionRange, ShuffleClient } from './s
 export type { RowPage, StorePort } from './tasks/store-port';
 export type { Checkpoint, ResultSink } from './output/result-sink';
 // Bundling of a user's program, for the client.
+export { type PackedFile, readSideFiles, withSideFiles } from './bundle/side-files';
 export { type PreparedProgram, BUNDLE_BYTES_MAX, prepareProgram } from './bundle/prepare-program';

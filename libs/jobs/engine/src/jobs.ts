@@ -1,4 +1,6 @@
 // The module `synod/jobs` of the package.
 export { defineJob } from './api/define-job';
 export type * from './api/job';
-export { type LocalInput, type LocalResult, runLocal } from './local/run-local';
+export type * from './api/context';
+export type * from './api/table';
+export { type LocalInput, type LocalOptions, type LocalResult, runLocal } from './local/run-local';

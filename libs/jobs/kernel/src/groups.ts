@@ -93,6 +93,12 @@ export class Groups {
     return exactTotal(terms, fold === 'sum' ? BIGINT_BOUND * 2 ** 40 : BIGINT_BOUND);
   }
 
+  /** Yields the values of the current key in byte order, as bytes. */
+  *values(): Generator<Buffer> {
+    while (this.nextValue())
+      for (let due = this.repeats; due > 0; due--) yield this.block.subarray(this.valueStart, this.at);
+  }
+
   private nextValue(): boolean {
     const { block, valueStart, at } = this;
     const dropsRepeats = this.fold === 'distinct' && !this.continues;

@@ -4,6 +4,12 @@ import type { CallOptions } from './options';
 export interface JobOptions extends CallOptions {
   /** Input: a folder, a glob pattern for files, or `store:PREFIX` for keys of the store. */
   readonly input?: string;
+  /** Places of a job's named inputs, each in the form of `input`. */
+  readonly inputs?: Readonly<Record<string, NonNullable<JobOptions['input']>>>;
+  /** Values of the parameters that the job declares. A string is read as the parameter's type. A retry keeps the values. */
+  readonly params?: Readonly<Record<string, string | number | bigint | boolean | object | undefined>>;
+  /** Paths of the side files that the job declares. The files are read now, and a retry keeps their contents. */
+  readonly sideFiles?: Readonly<Record<string, string>>;
   /** Output: `store:PREFIX`, or a folder. The folder must not exist yet, and is created when the job succeeds. */
   readonly output?: string;
   /** Number of reduce tasks and output files. By default, the number depends on the size of the data. */

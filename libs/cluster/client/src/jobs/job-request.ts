@@ -1,5 +1,12 @@
 import path from 'node:path';
-import { type JobSettings, type PreparedProgram, prepareProgram } from '@synod/engine';
+import {
+  type JobSettings,
+  paramTexts,
+  type PreparedProgram,
+  prepareProgram,
+  readSideFiles,
+  unknownSource,
+} from '@synod/engine';
 import { escapeGlob } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
@@ -22,6 +29,12 @@ export interface JobRequest {
   readonly program: BuiltInProgram | (Partial<PreparedProgram> & Pick<PreparedProgram, 'name' | 'bundle'>);
   /** Glob pattern for files, a folder, or `store:PREFIX`. */
   readonly input?: string | undefined;
+  /** Places of the program's named inputs, in the form of `input`. */
+  readonly inputs?: Readonly<Record<string, NonNullable<JobRequest['input']>>> | undefined;
+  /** Values of the program's parameters. A string is read as the parameter's type. */
+  readonly params?: Readonly<Record<string, unknown>> | undefined;
+  /** Paths of the program's side files. */
+  readonly sideFiles?: Readonly<Record<string, string>> | undefined;
   /** Output location: a folder that does not exist yet, or `store:PREFIX`. */
   readonly output?: string | undefined;
   /** Number of output partitions. By default, the number depends on the size of the map outputs. */
@@ -49,11 +62,9 @@ export async function loadProgram(name: string): Promise<JobRequest['program']> 
 export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
   const { program, reducers = 0, splitBytes = 0 } = request;
   const own = typeof program === 'string' ? undefined : program;
-  const input = request.input ? (storeIn(request.input) ?? { files: request.input }) : own?.input;
+  const input = inputFields(request, own);
   const output = request.output ? (storeIn(request.output) ?? { folder: request.output }) : own?.output;
   // An empty text is usually an unset variable, and must not select the program's own choice.
-  if (input === undefined || request.input === '')
-    throw new SynodError('invalid-argument', 'the job has no input; name files, a folder or store:PREFIX');
   if (output === undefined || request.output === '')
     throw new SynodError('invalid-argument', 'the job has no output; name a new folder or store:PREFIX');
   if (request.output === STORE)
@@ -65,20 +76,51 @@ export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
     throw new SynodError('invalid-argument', `${reducers} is not a valid number of reducers`);
   if (!Number.isSafeInteger(splitBytes) || splitBytes < 0)
     throw new SynodError('invalid-argument', `${splitBytes} is not a valid size of a split`);
+  const params = paramTexts(own?.params ?? {}, request.params ?? {});
+  const sideFiles = readSideFiles(own?.sideFiles ?? {}, request.sideFiles ?? {});
+  // A master of an earlier release refuses these settings, so they are absent unless the job needs them.
+  const extras = {
+    ...(Object.keys(params).length > 0 && { params }),
+    ...(sideFiles.length > 0 && { sideFiles: true }),
+  };
   return {
     ...(typeof program === 'string'
       ? { builtIn: BUILT_INS[program] }
-      : { user: { name: program.name, bundle: program.bundle } }),
-    ...('store' in input
-      ? { store: { prefix: Buffer.from(input.store) } }
-      : { files: { glob: path.resolve(escapeGlob(process.cwd()), input.files) } }),
+      : { user: { name: program.name, bundle: program.bundle, sideFiles } }),
+    ...input,
     ...('store' in output
       ? { storeOutput: { prefix: Buffer.from(output.store) } }
       : { output: path.resolve(output.folder) }),
     reducers,
     splitBytes,
-    settings: JSON.stringify({ ...own?.settings, ...request.settings }),
+    settings: JSON.stringify({ ...own?.settings, ...request.settings, ...extras }),
   };
+}
+
+function inputFields(
+  { input, inputs = {} }: JobRequest,
+  own: Partial<PreparedProgram> | undefined,
+): Pick<mapreduceV1.JobSpec, 'files' | 'store' | 'inputs'> {
+  const names = Object.keys(own?.inputs ?? {});
+  const unknown = Object.keys(inputs).find((name) => !names.includes(name));
+  if (unknown !== undefined) throw unknownSource(unknown, names);
+  if (names.length === 0) return inputMessage(input, own?.input);
+  if (input !== undefined)
+    throw new SynodError('invalid-argument', `the job has the named inputs ${names.join(', ')}; set inputs, not input`);
+  return { inputs: names.map((name) => ({ name, ...inputMessage(inputs[name], own?.inputs?.[name]) })) };
+}
+
+/** Converts one input. The submitter's choice overrides the program's. */
+function inputMessage(
+  given: JobRequest['input'],
+  own: PreparedProgram['input'],
+): Pick<mapreduceV1.JobSpec, 'files' | 'store'> {
+  const input = given ? (storeIn(given) ?? { files: given }) : own;
+  if (input === undefined || given === '')
+    throw new SynodError('invalid-argument', 'the job has no input; name files, a folder or store:PREFIX');
+  return 'store' in input
+    ? { store: { prefix: Buffer.from(input.store) } }
+    : { files: { glob: path.resolve(escapeGlob(process.cwd()), input.files) } };
 }
 
 function storeIn(place: string): { store: string } | undefined {

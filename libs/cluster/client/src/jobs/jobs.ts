@@ -8,6 +8,7 @@ import { loadProgram } from './job-request';
 import { lastOf, type Masters } from './masters';
 
 const TEXT_OPTIONS = ['input', 'output', 'pattern', 'words'];
+const OBJECT_OPTIONS = ['inputs', 'params', 'sideFiles'];
 const NUMBER_OPTIONS = ['reducers', 'splitBytes'];
 
 /** Implements `Synod.jobs`. */
@@ -22,10 +23,11 @@ export class ClusterJobs implements Jobs {
     const call = this.calls.begin(options, ['ttlMs', 'at']);
     checkText(name, 'the program');
     checkJobOptions(options);
-    const { input, output, reducers, splitBytes, pattern, words } = options;
+    const { input, inputs, params, sideFiles, output, reducers, splitBytes, pattern, words } = options;
     const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
     const program = await waitFor(this.ports, call, loadProgram(name), `the bundle of ${name}`);
-    return this.job(await this.masters.submit({ program, input, output, reducers, splitBytes, settings }, call));
+    const request = { program, input, inputs, params, sideFiles, output, reducers, splitBytes, settings };
+    return this.job(await this.masters.submit(request, call));
   }
 
   async get(id: string, options?: CallOptions): Promise<ListedJob> {
@@ -64,7 +66,11 @@ export class ClusterJobs implements Jobs {
 
 function checkJobOptions(options: unknown): void {
   checkObject(options, 'options');
-  checkSpelling(options, [...TEXT_OPTIONS, ...NUMBER_OPTIONS]);
+  checkSpelling(options, [...TEXT_OPTIONS, ...NUMBER_OPTIONS, ...OBJECT_OPTIONS]);
+  for (const name of OBJECT_OPTIONS) if (options[name] !== undefined) checkObject(options[name], name);
+  for (const [name, file] of Object.entries(options['sideFiles'] ?? {})) checkText(file, `sideFiles.${name}`);
+  for (const [name, place] of Object.entries(options['inputs'] ?? {}))
+    for (const each of [place].flat()) checkText(each, `inputs.${name}`);
   for (const name of TEXT_OPTIONS) if (options[name] !== undefined) checkText(options[name], name);
   for (const name of NUMBER_OPTIONS) if (options[name] !== undefined) checkInteger(options[name], name, 0);
   const { words = 'unicode' } = options;

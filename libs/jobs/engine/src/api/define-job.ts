@@ -1,5 +1,20 @@
-import type { JobDefinition } from './job';
+import type { Params } from './context';
+import type { JobDefinition, NamedInputsDefinition } from './job';
 
+/**
+ * Defines a job with several inputs. `Sources` gives the type of the records for the name of each input.
+ * @example
+ * ```ts
+ * export default defineJob<{ orders: { customer: string }; visits: { user: string } }>({
+ *   inputs: { orders: { store: 'orders/' }, visits: { files: 'visits.csv' } },
+ *   map: ({ source, data, emit }) => emit(source === 'orders' ? data.customer : data.user, source),
+ *   reduce: 'distinct',
+ * });
+ * ```
+ */
+export function defineJob<Sources = Record<string, unknown>, P = Params>(
+  job: NamedInputsDefinition<Sources, P>,
+): NamedInputsDefinition<Sources, P>;
 /**
  * Defines a job. Make the result the default export of a file, and run the file with `synod mr run`.
  * @example
@@ -12,6 +27,7 @@ import type { JobDefinition } from './job';
  * });
  * ```
  */
-export function defineJob<Data = unknown>(job: JobDefinition<Data>): JobDefinition<Data> {
+export function defineJob<Data = unknown, P = Params>(job: JobDefinition<Data, P>): JobDefinition<Data, P>;
+export function defineJob(job: object): object {
   return { ...job, [Symbol.for('synod.job')]: true };
 }

@@ -1,3 +1,6 @@
+import type { JobContext, JobStore, ParamDeclarations, Params } from './context';
+import type { TableOutput } from './table';
+
 /** Key of a pair. A number becomes its decimal text. */
 export type Key = string | number | bigint | Uint8Array;
 
@@ -32,11 +35,24 @@ export interface JobRecord<Data = unknown> {
   readonly count: Count;
 }
 
+/** Record with everything else that `map` can use. */
+export interface MapCall<Data = unknown, P = Params, Source extends string = string>
+  extends JobRecord<Data>, JobContext<P> {
+  /** Name of the record's input; empty unless the job has named `inputs`. */
+  readonly source: Source;
+  /** Snapshot of the store, for a job with `lookups: true`. */
+  readonly store: JobStore;
+}
+
 /** Input of `mapBatch`: whole records of one file with their line endings, or one value in the store. */
 export interface JobBatch extends Pick<JobRecord, 'bytes' | 'key' | 'document' | 'offset' | 'emit' | 'count'> {
   /** Emits a pair whose key is the part of `bytes` from `start` up to `end`. Creates no string or array for the key. */
   readonly emitSlice: (start: number, end: number, value: Value) => void;
 }
+
+/** Batch with everything else that `mapBatch` can use. */
+export type BatchCall<P = Params, Source extends string = string> = JobBatch &
+  JobContext<P> & { readonly source: Source };
 
 /** Built-in reducer. `sum`, `min` and `max` need numbers. `distinct` yields the different values of a key as a JSON array of strings. */
 export type ReducerName = 'sum' | 'count' | 'min' | 'max' | 'distinct';
@@ -44,8 +60,14 @@ export type ReducerName = 'sum' | 'count' | 'min' | 'max' | 'distinct';
 /** Processes all values of one key. The values are sorted by their bytes, and can be read only once. */
 export type Reduce = (key: string, values: Iterable<string>, emit: Emit, count: Count) => void;
 
+/** Reducer that also receives the job's parameters and side files. Its pairs with the same key stay in the order of their emission. */
+export type ReduceWith<P> = (...call: [...Parameters<Reduce>, context: JobContext<P>]) => void;
+
 /** Condenses some values of one key before `reduce`. A combiner may run any number of times, and must emit under the same key. */
 export type Combine = (key: string, values: Iterable<string>, emit: Emit) => void;
+
+/** Combiner that also receives the job's parameters and side files. */
+export type CombineWith<P> = (...call: [...Parameters<Combine>, context: JobContext<P>]) => void;
 
 /** Format of a file: lines of text, JSON lines, or CSV with a header row. */
 export type Format = 'text' | 'jsonl' | 'csv';
@@ -62,7 +84,10 @@ export type JobInput = ({ readonly files: string } | { readonly store: string })
 
 /** Output of a job: a new folder, or a prefix for the emitted keys in the store. A string names a folder. */
 export type JobOutput =
-  string | { readonly folder: string; readonly format?: Format; readonly gzip?: boolean } | { readonly store: string };
+  | string
+  | { readonly folder: string; readonly format?: Format; readonly gzip?: boolean }
+  | TableOutput
+  | { readonly store: string };
 
 /** Limits for each task of a job. A worker applies its own limits where the job sets none. */
 export interface JobLimits {
@@ -81,12 +106,18 @@ export interface JobLimits {
 }
 
 /** Fields of a job definition other than `map` and `mapBatch`. */
-export interface JobParts {
+export interface JobParts<P = Params> {
   /** Default input. The submitter may name another input. */
   readonly input?: JobInput;
-  readonly combine?: Combine;
+  /** Parameters, which the submitter may set. */
+  readonly params?: ParamDeclarations<P>;
+  /** Paths of small files by name. The files are read when the job is submitted, and travel with it. The submitter may name other paths. */
+  readonly sideFiles?: Readonly<Record<string, string>>;
+  /** Whether `map` reads the store. `map` must then be asynchronous, and `concurrency` is 256 by default. */
+  readonly lookups?: boolean;
+  readonly combine?: CombineWith<P>;
   /** Reducer. Without a reducer, the emitted pairs are the job's results, in input order. */
-  readonly reduce?: ReducerName | Reduce;
+  readonly reduce?: ReducerName | ReduceWith<P>;
   /** Default output. The submitter may name another output. */
   readonly output?: JobOutput;
   /** Maximum number of unfinished calls of an asynchronous `map` in each task. The default is 1. */
@@ -105,11 +136,25 @@ export interface JobParts {
   readonly limits?: JobLimits;
 }
 
-/** Definition of a user's job. `Data` is the type of a parsed record. */
-export type JobDefinition<Data = unknown> = JobParts &
+/** Definition of a user's job. `Data` is the type of a parsed record, and `P` the type of the parameters. */
+export type JobDefinition<Data = unknown, P = Params> = JobParts<P> &
   (
-    | { readonly map: (record: JobRecord<Data>) => unknown; readonly mapBatch?: never }
-    | { readonly mapBatch: (batch: JobBatch) => void; readonly map?: never }
+    | { readonly map: (record: MapCall<Data, P>) => unknown; readonly mapBatch?: never }
+    | { readonly mapBatch: (batch: BatchCall<P>) => void; readonly map?: never }
+  );
+
+/** Record of a job with named inputs. A test of `source` narrows the type of `data`. */
+export type SourceCall<Sources, P = Params> = {
+  [Name in keyof Sources & string]: MapCall<Sources[Name], P, Name>;
+}[keyof Sources & string];
+
+/** Definition of a job with several inputs. `Sources` has the type of a parsed record for the name of each input. */
+export type NamedInputsDefinition<Sources = Record<string, unknown>, P = Params> = Omit<JobParts<P>, 'input'> & {
+  /** Inputs by name. The submitter may name another place for each. */
+  readonly inputs: { readonly [Name in keyof Sources]: JobInput };
+} & (
+    | { readonly map: (record: SourceCall<Sources, P>) => unknown; readonly mapBatch?: never }
+    | { readonly mapBatch: (batch: BatchCall<P, keyof Sources & string>) => void; readonly map?: never }
   );
 
 /** Job that is exported as a plain object, without `defineJob`. All its input is read as lines of text, and invalid UTF-8 is replaced. */

@@ -1,9 +1,10 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as Esbuild from 'esbuild';
 import { loadNative, SynodError } from '@synod/runtime';
+import { NO_ADDONS } from '../user/errors';
 
 /**
  * Code that replaces the module `synod/jobs` inside a bundle. A program therefore needs no installed package, and its bundle contains no
@@ -19,6 +20,27 @@ const jobsModule: Esbuild.Plugin = {
   setup(build) {
     build.onResolve({ filter: /^synod\/jobs$/ }, () => ({ path: '/node_modules/synod/jobs', namespace: 'synod' }));
     build.onLoad({ filter: /./, namespace: 'synod' }, () => ({ contents: JOBS_MODULE }));
+  },
+};
+
+const OWN_PLACE = '__synodImportMeta';
+/** Start of a source file that must stay first: an optional shebang line, and a `use strict` directive behind comments. */
+const PROLOGUE = /^(#!.*\n)?((\s|\/\/.*\n|\/\*([^*]|\*(?!\/))*\*\/)*(['"])use strict\5;?)?/;
+
+/** Gives each module its own `import.meta`, which CommonJS lacks. The paths are those on the submitter's machine. */
+const importMeta: Esbuild.Plugin = {
+  name: 'import.meta',
+  setup(build) {
+    build.onLoad({ filter: /\.[cm]?[jt]sx?$/, namespace: 'file' }, ({ path: filename }) => {
+      const source = readFileSync(filename, 'utf8');
+      if (!source.includes('import.meta')) return undefined;
+      const meta = JSON.stringify({ url: pathToFileURL(filename).href, filename, dirname: path.dirname(filename) });
+      // The declaration adds no line, so that errors name the right lines.
+      return {
+        contents: source.replace(PROLOGUE, (start) => `${start};var ${OWN_PLACE} = ${meta};`),
+        loader: 'default',
+      };
+    });
   },
 };
 
@@ -43,9 +65,8 @@ export async function bundleProgram(file: string): Promise<Uint8Array> {
       platform: 'node',
       format: 'cjs',
       target: 'node20',
-      // CommonJS has no `import.meta`, but many packages pass the URL to `createRequire`.
-      define: { 'import.meta.url': JSON.stringify(pathToFileURL(file).href) },
-      plugins: [jobsModule],
+      define: { 'import.meta': OWN_PLACE },
+      plugins: [jobsModule, importMeta],
       // With a source map, errors show lines of the user's source file.
       sourcemap: 'inline',
       sourcesContent: false,
@@ -62,8 +83,13 @@ function compileError(file: string, error: unknown): string {
   const [first] = (error as Partial<Esbuild.BuildFailure>).errors ?? [];
   if (first === undefined) return `${file} cannot be bundled: ${(error as Error).message}`;
   const { location } = first;
-  const text = first.text.startsWith('Top-level await')
-    ? 'a job cannot await at the top level; await the promise in an async map'
-    : first.text;
+  const text = explained(first.text);
   return location === null ? `${file}: ${text}` : `${location.file}:${location.line}:${location.column + 1}: ${text}`;
+}
+
+function explained(problem: string): string {
+  if (problem.startsWith('Top-level await'))
+    return 'a job cannot await at the top level; await the promise in an async map';
+  const addon = /^No loader is configured for ".node" files: (.*)/.exec(problem)?.[1];
+  return addon === undefined ? problem : `cannot import ${addon}; ${NO_ADDONS}`;
 }

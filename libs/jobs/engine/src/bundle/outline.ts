@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { SynodError } from '@synod/runtime';
+import { PASSED_VARIABLES, passedVariables } from '../settings/variables';
 import { describeThrown } from '../user/errors';
 
 const HEAP_MB = 1_024;
@@ -14,6 +15,8 @@ interface Outline {
   /** Constructor name, such as `AsyncFunction`, for each function-valued field of the default export. */
   readonly functions: Readonly<Record<string, string>>;
   readonly data: object;
+  /** Name of the function, such as `Number`, for each parameter that is declared by a function. */
+  readonly paramTypes: Readonly<Record<string, string>>;
 }
 
 /** Source code of the thread that loads a bundle and posts back an `Outline` of its default export. */
@@ -22,10 +25,15 @@ const { parentPort, workerData } = require('node:worker_threads');
 process.setSourceMapsEnabled(true);
 const loaded = require(workerData);
 const job = Object(loaded?.default ?? loaded);
-const outline = { defined: Symbol.for('synod.job') in job, functions: {}, data: {} };
+const outline = { defined: Symbol.for('synod.job') in job, functions: {}, data: {}, paramTypes: {} };
 for (const name of outline.defined ? Object.keys(job) : ['map', 'combine', 'reduce']) {
   if (typeof job[name] === 'function') outline.functions[name] = job[name].constructor.name;
   else outline.data[name] = job[name];
+}
+for (const [name, declared] of Object.entries(Object(outline.data.params))) {
+  if (typeof declared !== 'function') continue;
+  outline.paramTypes[name] = declared.name;
+  outline.data.params[name] = undefined;
 }
 parentPort.postMessage(outline);
 `;
@@ -47,7 +55,11 @@ export async function outlineOf(bundle: Uint8Array, timeoutMs: number): Promise<
   try {
     const file = path.join(folder, 'program.cjs');
     writeFileSync(file, bundle);
-    const { defined, functions, data } = await load(file, timeoutMs);
+    const { defined, functions, data, paramTypes } = await load(file, timeoutMs);
+    for (const [name, type] of Object.entries(paramTypes))
+      Object.assign((data as { params: object }).params, {
+        [name]: Object.defineProperty(() => undefined, 'name', { value: type }),
+      });
     const emptied = Object.entries(functions).map(([name, kind]) => [name, EMPTY_FUNCTIONS[kind]] as const);
     return { ...data, ...Object.fromEntries(emptied), ...(defined && { [Symbol.for('synod.job')]: true }) };
   } finally {
@@ -59,8 +71,8 @@ function load(file: string, timeoutMs: number): Promise<Outline> {
   const thread = new Worker(LOADER, {
     eval: true,
     workerData: file,
-    // An executor has no other variables either. A program that needs one therefore fails here, before the job starts.
-    env: { PATH: process.env['PATH'] },
+    // By default, an executor has no other variables either. A program that needs one therefore fails here, before the job starts.
+    env: passedVariables(PASSED_VARIABLES, process.env),
     execArgv: [],
     stdout: true,
     stderr: true,

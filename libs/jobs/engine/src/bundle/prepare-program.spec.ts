@@ -1,10 +1,16 @@
 import { writeFileSync } from 'node:fs';
+import { writeFiles } from '../local/local-input';
+import { paramValues } from '../settings/params';
 import { inTemporaryFolder } from '../local/local-tasks';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { type PreparedProgram, prepareProgram } from './prepare-program';
 
-function prepare(source: string, timeoutMs?: number): Promise<PreparedProgram> {
+function prepare(source: string, timeoutMs?: number, others: Record<string, string> = {}): Promise<PreparedProgram> {
   return inTemporaryFolder((folder) => {
+    writeFiles(
+      folder,
+      Object.entries(others).map(([name, text]) => [name, Buffer.from(text)]),
+    );
     writeFileSync(`${folder}/job.ts`, `import { defineJob } from 'synod/jobs';\n${source}`);
     return prepareProgram(`${folder}/job.ts`, timeoutMs);
   });
@@ -49,7 +55,44 @@ describe('prepareProgram', () => {
   });
 
   it('refuses a program that is too large for the journal', async () => {
-    await expect(prepare(`export default '${'x'.repeat(3.2e6)}';`)).rejects.toThrow('more than 3145728');
+    await expect(prepare(`export default '${'x'.repeat(8.4e6)}';`)).rejects.toThrow('more than 8388608');
+  });
+
+  it('does not count the source map toward the limit', async () => {
+    const { bundle } = await prepare(`export default defineJob({ map: () => '${'x'.repeat(7e6)}' });`);
+    expect(Buffer.from(bundle).includes('sourceMappingURL')).toBe(true);
+    const large = await prepare(
+      `export default defineJob({ map: () => ['${'x'.repeat(8.25e6)}', ${'1,'.repeat(25e3)}] });`,
+    );
+    expect(Buffer.from(large.bundle).includes('sourceMappingURL')).toBe(false);
+  });
+
+  it('gives each module its own import.meta', async () => {
+    const source = `import { dirname } from './lib/place';
+      export default defineJob({ map() {}, params: { all: [import.meta.dirname, import.meta.filename, dirname] } });`;
+    const { params } = await prepare(source, undefined, {
+      'lib/place.ts': '#!/usr/bin/env node\nexport const { dirname } = import.meta;',
+    });
+    const [folder] = params?.['all'] as string[];
+    expect([folder, params]).toEqual([
+      expect.stringContaining('synod-job-'),
+      { all: [folder, `${folder}/job.ts`, `${folder}/lib`] },
+    ]);
+  });
+
+  it.each([
+    "import './addon.node';",
+    "import { createRequire } from 'node:module'; createRequire(import.meta.url)('./build/addon.node');",
+  ])('names a native addon as the cause for %s', async (source) => {
+    await expect(prepare(source, undefined, { 'addon.node': '' })).rejects.toThrow(
+      /addon\.node.*a job cannot carry a native addon/,
+    );
+  });
+
+  it('reads the types of required parameters', async () => {
+    const { params = {} } = await prepare('export default defineJob({ map() {}, params: { top: Number, id: 1n } });');
+    expect(paramValues(params, { top: '3' })).toEqual({ top: 3, id: 1n });
+    expect(() => paramValues(params, {})).toThrow('the parameter top is missing');
   });
 
   it('refuses a program that never finishes loading', async () => {

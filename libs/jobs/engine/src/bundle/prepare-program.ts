@@ -6,8 +6,9 @@ import { outlineOf } from './outline';
 
 /** Time limit for the top-level code of a program. */
 const LOAD_TIMEOUT_MS = 20_000;
-/** Maximum size of a bundle with its source map. The masters keep each bundle in their journal. */
-export const BUNDLE_BYTES_MAX = 3 * 2 ** 20;
+/** Maximum size of a bundle. The masters keep each bundle in their journal. */
+export const BUNDLE_BYTES_MAX = 8 * 2 ** 20;
+const SOURCE_MAP = '//# sourceMappingURL=data:';
 
 /** User program that is ready for submission. */
 export interface PreparedProgram extends JobDescription {
@@ -22,10 +23,15 @@ export interface PreparedProgram extends JobDescription {
  * @throws {SynodError} `invalid-argument` with one line if the program does not compile, does not load, or is not a valid job
  */
 export async function prepareProgram(file: string, loadTimeoutMs = LOAD_TIMEOUT_MS): Promise<PreparedProgram> {
-  const bundle = await bundleProgram(file);
+  const whole = Buffer.from(await bundleProgram(file));
+  // The source map only improves error messages, so a large program runs without one.
+  const bundle = whole.length > BUNDLE_BYTES_MAX ? whole.subarray(0, whole.lastIndexOf(SOURCE_MAP)) : whole;
   if (bundle.length > BUNDLE_BYTES_MAX) {
     const size = `${bundle.length} bytes with its imports, more than ${BUNDLE_BYTES_MAX}`;
-    throw new SynodError('invalid-argument', `${file} has ${size}; import less, and read large data from a file`);
+    throw new SynodError(
+      'invalid-argument',
+      `${file} has ${size}; import less, and put data into a side file or an input`,
+    );
   }
   try {
     return { name: path.basename(file), bundle, ...describeJob(await outlineOf(bundle, loadTimeoutMs)) };

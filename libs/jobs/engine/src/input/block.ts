@@ -9,6 +9,8 @@ export const RECORD_BYTES_MAX = 128 * 1024 * 1024;
 export class Document {
   /** Column names of a CSV document. */
   columns: readonly string[] = [];
+  /** Name of the input to which the document belongs; empty unless the job has named inputs. */
+  source = '';
   private decodedName: string | undefined;
 
   constructor(

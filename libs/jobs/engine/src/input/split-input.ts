@@ -34,6 +34,7 @@ export async function* readSplit(split: SplitOrder, context: InputContext): Inpu
     const blocks: InputBlock[] = [];
     for (const raw of group) {
       inputBytes += raw.bytes.length;
+      raw.document.source = attempt.source;
       const block = raw.offset === 0 ? takePreamble(raw, attempt.settings) : raw;
       if (block.bytes.length === 0 && block.document.format !== 'value') continue;
       const start = position;

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { SynodError } from '@synod/runtime';
 import type { OutputOrder, SplitOrder } from '../tasks/orders';
-import type { RowPage } from '../tasks/store-port';
+import type { RowPage, StorePort } from '../tasks/store-port';
 
 /** Names and contents of files, or keys and values of the store. */
 export type Documents = readonly (readonly [string, Buffer])[];
@@ -31,4 +31,17 @@ export async function* pagesOf(documents: Documents): AsyncGenerator<RowPage> {
     const key = Buffer.from(name);
     yield { bytes: Buffer.concat([key, value]), bounds: [0, key.length, key.length, key.length + value.length] };
   }
+}
+
+/** Returns the lookups of a store that holds the given rows. */
+export function lookupsIn(documents: Documents): Pick<StorePort, 'read' | 'scan'> {
+  const rows = documents.map(([key, value]) => ({ key: Buffer.from(key), value })).sort((a, b) => a.key.compare(b.key));
+  const values = new Map(rows.map(({ key, value }) => [key.toString('latin1'), value]));
+  return {
+    read: async (keys) => keys.map((key) => values.get(key.toString('latin1'))),
+    scan: async (prefix) => ({
+      rows: rows.filter(({ key }) => prefix.equals(key.subarray(0, prefix.length))),
+      more: false,
+    }),
+  };
 }

@@ -4,16 +4,17 @@ import path from 'node:path';
 import { partitionCount } from '@synod/kernel';
 import type { Program } from '../programs/program';
 import type { JobSettings } from '../settings/settings';
+import { settingsFor } from '../settings/sources';
 import type { ShuffleClient } from '../shuffle/shuffle-client';
 import type { ExecutorPorts } from '../tasks/context';
 import { runAttempt } from '../tasks/executor';
-import type { Finished, Order, OutputOrder, ShuffleOrder, SplitOrder } from '../tasks/orders';
+import type { Finished, MapOrder, Order, OutputOrder, ShuffleOrder, SplitOrder } from '../tasks/orders';
 
 /** Tasks of a job that runs in one process. */
 export interface LocalPlan {
   readonly program: Program;
   readonly settings: JobSettings;
-  readonly splits: readonly SplitOrder[];
+  readonly splits: readonly (SplitOrder & Pick<MapOrder, 'source'>)[];
   readonly partitions: ShuffleOrder['partitions'];
   /** Returns the destination for the results of the task with the given index. */
   readonly outputOf: (index: number) => OutputOrder;
@@ -44,7 +45,14 @@ export async function runTasks(
     const attempt = `local-m${index}`;
     const shuffle = { kind: 'shuffle', partitions, runFile: path.join(folder, attempt) } as const;
     const output = program.kind === 'map-only' ? outputOf(index) : shuffle;
-    const report = await runAttempt({ ...common(attempt), kind: 'map', split, output }, program, allPorts);
+    const { source = '' } = split;
+    const input = {
+      split,
+      source,
+      settings: settingsFor(settings, source),
+      lookupTs: settings.lookups === true ? 1n : undefined,
+    };
+    const report = await runAttempt({ ...common(attempt), ...input, kind: 'map', output }, program, allPorts);
     if (report.run !== undefined) runs.set(attempt, report.run.offsets);
     reports.push(report);
   }

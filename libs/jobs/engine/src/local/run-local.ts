@@ -2,14 +2,22 @@ import path from 'node:path';
 import { types } from 'node:util';
 import { localFiles } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
-import type { JobDefinition, PlainJob, Value } from '../api/job';
-import { LINE_FORMATS } from '../output/line-formats';
+import type { Params, ParamValues } from '../api/context';
+import type { JobDefinition, NamedInputsDefinition, PlainJob, Value } from '../api/job';
+import { readSideFiles } from '../bundle/side-files';
+import { lineFormat } from '../output/line-formats';
 import type { ResultSink } from '../output/result-sink';
 import { describeJob, type JobDescription } from '../settings/definition';
 import { fileFormat } from '../settings/file-formats';
+import { paramTexts } from '../settings/params';
+import { anObject, aString, byName, fields, rule } from '../settings/rules';
+import type { JobSettings } from '../settings/settings';
+import { settingsFor } from '../settings/sources';
+import type { SplitOrder } from '../tasks/orders';
+import type { StorePort } from '../tasks/store-port';
 import { asTextOrBytes, toBuffer } from '../user/encoding';
 import { userProgram } from '../user/user-program';
-import { ALL_ROWS, type Documents, INTO_STORE, pagesOf, writeFiles } from './local-input';
+import { ALL_ROWS, type Documents, INTO_STORE, lookupsIn, pagesOf, writeFiles } from './local-input';
 import { inTemporaryFolder, runTasks } from './local-tasks';
 
 /**
@@ -21,8 +29,8 @@ export type LocalInput = readonly Value[] | Readonly<Record<string, Value>>;
 /** Outcome of `runLocal`. */
 export interface LocalResult {
   /**
-   * Result pairs as text; with `jsonl` output, each value is JSON. The pairs are sorted if the job has a reducer, and otherwise in input
-   * order.
+   * Result pairs as text; with `jsonl` output, each value is JSON. The value of a table's pair is the row: a line of CSV, or a JSON
+   * object for JSON lines and Parquet. The pairs are sorted by key if the job has a reducer, and otherwise in input order.
    */
   readonly pairs: [key: string, value: string][];
   readonly counters: Record<string, number>;
@@ -30,24 +38,59 @@ export interface LocalResult {
   readonly skipped: string[];
 }
 
+/** Choices of the submitter, and the surroundings of a job, for `runLocal`. */
+export interface LocalOptions<P = Params> {
+  /** Values of parameters. A string is read as the parameter's type. */
+  readonly params?: { readonly [Name in keyof P]?: ParamValues<P>[Name] | string };
+  /** Paths of side files, instead of those that the job names. */
+  readonly sideFiles?: Readonly<Record<string, string>>;
+  /** Keys and values that lookups find. */
+  readonly store?: Readonly<Record<string, Value>>;
+}
+
+/**
+ * Runs a job with named inputs in this process.
+ * @param records records of each input, by its name
+ */
+export function runLocal<Sources, P>(
+  job: NamedInputsDefinition<Sources, P>,
+  records: { readonly [Name in keyof Sources]: LocalInput },
+  options?: LocalOptions<NoInference<P>>,
+): Promise<LocalResult>;
 /**
  * Runs a job in this process, with the same engine that the workers use. Does not access the input and output that the job's definition
  * names.
  * @throws {Error} if the job is invalid or fails; the message names the record
  */
-export async function runLocal<Data>(job: JobDefinition<Data> | PlainJob, records: LocalInput): Promise<LocalResult> {
+export function runLocal<Data, P = Params>(
+  job: JobDefinition<Data, P> | PlainJob,
+  records: LocalInput,
+  options?: LocalOptions<NoInference<P>>,
+): Promise<LocalResult>;
+export async function runLocal(job: object, records: LocalInput, options: LocalOptions = {}): Promise<LocalResult> {
+  fields({ params: byName(() => undefined), sideFiles: byName(aString), store: anObject })(options, 'options');
   const description = describeJob(job);
-  const { settings, input = {}, output = {} } = description;
-  const documents = documentsOf(records, description);
+  const { output = {} } = description;
+  const settings = { ...description.settings, params: paramTexts(description.params ?? {}, options.params ?? {}) };
+  const program = userProgram(job, readSideFiles(description.sideFiles ?? {}, options.sideFiles ?? {}));
+  const inputs = localInputs(records, description);
   const pairs: [Buffer, Buffer][] = [];
-  const sink = listSink(pairs, 'store' in output ? 'store' : settings.outputFormat);
-  const store = { pages: () => pagesOf(documents), openSink: async () => sink };
+  const sink = listSink(pairs, 'store' in output ? undefined : settings);
+  const store: StorePort = {
+    ...lookupsIn(asDocuments(options.store ?? {})),
+    pages: ({ source }: SplitOrder & { source?: string }) =>
+      pagesOf(inputs.find((input) => input.source === source)?.documents ?? []),
+    openSink: async () => sink,
+  };
   const reports = await inTemporaryFolder((folder) => {
-    const splits = ['store' in input ? ALL_ROWS : writeFiles(path.join(folder, 'input'), documents)];
-    const plan = { program: userProgram(job), settings, splits, partitions: 1, folder, outputOf: () => INTO_STORE };
+    const splits = inputs.map(({ source, place, documents }) => ({
+      ...('store' in place ? ALL_ROWS : writeFiles(path.join(folder, 'input', source), documents)),
+      source,
+    }));
+    const plan = { program, settings, splits, partitions: 1, folder, outputOf: () => INTO_STORE };
     return runTasks(plan, { store, fileSystem: localFiles, report: () => undefined });
   });
-  if (!settings.mapOnly) pairs.sort((a, b) => a[0].compare(b[0]) || a[1].compare(b[1]));
+  if (!settings.mapOnly) pairs.sort((a, b) => a[0].compare(b[0]));
   const counters = {};
   for (const report of reports) addCounters(counters, report.counters);
   return {
@@ -57,8 +100,30 @@ export async function runLocal<Data>(job: JobDefinition<Data> | PlainJob, record
   };
 }
 
-function documentsOf(records: LocalInput, { input = { files: '' }, settings }: JobDescription): Documents {
-  const documents = Object.entries(records).map(([name, value]) => [name, toBuffer(asTextOrBytes(value))] as const);
+/** Makes the compiler infer a type from the other arguments. */
+type NoInference<T> = [T][T extends unknown ? 0 : never];
+
+type Place = NonNullable<JobDescription['input']>;
+
+/** Returns the documents of each input of a job. */
+function localInputs(records: LocalInput, { input = { files: '' }, inputs, settings }: JobDescription) {
+  if (inputs === undefined) return [{ source: '', place: input, documents: documentsOf(records, input, settings) }];
+  const given = records as Readonly<Record<string, unknown>>;
+  fields(Object.fromEntries(Object.keys(inputs).map((name) => [name, () => undefined])))(given, 'records');
+  return Object.entries(inputs).map(([source, place]) => {
+    someRecords(given[source], `records.${source}`);
+    return { source, place, documents: documentsOf(given[source] as LocalInput, place, settingsFor(settings, source)) };
+  });
+}
+
+const someRecords = rule('an array of records, or an object of files', (it) => typeof it === 'object' && it !== null);
+
+function asDocuments(records: LocalInput): Documents {
+  return Object.entries(records).map(([name, value]) => [name, toBuffer(asTextOrBytes(value))] as const);
+}
+
+function documentsOf(records: LocalInput, input: Place, settings: JobSettings): Documents {
+  const documents = asDocuments(records);
   if (!Array.isArray(records)) return documents;
   if ('store' in input) return documents.map(([index, bytes]) => [input.store + index, bytes]);
   const parsed = records.some((record) => typeof record === 'object' && !types.isUint8Array(record));
@@ -66,14 +131,20 @@ function documentsOf(records: LocalInput, { input = { files: '' }, settings }: J
   return [[`records.${format}`, Buffer.concat(documents.flatMap(([, bytes]) => [bytes, Buffer.from('\n')]))]];
 }
 
-/** Returns a sink that appends pairs to a list. The sink rejects any pair that an output file of the given format would reject. */
-function listSink(pairs: [Buffer, Buffer][], format: ResultSink['format']): ResultSink {
+/**
+ * Returns a sink that appends pairs to a list. The sink rejects any pair that the job's output would reject.
+ * @param settings undefined for output into the store
+ */
+function listSink(pairs: [Buffer, Buffer][], settings: JobSettings | undefined): ResultSink {
   const done = (): Promise<void> => Promise.resolve();
+  const lines = settings && lineFormat(settings);
+  // JSON lines check a row as Parquet does, and a test can read them.
+  const format = settings?.outputFormat === 'parquet' ? 'jsonl' : (settings?.outputFormat ?? 'store');
   return {
     resumed: undefined,
     due: false,
     format,
-    refusal: (key, value) => (format === 'store' ? undefined : LINE_FORMATS[format].refusal(key, value)),
+    refusal: (key, value) => lines?.refusal(key, value),
     add: (key, value) => void pairs.push([Buffer.from(key), Buffer.from(value)]),
     save: done,
     finish: done,

@@ -1,5 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Format } from '../api/job';
+import type { JobSettings } from '../settings/settings';
+import { tableHeader } from './table-rows';
 
 /** Layout of a pair in an output file. */
 export interface LineFormat {
@@ -17,7 +19,7 @@ const COMMA = Buffer.from(',');
 const OBJECT_END = Buffer.from('}\n');
 const REMEDY = "which a line of text cannot hold; escape it, or choose the output format 'jsonl' or 'csv'";
 
-export const LINE_FORMATS: Readonly<Record<Format, LineFormat>> = {
+const PAIR_FORMATS: Readonly<Record<Format, LineFormat>> = {
   text: {
     header: '',
     refusal(key, value) {
@@ -38,6 +40,16 @@ export const LINE_FORMATS: Readonly<Record<Format, LineFormat>> = {
     line: (key, value) => [csvField(key), COMMA, csvField(value), NEWLINE],
   },
 };
+
+/** Returns the layout of a job's output files. The value of a table's pair is a finished row, and the key is left out. */
+export function lineFormat({ outputFormat, outputTable }: JobSettings): LineFormat {
+  if (outputTable === undefined && outputFormat !== 'parquet') return PAIR_FORMATS[outputFormat];
+  return {
+    header: tableHeader(outputFormat, outputTable ?? {}),
+    refusal: () => undefined,
+    line: (_key, row) => [row, NEWLINE],
+  };
+}
 
 function csvField(bytes: Buffer): Buffer {
   // Latin-1 maps bytes to characters one to one, so all bytes survive.

@@ -1,9 +1,8 @@
 import { gzipSync } from 'node:zlib';
 import type { FileSystem, Sink } from '@synod/files';
-import type { Format } from '../api/job';
-import type { JobSettings } from '../settings/settings';
+import type { JobSettings, OutputFormat } from '../settings/settings';
 import { badPath, PATH_ERRORS } from '../tasks/failure';
-import { LINE_FORMATS, type LineFormat } from './line-formats';
+import { type LineFormat, lineFormat } from './line-formats';
 import type { ResultSink } from './result-sink';
 
 const BUFFER_BYTES = 256 * 1024;
@@ -15,7 +14,7 @@ export class PartFile implements ResultSink {
   // Every attempt writes its own file from the start, so there are no checkpoints.
   readonly resumed = undefined;
   readonly due = false;
-  readonly format: Format;
+  readonly format: OutputFormat;
   private readonly lines: LineFormat;
   private readonly buffer = Buffer.allocUnsafe(BUFFER_BYTES);
   private used: number;
@@ -25,7 +24,7 @@ export class PartFile implements ResultSink {
     private readonly settings: JobSettings,
   ) {
     this.format = settings.outputFormat;
-    this.lines = LINE_FORMATS[settings.outputFormat];
+    this.lines = lineFormat(settings);
     this.used = this.buffer.write(this.lines.header);
   }
 

@@ -1,5 +1,5 @@
 import type { Counters } from '@synod/mapreduce';
-import type { Format } from '../api/job';
+import type { OutputFormat } from '../settings/settings';
 import type { BadRecord } from '../tasks/failure';
 
 /** Progress of a task, saved together with its results. A checkpoint is plain JSON, and only the engine interprets the fields. */
@@ -24,7 +24,7 @@ export interface ResultSink {
    * Format of the output file, or `store` if the results go to the store. With `store`, each `save` is one transaction, so the engine
    * limits the results of each record or key to `CALL_RESULTS_MAX`.
    */
-  readonly format: Format | 'store';
+  readonly format: OutputFormat | 'store';
   /**
    * Returns the reason why the output cannot store a pair, or undefined if it can. The engine reports a rejected pair as a failure of the
    * record that emitted it.

@@ -1,9 +1,11 @@
-import type { FileSystem } from '@synod/files';
-import type { Format } from '../api/job';
+import type { FileSystem, Sink } from '@synod/files';
+import type { JobSettings, OutputFormat } from '../settings/settings';
+import type { TableSettings } from '../settings/table';
 import type { Attempt } from '../tasks/attempt';
 import { badInput } from '../tasks/failure';
 import type { Order, OutputOrder } from '../tasks/orders';
 import type { StorePort } from '../tasks/store-port';
+import { ParquetFile } from './parquet-file';
 import { createPart, PartFile } from './part-file';
 import type { ResultSink } from './result-sink';
 
@@ -25,8 +27,13 @@ export class Results {
   }
 
   /** Format of the output file, or `store`. */
-  get format(): Format | 'store' {
+  get format(): OutputFormat | 'store' {
     return this.sink.format;
+  }
+
+  /** Layout of the output file; undefined if the output takes pairs. */
+  get table(): TableSettings | undefined {
+    return this.format === 'store' ? undefined : this.attempt.settings.outputTable;
   }
 
   /** True if the output is a text file, and therefore accepts `addLines`. */
@@ -87,6 +94,11 @@ export class Results {
   }
 }
 
+function fileSink(file: Sink, settings: JobSettings): ResultSink {
+  const { outputFormat, outputTable } = settings;
+  return outputFormat === 'parquet' ? new ParquetFile(file, outputTable?.columns ?? []) : new PartFile(file, settings);
+}
+
 /** Opens an attempt's output, lets `produce` fill it, and makes it durable. Skips `produce` if an earlier attempt saved all results. */
 export async function writeResults(
   order: Order,
@@ -100,7 +112,7 @@ export async function writeResults(
 ): Promise<void> {
   const sink: ResultSink =
     output.kind === 'file'
-      ? new PartFile(createPart(fileSystem, output.path, order.scratchPrefix), order.settings)
+      ? fileSink(createPart(fileSystem, output.path, order.scratchPrefix), order.settings)
       : await attempt.progress.during(store.openSink(order, output));
   try {
     if (sink.resumed !== undefined) attempt.resume(sink.resumed);

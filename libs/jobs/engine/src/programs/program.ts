@@ -1,5 +1,8 @@
 import type { Fold } from '@synod/kernel';
 import type { Separators } from '@synod/mapreduce';
+import type { JobContext } from '../api/context';
+import type { ExecutorPorts } from '../tasks/context';
+import type { Order } from '../tasks/orders';
 import type { Input } from '../input/block';
 import type { Results } from '../output/results';
 import type { Collector, Combiner } from '../shuffle/collector';
@@ -7,7 +10,10 @@ import type { Sorter } from '../shuffle/sorter';
 import type { Attempt } from '../tasks/attempt';
 
 /** Built-in program or user program, in the form that the engine runs. */
-export type Program = MapOnlyProgram | MapReduceProgram;
+export type Program = (MapOnlyProgram | MapReduceProgram) & {
+  /** Returns the parameters and side files for an attempt. */
+  context?(order: Order, ports: ExecutorPorts): Promise<JobContext>;
+};
 
 /** Program without a reducer. Its map tasks write the job's results directly. */
 export interface MapOnlyProgram {

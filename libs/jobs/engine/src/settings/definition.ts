@@ -1,19 +1,27 @@
 import { types } from 'node:util';
 import { SynodError } from '@synod/runtime';
-import type { JobDefinition, PlainJob } from '../api/job';
-import { aBoolean, aFunction, aString, fields, oneOf, rule, type Rule } from './rules';
+import type { JobDefinition, JobInput, NamedInputsDefinition, PlainJob } from '../api/job';
+import { type Declarations, paramDeclarations } from './params';
+import { CSV_RULES, someColumns, tableOf } from './table';
+import { aBoolean, aFunction, aString, byName, fields, oneOf, rule, type Rule } from './rules';
 import { type JobSettings, parseSettings, SETTING_RULES } from './settings';
 
 /** Serializable parts of a job definition: settings, input and output. Paths appear exactly as the user wrote them. */
 export interface JobDescription {
   readonly settings: JobSettings;
   readonly input?: { readonly files: string } | { readonly store: string };
+  readonly inputs?: Readonly<Record<string, NonNullable<JobDescription['input']>>>;
+  readonly params?: Declarations;
+  readonly sideFiles?: Readonly<Record<string, string>>;
   readonly output?: { readonly folder: string } | { readonly store: string };
 }
 
 const SKIPPED_MAX_DEFAULT = 100;
+/** Default concurrency of a job with lookups. The reads of concurrent calls share their requests. */
+const LOOKUP_CONCURRENCY = 256;
 const REDUCERS: readonly unknown[] = ['sum', 'count', 'min', 'max', 'distinct'];
-const { delimiter, invalidUtf8, outputFormat: format, concurrency, rate, skippedMax, limits } = SETTING_RULES;
+const { delimiter, invalidUtf8, outputFormat, concurrency, rate, skippedMax, limits } = SETTING_RULES;
+const format = oneOf('text', 'jsonl', 'csv');
 const aPath = rule('a path', (value) => typeof value === 'string' && value !== '');
 
 const anInput: Rule = (input, path) => {
@@ -23,12 +31,17 @@ const anInput: Rule = (input, path) => {
 
 const anOutput: Rule = (output, path) => {
   if (typeof output === 'string') return aPath(output, path);
-  fields({ folder: aPath, store: aString, format, gzip: aBoolean })(output, path);
+  const table = { columns: someColumns, ...CSV_RULES };
+  fields({ folder: aPath, store: aString, format: outputFormat, gzip: aBoolean, ...table })(output, path);
   if (exactlyOne(output, path, 'folder', 'store') === 'store') fields({ store: aString })(output, path);
 };
 
 const aJob = fields({
   input: anInput,
+  inputs: byName(anInput),
+  params: paramDeclarations,
+  sideFiles: byName(aPath),
+  lookups: aBoolean,
   map: aFunction,
   mapBatch: aFunction,
   combine: aFunction,
@@ -63,6 +76,10 @@ export function checkedDefinition(exported: unknown): JobDefinition {
     if (types.isGeneratorFunction(job[name])) refuse(`job.${name} must call emit, and must not be a generator`);
     if (name !== 'map' && types.isAsyncFunction(job[name])) refuse(`job.${name} must not be async; only map may be`);
   }
+  const { inputs } = exported as Partial<NamedInputsDefinition>;
+  if (inputs !== undefined) exactlyOne(exported, 'job', 'input', 'inputs');
+  if (inputs !== undefined && Object.keys(inputs).length === 0) refuse('job.inputs is empty');
+  if (job.mapBatch !== undefined && job.lookups === true) refuse('lookups are for map, not for mapBatch');
   if (job.combine !== undefined && typeof job.reduce !== 'function') refuse('job.combine needs a function as reduce');
   if (job.mapBatch !== undefined && isAsynchronous(job)) refuse('concurrency and rate apply to map, not to mapBatch');
   if (job.maxSkipped !== undefined && job.onError !== 'skip') refuse("job.maxSkipped needs onError: 'skip'");
@@ -73,18 +90,22 @@ export function checkedDefinition(exported: unknown): JobDefinition {
 export function describeJob(exported: unknown): JobDescription {
   const job = checkedDefinition(exported);
   if (!isDefined(exported)) return { settings: parseSettings('') };
-  const { format = 'auto', invalidUtf8 = 'fail', delimiter, ...input } = job.input ?? {};
+  const { inputs } = exported as Partial<NamedInputsDefinition>;
   const output = typeof job.output === 'string' ? { folder: job.output } : job.output;
   const files = output !== undefined && 'folder' in output ? output : undefined;
+  const outputTable = files && tableOf(files);
+  if (outputTable?.columns !== undefined && typeof job.reduce === 'string' && outputTable.columns.length !== 2)
+    refuse(`the reducer '${job.reduce}' needs two columns in job.output: one for the key and one for the result`);
   const settings: { [Name in keyof JobSettings]?: JobSettings[Name] | undefined } = {
-    format,
-    delimiter,
-    invalidUtf8,
+    ...readingSettings(job.input),
+    inputs: inputs && mapValues(inputs, readingSettings),
+    lookups: job.lookups === true ? true : undefined,
+    outputTable,
     outputFormat: files?.format,
-    outputGzip: files?.gzip,
+    outputGzip: files && 'gzip' in files ? files.gzip : undefined,
     mapOnly: job.reduce === undefined,
     asynchronous: isAsynchronous(job),
-    concurrency: job.concurrency,
+    concurrency: job.concurrency ?? (job.lookups === true ? LOOKUP_CONCURRENCY : undefined),
     rate: job.rate,
     skippedMax: job.onError === 'skip' ? (job.maxSkipped ?? SKIPPED_MAX_DEFAULT) : 0,
     deterministic: job.deterministic,
@@ -92,12 +113,32 @@ export function describeJob(exported: unknown): JobDescription {
   };
   return {
     settings: parseSettings(JSON.stringify(settings)),
-    ...(job.input && { input: input as NonNullable<JobDescription['input']> }),
+    ...(job.input && { input: placeOf(job.input) }),
+    ...(inputs && { inputs: mapValues(inputs, placeOf) }),
+    ...(job.params && { params: job.params }),
+    ...(job.sideFiles && { sideFiles: job.sideFiles }),
     ...(output && { output: files === undefined ? output : { folder: files.folder } }),
   };
 }
 
+function readingSettings(input: JobInput | undefined): Partial<JobSettings> {
+  const options = Object.entries(input ?? {}).filter(
+    ([name, value]) => name !== 'files' && name !== 'store' && value !== undefined,
+  );
+  return { format: 'auto', invalidUtf8: 'fail', ...Object.fromEntries(options) };
+}
+
+function placeOf(input: JobInput): NonNullable<JobDescription['input']> {
+  const { files, store } = input as Partial<Extract<JobInput, { files: unknown }> & { store: string }>;
+  return files === undefined ? { store: store as string } : { files };
+}
+
+function mapValues<From, To>(object: Readonly<Record<string, From>>, map: (value: From) => To): Record<string, To> {
+  return Object.fromEntries(Object.entries(object).map(([name, value]) => [name, map(value)]));
+}
+
 function isAsynchronous(job: JobDefinition): boolean {
+  if (job.lookups === true) return true;
   return types.isAsyncFunction(job.map) || job.concurrency !== undefined || job.rate !== undefined;
 }
 
@@ -112,7 +153,7 @@ function definitionOfPlain(exported: unknown): JobDefinition {
   return {
     map: ({ document, offset, value, bytes, emit }) => job.map({ document, offset, line: value, bytes }, emit),
     reduce: (key, values, emit, count) => job.reduce(key, values, emit, count),
-    ...(job.combine && { combine: job.combine.bind(job) }),
+    ...(job.combine && { combine: (key, values, emit) => job.combine?.(key, values, emit) }),
   };
 }
 

@@ -20,7 +20,10 @@ export const aString = rule('a string', (value) => typeof value === 'string');
 export const aBoolean = rule('true or false', (value) => typeof value === 'boolean');
 export const aFunction = rule('a function', (value) => typeof value === 'function');
 export const positive = rule('a number above 0', (value) => Number.isFinite(value) && (value as number) > 0);
-const anObject = rule('an object', (value) => typeof value === 'object' && value !== null && !Array.isArray(value));
+export const anObject = rule(
+  'an object',
+  (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
+);
 
 export const aPattern = rule('a JavaScript regular expression that is valid with the flag u', (value) => {
   try {
@@ -54,3 +57,18 @@ export function fields(rules: Readonly<Record<string, Rule>>): Rule {
     }
   };
 }
+
+/** Returns the rule for an object whose fields the user names, such as the parameters of a job. */
+export function byName(each: Rule): Rule {
+  return (object, path) => {
+    anObject(object, path);
+    for (const [name, value] of Object.entries(object as object)) {
+      aFieldName(name, `each name in ${path}`);
+      each(value, `${path}.${name}`);
+    }
+  };
+}
+
+const aFieldName = rule('a letter, followed by up to 63 letters, digits, dots, dashes or underscores', (name) =>
+  /^\p{L}[\p{L}\p{N}._-]{0,63}$/u.test(name as string),
+);

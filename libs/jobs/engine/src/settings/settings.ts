@@ -1,6 +1,10 @@
 import { SynodError } from '@synod/runtime';
 import type { Format, JobLimits } from '../api/job';
-import { aBoolean, aPattern, fields, oneOf, positive, rule, type Rule, wholeNumber } from './rules';
+import type { ParamTexts } from './params';
+import { aTable, checkTable, type TableSettings } from './table';
+import { aBoolean, aPattern, aString, byName, fields, oneOf, positive, rule, type Rule, wholeNumber } from './rules';
+
+export type OutputFormat = Format | 'parquet';
 
 /** Plain data that describes a job. The client reads the settings from the program, and sends them to masters and workers as JSON. */
 export interface JobSettings {
@@ -9,7 +13,17 @@ export interface JobSettings {
   /** Character between the fields of CSV input. */
   readonly delimiter: string;
   readonly invalidUtf8: 'fail' | 'replace';
-  readonly outputFormat: Format;
+  /** Settings that differ for each named input. Absent if the job has one input without a name. */
+  readonly inputs?: Readonly<Record<string, Partial<JobSettings>>>;
+  /** Parameters that the submitter has set. */
+  readonly params?: ParamTexts;
+  /** True if the job's bundle ends with side files. */
+  readonly sideFiles?: boolean;
+  /** True if `map` reads the store. */
+  readonly lookups?: boolean;
+  readonly outputFormat: OutputFormat;
+  /** Layout of the output files. Absent if the files hold pairs. */
+  readonly outputTable?: TableSettings;
   readonly outputGzip: boolean;
   /** True if the job has no reducer, so that map tasks write the results. */
   readonly mapOnly: boolean;
@@ -56,7 +70,15 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
     (value) => typeof value === 'string' && /^[\t !#-~]$/.test(value),
   ),
   invalidUtf8: oneOf('fail', 'replace'),
-  outputFormat: oneOf('text', 'jsonl', 'csv'),
+  inputs: byName((input, path) => {
+    const { format, delimiter, invalidUtf8 } = SETTING_RULES;
+    fields({ format, delimiter, invalidUtf8 })(input, path);
+  }),
+  params: byName(aString),
+  sideFiles: aBoolean,
+  lookups: aBoolean,
+  outputFormat: oneOf('text', 'jsonl', 'csv', 'parquet'),
+  outputTable: aTable,
   outputGzip: aBoolean,
   mapOnly: aBoolean,
   asynchronous: aBoolean,
@@ -89,5 +111,7 @@ export function parseSettings(json: string): JobSettings {
     throw new SynodError('invalid-argument', 'the settings of the job are not JSON', { cause: error });
   }
   fields(SETTING_RULES)(settings, 'settings');
-  return { ...DEFAULT_SETTINGS, ...(settings as Partial<JobSettings>) };
+  const whole = { ...DEFAULT_SETTINGS, ...(settings as Partial<JobSettings>) };
+  checkTable(whole.outputTable, whole.outputFormat, whole.outputGzip ? 'gzip' : 'none');
+  return whole;
 }

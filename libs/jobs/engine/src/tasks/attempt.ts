@@ -1,4 +1,7 @@
 import type { Counters } from '@synod/mapreduce';
+import type { JobContext } from '../api/context';
+import { Lookups } from '../user/lookups';
+import type { StorePort } from './store-port';
 import type { Checkpoint } from '../output/result-sink';
 import type { JobSettings } from '../settings/settings';
 import { AttemptError, type BadRecord } from './failure';
@@ -11,6 +14,9 @@ export class Attempt {
   readonly settings: JobSettings;
   readonly scratchPrefix: string;
   readonly progress: Progress;
+  /** Name of the input that a map attempt reads; empty unless the job has named inputs. */
+  readonly source: string;
+  readonly lookups: Lookups;
   /** Ids of the records and keys that made earlier attempts crash or hang. */
   readonly skipList: ReadonlySet<string>;
   /** File that identifies the current record, for diagnosing a crash. Present only in careful mode, which runs one record at a time. */
@@ -37,10 +43,17 @@ export class Attempt {
   comparable = true;
   private readonly skipped: BadRecord[] = [];
 
-  constructor(order: Order, report: (report: ExecutorReport) => void) {
+  constructor(
+    order: Order,
+    { report, store }: { readonly report: (report: ExecutorReport) => void; readonly store: StorePort },
+    readonly context: JobContext = { params: {}, sideFiles: {} },
+  ) {
     this.settings = order.settings;
     this.scratchPrefix = order.scratchPrefix;
     this.progress = new Progress(report);
+    const { source = '', lookupTs } = order.kind === 'map' ? order : {};
+    this.source = source;
+    this.lookups = new Lookups(store, lookupTs, this.progress);
     this.skipList = new Set(order.skip);
     this.placeFile = order.placeFile === undefined ? undefined : new PlaceFile(order.placeFile);
   }

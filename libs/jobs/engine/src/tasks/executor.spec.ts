@@ -26,7 +26,10 @@ function lastReport({ bundle = withMap('emit(1, 1)'), storeError, runFile = 'run
       return pagesOf([['k', Buffer.from('v')]]);
     };
     const reports: ExecutorReport[] = [];
-    const ports = { store: { pages, openSink: jest.fn() }, shuffle: { fetch: jest.fn() } };
+    const ports = {
+      store: { pages, read: jest.fn(), scan: jest.fn(), openSink: jest.fn() },
+      shuffle: { fetch: jest.fn() },
+    };
     await new Executor({ ...ports, fileSystem: localFiles, report: (report) => reports.push(report) }).run({
       kind: 'map',
       attempt: 'm0',

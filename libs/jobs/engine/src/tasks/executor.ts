@@ -1,6 +1,8 @@
+import { readFileSync } from 'node:fs';
 import { MemoryLimitError } from '@synod/kernel';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { JobLimits } from '../api/job';
+import { type PackedFile, sideFilesIn } from '../bundle/side-files';
 import { builtInProgram } from '../programs/built-in-programs';
 import type { Program } from '../programs/program';
 import { FetchFailedError } from '../shuffle/fetch-outputs';
@@ -18,13 +20,16 @@ const MESSAGE_CHARACTERS_MAX = 1_000;
 
 /** Runs one attempt at a time, and reports each attempt's outcome. */
 export class Executor {
+  /** Side files of the latest bundle. */
+  private packed: { readonly path: string; readonly files: readonly PackedFile[] } | undefined;
+
   constructor(private readonly ports: ExecutorPorts) {}
 
   /** Runs an attempt. The promise never rejects: a failure is sent as a report. */
   async run(order: Order): Promise<void> {
     let report: ExecutorReport;
     try {
-      report = await runAttempt(order, programOf(order), this.ports);
+      report = await runAttempt(order, this.programOf(order), this.ports);
     } catch (error) {
       report =
         error instanceof FetchFailedError
@@ -33,11 +38,19 @@ export class Executor {
     }
     this.ports.report(report);
   }
+
+  private programOf({ program, settings }: Order): Program {
+    if (program.kind === 'built-in') return builtInProgram(program.name, settings);
+    const { path } = program;
+    if (this.packed?.path !== path)
+      this.packed = { path, files: settings.sideFiles === true ? sideFilesIn(readFileSync(path)) : [] };
+    return userProgram(loadBundle(path), this.packed.files);
+  }
 }
 
 /** Runs one attempt of a map or reduce task, using a program that is already loaded. */
 export async function runAttempt(order: Order, program: Program, ports: ExecutorPorts): Promise<Finished> {
-  const attempt = new Attempt(order, ports.report);
+  const attempt = new Attempt(order, ports, await program.context?.(order, ports));
   try {
     const context = { memoryBytes: tableBytes(order.settings.limits), ...ports, program, attempt };
     return await (order.kind === 'map' ? runMap(order, context) : runReduce(order, context));
@@ -52,10 +65,6 @@ export async function runAttempt(order: Order, program: Program, ports: Executor
  */
 function tableBytes({ memoryMb = Infinity }: JobLimits): number | undefined {
   return memoryMb < 1_024 ? (memoryMb * 2 ** 20) / 8 : undefined;
-}
-
-function programOf({ program, settings }: Order): Program {
-  return program.kind === 'built-in' ? builtInProgram(program.name, settings) : userProgram(loadBundle(program.path));
 }
 
 /**

@@ -75,6 +75,10 @@ interface AttemptOrder {
 export interface MapOrder extends AttemptOrder {
   readonly kind: 'map';
   readonly split: SplitOrder;
+  /** Name of the input to which the split belongs; empty or absent unless the job has named inputs. `settings` are those of this input. */
+  readonly source?: string | undefined;
+  /** Timestamp of the job's snapshot, if the job has lookups. */
+  readonly lookupTs?: bigint | undefined;
   /** Destination of the map task's pairs: the shuffle, or the job's output if the job has no reducer. */
   readonly output: ShuffleOrder | OutputOrder;
 }

@@ -12,5 +12,13 @@ export interface RowPage {
 export interface StorePort {
   /** Yields the rows of a split. Every attempt must get the rows in the same order, because a checkpoint is a position in that order. */
   pages(split: SplitOrder & { kind: 'store' }): AsyncIterable<RowPage>;
+  /** Returns the values of keys at a timestamp, in the order of the keys. */
+  read(keys: readonly Buffer[], readTs: bigint): Promise<readonly (Buffer | undefined)[]>;
+  /** Returns one page of the rows with a prefix at a timestamp, in key order. @param after last key of the previous page */
+  scan(
+    prefix: Buffer,
+    after: Buffer | undefined,
+    readTs: bigint,
+  ): Promise<{ readonly rows: readonly { readonly key: Buffer; readonly value: Buffer }[]; readonly more: boolean }>;
   openSink(order: Order, output: OutputOrder & { kind: 'store' }): Promise<ResultSink>;
 }

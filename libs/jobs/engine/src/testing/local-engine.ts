@@ -2,13 +2,14 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { localFiles } from '@synod/files';
 import { addCounters, planSplits } from '@synod/mapreduce';
-import { ALL_ROWS, INTO_STORE, pagesOf, writeFiles } from '../local/local-input';
+import { ALL_ROWS, INTO_STORE, lookupsIn, pagesOf, writeFiles } from '../local/local-input';
 import { inTemporaryFolder, runTasks } from '../local/local-tasks';
 import type { ResultSink } from '../output/result-sink';
 import type { Program } from '../programs/program';
 import { describeJob } from '../settings/definition';
 import { DEFAULT_SETTINGS, type JobSettings } from '../settings/settings';
 import type { ExecutorReport, FileRange, Finished, Order, OutputOrder, ShuffleOrder } from '../tasks/orders';
+import type { StorePort } from '../tasks/store-port';
 import { userProgram } from '../user/user-program';
 
 export interface LocalJob extends Pick<Order, 'skip' | 'placeFile'> {
@@ -25,6 +26,7 @@ export interface LocalJob extends Pick<Order, 'skip' | 'placeFile'> {
   readonly memoryBytes?: number;
   /** Factory for a sink that writes the results to the store. If absent, the results are written to files. */
   readonly openSink?: () => ResultSink;
+  readonly lookups?: Partial<Pick<StorePort, 'read' | 'scan'>>;
   readonly report?: (report: ExecutorReport) => void;
 }
 
@@ -47,7 +49,12 @@ export function runLocally(job: LocalJob): Promise<LocalOutcome> {
     const files: string[] = [];
     const outputOf = (index: number): OutputOrder =>
       openSink ? INTO_STORE : { kind: 'file', path: (files[index] = path.join(folder, `output-${index}`)) };
-    const store = { pages: () => pagesOf(documents), openSink: async () => openSink!() };
+    const store = {
+      ...lookupsIn([]),
+      ...job.lookups,
+      pages: () => pagesOf(documents),
+      openSink: async () => openSink!(),
+    };
     const plan = { program, settings, splits, partitions, outputOf, folder, skip, placeFile };
     const reports = await runTasks(plan, { store, fileSystem: localFiles, report, memoryBytes });
     const counters = {};

@@ -1,4 +1,4 @@
-import type { JobRecord } from '../api/job';
+import type { MapCall } from '../api/job';
 import { PROGRESS_MS } from '../tasks/progress';
 import { Call } from './call';
 import type { Encoded } from './encoding';
@@ -33,7 +33,7 @@ export class AsyncMap {
   private readonly pacer: Pacer;
 
   constructor(
-    private readonly map: (record: JobRecord) => unknown,
+    private readonly map: (record: MapCall) => unknown,
     private readonly context: MapRun,
   ) {
     const { settings, placeFile } = context.stage.attempt;
@@ -97,7 +97,7 @@ export class AsyncMap {
       await this.map(new LazyRecord(call.subject, call, settings));
     } catch (error) {
       call.thrown = { error };
-      if (settings.skippedMax === 0) this.failing = true;
+      if (settings.skippedMax === 0 || call.attempt.lookups.fault !== undefined) this.failing = true;
     }
     call.open = false;
     this.running--;

@@ -1,4 +1,5 @@
 import type { Count, Emit } from '../api/job';
+import type { Attempt } from '../tasks/attempt';
 import type { Place } from '../tasks/failure';
 import { asKey, type Encoded, type Encoder, shown } from './encoding';
 import type { Outbox } from './outboxes';
@@ -19,6 +20,7 @@ export interface Subject {
 
 /** Dependencies of a `Call`, which represents one call of a user's function. */
 export interface CallContext {
+  readonly attempt: Attempt;
   readonly encode: Encoder;
   readonly outbox: Outbox;
   /** Handles an `emit` or `count` that user code calls after its function has already finished. */
@@ -44,6 +46,10 @@ export class Call {
     readonly subject: Subject,
     private readonly context: CallContext,
   ) {}
+
+  get attempt(): Attempt {
+    return this.context.attempt;
+  }
 
   readonly emit: Emit = (key, value) => {
     if (!this.open) return this.context.late(this.subject);

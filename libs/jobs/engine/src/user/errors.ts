@@ -6,6 +6,11 @@ const FRAME = /^\s*at (?:async )?(?:.*? \()?(?:file:\/\/)?(.+):(\d+:\d+)\)?$/gm;
 /** Pattern that matches the paths of the engine's own source files in a source-mapped stack trace. */
 const ENGINE_SOURCE = /\/(libs\/jobs\/(engine|kernel)|apps\/mapreduce-worker)\/src\/(?!.*\.spec\.ts$)/;
 
+/** Messages with which Node.js and the usual loaders report a native addon that they cannot find or load. */
+const ADDON_FAILURE =
+  /Cannot find module '.*\.node'|locate the bindings file|No native build was found|native binding|load the "sharp"/;
+export const NO_ADDONS = 'a job cannot carry a native addon, so use a package in JavaScript or WebAssembly';
+
 /** Returns the innermost position of user code in a stack trace, as `file:line:column`. Prefers the user's own files to packages. */
 export function userSource(stack: string): string | undefined {
   const positions = [...stack.matchAll(FRAME)]
@@ -19,7 +24,9 @@ export function describeThrown(thrown: unknown): { text: string; source: string 
   if (!isError(thrown)) return { text: oneLine(inspect(thrown, { depth: 1 })), source: undefined };
   // `fetch` says only "fetch failed", and keeps the reason in the cause.
   const cause = isError(thrown.cause) ? `: ${thrown.cause.message}` : '';
-  return { text: oneLine(`${thrown.name}: ${thrown.message}${cause}`), source: userSource(String(thrown.stack)) };
+  const text = oneLine(`${thrown.name}: ${thrown.message}${cause}`);
+  const remedy = ADDON_FAILURE.test(thrown.message) ? `; ${NO_ADDONS}` : '';
+  return { text: text + remedy, source: userSource(String(thrown.stack)) };
 }
 
 /** Reports whether user code threw because a disk is full. */

@@ -1,4 +1,4 @@
-import type { JobBatch, JobRecord } from '../api/job';
+import type { BatchCall, MapCall } from '../api/job';
 import type { Input } from '../input/block';
 import type { Results } from '../output/results';
 import type { Call } from './call';
@@ -15,10 +15,7 @@ export interface MapRun {
 }
 
 /** Calls a synchronous `map` for each record. */
-export async function mapRecords(
-  map: (record: JobRecord) => unknown,
-  { input, stage, results }: MapRun,
-): Promise<void> {
+export async function mapRecords(map: (record: MapCall) => unknown, { input, stage, results }: MapRun): Promise<void> {
   const { settings, counters } = stage.attempt;
   const run = (span: RecordSpan, call: Call): unknown => map(new LazyRecord(span, call, settings));
   for await (const blocks of input) {
@@ -32,7 +29,7 @@ export async function mapRecords(
 }
 
 /** Calls `mapBatch` for each block. Falls back to batches of one record when a bad record must be found or skipped. */
-export async function mapBatches(map: (batch: JobBatch) => unknown, { input, stage, results }: MapRun): Promise<void> {
+export async function mapBatches(map: (batch: BatchCall) => unknown, { input, stage, results }: MapRun): Promise<void> {
   const { settings, placeFile, skipList } = stage.attempt;
   const run = (span: RecordSpan, call: Call): unknown => map(batchOf(span, call));
   const singly = placeFile !== undefined || skipList.size > 0;
@@ -65,9 +62,22 @@ export function settleMap(stage: Stage, span: RecordSpan, call: Call): boolean {
   return kept;
 }
 
-function batchOf({ block, start, next, offset }: RecordSpan, call: Call): JobBatch {
+function batchOf({ block, start, next, offset }: RecordSpan, call: Call): BatchCall {
   const bytes = block.bytes.subarray(start, next);
   const { name } = block.document;
-  const emitSlice: JobBatch['emitSlice'] = (from, to, value) => call.emitSlice(bytes, from, to, value);
-  return { bytes, key: name, document: name, offset, emit: call.emit, count: call.count, emitSlice };
+  const emitSlice: BatchCall['emitSlice'] = (from, to, value) => call.emitSlice(bytes, from, to, value);
+  const { source, context } = call.attempt;
+  const { params, sideFiles } = context;
+  return {
+    bytes,
+    key: name,
+    document: name,
+    offset,
+    emit: call.emit,
+    count: call.count,
+    emitSlice,
+    source,
+    params,
+    sideFiles,
+  };
 }

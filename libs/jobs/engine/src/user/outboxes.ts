@@ -1,6 +1,7 @@
 import type { Fold } from '@synod/kernel';
 import { CALL_RESULTS_MAX } from '../output/result-sink';
 import type { Results } from '../output/results';
+import { rowEncoder } from '../output/table-rows';
 import type { Collector } from '../shuffle/collector';
 import { asJson, asNumber, asText, asTextOrBytes, type Encoded, type Encoder, toBuffer } from './encoding';
 
@@ -122,6 +123,8 @@ export class ListOutbox implements Outbox {
 
 /** Returns a buffer for emitted pairs that encodes their values for the job's output format. */
 export function resultOutbox(results: Results, receiver: PairReceiver = results): Outbox {
-  const encoders = { text: asTextOrBytes, store: asTextOrBytes, csv: asText, jsonl: asJson };
-  return new ListOutbox(encoders[results.format], receiver);
+  const { format, table } = results;
+  if (table !== undefined && format !== 'store') return new ListOutbox(rowEncoder(format, table), receiver);
+  if (format === 'jsonl') return new ListOutbox(asJson, receiver);
+  return new ListOutbox(format === 'csv' ? asText : asTextOrBytes, receiver);
 }

@@ -1,13 +1,15 @@
 import { isUtf8 } from 'node:buffer';
-import type { Count, Emit, JobRecord } from '../api/job';
+import type { JobContext, JobStore } from '../api/context';
+import type { Count, Emit, MapCall } from '../api/job';
 import { csvFields } from '../input/csv';
 import { parseJson } from '../input/exact-json';
+import { pairIn } from '../input/pair-lines';
 import type { JobSettings } from '../settings/settings';
 import type { Call } from './call';
 import type { RecordSpan } from './subjects';
 
 /** Record as `map` sees it. Fields are computed on first use, so a job pays only for the fields that it reads. */
-export class LazyRecord implements JobRecord {
+export class LazyRecord implements MapCall {
   private text: string | undefined = undefined;
   private parsed: unknown = undefined;
 
@@ -26,7 +28,7 @@ export class LazyRecord implements JobRecord {
   }
 
   get data(): unknown {
-    return (this.parsed ??= this.span.block.document.format === 'csv' ? this.parseRow() : parseJson(this.value));
+    return (this.parsed ??= this.span.block.document.format === 'csv' ? this.parseRow() : this.parseText());
   }
 
   get key(): string {
@@ -53,6 +55,22 @@ export class LazyRecord implements JobRecord {
     return this.call.count;
   }
 
+  get source(): string {
+    return this.call.attempt.source;
+  }
+
+  get params(): JobContext['params'] {
+    return this.call.attempt.context.params;
+  }
+
+  get sideFiles(): JobContext['sideFiles'] {
+    return this.call.attempt.context.sideFiles;
+  }
+
+  get store(): JobStore {
+    return this.call.attempt.lookups;
+  }
+
   toJSON(): object {
     return { id: this.id, key: this.key, offset: this.offset, value: this.value };
   }
@@ -69,6 +87,12 @@ export class LazyRecord implements JobRecord {
       throw new TypeError("the record is not valid UTF-8; read its bytes, or set input.invalidUtf8 to 'replace'");
     }
     return text;
+  }
+
+  private parseText(): unknown {
+    const { format, name } = this.span.block.document;
+    const mayBePair = format === 'text' && this.settings.format === 'auto';
+    return (mayBePair ? pairIn(this.value, name) : undefined) ?? parseJson(this.value);
   }
 
   private parseRow(): Record<string, string | undefined> {

@@ -1,4 +1,5 @@
-import type { Combine, Reduce, ReducerName } from '../api/job';
+import type { Params } from '../api/context';
+import type { CombineWith, ReducerName, ReduceWith } from '../api/job';
 import type { Results } from '../output/results';
 import { reduceKeys } from '../programs/reduce-keys';
 import type { Combiner } from '../shuffle/collector';
@@ -9,6 +10,11 @@ import { asText, shown, strictText } from './encoding';
 import { ListOutbox, type PairReceiver, resultOutbox } from './outboxes';
 import { Stage, type Strictness } from './stage';
 import { KeyGroup } from './subjects';
+
+/** Size of the position of a pair among the pairs that a reducer has emitted. */
+const POSITION_BYTES = 6;
+
+type Reduce = ReduceWith<Params>;
 
 /** Context of a user's reducer during one attempt. */
 export interface ReduceRun {
@@ -21,7 +27,7 @@ export interface ReduceRun {
 /** Runs a reducer on every key. */
 export function reduceAll(reduce: ReducerName | Reduce, context: ReduceRun): Promise<void> {
   const { sorter, results, attempt, strictness } = context;
-  const run = reducerOf(reduce, strictness);
+  const run = typeof reduce === 'string' ? named(reduce, results) : guarded(reduce, strictness);
   const reduceInto = async (receiver: PairReceiver): Promise<void> => {
     const stage = new Stage(attempt, resultOutbox(results, receiver), strictness);
     const groups = sorter.groups();
@@ -37,18 +43,26 @@ export function reduceAll(reduce: ReducerName | Reduce, context: ReduceRun): Pro
 
 type GroupFunction = (group: KeyGroup, call: Call) => unknown;
 
-function reducerOf(reduce: ReducerName | Reduce, strictness: Strictness): GroupFunction {
-  if (reduce === 'distinct') return ({ key, groups }, call) => call.emit(key, [...groups.texts()]);
-  if (typeof reduce === 'string') return ({ key, groups }, call) => call.emit(key, groups.number());
-  return guarded(reduce, strictness);
+function named(reduce: ReducerName, { table }: Results): GroupFunction {
+  const resultOf = ({ groups }: KeyGroup) => (reduce === 'distinct' ? [...groups.texts()] : groups.number());
+  if (table === undefined) return (group, call) => call.emit(group.key, resultOf(group));
+  const [key = 'key', value = 'value'] = table.columns?.map(({ name }) => name) ?? [];
+  return (group, call) => call.emit(group.key, { [key]: strictText(group.key), [value]: resultOf(group) });
 }
 
 /** Wraps a user's `reduce` or `combine`, and throws on mistakes that would otherwise lose data silently. */
 function guarded(reduce: Reduce, strictness: Strictness): GroupFunction {
   if (strictness === 'lenient')
-    return ({ key, groups }, call) => reduce(strictText(key), groups.texts(), call.emit, call.count);
+    return ({ key, groups }, call) =>
+      reduce(strictText(key), groups.texts(), call.emit, call.count, call.attempt.context);
   return ({ stage, key, groups }, call) => {
-    const returned: unknown = reduce(strictText(key), readableOnce(groups.texts()), call.emit, call.count);
+    const returned: unknown = reduce(
+      strictText(key),
+      readableOnce(groups.texts()),
+      call.emit,
+      call.count,
+      call.attempt.context,
+    );
     // `condition && emit(…)` returns false, and the stage refuses a promise.
     if (call.pairCount > 0 || (returned ?? false) === false || returned instanceof Promise) return returned;
     throw new TypeError(`${stage} returned ${shown(returned)} and emitted nothing; call emit(key, result)`);
@@ -66,7 +80,7 @@ function readableOnce(values: Iterator<string>): Iterable<string> {
   };
 }
 
-/** Sorts the pairs that `produce` emits, and then adds them to the results. */
+/** Sorts the pairs that `produce` emits by their keys, and then adds them to the results. Pairs with the same key keep their order. */
 async function sorted(
   produce: (receiver: PairReceiver) => Promise<void>,
   { results, attempt }: ReduceRun,
@@ -74,28 +88,31 @@ async function sorted(
   const progress = (): void => attempt.progress.report();
   const sorter = new Sorter({ fold: 'list', scratchPrefix: `${attempt.scratchPrefix}.results`, progress });
   let sortedBytes = 0;
+  let emitted = 0;
   try {
     await produce({
       refusal: (key, value) => results.refusal(key, value),
       add(key, value) {
         results.checkSize((sortedBytes += key.length + value.length));
-        sorter.pairs.add(key, value);
+        // The sorter orders the values of a key by their bytes, so each value begins with its position.
+        const numbered = Buffer.allocUnsafe(POSITION_BYTES + value.length);
+        numbered.set(value, numbered.writeUIntBE(emitted++, 0, POSITION_BYTES));
+        sorter.pairs.add(key, numbered);
         sorter.commit();
       },
     });
-    if (results.takesLines) {
-      for (const { bytes, lines } of sorter.lines('pairs')) results.addLines(bytes, lines);
-      return;
-    }
     const groups = sorter.groups();
-    while (groups.nextKey()) for (const text of groups.texts()) results.add(groups.key, Buffer.from(text));
+    while (groups.nextKey()) {
+      for (const value of groups.values()) results.add(groups.key, value.subarray(POSITION_BYTES));
+      progress();
+    }
   } finally {
     sorter.release();
   }
 }
 
 /** Wraps a user's `combine` function as the `Combiner` that the collector of map output calls. */
-export function combinerOf(combine: Combine, attempt: Attempt, strictness: Strictness): Combiner {
+export function combinerOf(combine: CombineWith<Params>, attempt: Attempt, strictness: Strictness): Combiner {
   let current: { readonly key: Buffer; readonly emit: Parameters<Combiner>[1] };
   const outbox = new ListOutbox(asText, {
     refusal: (key) =>
@@ -103,7 +120,7 @@ export function combinerOf(combine: Combine, attempt: Attempt, strictness: Stric
     add: (_key, value) => current.emit(value),
   });
   const stage = new Stage(attempt, outbox, strictness);
-  const run = guarded((key, values, emit) => combine(key, values, emit), strictness);
+  const run = guarded((key, values, emit, _count, context) => combine(key, values, emit, context), strictness);
   return (groups, emit) => {
     current = { key: groups.key, emit };
     stage.settle(stage.call(new KeyGroup('combine', groups), run));

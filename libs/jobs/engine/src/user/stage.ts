@@ -80,7 +80,7 @@ export class Stage implements CallContext {
    * @returns false if the record was skipped
    */
   settle(call: Call): boolean {
-    const fault = this.fault ?? call.subject.fault;
+    const fault = this.fault ?? call.subject.fault ?? this.attempt.lookups.fault;
     if (fault !== undefined) throw fault;
     if (call.thrown !== undefined) {
       this.blame(call, call.thrown.error);
@@ -146,6 +146,8 @@ export class Stage implements CallContext {
   private blame(call: Call, error: unknown): void {
     // The record is innocent, and must not be skipped. The task runs again as after any fault of the machine.
     if (isFullDisk(error)) throw error;
+    // The record is not to blame for a bad side file either.
+    if (error instanceof AttemptError && error.failure.kind === 'input') throw error;
     const { text, source } = describeThrown(error);
     const record = badRecord(call.subject.place(), text, source);
     // If the call cannot be undone, the master skips the record in a new attempt.

@@ -31,10 +31,12 @@ export class RecordSpan implements Subject {
   }
 
   get id(): string {
-    const { rawName, name, format } = this.block.document;
+    const { rawName, name, format, source } = this.block.document;
     // Decoding would make different binary names equal.
     const unique = isUtf8(rawName) && !name.startsWith('hex:') ? name : `hex:${rawName.toString('hex')}`;
-    return format === 'value' ? unique : `${unique}:${this.offset}`;
+    const id = format === 'value' ? unique : `${unique}:${this.offset}`;
+    // Two inputs may have files of the same name.
+    return source === '' ? id : `${source}:${id}`;
   }
 
   place(): Place {

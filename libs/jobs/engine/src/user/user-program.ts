@@ -2,11 +2,13 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import type { JobDefinition } from '../api/job';
+import type { PackedFile } from '../bundle/side-files';
 import type { Program } from '../programs/program';
 import { checkedDefinition, isDefined } from '../settings/definition';
 import { badInput } from '../tasks/failure';
 import { AsyncMap } from './async-map';
 import { describeThrown } from './errors';
+import { jobContext } from './job-context';
 import { mapBatches, mapRecords, type MapRun } from './map';
 import { resultOutbox, ShuffleOutbox } from './outboxes';
 import { combinerOf, reduceAll } from './reduce';
@@ -17,12 +19,14 @@ import { Stage } from './stage';
  * @param exported default export of the program
  * @throws {SynodError} `invalid-argument` if the export is not a valid job
  */
-export function userProgram(exported: unknown): Program {
+export function userProgram(exported: unknown, sideFiles: readonly PackedFile[] = []): Program {
   const job = checkedDefinition(exported);
   const strictness = isDefined(exported) ? 'strict' : 'lenient';
   const { combine, reduce } = job;
+  const context: NonNullable<Program['context']> = (order, ports) => jobContext(job, sideFiles, order, ports);
   if (reduce === undefined) {
     return {
+      context,
       kind: 'map-only',
       separators: LINE_SEPARATORS,
       map: (input, results, attempt) =>
@@ -31,6 +35,7 @@ export function userProgram(exported: unknown): Program {
   }
   const fold = typeof reduce === 'function' ? 'list' : reduce;
   return {
+    context,
     kind: 'map-reduce',
     separators: LINE_SEPARATORS,
     fold,

@@ -1,0 +1,62 @@
+import type { Column, TableSettings } from '../settings/table';
+import type { OutputFormat } from '../settings/settings';
+import { asJson, type Encoder } from '../user/encoding';
+import { type Cell, cellsFor, checkRow } from './cells';
+
+/** First characters with which a spreadsheet begins a formula, also in their full-width forms. Source: OWASP, "CSV Injection". */
+const FORMULA = /^(?:[\t\r\n]|\s*[=+\-@＝＋－＠])/;
+/** Text that a spreadsheet reads as a number. CSV input has only text, and its negative numbers must pass unchanged. */
+const NEGATIVE_NUMBER = /^-\d+([.,]\d+)?(e[+-]?\d+)?$/i;
+/** Text that needs quotes. A reader may guess any of the usual delimiters, and may trim spaces. */
+const SPECIAL = /[",;|\t\r\n]|^\s|\s$/;
+
+/**
+ * Returns the encoder for the values of a table. The encoder checks a row during `emit`, and returns the row's line without the newline.
+ * For Parquet it returns a JSON array of the cells, which `ParquetFile` takes apart again.
+ */
+export function rowEncoder(format: OutputFormat, table: TableSettings): Encoder {
+  const { columns } = table;
+  if (columns === undefined) {
+    return (row) => {
+      checkRow(row);
+      return asJson(row);
+    };
+  }
+  const cellsOf = cellsFor(columns);
+  if (format === 'csv') return (row) => csvLine(cellsOf(row), table);
+  if (format === 'parquet') return (row) => JSON.stringify(cellsOf(row).map(parquetCell));
+  const starts = columns.map(({ name }) => `${JSON.stringify(name)}:`);
+  return (row) =>
+    `{${cellsOf(row)
+      .map((cell, at) => `${starts[at]}${jsonText(cell)}`)
+      .join(',')}}`;
+}
+
+/** Returns the text with which every file of a table begins. */
+export function tableHeader(format: OutputFormat, table: TableSettings): string {
+  if (format !== 'csv') return '';
+  const names = (table.columns as readonly Column[]).map(({ name }) => name);
+  return `${table.byteOrderMark === true ? '\uFEFF' : ''}${csvLine(names, table)}\n`;
+}
+
+function csvLine(cells: readonly Cell[], { delimiter = ',', escapeFormulas = true }: TableSettings): string {
+  const fields = cells.map((cell) => {
+    if (typeof cell !== 'string' && typeof cell !== 'object') return String(cell);
+    if (cell === null) return '';
+    const text = typeof cell === 'string' ? cell : cell.json;
+    const field = escapeFormulas && FORMULA.test(text) && !NEGATIVE_NUMBER.test(text) ? `'${text}` : text;
+    return SPECIAL.test(field) ? `"${field.replaceAll('"', '""')}"` : field;
+  });
+  // Readers skip an empty line.
+  return fields.join(delimiter) || '""';
+}
+
+function jsonText(cell: Cell): string {
+  if (typeof cell === 'string') return JSON.stringify(cell);
+  return typeof cell === 'object' ? (cell?.json ?? 'null') : String(cell);
+}
+
+function parquetCell(cell: Cell): string | number | boolean | null {
+  if (typeof cell === 'object') return cell?.json ?? null;
+  return typeof cell === 'bigint' ? String(cell) : cell;
+}

@@ -1,0 +1,122 @@
+import { inspect } from 'node:util';
+import { SynodError } from '@synod/runtime';
+import type { Param, Params } from '../api/context';
+import { parseJson } from '../input/exact-json';
+import { asJson } from '../user/encoding';
+import { byName, rule, type Rule } from './rules';
+
+/** Parameters as text, which is their form on the command line and in the settings of a job. */
+export type ParamTexts = Readonly<Record<string, string>>;
+
+/** Default value or constructor of each parameter, as in `job.params`. */
+export type Declarations = Readonly<Record<string, unknown>>;
+
+const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+const INTEGER = /^[+-]?\d+$/;
+
+/** Description and parser of each type. A parser returns undefined for a text of another type. */
+const TYPES = {
+  string: { expected: 'text', parse: (text: string) => text },
+  number: { expected: 'a number that a double can hold', parse: parseNumber },
+  bigint: { expected: 'a whole number', parse: (text: string) => (INTEGER.test(text) ? BigInt(text) : undefined) },
+  boolean: {
+    expected: 'true or false',
+    parse: (text: string) => (text === 'true' || text === 'false' ? text === 'true' : undefined),
+  },
+  object: { expected: 'a JSON object', parse: (text: string) => parseData(text, 'object') },
+  array: { expected: 'a JSON array', parse: (text: string) => parseData(text, 'array') },
+} as const;
+
+type TypeName = keyof typeof TYPES;
+
+export const paramDeclarations: Rule = byName(
+  rule(
+    'a default (text, a number, a boolean or JSON data), or String, Number, BigInt or Boolean',
+    (declared) => declaredType(declared) !== undefined,
+  ),
+);
+
+/**
+ * Checks the parameters that a submitter has given, and returns them as text. A string is read as the declared type.
+ * @throws {SynodError} `invalid-argument` if a parameter is unknown, missing or of another type
+ */
+export function paramTexts(declarations: Declarations, given: Readonly<Record<string, unknown>>): ParamTexts {
+  const present = Object.entries(given).filter(([, value]) => value !== undefined);
+  const texts = Object.fromEntries(
+    present.map(([name, value]) => {
+      const type = typeOfParam(declarations, name);
+      if (typeof value === 'string') return [name, value];
+      if (typeOf(value) !== type && !(type === 'bigint' && Number.isSafeInteger(value))) throw wrong(name, type, value);
+      try {
+        return [name, asJson(value)];
+      } catch {
+        throw wrong(name, type, value);
+      }
+    }),
+  );
+  paramValues(declarations, texts);
+  return texts;
+}
+
+/**
+ * Returns the value of every declared parameter.
+ * @throws {SynodError} `invalid-argument` if a parameter is unknown, missing or of another type
+ */
+export function paramValues(declarations: Declarations, texts: ParamTexts): Params {
+  const values = new Map<string, Param>();
+  for (const [name, text] of Object.entries(texts)) {
+    const type = typeOfParam(declarations, name);
+    const value = TYPES[type].parse(text);
+    if (value === undefined) throw wrong(name, type, text);
+    values.set(name, value);
+  }
+  for (const [name, declared] of Object.entries(declarations)) {
+    if (values.has(name)) continue;
+    if (typeof declared === 'function')
+      throw new SynodError('invalid-argument', `the parameter ${name} is missing; pass --param ${name}=…, or params`);
+    values.set(name, declared as Param);
+  }
+  return Object.freeze(Object.fromEntries(values));
+}
+
+/** Returns the number that a decimal text denotes. Returns undefined for other text, and for an integer that would be rounded. */
+export function parseNumber(text: string): number | undefined {
+  const number = DECIMAL.test(text) ? Number(text) : NaN;
+  if (!Number.isFinite(number)) return undefined;
+  return Number.isSafeInteger(number) || !INTEGER.test(text) || BigInt(text) === BigInt(number) ? number : undefined;
+}
+
+function typeOfParam(declarations: Declarations, name: string): TypeName {
+  if (Object.hasOwn(declarations, name)) return declaredType(declarations[name]) as TypeName;
+  const names = Object.keys(declarations).join(', ');
+  const known = names === '' ? 'it declares none in job.params' : `its parameters are ${names}`;
+  throw new SynodError('invalid-argument', `the job has no parameter ${name}; ${known}`);
+}
+
+function declaredType(declared: unknown): TypeName | undefined {
+  if (typeof declared !== 'function') return typeOf(declared);
+  // A test runner may give user code other globals than the engine's, so compare the names.
+  const known = ['String', 'Number', 'BigInt', 'Boolean'].includes(declared.name);
+  return known ? (declared.name.toLowerCase() as TypeName) : undefined;
+}
+
+function typeOf(value: unknown): TypeName | undefined {
+  if (Array.isArray(value)) return 'array';
+  const type = typeof value;
+  if (type === 'object') return Object.prototype.toString.call(value) === '[object Object]' ? type : undefined;
+  return type in TYPES ? (type as TypeName) : undefined;
+}
+
+function parseData(text: string, type: TypeName): object | undefined {
+  try {
+    const data = parseJson(text);
+    return typeOf(data) === type ? (data as object) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function wrong(name: string, type: TypeName, value: unknown): SynodError {
+  const found = inspect(value, { depth: 0, maxStringLength: 40, maxArrayLength: 3, breakLength: Infinity });
+  return new SynodError('invalid-argument', `the parameter ${name} must be ${TYPES[type].expected}, not ${found}`);
+}
