@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/runtime';
+import { S3Error } from './s3/s3-error';
 
 const TRANSIENT_KINDS = ['unavailable', 'outcome-unknown', 'overloaded', 'conflict', 'no-space'];
 const DISK_FAULT_CODES = ['EIO', 'ESTALE'];
@@ -10,8 +11,9 @@ export function isTransient(error: unknown): error is Error {
   return isSystemError(error) && TRANSIENT_CODES.includes(error.code ?? '');
 }
 
-/** Reports whether a disk or a network file system has failed. */
+/** Reports whether a disk, a network file system or an S3 server has failed. */
 export function isDiskFault(error: unknown): boolean {
+  if (error instanceof S3Error) return error.kind === 'unavailable';
   return isSystemError(error) && DISK_FAULT_CODES.includes(error.code ?? '');
 }
 

@@ -18,5 +18,7 @@ export { IN_CAMPAIGN } from './campaign';
 export { freePortBase, freePorts, type PortsFrom } from './free-ports';
 // Functions that wait until a condition holds.
 export { eventually, succeeds } from './eventually';
+// A real S3 server.
+export { S3Server } from './s3-server';
 // Pages in a real browser.
 export { BrowserTab, installedChromium } from './browser-tab';

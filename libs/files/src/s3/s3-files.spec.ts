@@ -1,0 +1,183 @@
+// Answers that the S3 documentation allows, but that no real server gives on demand.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { filesOf, readWhole } from '../all-files';
+import { resolvePlace } from '../places';
+import { readS3Access } from './access';
+import { addressOf } from './requests';
+import type { S3Files } from './s3-files';
+
+type Answer = (response: ServerResponse, request: IncomingMessage) => unknown;
+
+const HOME = mkdtempSync(path.join(tmpdir(), 'synod-s3-'));
+const KEYS = {
+  HOME,
+  AWS_ACCESS_KEY_ID: 'THEKEYID',
+  AWS_SECRET_ACCESS_KEY: 'the-secret',
+  AWS_SESSION_TOKEN: 'the-token',
+};
+const TRIES = 3;
+let answers: Answer[] = [];
+let seen: IncomingMessage[] = [];
+let s3: S3Files;
+const server = createServer((request, response) => {
+  seen.push(request);
+  request.resume().on('end', () => (answers.shift() ?? say(500))(response, request));
+});
+
+beforeAll(async () => {
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const AWS_ENDPOINT_URL = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  ({ s3 } = filesOf({ ...KEYS, AWS_ENDPOINT_URL }, { tries: TRIES, pauseUs: 100, silenceMs: 20_000 }));
+});
+beforeEach(() => void ([answers, seen] = [[], []]));
+afterAll(() => {
+  server.closeAllConnections();
+  server.close();
+  rmSync(HOME, { recursive: true });
+});
+
+function say(status: number, body = '', headers = {}): Answer {
+  return (response) => response.writeHead(status, headers).end(body);
+}
+const error = (code: string): string => `<Error><Code>${code}</Code><Message>THEKEYID the-token</Message></Error>`;
+const page = (content: string): Answer => say(200, `<ListBucketResult xmlns="x">${content}</ListBucketResult>`);
+const object = (key: string): string => `<Contents><Key>${key}</Key><Size>1</Size><ETag>&#34;v1&#34;</ETag></Contents>`;
+const more = (token: string): string =>
+  `<IsTruncated>true</IsTruncated><NextContinuationToken>${token}</NextContinuationToken>`;
+
+/** Answers a ranged read of the object `0123456789`, and breaks the connection after `count` bytes. */
+function digits(count: number, etag = '"v1"'): Answer {
+  return (response, { headers }) => {
+    const start = Number(/\d+/.exec(headers.range ?? ''));
+    response.writeHead(206, { etag, 'content-range': `bytes ${start}-9/10`, 'content-length': 10 - start });
+    response.write('0123456789'.slice(start, start + count), () => response.socket?.end());
+  };
+}
+const read = async (): Promise<string> => String(await readWhole(s3, 's3://bucket/key', '10 v1'));
+
+describe('a read', () => {
+  it('continues where a connection broke, in the same version, however often that happens', async () => {
+    answers = [digits(2), say(503, error('SlowDown')), digits(2), digits(2), digits(2), digits(2)];
+    expect(await read()).toBe('0123456789');
+    expect(seen.map(({ headers }) => headers.range)).toEqual([0, 2, 2, 4, 6, 8].map((start) => `bytes=${start}-9`));
+    expect(new Set(seen.map(({ headers }) => headers['if-match']))).toEqual(new Set(['"v1"']));
+  });
+
+  it.each([
+    ['refuses the old version', say(412), 'changed or vanished'],
+    ['ignores If-Match', digits(10, '"v2"'), 'changed or vanished'],
+    ['ignores Range', say(200, '0123456789', { etag: '"v1"', 'content-length': 10 }), 'another range'],
+  ])('fails if the server %s', async (_, second, message) => {
+    answers = [digits(4), second];
+    await expect(read()).rejects.toThrow(message);
+  });
+});
+
+describe('a listing', () => {
+  it('goes on after an empty or half-sent page, and keeps spaces and entities', async () => {
+    answers = [page(more('a&amp;+')), say(200, '<ListBucketResult>'), page(object('d/ a&#x9;&lt; ') + object('d/'))];
+    expect(await s3.list('s3://bucket/d/')).toMatchObject([{ name: Buffer.from(' a\t< '), info: { stamp: '1 v1' } }]);
+    expect(seen[2]?.url).toContain('continuation-token=a%26%2B');
+  });
+
+  it('fails instead of ending early', async () => {
+    answers = [page(`${object('a')}<IsTruncated>true</IsTruncated>`)];
+    await expect(s3.list('s3://bucket/')).rejects.toThrow('cut the listing');
+  });
+});
+
+describe('a request', () => {
+  it('is tried a limited number of times, and signs the session token', async () => {
+    await expect(s3.list('s3://bucket/')).rejects.toMatchObject({ kind: 'unavailable' });
+    expect(seen).toHaveLength(TRIES);
+    expect(seen[0]?.headers.authorization).toMatch(/SignedHeaders=\S*x-amz-security-token/);
+  });
+
+  it.each([
+    [403, 'AccessDenied', 'check the rights of the keys'],
+    [301, 'PermanentRedirect', "set AWS_REGION to the bucket's region"],
+  ])('is not repeated after status %i, and its error quotes only the code', async (status, code, advice) => {
+    answers = [say(status, error(code), { location: '/elsewhere' })];
+    await expect(s3.list('s3://bucket/')).rejects.toMatchObject({
+      message: `cannot list s3://bucket/: S3 answered ${status} ${code}; ${advice}`,
+    });
+    expect(seen).toHaveLength(1);
+  });
+
+  it('fails if an error follows status 200, and the upload is aborted', async () => {
+    const part = say(200, '', { etag: '"p"' });
+    const begun = say(200, '<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>');
+    answers = [begun, part, part, say(200, error('InternalError')), say(200, error('EntityTooSmall')), say(204)];
+    const sink = s3.create('s3://bucket/key', path.join(HOME, 'spool'));
+    sink.write(Buffer.alloc(9 * 2 ** 20));
+    await expect(sink.finish()).rejects.toThrow('EntityTooSmall');
+    sink.close();
+    expect(seen.map(({ method }) => method)).toEqual(['POST', 'PUT', 'PUT', 'POST', 'POST', 'DELETE']);
+  });
+});
+
+describe('the settings', () => {
+  it('come from a profile, unless variables name them', () => {
+    const [AWS_CONFIG_FILE, AWS_SHARED_CREDENTIALS_FILE] = [path.join(HOME, 'config'), path.join(HOME, 'keys')];
+    writeFileSync(
+      AWS_CONFIG_FILE,
+      '[profile p]\r\nregion = r1\r\nendpoint_url = https://s3.test/\r\ns3 =\r\n  addressing_style = virtual\r\n',
+    );
+    writeFileSync(
+      AWS_SHARED_CREDENTIALS_FILE,
+      '[p]\naws_access_key_id=i\naws_secret_access_key = s=\naws_session_token = t\n[default]\naws_access_key_id=x',
+    );
+    const env = { HOME, AWS_CONFIG_FILE, AWS_SHARED_CREDENTIALS_FILE, AWS_PROFILE: 'p' };
+    const server = { endpoint: 'https://s3.test', region: 'r1', virtualHosts: true };
+    expect(readS3Access(env)).toEqual({ ...server, accessKeyId: 'i', secretAccessKey: 's=', sessionToken: 't' });
+    expect(readS3Access({ ...env, AWS_ACCESS_KEY_ID: 'j', AWS_SECRET_ACCESS_KEY: 'u' })).toEqual({
+      ...server,
+      accessKeyId: 'j',
+      secretAccessKey: 'u',
+    });
+  });
+
+  it('are refused without keys, or with a password in the endpoint', () => {
+    expect(() => readS3Access({ HOME })).toThrow('there are no keys for S3');
+    expect(() => readS3Access({ ...KEYS, AWS_ENDPOINT_URL: 'http://me:hidden@s3.test' })).toThrow(
+      /^(?!.*hidden)AWS_ENDPOINT_URL must/,
+    );
+  });
+
+  it.each([
+    [{ AWS_REGION: 'eu-west-1' }, 'shop', 'https://shop.s3.eu-west-1.amazonaws.com/a%20%28b%29//c'],
+    [{}, 'shop.example', 'https://s3.us-east-1.amazonaws.com/shop.example/a%20%28b%29//c'],
+    [{ AWS_ENDPOINT_URL: 'http://s3.test:9000/base/' }, 'shop', 'http://s3.test:9000/base/shop/a%20%28b%29//c'],
+  ])('%j give the address of an object in %s', (env, bucket, address) => {
+    const { url, path } = addressOf(readS3Access({ ...KEYS, ...env }), { bucket, key: 'a (b)//c' });
+    expect(url.origin + path).toBe(address);
+  });
+});
+
+describe('a place', () => {
+  it.each([
+    ['s3://bucket/a/', 's3://bucket/a'],
+    ['a:b', '/base/a:b'],
+    ['./gs://x', '/base/gs:/x'],
+  ])('%s is %s', (place, resolved) => {
+    expect(resolvePlace(place, '/base')).toBe(resolved);
+  });
+
+  it.each([
+    'gs://b/x',
+    's3a://b/x',
+    'S3://bucket/x',
+    's3:/bucket/x',
+    'file:///x',
+    's3://',
+    's3://id:hidden@bucket/x',
+    'https://id:hidden@host/x',
+    's3://bucket/a/../b',
+  ])('%s is refused', (place) => {
+    expect(() => resolvePlace(place)).toThrow(/^(?!.*hidden)/);
+  });
+});
