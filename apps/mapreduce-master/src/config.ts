@@ -1,5 +1,6 @@
 import { homedir, tmpdir } from 'node:os';
 import * as z from 'zod';
+import { resolvePlace } from '@synod/files';
 import { credentialsSetting } from '@synod/metadata';
 import {
   addressesSetting,
@@ -26,7 +27,7 @@ const SETTINGS = {
     .union([z.string(), z.array(z.string())], { error: 'folders are wanted, with commas' })
     .transform((given) => (typeof given === 'string' ? given.split(',') : given).filter((folder) => folder !== ''))
     .optional()
-    .describe('folders for the input and output of jobs; {user} stands for the submitter'),
+    .describe('folders and s3:// buckets for the input and output of jobs; {user} stands for the submitter'),
   sessionTimeoutMs: countSetting('a worker that is not heard for so long is given up', {
     min: 1_000,
     max: 600_000,
@@ -46,6 +47,11 @@ export function readConfig(sources: ConfigSources) {
   const config = loadConfig('mapreduce-master', 'schedules MapReduce jobs', SETTINGS, sources);
   if (config.certsDir !== undefined && config.consensus === undefined) {
     throw new UsageError('--certs-dir needs --consensus, because the coordination service holds the users');
+  }
+  try {
+    for (const folder of config.jobFolders ?? []) resolvePlace(folder);
+  } catch (error) {
+    throw new UsageError(`--job-folders: ${(error as Error).message}`);
   }
   return {
     ...config,

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { clusterGuard, guardedNode, identifyWith, openGuard } from '@synod/access';
-import { localFiles } from '@synod/files';
+import { filesOf } from '@synod/files';
 import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { FORMATS, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
@@ -65,7 +65,14 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
   const { nodeId, httpListen: httpAddress, sessionTimeoutMs } = config;
   const folders = new JobFolders(config.jobFolders, config.certsDir);
   const sessions = new WorkerSessions({ ...ports, sessionTimeoutMs, refusesConnections });
-  const parts = { ...ports, guard, folders, fileSystem: localFiles, sessions, store: cluster?.store ?? noStore };
+  const parts = {
+    ...ports,
+    guard,
+    folders,
+    fileSystem: filesOf(context.env),
+    sessions,
+    store: cluster?.store ?? noStore,
+  };
   const master = new Master(parts);
   const identify = identifyWith(guard, SERVICE);
   server.addService('synod.mapreduce.v1.MapReduce', clientService({ ...parts, master, nodeId, channels }), {

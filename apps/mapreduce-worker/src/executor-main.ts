@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { localFiles } from '@synod/files';
+import type { FileSystem } from '@synod/files';
 import { dialCluster, StoreClient } from '@synod/routing';
 import { readCredentials } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
@@ -10,6 +10,7 @@ import { Executor, type ExecutorReport, type Order } from '@synod/engine';
 import { type ExecutorMessage, MESSAGES_FD } from './executor/channels';
 import { containUserCode } from './executor/containment';
 import { grpcShuffle } from './executor/grpc-shuffle';
+import { grantedFiles, type S3Grant } from './executor/s3-grant';
 import { TraceRelay } from './executor/trace-relay';
 import type { TracedOrder } from './pool/assignment';
 import { clusterStore } from './store/cluster-store';
@@ -23,18 +24,21 @@ function main(): void {
   containUserCode(send, () => bundle);
   new Worker(path.join(__dirname, 'watchdog-main.js'), { execArgv: [] });
   const tracer = new TraceRelay();
+  let grant: S3Grant['s3'];
+  const fileSystem = grantedFiles(() => grant);
   let executor: Executor | undefined;
-  process.on('message', (order: Order & TracedOrder) => {
+  process.on('message', ({ s3, ...order }: Order & TracedOrder & S3Grant) => {
+    grant = s3;
     if (order.program.kind === 'user') bundle = order.program.path;
     tracer.follow(order.traceparent);
-    executor ??= createExecutor(order.token, tracer);
+    executor ??= createExecutor(order.token, tracer, fileSystem);
     void executor.run(order);
   });
   send({ kind: 'ready' });
 }
 
 /** @param token secret of the job in a secure cluster. Never passed on the command line, which any local user can read. */
-function createExecutor(token: string | undefined, tracer: TraceRelay): Executor {
+function createExecutor(token: string | undefined, tracer: TraceRelay, fileSystem: FileSystem): Executor {
   const [consensus = '', credentialsFile = '', certsDir = ''] = process.argv.slice(2);
   const endpoints = consensus.split(',').filter((address) => address !== '');
   const password = credentialsFile === '' ? undefined : readCredentials(credentialsFile);
@@ -45,7 +49,7 @@ function createExecutor(token: string | undefined, tracer: TraceRelay): Executor
     return new StoreClient(link.etcd, () => link.endpoints, link.ports);
   });
   const channels = new GrpcChannels({}, channelTls(tls && new TlsMaterial(tls, silentLog)));
-  return new Executor({ report, shuffle: grpcShuffle(channels, token), store, fileSystem: localFiles });
+  return new Executor({ report, shuffle: grpcShuffle(channels, token), store, fileSystem });
 }
 
 function report(message: ExecutorReport): void {

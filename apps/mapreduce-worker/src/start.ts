@@ -2,6 +2,7 @@ import { passedVariables } from '@synod/engine';
 import { randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
+import { readS3Access } from '@synod/files';
 import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { FORMATS, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
@@ -83,6 +84,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     consensus,
     credentialsFile: config.consensusCredentials?.file,
     certsDir,
+    s3Access: () => readS3Access(context.env),
     heapMb,
     environment: passedVariables(config.passEnv, process.env),
     slots,

@@ -1,3 +1,4 @@
+import { isS3 } from '@synod/files';
 import { type AttemptId, type JobId, WorkerLedger } from '@synod/mapreduce';
 import { type mapreduceV1, required } from '@synod/messages';
 import { type Clock, type Log, type Span, Ticker, type Timers, type Tracer } from '@synod/runtime';
@@ -122,7 +123,9 @@ export class Worker {
     const end = await pool.run({ job, order, careful, print: (text) => this.logs.append(job, attempt, text) });
     const { output, token } = order;
     if (end.kind !== 'finished' || !this.ledger.isRunning(attempt)) {
-      if (output.kind !== 'store') files.remove(output.kind === 'shuffle' ? output.runFile : output.path);
+      if (output.kind === 'shuffle') files.remove(output.runFile);
+      // The master removes the objects of all attempts at the end of the job.
+      else if (output.kind === 'file' && !isS3(output.path)) files.remove(output.path);
     } else if (end.run !== undefined && output.kind === 'shuffle') {
       const inline = end.run.inline === undefined ? undefined : Buffer.from(end.run.inline, 'base64');
       outputs.add(attempt, { path: output.runFile, inline, offsets: end.run.offsets, token });

@@ -25,8 +25,10 @@ export const FORMATS = {
   logSegment: 1,
   /** Snapshot file of release 0.1, which is only read. Later snapshots have etcd's format, and carry etcd's numbers. */
   firstSnapshot: 1,
-  /** Manifest and parts of a store backup. */
-  backup: 1,
+  /** Manifest and parts of a backup. 2: with a snapshot of the coordination service. */
+  backup: 2,
+  /** File `_manifest.json` of a job's output in S3. */
+  jobOutput: 1,
   /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. 3: joint configurations. */
   consensusPeers: 3,
   /** Session between a MapReduce master and a worker. Both sides must have the same number. */
@@ -34,7 +36,7 @@ export const FORMATS = {
 } as const;
 
 /** Oldest number that this program still reads, for each format that it reads in more than one version. */
-export const OLDEST_FORMATS = { storageFolder: 1, consensusPeers: 1 } as const;
+export const OLDEST_FORMATS = { storageFolder: 1, consensusPeers: 1, backup: 1 } as const;
 
 /**
  * Store versions. The store version is a setting of the cluster: it limits the features that nodes may use, so that the nodes of an earlier

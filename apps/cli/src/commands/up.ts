@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { resolvePlace } from '@synod/files';
 import { startLocalConsole } from '@synod/console';
 import { type Service, SERVICES } from '@synod/metadata';
 import { type FolderLock, lockFolder, SynodError } from '@synod/runtime';
@@ -72,7 +73,7 @@ export function upCommand(): Command {
     .option('--secure', 'TLS and users on every port; creates the certificates, and stays on for later starts')
     .option(
       '--job-folders <folders>',
-      'folders a,b,… that jobs may use (default: working and temporary folder; without --secure also home)',
+      'folders and s3:// buckets a,b,… that jobs may use (default: working and temporary folder; without --secure also home)',
       (text) => text.split(',').filter((each) => each !== ''),
     )
     .option('--no-restart', 'do not restart processes that die')
@@ -82,6 +83,7 @@ export function upCommand(): Command {
 
 async function up(options: UpOptions, command: Command): Promise<void> {
   const folder = path.resolve(options.data);
+  for (const each of options.jobFolders ?? []) resolvePlace(each); // Refuses an unknown URL before anything starts.
   const locks = await lockCluster(folder, options);
   try {
     const fresh = freshPlan(options);

@@ -1,5 +1,6 @@
+import { once } from 'node:events';
 import { Command } from 'commander';
-import { lastOf, type Masters } from '@synod/client';
+import { lastOf, type Masters, resultsOf } from '@synod/client';
 import { SynodError, UNLIMITED } from '@synod/runtime';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { colorsOf, progressBar, SYNOD } from '../terminal';
@@ -26,6 +27,7 @@ export function mrCommand(): Command {
       .action(list),
     jobCommand('watch', 'Wait for the end of a job. Ctrl-C leaves the job running.', watch).option(...JOB_AS_JSON),
     jobCommand('show', 'Show the state, the faults and the counters of a job.', show).option(...JOB_AS_JSON),
+    jobCommand('results', 'Print the output files of a job, one after another.', results),
     jobCommand('logs', 'Print the console output of the tasks of a job.', logs),
     jobCommand('skipped', 'List the records that a job has skipped.', skipped).option(
       '--json',
@@ -103,6 +105,20 @@ async function watch(client: Masters, jobId: string, { json }: Options, signal?:
 async function show(client: Masters, jobId: string, { json }: Options): Promise<void> {
   const job = await client.job(jobId);
   process.stdout.write(json === true ? jsonLine(job) : jobDetails(job));
+}
+
+async function results(client: Masters, jobId: string): Promise<void> {
+  const files = await resultsOf(await client.job(jobId));
+  const binary = files.find(({ name }) => /\.(gz|parquet)$/.test(name));
+  if (binary !== undefined && process.stdout.isTTY)
+    throw new SynodError('failed-precondition', `${binary.name} is no text; send the output to a file or a pipe`);
+  if (files.length > 1 && binary?.name.endsWith('.parquet') === true)
+    throw new SynodError(
+      'failed-precondition',
+      'several Parquet files cannot be joined; read the folder, or run the job with --reducers 1',
+    );
+  for (const file of files)
+    for await (const bytes of file.stream()) if (!process.stdout.write(bytes)) await once(process.stdout, 'drain');
 }
 
 async function logs(client: Masters, jobId: string): Promise<void> {

@@ -1,6 +1,14 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
-import { BUNDLE_BYTES_MAX, type JobSettings, parseSettings, unknownSource, withSideFiles } from '@synod/engine';
+import {
+  BUNDLE_BYTES_MAX,
+  type JobSettings,
+  parseSettings,
+  resolveOutput,
+  unknownSource,
+  withSideFiles,
+} from '@synod/engine';
+import { isS3, resolvePlace } from '@synod/files';
 import { KEY_BYTES_MAX, type mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { type Base64, BUILT_IN_PROGRAMS, type JobSpec, type Place, type Program } from '../job';
@@ -29,7 +37,7 @@ export function jobSpecOf(spec: mapreduceV1.JobSpec__Output | null, bundle = bun
     program,
     input,
     output: outputOf(spec),
-    settings: settingsOf(spec, program, input),
+    settings: { ...settingsOf(spec, program, input), ...(isS3(spec.output) && { outputInS3: true }) },
     reducers: spec.reducers === 0 ? undefined : spec.reducers,
     splitBytes: splitBytes === 0 ? undefined : splitBytes,
   };
@@ -108,9 +116,7 @@ function outputOf({ output, storeOutput }: mapreduceV1.JobSpec__Output): JobSpec
   if (storeOutput && output !== '') throw invalid('output and store_output are both set; choose one');
   if (storeOutput) return { kind: 'store', prefix: prefixOf('store_output', storeOutput) };
   checkPath('output', output);
-  const folder = path.resolve(output);
-  if (folder === path.dirname(folder)) throw invalid('output is the root folder');
-  return { kind: 'folder', path: folder };
+  return { kind: 'folder', path: resolveOutput(output) };
 }
 
 function prefixOf(field: string, { prefix }: { prefix: Buffer }): Base64 {
@@ -121,7 +127,8 @@ function prefixOf(field: string, { prefix }: { prefix: Buffer }): Base64 {
 function checkPath(field: string, text: string): void {
   if (text.length > PATH_LENGTH_MAX) throw invalid(`${field} is longer than ${PATH_LENGTH_MAX} characters`);
   if (text.includes('\0')) throw invalid(`${field} contains a NUL character`);
-  if (!path.isAbsolute(text)) throw invalid(`${field} ${JSON.stringify(text)} is not an absolute path`);
+  resolvePlace(text); // Refuses an unknown or invalid URL.
+  if (!path.isAbsolute(text) && !isS3(text)) throw invalid(`${field} ${JSON.stringify(text)} is not an absolute path`);
 }
 
 function invalid(message: string): SynodError {

@@ -2,6 +2,7 @@ import { realpath } from 'node:fs/promises';
 import path from 'node:path';
 import type { Permit } from '@synod/access';
 import type { PathCheck } from '@synod/engine';
+import { isS3, resolvePlace } from '@synod/files';
 import { SynodError } from '@synod/runtime';
 import { isDataFolder } from '@synod/service-kit';
 
@@ -15,13 +16,15 @@ const NO_CALLER: Pick<Permit, 'deny'> = {
 /** Placeholder for the submitter's name in the path of a job folder. */
 const USER = '{user}';
 
+const NO_BUCKETS = 'the operator has allowed no bucket; add s3://BUCKET to the job folders';
+
 /** Absolute path without symbolic links. Each character is one byte, because a file name need not be valid UTF-8. */
 type RealPath = string;
 
 /** Restricts the input and output paths of jobs to the configured folders (invariant `job-files-stay-in-job-folders`). */
 export class JobFolders {
   /**
-   * @param folders values of `--job-folders`
+   * @param folders values of `--job-folders`: paths, and URLs of buckets or of folders in buckets
    * @param certsDir folder with private keys. Jobs may use neither this folder nor the data folder of any node.
    */
   constructor(
@@ -34,7 +37,9 @@ export class JobFolders {
    */
   async checkFor(user: string, permit = NO_CALLER): Promise<PathCheck> {
     const folders = this.foldersOf(user);
-    const open = await Promise.all(folders.map((folder) => realPathOf(Buffer.from(folder))));
+    const open = await Promise.all(
+      folders.filter((folder) => !isS3(folder)).map((folder) => realPathOf(Buffer.from(folder))),
+    );
     const certs = this.certsDir && (await realPathOf(Buffer.from(path.resolve(this.certsDir))));
     const advice =
       folders.length === 0
@@ -50,12 +55,17 @@ export class JobFolders {
     const mayUse = async (file: Buffer): Promise<boolean> => {
       // A path that leaves a job folder and returns would reveal which folders exist outside.
       if (file.toString().split('/').includes('..')) return false;
+      if (isS3(file)) return folders.some((folder) => isS3(folder) && `${file.toString()}/`.startsWith(`${folder}/`));
       const lineage = lineageOf(await realPathOf(file));
       if (!open.some((folder) => lineage.includes(folder)) || lineage.some((folder) => folder === certs)) return false;
       return !(await Promise.all(lineage.map(holdsData))).includes(true);
     };
     return async (file) => {
-      if (!(await mayUse(file))) permit.deny(`use ${JSON.stringify(file.toString())} in a job`, advice);
+      if (!(await mayUse(file)))
+        permit.deny(
+          `use ${JSON.stringify(file.toString())} in a job`,
+          isS3(file) && !folders.some(isS3) ? NO_BUCKETS : advice,
+        );
     };
   }
 
@@ -63,7 +73,8 @@ export class JobFolders {
     const isFolderName = !user.includes('/') && user !== '.' && user !== '..';
     return this.folders
       .filter((folder) => isFolderName || !folder.includes(USER))
-      .map((folder) => path.resolve(folder.replaceAll(USER, () => user)));
+      .map((folder) => resolvePlace(folder).replaceAll(USER, () => user))
+      .map((folder) => (isS3(folder) ? folder.replace(/\/+$/, '') : path.resolve(folder)));
   }
 }
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
-import { OutputFolder, type PathCheck } from '@synod/engine';
+import { jobOutput, type PathCheck } from '@synod/engine';
+import { S3Error } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
@@ -71,6 +72,9 @@ export class Admission {
       return await this.prepare(id, submission, slots);
     } catch (cause) {
       this.release(id);
+      // The client would take `unavailable` for a fault of this master, and try the others in vain.
+      if (cause instanceof S3Error && cause.kind === 'unavailable')
+        throw new SynodError('failed-precondition', cause.message);
       throw jobError(this.ports.log, id, 'read the input', cause);
     }
   }
@@ -111,7 +115,7 @@ export class Admission {
     const planning = { slots, store: this.ports.store, signal: this.termEnded };
     const plan = isQuickToPlan(spec, inputs, slots) ? await planJob(spec, inputs, planning) : undefined;
     if (plan !== undefined) this.reserve(id, journalBytes(plan));
-    if (output.kind === 'folder') await new OutputFolder(output.path, id).probe();
+    if (output.kind === 'folder') await jobOutput(this.ports.fileSystem, output.path, id).probe();
     const token = owner === '' ? undefined : createJobToken(this.ports.random);
     const documents = inputs.reduce((sum, input) => sum + ('found' in input ? input.found.files.length : 0), 0);
     const traceparent = this.ports.tracer?.active()?.traceparent;

@@ -1,5 +1,5 @@
-import { type FileSystem, isDiskFault, isTransient } from '@synod/files';
-import { partExtension, OutputFolder } from '@synod/engine';
+import { type AllFiles, isDiskFault, isTransient } from '@synod/files';
+import { jobOutput, type JobOutput, partExtension } from '@synod/engine';
 import type { AttemptId, JobId, SchedulerEvent } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import type { JobFolders } from '../files/job-folders';
@@ -17,7 +17,7 @@ type Answer = Promise<SchedulerEvent<JobPayloads>>;
 export interface ResourcePorts extends Ports {
   readonly store: JobStore;
   readonly folders: JobFolders;
-  readonly fileSystem: FileSystem;
+  readonly fileSystem: AllFiles;
 }
 
 /** Input, output, snapshot and token of a running job. Carries out the scheduler's effects `plan`, `open`, `commit` and `release`. */
@@ -105,9 +105,9 @@ export class JobResources {
     this.hold?.release();
   }
 
-  private folder(): OutputFolder | undefined {
+  private folder(): JobOutput | undefined {
     const { output } = this.job;
-    return output.kind === 'folder' ? new OutputFolder(output.path, this.id) : undefined;
+    return output.kind === 'folder' ? jobOutput(this.ports.fileSystem, output.path, this.id) : undefined;
   }
 
   private async divide(slots: number): Promise<Plan> {

@@ -112,6 +112,7 @@ describe('a job', () => {
       lastFault: 'master1: shard 3 has no leader',
     });
     await bench.time.advance(SECOND_US);
+    await bench.until(() => worker.orders.length > 0); // The output folder is real, and may take longer than the simulated second.
     expect(worker.orders).toMatchObject([{ store: { readTs: '42' } }]);
   });
 

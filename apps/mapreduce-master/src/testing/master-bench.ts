@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { localFiles } from '@synod/files';
+import { filesOf } from '@synod/files';
 import { type Guard, openGuard } from '@synod/access';
 import { type mapreduceV1, messageCodec } from '@synod/messages';
 import { type Coordination, jobKeys, prefixRange } from '@synod/metadata';
@@ -140,7 +140,7 @@ export class BenchMaster {
       guard,
       store,
       sessions: this.sessions,
-      fileSystem: localFiles,
+      fileSystem: filesOf({}),
       folders: new JobFolders([bench.folder, '/proc'], undefined),
     };
     this.master = new Master(parts);

@@ -1,4 +1,4 @@
-import { OutputFolder } from '@synod/engine';
+import { stagingFolderOf } from '@synod/engine';
 import { invariant } from '@synod/invariant';
 import type { Assignment, AttemptReport, Scheduler, WorkerEffect } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
@@ -68,7 +68,7 @@ function assignmentOf(
   const [job, plan] = [jobs.spec(jobId), jobs.plan(jobId)];
   invariant(job !== undefined && plan !== undefined, 'effects-name-running-jobs', () => attempt);
   const program = { jobId, partitions: plan.partitions, ...programOf(job), ...(traceparent && { traceparent }) };
-  const outputFile = job.output.kind === 'folder' ? new OutputFolder(job.output.path, jobId).partFile(attempt) : '';
+  const outputFile = job.output.kind === 'folder' ? `${stagingFolderOf(job.output.path, jobId)}/${attempt}` : '';
   return { common: { attempt, program, careful, skip: skip.map(({ id }) => id) }, job, plan, outputFile };
 }
 

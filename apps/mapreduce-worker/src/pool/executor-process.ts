@@ -5,6 +5,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
 import type { Order } from '@synod/engine';
+import { type S3Access, withoutKeys } from '@synod/files';
 import type { Log, Timers } from '@synod/runtime';
 import {
   type ExecutorMessage,
@@ -14,6 +15,7 @@ import {
   WATCHDOG_FD,
 } from '../executor/channels';
 import { FAMILY_VARIABLE, ProcessFamily } from '../executor/process-family';
+import { grantFor } from '../executor/s3-grant';
 import { removeInBackground } from '../jobs/scratch';
 import type { Death } from './supervisor';
 
@@ -28,6 +30,8 @@ export interface ProcessOptions {
   readonly credentialsFile?: string | undefined;
   /** Certificate folder of a secure cluster. An executor reads only the CA certificate from the folder. */
   readonly certsDir?: string | undefined;
+  /** Returns the worker's current keys for S3. */
+  readonly s3Access?: () => S3Access;
   readonly heapMb: number;
   /** Variables that user code sees; by default only `PATH`. The worker's other variables may hold its secrets. */
   readonly environment?: NodeJS.ProcessEnv;
@@ -56,13 +60,17 @@ export class ExecutorProcess {
   private readonly probes = new Map<ProbeName, (value: never) => void>();
   private stderr = '';
   private token: string | undefined;
+  private readonly s3Access: ProcessOptions['s3Access'];
+  /** Keys for S3 that the executor has received last. */
+  private granted: S3Access | undefined;
 
   /** @throws {Error} if the folder cannot be created */
   constructor(
     private readonly ports: { readonly timers: Timers; readonly log: Log },
-    { entry, scratch, consensus, credentialsFile = '', certsDir = '', heapMb, environment }: ProcessOptions,
+    { entry, scratch, consensus, credentialsFile = '', certsDir = '', s3Access, heapMb, environment }: ProcessOptions,
     listener: ProcessListener,
   ) {
+    this.s3Access = s3Access;
     const mark = randomUUID();
     this.folder = path.join(scratch, `executor.${mark.slice(0, 8)}`);
     mkdirSync(this.folder, { recursive: true });
@@ -87,8 +95,10 @@ export class ExecutorProcess {
 
   send(order: Order): void {
     this.token = order.token;
+    const grant = grantFor(order, this.s3Access);
+    if (typeof grant.s3 === 'object') this.granted = grant.s3;
     // A send fails only if the process has died, which the listener learns anyway.
-    this.child.send(order, () => undefined);
+    this.child.send({ ...order, ...grant }, () => undefined);
   }
 
   /**
@@ -133,7 +143,7 @@ export class ExecutorProcess {
   private death(): Promise<Death> {
     return new Promise((resolve) => {
       this.child.on('error', ({ message }) => resolve({ code: null, signal: null, stderr: `Error: ${message}` }));
-      this.child.on('close', (code, signal) => resolve({ code, signal, stderr: this.stderr }));
+      this.child.on('close', (code, signal) => resolve({ code, signal, stderr: this.redacted(this.stderr) }));
       this.child.on('exit', () => {
         this.family?.killGroup();
         this.family?.killStrays();
@@ -149,9 +159,10 @@ export class ExecutorProcess {
     return this.child.stdio[fd] as Duplex;
   }
 
-  /** Removes the job's token from text that the executor has produced, because that text is shown in logs and to clients. */
+  /** Removes the job's token and the keys for S3 from text that the executor has produced, because that text is shown in logs and to clients. */
   private redacted(text: string): string {
-    return this.token === undefined ? text : text.replaceAll(this.token, '[token]');
+    const rest = this.token === undefined ? text : text.replaceAll(this.token, '[token]');
+    return this.granted === undefined ? rest : withoutKeys(rest, this.granted);
   }
 }
 

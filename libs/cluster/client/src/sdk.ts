@@ -36,4 +36,14 @@ export type {
   PutOptions,
   WatchOptions,
 } from './api/coordination';
-export type { BadRecord, Job, JobLog, JobOptions, JobProgress, Jobs, JobState, ListedJob } from './api/jobs';
+export type {
+  BadRecord,
+  Job,
+  JobLog,
+  JobOptions,
+  JobProgress,
+  Jobs,
+  JobState,
+  ListedJob,
+  ResultFile,
+} from './api/jobs';

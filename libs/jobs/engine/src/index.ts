@@ -9,7 +9,9 @@ export { PASSED_VARIABLES, passedVariables } from './settings/variables';
 export { paramTexts } from './settings/params';
 // Input files and output folders.
 export { findFiles, type InputFile, type InputFiles, type PathCheck, totalBytes } from './files/glob-walk';
-export { OutputFolder } from './files/output-folder';
+export { jobOutput, type JobOutput, resolveOutput } from './files/job-output';
+export { stagingFolderOf } from './files/output-folder';
+export { resultFiles } from './files/result-files';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor } from './tasks/executor';
 export type { ExecutorPorts } from './tasks/context';

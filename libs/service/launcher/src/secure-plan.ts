@@ -1,4 +1,4 @@
-import path from 'node:path';
+import { resolvePlace } from '@synod/files';
 import { CertsFolder, type Holder } from '@synod/certificates';
 import { certsDirOf } from './cluster-folder';
 import type { ClusterPlan, ProcessPlan } from './cluster-plan';
@@ -28,7 +28,7 @@ export async function securePlan(
 ): Promise<ClusterPlan & Required<Pick<ClusterPlan, 'security'>>> {
   const certsDir = certsDirOf(folder);
   await new CertsFolder(certsDir).ensure(holdersOf(plan));
-  return { ...plan, security: { certsDir, jobFolders: jobFolders.map((each) => path.resolve(each)) } };
+  return { ...plan, security: { certsDir, jobFolders: jobFolders.map((each) => resolvePlace(each)) } };
 }
 
 /** Returns a copy of the cluster plan with `process` added. In a secure cluster, also creates the certificate of the new process. */

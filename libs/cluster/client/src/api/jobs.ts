@@ -2,7 +2,7 @@ import type { CallOptions } from './options';
 
 /** Input and output of a job. An option that is set overrides the program's default. */
 export interface JobOptions extends CallOptions {
-  /** Input: a folder, a glob pattern for files, or `store:PREFIX` for keys of the store. */
+  /** Input: a folder, a glob pattern for files, or `store:PREFIX` for keys of the store. Files may be `s3://BUCKET/KEY`. */
   readonly input?: string;
   /** Places of a job's named inputs, each in the form of `input`. */
   readonly inputs?: Readonly<Record<string, NonNullable<JobOptions['input']>>>;
@@ -10,7 +10,7 @@ export interface JobOptions extends CallOptions {
   readonly params?: Readonly<Record<string, string | number | bigint | boolean | object | undefined>>;
   /** Paths of the side files that the job declares. The files are read now, and a retry keeps their contents. */
   readonly sideFiles?: Readonly<Record<string, string>>;
-  /** Output: `store:PREFIX`, or a folder. The folder must not exist yet, and is created when the job succeeds. */
+  /** Output: `store:PREFIX`, or a folder, local or `s3://BUCKET/FOLDER`. The folder must not exist yet, and appears when the job succeeds. */
   readonly output?: string;
   /** Number of reduce tasks and output files. By default, the number depends on the size of the data. */
   readonly reducers?: number;
@@ -68,6 +68,15 @@ export interface JobLog {
   readonly droppedBytes: number;
 }
 
+/** One file of a job's output folder. */
+export interface ResultFile {
+  /** Name of the file, such as `part-00000.csv`. */
+  readonly name: string;
+  readonly size: number;
+  /** Yields the bytes as they are stored. */
+  stream(): AsyncIterable<Uint8Array>;
+}
+
 /** Handle to a MapReduce job that was submitted to the cluster. */
 export interface Job {
   readonly id: string;
@@ -90,6 +99,12 @@ export interface Job {
   retry(options?: CallOptions): Promise<Job>;
   /** Yields the console output that the job has written so far. The logs of a lost worker are missing. */
   logs(options?: Pick<CallOptions, 'signal'>): AsyncIterable<JobLog>;
+  /**
+   * Returns the files of a job that has succeeded, in order. This process reads them itself, from the output folder or with its own keys
+   * for S3.
+   * @throws {SynodError} `failed-precondition` if the job has not succeeded, or has written to the store
+   */
+  results(options?: CallOptions): Promise<readonly ResultFile[]>;
   /** Returns the records and keys that the job has skipped under `onError: 'skip'`. */
   skipped(options?: CallOptions): Promise<readonly BadRecord[]>;
 }

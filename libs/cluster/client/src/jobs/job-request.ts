@@ -1,4 +1,3 @@
-import path from 'node:path';
 import {
   type JobSettings,
   paramTexts,
@@ -7,6 +6,7 @@ import {
   readSideFiles,
   unknownSource,
 } from '@synod/engine';
+import { resolvePlace } from '@synod/files';
 import { escapeGlob } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
@@ -90,7 +90,7 @@ export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
     ...input,
     ...('store' in output
       ? { storeOutput: { prefix: Buffer.from(output.store) } }
-      : { output: path.resolve(output.folder) }),
+      : { output: resolvePlace(output.folder) }),
     reducers,
     splitBytes,
     settings: JSON.stringify({ ...own?.settings, ...request.settings, ...extras }),
@@ -120,7 +120,7 @@ function inputMessage(
     throw new SynodError('invalid-argument', 'the job has no input; name files, a folder or store:PREFIX');
   return 'store' in input
     ? { store: { prefix: Buffer.from(input.store) } }
-    : { files: { glob: path.resolve(escapeGlob(process.cwd()), input.files) } };
+    : { files: { glob: resolvePlace(input.files, escapeGlob(process.cwd())) } };
 }
 
 function storeIn(place: string): { store: string } | undefined {

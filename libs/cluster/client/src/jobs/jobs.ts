@@ -5,6 +5,7 @@ import { checkInteger, checkObject, checkSpelling, checkText, wrong } from '../a
 import type { Calls } from '../calls';
 import type { JobProgress as JobState } from './job-progress';
 import { loadProgram } from './job-request';
+import { resultsOf } from './job-results';
 import { lastOf, type Masters } from './masters';
 
 const TEXT_OPTIONS = ['input', 'output', 'pattern', 'words'];
@@ -59,6 +60,15 @@ export class ClusterJobs implements Jobs {
       done: async (options) => progressOf(await lastOf(masters.watch(id, calls.begin(options)))),
       cancel: async (options) => (await masters.cancel(id, calls.begin(options))).state === 'cancelled',
       retry: async (options) => this.job((await masters.retry(id, calls.begin(options))).jobId),
+      results: async (options) => {
+        const call = calls.begin(options);
+        return waitFor(
+          this.ports,
+          call,
+          resultsOf(await masters.job(id, call), call.signal),
+          `the results of job ${id}`,
+        );
+      },
       skipped: async (options) => masters.skipped(id, calls.begin(options)),
     };
   }

@@ -2,6 +2,7 @@ import { type FileInfo, type FileSystem, isTransient, type Source } from '@synod
 import { everythingBelow, type Glob, type GlobSegment, parseGlob, unescapeGlob } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { isStagingFolder } from './output-folder';
+import { listCommitted } from './output-manifest';
 
 /** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
 export type PathCheck = (file: Buffer) => Promise<void>;
@@ -156,7 +157,7 @@ async function entriesOf(search: Search, below: Buffer) {
   const folder = Buffer.concat([search.folder, below]);
   await search.check(folder);
   try {
-    return await search.fileSystem.list(folder, search.signal);
+    return await listCommitted(search.fileSystem, folder, search.signal);
   } catch (error) {
     if (error instanceof SynodError || isTransient(error)) throw error;
     throw new SynodError('failed-precondition', `cannot read ${folder.toString()}: ${(error as Error).message}`, {

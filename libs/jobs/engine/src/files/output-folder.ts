@@ -3,6 +3,7 @@ import path from 'node:path';
 import { isSystemError, syncFolder } from '@synod/files';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
+import type { JobOutput } from './job-output';
 
 /** Maximum number of characters that the staging folder's name copies from the output's name. Keeps the name within 255 bytes. */
 const NAME_LENGTH_MAX = 40;
@@ -12,8 +13,15 @@ export function isStagingFolder(name: string): boolean {
   return /^\..+\.synod-[a-z0-9]+-[0-9a-f]+(\.\w+)?$/s.test(name);
 }
 
+/** Returns the folder beside a job's output in which each attempt writes a file with its own name. */
+export function stagingFolderOf(output: string, job: JobId): string {
+  const nameAt = output.lastIndexOf('/') + 1;
+  const name = [...output.slice(nameAt)].slice(0, NAME_LENGTH_MAX).join('');
+  return `${output.slice(0, nameAt)}.${name}.synod-${job}`;
+}
+
 /**
- * Output folder of a job. Attempts write to a staging folder beside the output, and one rename publishes all parts.
+ * Local output folder of a job. Attempts write to a staging folder beside the output, and one rename publishes all parts.
  *
  *   out                            the output, after the job has succeeded
  *   .out.synod-<job>/<attempt>     the file of each attempt
@@ -22,7 +30,7 @@ export function isStagingFolder(name: string): boolean {
  * A new leader and a deposed leader may safely commit at the same time. Both read the same list of parts from the journal, and a commit
  * consists only of renames. Each rename succeeds only once, and the slower leader finds nothing left to move.
  */
-export class OutputFolder {
+export class OutputFolder implements JobOutput {
   private readonly parent: string;
   private readonly staging: string;
   private readonly result: string;
@@ -31,9 +39,8 @@ export class OutputFolder {
     private readonly folder: string,
     job: JobId,
   ) {
-    const name = [...path.basename(folder)].slice(0, NAME_LENGTH_MAX).join('');
     this.parent = path.dirname(folder);
-    this.staging = path.join(this.parent, `.${name}.synod-${job}`);
+    this.staging = stagingFolderOf(folder, job);
     this.result = path.join(this.staging, 'result');
   }
 

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { types } from 'node:util';
-import { localFiles } from '@synod/files';
+import { filesOf, LASTING } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
 import type { Params, ParamValues } from '../api/context';
 import type { JobDefinition, NamedInputsDefinition, PlainJob, Value } from '../api/job';
@@ -18,7 +18,8 @@ import type { StorePort } from '../tasks/store-port';
 import { asTextOrBytes, toBuffer } from '../user/encoding';
 import { userProgram } from '../user/user-program';
 import { ALL_ROWS, type Documents, INTO_STORE, lookupsIn, pagesOf, writeFiles } from './local-input';
-import { inTemporaryFolder, runTasks } from './local-tasks';
+import { inTemporaryFolder, type LocalPlan, runTasks } from './local-tasks';
+import { intoNamedFolder, namedSplits } from './named-files';
 
 /**
  * Input of `runLocal`. An array lists the lines of one file, or values of the store. An object maps file names or keys to their contents.
@@ -54,26 +55,26 @@ export interface LocalOptions<P = Params> {
  */
 export function runLocal<Sources, P>(
   job: NamedInputsDefinition<Sources, P>,
-  records: { readonly [Name in keyof Sources]: LocalInput },
+  records?: { readonly [Name in keyof Sources]: LocalInput },
   options?: LocalOptions<NoInference<P>>,
 ): Promise<LocalResult>;
 /**
- * Runs a job in this process, with the same engine that the workers use. Does not access the input and output that the job's definition
- * names.
+ * Runs a job in this process, with the same engine that the workers use. With `records`, does not access the input and output that the
+ * job's definition names. Without, reads the job's own files, local or in S3, and writes its own output folder; `pairs` is then empty.
  * @throws {Error} if the job is invalid or fails; the message names the record
  */
 export function runLocal<Data, P = Params>(
   job: JobDefinition<Data, P> | PlainJob,
-  records: LocalInput,
+  records?: LocalInput,
   options?: LocalOptions<NoInference<P>>,
 ): Promise<LocalResult>;
-export async function runLocal(job: object, records: LocalInput, options: LocalOptions = {}): Promise<LocalResult> {
+export async function runLocal(job: object, records?: LocalInput, options: LocalOptions = {}): Promise<LocalResult> {
   fields({ params: byName(() => undefined), sideFiles: byName(aString), store: anObject })(options, 'options');
   const description = describeJob(job);
   const { output = {} } = description;
   const settings = { ...description.settings, params: paramTexts(description.params ?? {}, options.params ?? {}) };
   const program = userProgram(job, readSideFiles(description.sideFiles ?? {}, options.sideFiles ?? {}));
-  const inputs = localInputs(records, description);
+  const inputs = records === undefined ? [] : localInputs(records, description);
   const pairs: [Buffer, Buffer][] = [];
   const sink = listSink(pairs, 'store' in output ? undefined : settings);
   const store: StorePort = {
@@ -82,14 +83,23 @@ export async function runLocal(job: object, records: LocalInput, options: LocalO
       pagesOf(inputs.find((input) => input.source === source)?.documents ?? []),
     openSink: async () => sink,
   };
-  const reports = await inTemporaryFolder((folder) => {
-    const splits = inputs.map(({ source, place, documents }) => ({
-      ...('store' in place ? ALL_ROWS : writeFiles(path.join(folder, 'input', source), documents)),
-      source,
-    }));
-    const plan = { program, settings, splits, partitions: 1, folder, outputOf: () => INTO_STORE };
-    return runTasks(plan, { store, fileSystem: localFiles, report: () => undefined });
-  });
+  const fileSystem = filesOf(process.env, LASTING);
+  const named = records === undefined ? await namedSplits(fileSystem, description) : undefined;
+  const run = (outputOf: LocalPlan['outputOf']) =>
+    inTemporaryFolder((folder) => {
+      const splits =
+        named ??
+        inputs.map(({ source, place, documents }) => ({
+          ...('store' in place ? ALL_ROWS : writeFiles(path.join(folder, 'input', source), documents)),
+          source,
+        }));
+      const plan = { program, settings, splits, partitions: 1, folder, outputOf };
+      return runTasks(plan, { store, fileSystem, report: () => undefined });
+    });
+  const ownFolder = records === undefined && 'folder' in output ? (output.folder as string) : undefined;
+  const reports = await (ownFolder === undefined
+    ? run(() => INTO_STORE)
+    : intoNamedFolder(fileSystem, ownFolder, settings, run));
   if (!settings.mapOnly) pairs.sort((a, b) => a[0].compare(b[0]));
   const counters = {};
   for (const report of reports) addCounters(counters, report.counters);

@@ -25,6 +25,8 @@ export interface JobSettings {
   /** Layout of the output files. Absent if the files hold pairs. */
   readonly outputTable?: TableSettings;
   readonly outputGzip: boolean;
+  /** Mark of a job that writes to S3. A worker of an earlier release refuses the mark, and so never takes the URL for a path. */
+  readonly outputInS3?: true;
   /** True if the job has no reducer, so that map tasks write the results. */
   readonly mapOnly: boolean;
   /** True if `map` may return a promise. Such a map usually has side effects, and therefore gets no backup attempts. */
@@ -80,6 +82,7 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   outputFormat: oneOf('text', 'jsonl', 'csv', 'parquet'),
   outputTable: aTable,
   outputGzip: aBoolean,
+  outputInS3: aBoolean,
   mapOnly: aBoolean,
   asynchronous: aBoolean,
   concurrency: wholeNumber(1, 10_000),

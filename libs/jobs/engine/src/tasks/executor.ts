@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { S3Error } from '@synod/files';
 import { MemoryLimitError } from '@synod/kernel';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { JobLimits } from '../api/job';
@@ -8,6 +9,7 @@ import type { Program } from '../programs/program';
 import { FetchFailedError } from '../shuffle/fetch-outputs';
 import { loadBundle, userProgram } from '../user/user-program';
 import { Attempt } from './attempt';
+import { reportingProgress } from './attempt-files';
 import type { ExecutorPorts } from './context';
 import { AttemptError, type Failure } from './failure';
 import type { ExecutorReport, Finished, Order } from './orders';
@@ -52,7 +54,8 @@ export class Executor {
 export async function runAttempt(order: Order, program: Program, ports: ExecutorPorts): Promise<Finished> {
   const attempt = new Attempt(order, ports, await program.context?.(order, ports));
   try {
-    const context = { memoryBytes: tableBytes(order.settings.limits), ...ports, program, attempt };
+    const fileSystem = reportingProgress(ports.fileSystem, attempt.progress);
+    const context = { memoryBytes: tableBytes(order.settings.limits), ...ports, fileSystem, program, attempt };
     return await (order.kind === 'map' ? runMap(order, context) : runReduce(order, context));
   } finally {
     attempt.placeFile?.close();
@@ -73,6 +76,9 @@ function tableBytes({ memoryMb = Infinity }: JobLimits): number | undefined {
  */
 export function failureOf(error: unknown): Failure {
   if (error instanceof AttemptError) return error.failure;
+  // A refusal may be due to the keys of this worker alone.
+  if (error instanceof S3Error && !['unavailable', 'invalid-argument'].includes(error.kind))
+    return { kind: 'path', message: firstLine(error) };
   const permanent = error instanceof SynodError ? PERMANENT.includes(error.kind) : error instanceof MemoryLimitError;
   return { kind: permanent ? 'input' : 'machine', message: firstLine(error) };
 }

@@ -1,0 +1,60 @@
+import { randomBytes } from 'node:crypto';
+import { type AllFiles, resolvePlace } from '@synod/files';
+import { escapeGlob } from '@synod/mapreduce';
+import { SynodError } from '@synod/runtime';
+import { findFiles } from '../files/glob-walk';
+import { jobOutput, resolveOutput } from '../files/job-output';
+import { stagingFolderOf } from '../files/output-folder';
+import type { JobDescription } from '../settings/definition';
+import { partExtension } from '../settings/file-formats';
+import type { JobSettings } from '../settings/settings';
+import type { OutputOrder, SplitOrder } from '../tasks/orders';
+
+/** Returns one split for each of a job's own inputs, with all its files. */
+export function namedSplits(
+  fileSystem: AllFiles,
+  { input, inputs }: JobDescription,
+): Promise<(SplitOrder & { source: string })[]> {
+  const anyPath = (): Promise<void> => Promise.resolve();
+  const splits = Object.entries(inputs ?? { '': input }).map(async ([source, place]) => {
+    if (place === undefined || !('files' in place))
+      throw new SynodError(
+        'invalid-argument',
+        `the job names no files as its input${source && ` ${source}`}; give runLocal some records`,
+      );
+    const { folder, files } = await findFiles(
+      fileSystem,
+      resolvePlace(place.files, escapeGlob(process.cwd())),
+      anyPath,
+    );
+    const ranges = files.map(({ document, size, stamp }) => ({ document, start: 0, end: size, stamp }));
+    return { kind: 'files', source, folder, ranges: ranges.filter(({ end }) => end > 0) } as const;
+  });
+  return Promise.all(splits);
+}
+
+/** Lets `run` write the parts of a job's own output folder, and publishes them as a master does. */
+export async function intoNamedFolder<T>(
+  fileSystem: AllFiles,
+  place: string,
+  settings: JobSettings,
+  run: (outputOf: (index: number) => OutputOrder) => Promise<T>,
+): Promise<T> {
+  const folder = resolveOutput(place);
+  const job = `local-${randomBytes(5).toString('hex')}`;
+  const output = jobOutput(fileSystem, folder, job);
+  const parts: string[] = [];
+  await output.probe();
+  try {
+    await output.prepare();
+    const result = await run((index) => {
+      parts[index] = `attempt-${index}`;
+      return { kind: 'file', path: `${stagingFolderOf(folder, job)}/${parts[index]}` };
+    });
+    await output.commit(parts, partExtension(settings));
+    return result;
+  } finally {
+    // A failure to clean up costs only space, and must not hide the outcome of the job.
+    await output.release().catch(() => undefined);
+  }
+}
