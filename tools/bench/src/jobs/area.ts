@@ -6,7 +6,8 @@ import { table } from '../measure';
 import { startSynod } from '../store/synod-cluster';
 import { Peers } from './peers';
 import { runRace } from './race';
-import { jobRows } from './rows';
+import { jobRows, S3_ROW } from './rows';
+import { S3Input } from './s3-input';
 import { SynodJobs } from './synod-jobs';
 
 const CLUSTER = { shape: { ...DEFAULT_SHAPE, 'mapreduce-worker': 4 }, environment: { SYNOD_SLOTS: '1' } };
@@ -14,15 +15,24 @@ const CLUSTER = { shape: { ...DEFAULT_SHAPE, 'mapreduce-worker': 4 }, environmen
 /** Compares jobs with other systems, and measures the cost of small tasks, of faults and of input from the store. */
 export async function jobsArea(say: (text: string) => void, args: string[]): Promise<string> {
   const { wanted, bytes, rounds } = parseOptions(args);
-  const cluster = await startSynod(say, 'plain', CLUSTER);
+  const s3 = wanted.test(S3_ROW) ? await S3Input.start() : undefined;
+  const environment = { ...CLUSTER.environment, ...s3?.environment };
+  const cluster = await startSynod(say, 'plain', { ...CLUSTER, environment }).catch(async (error: unknown) => {
+    await s3?.remove();
+    throw error;
+  });
   const channels = new GrpcChannels();
   try {
     const { synod, folder, supervisor } = cluster;
     const jobs = new SynodJobs(supervisor, channels, say);
-    const rows = jobRows({ synod, jobs, peers: new Peers(say), folder, bytes });
+    const rows = jobRows({ synod, jobs, peers: new Peers(say), folder, bytes, s3 });
     const lines = [['', 'seconds', 'against', 'seconds', 'ratio']];
     for (const [row, prepare] of Object.entries(rows)) {
       if (!wanted.test(row)) continue;
+      if (row === S3_ROW && s3 === undefined) {
+        say(`not run: ${row} (needs weed)`);
+        continue;
+      }
       say(row);
       const [own, ...peers] = await runRace(await prepare(), { rounds, output: path.join(folder, 'output'), say });
       const ownSeconds = own?.seconds ?? NaN;
@@ -35,6 +45,7 @@ export async function jobsArea(say: (text: string) => void, args: string[]): Pro
   } finally {
     channels.close();
     await cluster.remove();
+    await s3?.remove();
   }
 }
 

@@ -6,8 +6,10 @@ import type { Synod } from '@synod/sdk';
 import { FILES, storeText, writeRecords, writeText } from './inputs';
 import { type Peers, PROGRAMS } from './peers';
 import type { Race } from './race';
+import type { S3Input } from './s3-input';
 import type { SynodJobs } from './synod-jobs';
 
+export const S3_ROW = 'input from S3, processor';
 const TINY_BYTES = 1_000;
 const USER_WORD_COUNT = path.join(PROGRAMS, 'wordcount-job.mjs');
 
@@ -15,6 +17,8 @@ interface Setup {
   readonly synod: Synod;
   readonly jobs: SynodJobs;
   readonly peers: Peers;
+  /** S3 server, if its row is wanted and can run. */
+  readonly s3: S3Input | undefined;
   /** Folder for the generated inputs. */
   readonly folder: string;
   /** Size of each large input. */
@@ -22,7 +26,7 @@ interface Setup {
 }
 
 /** Returns one function for each row of the benchmark table, by row name. Each function generates the input for its row. */
-export function jobRows({ synod, jobs, peers, folder, bytes }: Setup): Record<string, () => Promise<Race>> {
+export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Record<string, () => Promise<Race>> {
   const generated = async (name: string, write: (input: string) => Promise<void>): Promise<string> => {
     const input = path.join(folder, name);
     if (!existsSync(input)) await write(input);
@@ -67,6 +71,11 @@ export function jobRows({ synod, jobs, peers, folder, bytes }: Setup): Record<st
     '1,000 tiny tasks': () => tiny(1_000, 1),
     'worker killed': () => killing(({ workers }) => workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId),
     'master killed': () => killing(({ master }) => master),
+    [S3_ROW]: async () => {
+      const input = await text();
+      const url = await s3!.upload(input);
+      return { runners: [jobs.processorRunner(wordCount(url)), jobs.processorRunner(wordCount(input), 'files')] };
+    },
     // These rows come last, because the store keeps compacting after a load.
     'store, 64 KB values': () => fromStore(64_000),
     'store, 1 KB values': () => fromStore(1_000),

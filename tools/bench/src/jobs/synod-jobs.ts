@@ -3,7 +3,7 @@ import { type JobProgress, type JobRequest, MapReduceClient } from '@synod/clien
 import { addressesOf, type Supervisor } from '@synod/launcher';
 import type { GrpcChannels } from '@synod/rpc';
 import { READY_MS } from '../store/synod-cluster';
-import { usageOf } from '../store/system';
+import { familyCpuUs, usageOf } from '../store/system';
 import { type Runner, secondsOf } from './race';
 
 /** Time to wait after a restart, so that the startup of the executors does not slow down the next measurement. */
@@ -25,6 +25,19 @@ export class SynodJobs {
 
   runner(request: JobRequest, name = 'Synod'): Runner {
     return { name, run: (output) => secondsOf(() => this.client.run({ ...request, output })) };
+  }
+
+  /** Returns a runner that measures the processor time of all nodes and their executors, instead of the time that passes. */
+  processorRunner(request: JobRequest, name = 'Synod'): Runner {
+    const used = (): number => this.supervisor.running().reduce((sum, { pid }) => sum + familyCpuUs(pid), 0);
+    const run = async (output: string): Promise<number> => {
+      const before = used();
+      await this.client.run({ ...request, output });
+      // The executors of the job end, and spare ones start.
+      await sleep(SETTLE_MS);
+      return (used() - before) / 1e6;
+    };
+    return { name, run };
   }
 
   /** Returns a runner that first waits for the store's compactions to end. Compactions would distort the comparison of store and file input. */

@@ -37,6 +37,16 @@ export function familyOf(pid: number): number[] {
   return [pid, ...all.filter((other) => statOf(other)[1] === pid)];
 }
 
+/** Returns the processor time of a process and its children, those that have ended included. */
+export function familyCpuUs(pid: number): number {
+  return (
+    TICK_US *
+    familyOf(pid)
+      .flatMap((member) => statOf(member).slice(11, 15))
+      .reduce((sum, ticks) => sum + ticks, 0)
+  );
+}
+
 /** Returns the fields of /proc/PID/stat that follow the program name. */
 function statOf(pid: number): number[] {
   return readProc(`${pid}/stat`).split(') ')[1]?.split(' ').map(Number) ?? [];
