@@ -1,8 +1,8 @@
 import { realpath } from 'node:fs/promises';
 import path from 'node:path';
-import { checkEmpty, type Manifest, type OnProgress, saveRows, totalsOf } from '@synod/backup';
+import { type BackupFolder, checkEmpty, type Manifest, type OnProgress, saveRows, totalsOf } from '@synod/backup';
+import { isS3 } from '@synod/files';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { type Disk, openDisk } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { type Rescue, rescue, type RescuedShard, shardsText, StoppedFolders } from '@synod/storage-shard';
 import { table } from './format';
@@ -23,7 +23,9 @@ export interface SavedFolders {
 
 interface Surroundings {
   /** Creates the backup's folder. Called only after all checks have passed. */
-  readonly create: () => Promise<Disk>;
+  readonly create: () => Promise<BackupFolder>;
+  /** The backup's folder, which need not exist yet. */
+  readonly folder: BackupFolder;
   readonly warn: (warning: string) => void;
   readonly onProgress: OnProgress;
 }
@@ -32,10 +34,10 @@ interface Surroundings {
 export async function saveFolders(
   target: string,
   { dataDir, shards: shardCount, ...allowed }: FolderOptions,
-  { create, warn, onProgress }: Surroundings,
+  { create, folder, warn, onProgress }: Surroundings,
 ): Promise<SavedFolders> {
-  await checkOutside(target, dataDir);
-  await checkEmpty(openDisk(target));
+  if (!isS3(target)) await checkOutside(target, dataDir);
+  await checkEmpty(folder);
   const stopped = await StoppedFolders.open(dataDir, warn);
   try {
     const replaying = (fraction: number): void => onProgress({ phase: 'reading', fraction });

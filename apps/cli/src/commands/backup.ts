@@ -2,10 +2,23 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { isShardCount } from '@synod/consistent-hashing';
-import { type Manifest, type OnProgress, restoreBackup, saveBackup, totalsOf, verifyBackup } from '@synod/backup';
+import {
+  type BackupFolder,
+  BucketFolder,
+  checkEmpty,
+  type RestoredCoordination,
+  type Manifest,
+  type OnProgress,
+  restoreBackup,
+  saveBackup,
+  totalsOf,
+  verifyBackup,
+} from '@synod/backup';
+import { filesOf, isS3, LASTING, resolvePlace } from '@synod/files';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { type Disk, type ErrorKind, openDisk, SynodError } from '@synod/runtime';
+import { type ErrorKind, openDisk, SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
+import { inPrivateFolder, prepareCoordination, reportCoordination, takeSnapshot } from '../backup-of-coordination';
 import type { FolderOptions } from '../backup-of-folders';
 import { repeated } from '../security/repeated';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
@@ -15,13 +28,17 @@ import { countText, durationText, sizeText } from '../units';
 /** Kinds of error that only interrupt a restore. Running the same command again resumes the restore. */
 const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown', 'no-space'];
 
-type SaveOptions = EndpointOptions & Partial<FolderOptions> & { readonly json?: boolean };
+type RestoreOptions = EndpointOptions & { readonly storeOnly?: boolean };
+type SaveOptions = RestoreOptions & Partial<FolderOptions> & { readonly json?: boolean };
 
 export function backupCommand(): Command {
-  const backup = new Command('backup').description('Save the store to a folder, and restore it into a new cluster.');
+  const backup = new Command('backup').description(
+    'Save the cluster to a folder or to S3, and restore it into a new cluster.',
+  );
   withEndpoints(backup.command('save'))
-    .description('Save all keys as they are at one moment. Clients can continue to write.')
-    .argument('<folder>', 'a new or empty folder')
+    .description('Save the store, the coordination keys and the users. Clients can continue to write.')
+    .argument('<folder>', 'a new or empty folder, or s3://BUCKET/FOLDER')
+    .option('--store-only', 'leave out the coordination keys and the users')
     .optionsGroup('After a disaster, without a cluster:')
     .addOption(
       new Option('--data-dir <folder>', 'data folder of a stopped storage node; give every folder that is left')
@@ -39,8 +56,9 @@ export function backupCommand(): Command {
     .argument('<folder>')
     .action(verify);
   withEndpoints(backup.command('restore'))
-    .description('Write a backup into an empty store of any size, or continue an interrupted restore.')
+    .description('Write a backup into an empty cluster of any size, or continue an interrupted restore.')
     .argument('<folder>')
+    .option('--store-only', 'leave out the coordination keys and the users')
     .action(restore);
   return backup;
 }
@@ -50,10 +68,14 @@ async function save(folder: string, { dataDir, ...options }: SaveOptions): Promi
   const { allowMissingShards, allowPartialTransactions, shards, json } = options;
   if ((allowMissingShards ?? allowPartialTransactions ?? shards ?? json) !== undefined)
     throw new UsageError('--allow-missing-shards, --allow-partial-transactions, --shards and --json need a --data-dir');
-  const manifest = await withClient(options, async (client) => {
-    const disk = await createBackupFolder(folder);
-    return withBar((onProgress) => saveBackup(client.store, disk, { onProgress }));
-  });
+  await checkEmpty(openFolder(folder));
+  const manifest = await withClient(options, (client, target) =>
+    inPrivateFolder(async (scratch) => {
+      const snapshot = options.storeOnly === true ? undefined : await takeSnapshot(target, scratch);
+      const created = await createBackupFolder(folder);
+      return withBar((onProgress) => saveBackup(client.store, created, { onProgress, snapshot }));
+    }),
+  );
   process.stdout.write(`Saved ${summaryOf(manifest)}.\n`);
 }
 
@@ -63,7 +85,12 @@ async function saveStopped(folder: string, options: SaveOptions & FolderOptions)
   const warnings: string[] = [];
   const warn = (warning: string): void => void warnings.push(warning);
   const saved = await withBar((onProgress) =>
-    saveFolders(folder, options, { create: () => createBackupFolder(folder), warn, onProgress }),
+    saveFolders(folder, options, {
+      folder: openFolder(folder),
+      create: () => createBackupFolder(folder),
+      warn,
+      onProgress,
+    }),
   ).finally(() => {
     for (const warning of warnings) process.stderr.write(`warning: ${warning.replaceAll(/\p{Cc}/gu, ' ')}\n`);
   });
@@ -71,7 +98,14 @@ async function saveStopped(folder: string, options: SaveOptions & FolderOptions)
   else process.stdout.write(`${reportText(saved.rescued)}Saved ${summaryOf(saved.manifest)}.\n`);
 }
 
-async function createBackupFolder(folder: string): Promise<Disk> {
+/** @throws {SynodError} `invalid-argument` for a URL other than `s3://` */
+function openFolder(folder: string): BackupFolder {
+  const place = resolvePlace(folder);
+  return isS3(place) ? new BucketFolder(filesOf(process.env, LASTING).s3, place) : openDisk(folder);
+}
+
+async function createBackupFolder(folder: string): Promise<BackupFolder> {
+  if (isS3(folder)) return openFolder(folder);
   // The backup contains the data of all users, without encryption.
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await openDisk(path.dirname(path.resolve(folder))).syncDirectory('');
@@ -84,17 +118,27 @@ function shardCount(given: string): number {
 }
 
 async function verify(folder: string): Promise<void> {
-  const manifest = await withBar((onProgress) => verifyBackup(openDisk(folder), onProgress));
+  const manifest = await withBar((onProgress) => verifyBackup(openFolder(folder), onProgress));
   process.stdout.write(`The backup is intact: ${summaryOf(manifest)}.\n`);
 }
 
-async function restore(folder: string, options: EndpointOptions): Promise<void> {
-  const { written, earlier, expired, conflicting } = await withClient(options, (client) =>
-    withBar((onProgress) => restoreBackup(client.store, openDisk(folder), onProgress)).catch(explainInterruption),
+async function restore(place: string, options: RestoreOptions): Promise<void> {
+  const folder = openFolder(place);
+  let others: RestoredCoordination | undefined;
+  const { written, earlier, expired, conflicting } = await withClient(options, ({ store, etcd }) =>
+    inPrivateFolder((scratch) => {
+      const rest = async ({ coordination }: Manifest) => {
+        if (coordination === undefined || options.storeOnly === true) return undefined;
+        const write = await prepareCoordination(etcd, folder, coordination, scratch);
+        return async () => void (others = await write());
+      };
+      return withBar((onProgress) => restoreBackup(store, folder, onProgress, rest)).catch(explainInterruption);
+    }),
   );
   if (earlier > 0) process.stdout.write(`Continued an interrupted restore after ${countText(earlier, 'key')}.\n`);
   process.stdout.write(`Restored ${countText(written, 'key')}.\n`);
   if (expired > 0) process.stdout.write(`Left out ${countText(expired, 'expired key')}.\n`);
+  if (others !== undefined) reportCoordination(others);
   if (conflicting === 0) return;
   throw new SynodError(
     'conflict',
@@ -114,8 +158,9 @@ function summaryOf(manifest: Manifest): string {
   const { keyCount, bytes } = totalsOf(manifest);
   const time = new Date(Number(manifest.timestamp >> LOGICAL_BITS)).toISOString();
   const missingCount = manifest.fromFolders?.missingShards.length ?? 0;
+  const others = manifest.coordination === undefined ? '' : ', with its coordination keys and users';
   const without = missingCount === 0 ? '' : `, without ${countText(missingCount, 'shard')}`;
-  return `${countText(keyCount, 'key')} (${sizeText(bytes)}) of cluster ${manifest.clusterId} as of ${time}${without}`;
+  return `${countText(keyCount, 'key')} (${sizeText(bytes)}) of cluster ${manifest.clusterId} as of ${time}${without}${others}`;
 }
 
 /** Shows the progress of `work` and the time left, if stderr is a terminal. */

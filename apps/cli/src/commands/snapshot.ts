@@ -120,6 +120,29 @@ async function saveServed(handle: FileHandle, options: EndpointOptions): Promise
   return withChannels(target, (channels) => download(handle, channels, target));
 }
 
+/** Saves a snapshot that has all acknowledged writes. Tries one member after another. */
+export function downloadCurrent(file: string, target: Target): Promise<void> {
+  const { Range } = serviceDefinition('etcdserverpb.KV');
+  return withChannels(target, async (channels) => {
+    const failures: unknown[] = [];
+    for (const endpoint of target.endpoints) {
+      const handle = await open(file, 'w');
+      try {
+        // A member answers a linearizable read only when it has caught up.
+        const metadata = await tokenFor(channels, endpoint, target);
+        await channels.callUnary(endpoint, Range, { key: Buffer.of(0) }, { metadata, deadlineMs: 10_000 });
+        await download(handle, channels, { ...target, endpoints: [endpoint] });
+        return;
+      } catch (error) {
+        failures.push(error);
+      } finally {
+        await handle.close();
+      }
+    }
+    throw failures.at(-1);
+  });
+}
+
 async function download(handle: FileHandle, channels: GrpcChannels, target: Target): Promise<string> {
   const [endpoint = ''] = target.endpoints;
   const { Snapshot } = serviceDefinition('etcdserverpb.Maintenance');
@@ -206,7 +229,7 @@ function membersOf({ members, consensus }: RestoreOptions): string[] {
 }
 
 /** Runs the consensus service's snapshot tool. Only that service knows the snapshot format. */
-async function runTool(job: Readonly<Record<string, unknown>>): Promise<Record<string, unknown>> {
+export async function runTool(job: Readonly<Record<string, unknown>>): Promise<Record<string, unknown>> {
   const program = path.join(PROGRAMS, 'consensus', 'snapshot-main.js');
   const child = spawn(process.execPath, [program, JSON.stringify(job)], { stdio: ['ignore', 'pipe', 'pipe'] });
   const ended = new Promise<{ code: number | null; signal: string | null }>((resolve, reject) => {

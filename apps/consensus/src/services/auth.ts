@@ -44,9 +44,10 @@ export function authService(member: ServedMember, passwords: Passwords): Service
         const token = await authenticator.authenticate(name, password, context.peer);
         return { header: header(), token };
       }),
-    UserAdd: ({ name: user, password, options }, context) =>
+    UserAdd: ({ name: user, password, hashedPassword, options }, context) =>
       administer(context, async () => {
-        const passwordHash = options?.noPassword === true ? undefined : await hashFor(context, password);
+        const passwordHash =
+          options?.noPassword === true ? undefined : (givenHash(hashedPassword) ?? (await hashFor(context, password)));
         return { kind: 'user-add', user, passwordHash };
       }),
     UserGet: ({ name }, context) =>
@@ -97,6 +98,15 @@ export function authService(member: ServedMember, passwords: Passwords): Service
     RoleRevokePermission: ({ role, key, rangeEnd }, context) =>
       administer(context, () => ({ kind: 'role-revoke', role, key, rangeEnd })),
   };
+}
+
+/** Hashes of bcrypt, and those of scrypt from release 0.1. */
+const PASSWORD_HASH = /^(\$2[aby]\$\d\d\$[./\w]{53}|\$scrypt\$ln=\d\d?,r=8,p=1(\$[\w+/=-]{1,128}){2})$/;
+
+/** Returns the password hash of a user who is restored from a backup, or undefined if the request has none. */
+function givenHash(base64: string): string | undefined {
+  const hash = Buffer.from(base64, 'base64').toString();
+  return PASSWORD_HASH.test(hash) ? hash : undefined;
 }
 
 const ADMINISTRATOR: AccessCheck = (authorities, store, authority) =>

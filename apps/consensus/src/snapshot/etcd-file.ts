@@ -35,7 +35,7 @@ export class EtcdFile implements SnapshotSource {
     private readonly path: string,
     private readonly file: FileHandle,
     private readonly size: number,
-    private readonly database: DatabaseReader,
+    readonly database: DatabaseReader,
   ) {
     this.import = new EtcdImport(database);
   }

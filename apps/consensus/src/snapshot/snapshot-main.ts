@@ -1,10 +1,12 @@
 import * as z from 'zod';
+import { exportSnapshot } from './snapshot-export';
 import { snapshotOfFolder } from './snapshot-of-folder';
 import { restoreSnapshot } from './snapshot-restore';
 import { snapshotStatus } from './snapshot-status';
 
 const jobSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('status'), file: z.string() }),
+  z.object({ kind: z.literal('export'), file: z.string(), into: z.string() }),
   z.object({ kind: z.literal('save-folder'), folder: z.string(), file: z.string(), withoutLog: z.boolean() }),
   z.object({
     kind: z.literal('restore'),
@@ -28,6 +30,8 @@ function run(job: z.output<typeof jobSchema>): Promise<unknown> {
   switch (job.kind) {
     case 'status':
       return snapshotStatus(job.file);
+    case 'export':
+      return exportSnapshot(job.file, job.into);
     case 'save-folder':
       return snapshotOfFolder(job);
     case 'restore':

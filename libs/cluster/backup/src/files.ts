@@ -1,8 +1,15 @@
 import { createHash } from 'node:crypto';
-import { type Disk, SynodError } from '@synod/runtime';
+import { type Disk, type DiskFile, type OpenOptions, SynodError } from '@synod/runtime';
+
+/** Place of a backup: the part of a `Disk` that object storage can offer too. */
+export interface BackupFolder extends Pick<Disk, 'list' | 'remove' | 'rename' | 'syncDirectory'> {
+  open(name: string, options?: OpenOptions): Promise<BackupFile>;
+}
+
+export type BackupFile = Pick<DiskFile, 'size' | 'read' | 'write' | 'sync' | 'close'>;
 
 /** Creates a file and makes its contents durable. */
-export async function writeFile(folder: Disk, name: string, bytes: Buffer): Promise<void> {
+export async function writeFile(folder: BackupFolder, name: string, bytes: Buffer): Promise<void> {
   const file = await folder.open(name, { create: true });
   try {
     await file.write(0, bytes);
@@ -13,16 +20,21 @@ export async function writeFile(folder: Disk, name: string, bytes: Buffer): Prom
 }
 
 /** Returns the contents of a file; undefined if the file does not exist. */
-export async function readFile(folder: Disk, name: string): Promise<Buffer | undefined> {
-  const file = await folder.open(name, { readOnly: true }).catch((error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-  });
+export async function readFile(folder: BackupFolder, name: string): Promise<Buffer | undefined> {
+  const file = await openIfPresent(folder, name);
   if (file === undefined) return undefined;
   try {
     return await file.read(0, await file.size());
   } finally {
     await file.close();
   }
+}
+
+export function openIfPresent(folder: BackupFolder, name: string): Promise<BackupFile | undefined> {
+  return folder.open(name, { readOnly: true }).catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    return undefined;
+  });
 }
 
 export function sha256(data: Buffer | string): string {

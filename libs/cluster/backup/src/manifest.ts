@@ -1,7 +1,8 @@
-import { type Disk, FORMATS, SynodError } from '@synod/runtime';
+import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
 import * as z from 'zod';
-import { damaged, readFile, sha256, writeFile } from './files';
+import { type BackupFolder, damaged, readFile, sha256, writeFile } from './files';
 import type { Part } from './part';
+import type { SavedSnapshot } from './snapshot-file';
 
 /** Table of contents of a backup. */
 export interface Manifest {
@@ -11,6 +12,8 @@ export interface Manifest {
   /** Present if the backup was saved from the data folders of stopped nodes. */
   readonly fromFolders?: { readonly missingShards: readonly number[] } | undefined;
   readonly parts: readonly Part[];
+  /** Present if the backup has the coordination keys and the users. */
+  readonly coordination?: SavedSnapshot | undefined;
 }
 
 const FILE = 'manifest.json';
@@ -21,6 +24,7 @@ const manifestSchema = z.object({
   clusterId: z.string(),
   timestamp: z.string().regex(/^\d+$/).transform(BigInt),
   fromFolders: z.object({ missingShards: z.array(z.int()) }).optional(),
+  coordination: z.object({ bytes: z.int(), sha256: z.string() }).optional(),
   parts: z.array(z.object({ file: z.string(), keyCount: z.int(), bytes: z.int(), sha256: z.string() })),
 });
 
@@ -28,9 +32,11 @@ const manifestSchema = z.object({
  * Completes a backup by writing its manifest atomically, after all data files. A backup that has a manifest is therefore complete, even
  * after a power failure.
  */
-export async function writeManifest(folder: Disk, manifest: Manifest): Promise<void> {
+export async function writeManifest(folder: BackupFolder, manifest: Manifest): Promise<void> {
   const backup = { ...manifest, timestamp: String(manifest.timestamp) };
-  const envelope = { format: FORMAT, sha256: sha256(JSON.stringify(backup)), backup };
+  // Earlier releases can read a backup of the store alone. They must refuse one that they would restore only in part.
+  const format = manifest.coordination === undefined ? OLDEST_FORMATS.backup : FORMAT;
+  const envelope = { format, sha256: sha256(JSON.stringify(backup)), backup };
   await writeFile(folder, `${FILE}.tmp`, Buffer.from(`${JSON.stringify(envelope, undefined, 2)}\n`));
   await folder.syncDirectory('');
   await folder.rename(`${FILE}.tmp`, FILE);
@@ -38,15 +44,15 @@ export async function writeManifest(folder: Disk, manifest: Manifest): Promise<v
 }
 
 /** @throws {SynodError} `corrupt` if the manifest is missing or damaged; `failed-precondition` if its format is unknown */
-export async function readManifest(folder: Disk): Promise<Manifest> {
+export async function readManifest(folder: BackupFolder): Promise<Manifest> {
   const bytes = await readFile(folder, FILE);
   if (bytes === undefined) throw damaged(`${FILE} is missing, so the backup was cut short or the folder is wrong`);
   const envelope = envelopeSchema.safeParse(parseJson(bytes)).data;
   if (envelope === undefined) throw damaged(`${FILE} is malformed`);
-  if (envelope.format !== FORMAT) {
+  if (envelope.format < OLDEST_FORMATS.backup || envelope.format > FORMAT) {
     throw new SynodError(
       'failed-precondition',
-      `the backup has format ${envelope.format}, and this release reads format ${FORMAT}; use the release that saved the backup`,
+      `the backup has format ${envelope.format}, and this release reads formats up to ${FORMAT}; use the release that saved the backup`,
     );
   }
   if (sha256(JSON.stringify(envelope.backup)) !== envelope.sha256) throw damaged(`${FILE} has a wrong checksum`);

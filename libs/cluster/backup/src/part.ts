@@ -1,6 +1,6 @@
 import type { Row } from '@synod/messages';
-import { ByteReader, ByteWriter, type Disk } from '@synod/runtime';
-import { damaged, readFile, sha256, writeFile } from './files';
+import { ByteReader, ByteWriter } from '@synod/runtime';
+import { type BackupFolder, damaged, readFile, sha256, writeFile } from './files';
 
 /**
  * Data file of a backup, called a part. Each part contains some of the rows, has its own checksum and fits in memory. An interrupted
@@ -26,7 +26,7 @@ export class PartWriter {
   private bytes = 0;
 
   constructor(
-    private readonly folder: Disk,
+    private readonly folder: BackupFolder,
     private readonly partBytes: number,
   ) {}
 
@@ -55,7 +55,7 @@ export class PartWriter {
  * Reads a data file of a backup and checks its checksum.
  * @throws {SynodError} `corrupt` if the file differs from its entry in the manifest
  */
-export async function readPart(folder: Disk, part: Part): Promise<IterableIterator<SavedRow>> {
+export async function readPart(folder: BackupFolder, part: Part): Promise<IterableIterator<SavedRow>> {
   const { file, bytes } = part;
   const contents = await readFile(folder, file);
   if (contents === undefined) throw damaged(`${file} is missing`);

@@ -1,7 +1,7 @@
 import type { StoreClient } from '@synod/routing';
 import { LOGICAL_BITS } from '@synod/metadata';
-import type { Disk } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
+import type { BackupFolder } from './files';
 import type { Manifest } from './manifest';
 import { readPart, type SavedRow } from './part';
 import type { OnProgress } from './progress';
@@ -20,6 +20,9 @@ export interface Restored {
   conflicting: number;
 }
 
+/** Prepares the restore of what a backup has besides the store, without writing. Returns the function that writes. */
+type RestoreRest = (manifest: Manifest) => Promise<(() => Promise<void>) | undefined>;
+
 /** Number of inserts in flight. The client combines them into batches. */
 const PARALLEL_INSERTS = 4_096;
 
@@ -28,8 +31,14 @@ const PARALLEL_INSERTS = 4_096;
  * @throws {SynodError} `corrupt` if the backup is damaged; `failed-precondition` if the store is not empty. Both are checked before the
  * first write.
  */
-export async function restoreBackup(client: StoreClient, folder: Disk, onProgress?: OnProgress): Promise<Restored> {
+export async function restoreBackup(
+  client: StoreClient,
+  folder: BackupFolder,
+  onProgress?: OnProgress,
+  rest?: RestoreRest,
+): Promise<Restored> {
   const manifest = await verifyBackup(folder, onProgress);
+  const restoreRest = await rest?.(manifest);
   const marker = new RestoreMarker(client, manifest);
   const finishedParts = await marker.claim();
   const counts: Restored = { written: 0, earlier: 0, expired: 0, conflicting: 0 };
@@ -45,6 +54,8 @@ export async function restoreBackup(client: StoreClient, folder: Disk, onProgres
     });
     await marker.advance(index + 1);
   }
+  // The marker stays until the end, so that the same command also continues this step.
+  await restoreRest?.();
   await marker.remove();
   return counts;
 }

@@ -1,17 +1,21 @@
 import type { StoreClient } from '@synod/routing';
 import type { Row } from '@synod/messages';
-import { type Disk, successor, SynodError } from '@synod/runtime';
+import { successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import type { BackupFolder } from './files';
 import { type Manifest, writeManifest } from './manifest';
 import { PartWriter, type SavedRow } from './part';
 import type { OnProgress } from './progress';
 import { MARKER_KEY } from './restore-marker';
+import { writeSnapshot } from './snapshot-file';
 import { inWorkers } from './workers';
 
 interface SaveOptions {
   readonly onProgress?: OnProgress;
   /** Size in bytes at which the backup finishes one data file and starts the next. */
   readonly partBytes?: number;
+  /** Returns a snapshot of the coordination service. Without it, the backup has the store alone. */
+  readonly snapshot?: (() => AsyncIterable<Buffer> | Iterable<Buffer>) | undefined;
 }
 
 const PART_BYTES = 8 << 20;
@@ -27,7 +31,11 @@ const UNBOUNDED: Buffer = Buffer.alloc(0);
  * at one timestamp.
  * @throws {SynodError} `already-exists` if the folder is not empty; `failed-precondition` if the store is only partly restored
  */
-export async function saveBackup(client: StoreClient, folder: Disk, options: SaveOptions = {}): Promise<Manifest> {
+export async function saveBackup(
+  client: StoreClient,
+  folder: BackupFolder,
+  options: SaveOptions = {},
+): Promise<Manifest> {
   await checkEmpty(folder);
   const { clusterId } = await client.routing.ready();
   const writer = new PartWriter(folder, options.partBytes ?? PART_BYTES);
@@ -41,7 +49,8 @@ export async function saveBackup(client: StoreClient, folder: Disk, options: Sav
     await copyShards(client, snapshot.readTs, writer, options);
   });
   await writer.flush();
-  const manifest = { clusterId, timestamp, parts: writer.parts };
+  const coordination = options.snapshot && (await writeSnapshot(folder, options.snapshot()));
+  const manifest = { clusterId, timestamp, parts: writer.parts, ...(coordination && { coordination }) };
   await writeManifest(folder, manifest);
   return manifest;
 }
@@ -52,7 +61,7 @@ export async function saveBackup(client: StoreClient, folder: Disk, options: Sav
  * @throws {SynodError} `already-exists` if the folder is not empty; `failed-precondition` if the rows are those of a partly restored store
  */
 export async function saveRows(
-  folder: Disk,
+  folder: BackupFolder,
   origin: Omit<Manifest, 'parts'>,
   pages: AsyncIterable<readonly SavedRow[]>,
 ): Promise<Manifest> {
@@ -79,7 +88,7 @@ export async function saveRows(
 }
 
 /** @throws {SynodError} `already-exists` if the folder contains anything */
-export async function checkEmpty(folder: Disk): Promise<void> {
+export async function checkEmpty(folder: BackupFolder): Promise<void> {
   if ((await folder.list('')).length > 0)
     throw new SynodError('already-exists', 'the folder is not empty; name a new folder for each backup');
 }

@@ -83,3 +83,5 @@ export { EtcdCoordination, type EtcdOptions, type EtcdPorts } from './etcd-clien
 export type { EtcdCredentials, PasswordCredentials } from './etcd-session';
 export { credentialsSetting, readCredentials } from './etcd-credentials';
 export { PULSE } from './silence-detector';
+// Content of a snapshot, as the snapshot tool hands it to a restore.
+export type { CoordinationRecord } from './coordination-record';

@@ -1,0 +1,143 @@
+import { randomUUID } from 'node:crypto';
+import { serviceDefinition } from '@synod/messages';
+import { type CoordinationRecord, type EtcdCoordination, RESERVED_PREFIX } from '@synod/metadata';
+import { statusOf } from '@synod/rpc';
+import { prefixEnd, SynodError } from '@synod/runtime';
+
+/** Outcome for the keys, or for the users and roles. A cluster that has some of its own receives none. */
+export interface RestoredKind {
+  count: number;
+  readonly leftOut: boolean;
+}
+
+export interface RestoredCoordination {
+  readonly keys: RestoredKind;
+  /** Users other than `root`, which every secure cluster has. */
+  readonly users: RestoredKind;
+  readonly roles: RestoredKind;
+  /** Whether the saved cluster checked its users, and this one does not. */
+  unprotected: boolean;
+}
+
+const { AuthStatus, RoleAdd, RoleGrantPermission, RoleList, UserAdd, UserGrantRole, UserList } =
+  serviceDefinition('etcdserverpb.Auth');
+const { Put, DeleteRange, Txn } = serviceDefinition('etcdserverpb.KV');
+const { LeaseGrant } = serviceDefinition('etcdserverpb.Lease');
+
+const ROOT = 'root';
+/** Key that exists while a restore is unfinished. Its value lists the kinds that were empty at the start. */
+const MARKER = Buffer.from('\0synod-restore');
+const ZERO = Buffer.of(0);
+/** Limits on one transaction, below the defaults of the members. */
+const BATCH = { keys: 100, bytes: 512 * 1024 } as const;
+
+/**
+ * Writes the keys, users and roles of a backup into a running cluster, through etcd's API. Never mixes them with those that the cluster has:
+ * an old backup would bring back deleted keys and revoked rights. Every step may be repeated.
+ */
+export class CoordinationRestore {
+  private constructor(
+    private readonly etcd: EtcdCoordination,
+    private readonly empty: readonly string[],
+  ) {}
+
+  /** Looks at the cluster, and writes nothing. @throws {SynodError} `permission-denied` without the role `root` */
+  static async plan(etcd: EtcdCoordination): Promise<CoordinationRestore> {
+    const [{ users }, { roles }] = [await etcd.read(UserList, {}), await etcd.read(RoleList, {})];
+    const [marker] = (await etcd.range(MARKER)).entries;
+    if (marker !== undefined) return new CoordinationRestore(etcd, marker.value.toString().split(' '));
+    const others = [await etcd.range(ZERO, RESERVED_PREFIX, 1), await etcd.range(prefixEnd(RESERVED_PREFIX)!, ZERO, 1)];
+    return new CoordinationRestore(etcd, [
+      ...(others.every(({ entries }) => entries.length === 0) ? ['keys'] : []),
+      ...([...users, ...roles].every((name) => name === ROOT) ? ['users'] : []),
+    ]);
+  }
+
+  async run(records: AsyncIterable<CoordinationRecord>): Promise<RestoredCoordination> {
+    const { etcd, empty } = this;
+    const kind = (name: string): RestoredKind => ({ count: 0, leftOut: !empty.includes(name) });
+    const restored = { keys: kind('keys'), users: kind('users'), roles: kind('users'), unprotected: false };
+    const { keys, users, roles } = restored;
+    await etcd.write(Put, { key: MARKER, value: Buffer.from(empty.join(' ')) });
+    const batch = new KeyBatch(etcd);
+    for await (const record of records) {
+      switch (record.kind) {
+        case 'authentication':
+          restored.unprotected = record.enabled && !(await etcd.read(AuthStatus, {})).enabled;
+          break;
+        case 'role':
+          if (record.name !== ROOT) roles.count++;
+          if (!roles.leftOut) await this.addRole(record);
+          break;
+        case 'user':
+          if (record.name !== ROOT) users.count++;
+          if (!users.leftOut) await this.addUser(record);
+          break;
+        case 'lease':
+          if (!keys.leftOut)
+            await etcd.write(LeaseGrant, { ID: record.id, TTL: record.ttlSeconds }).catch(unless('already exists'));
+          break;
+        case 'key':
+          keys.count++;
+          if (!keys.leftOut) await batch.add(record);
+      }
+    }
+    await batch.flush();
+    await etcd.write(DeleteRange, { key: MARKER });
+    return restored;
+  }
+
+  private async addRole({ name, permissions }: CoordinationRecord & { kind: 'role' }): Promise<void> {
+    await this.etcd.write(RoleAdd, { name }).catch(unless('already exists'));
+    for (const perm of permissions) await this.etcd.write(RoleGrantPermission, { name, perm });
+  }
+
+  private async addUser({ name, passwordHash, roles }: CoordinationRecord & { kind: 'user' }): Promise<void> {
+    // A member that ignores the hash must not create a user whose password is empty.
+    const password = randomUUID();
+    const login =
+      passwordHash === undefined ? { options: { noPassword: true } } : { password, hashedPassword: btoa(passwordHash) };
+    await this.etcd.write(UserAdd, { name, ...login }).catch(unless('already exists'));
+    for (const role of roles) await this.etcd.write(UserGrantRole, { user: name, role });
+  }
+}
+
+/** Keys that wait for one transaction. A key that exists keeps its value, because a client has written it since the restore began. */
+class KeyBatch {
+  private records: (CoordinationRecord & { kind: 'key' })[] = [];
+  private bytes = 0;
+
+  constructor(private readonly etcd: EtcdCoordination) {}
+
+  async add(record: CoordinationRecord & { kind: 'key' }): Promise<void> {
+    const bytes = 2 * record.key.length + record.value.length;
+    // Locks and elections order their keys by revision, so each key with a lease needs a revision of its own.
+    const alone = record.lease !== '0';
+    if (alone || this.records.length === BATCH.keys || this.bytes + bytes > BATCH.bytes) await this.flush();
+    this.records.push(record);
+    this.bytes += bytes;
+    // A short lease may have expired during the restore, as it would have in the saved cluster.
+    if (alone) await this.flush().catch(unless('lease not found'));
+  }
+
+  async flush(): Promise<void> {
+    const { records } = this;
+    [this.records, this.bytes] = [[], 0];
+    if (records.length > 0) await this.insert(records);
+  }
+
+  private async insert(records: KeyBatch['records']): Promise<void> {
+    const { succeeded } = await this.etcd.write(Txn, {
+      compare: records.map(({ key }) => ({ key, target: 'VERSION', result: 'EQUAL', version: 0 }) as const),
+      success: records.map(({ key, value, lease }) => ({ requestPut: { key, value, lease } })),
+    });
+    if (!succeeded && records.length > 1) for (const record of records) await this.insert([record]);
+  }
+}
+
+/** Returns a handler that ignores one of etcd's refusals. */
+function unless(ending: string): (error: unknown) => void {
+  return (error) => {
+    if (!(error instanceof SynodError) || statusOf(error)?.details.endsWith(ending) !== true) throw error;
+  };
+}
