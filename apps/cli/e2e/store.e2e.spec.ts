@@ -5,10 +5,10 @@ import { eventually, finished, WORKSPACE } from '@synod/harness';
 import { fixedPorts } from '@synod/launcher';
 import { serviceDefinition, type storageV1 } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
-import { connect, type Synod } from '@synod/sdk';
+import { connect, type Entry, type Synod } from '@synod/sdk';
 import { Place, type ReadyLine, type Up } from './test-cluster';
 
-const { Get, Mutate, Scan } = serviceDefinition('synod.storage.v1.Storage');
+const { DeleteRange, Get, Mutate, Scan } = serviceDefinition('synod.storage.v1.Storage');
 const TXN = serviceDefinition('synod.txn.v1.TransactionCoordinator');
 const DEADLINE = { deadlineMs: 60_000 };
 const MIB = Buffer.alloc(1 << 20, 'v');
@@ -240,3 +240,153 @@ async function answeredBy(node: number): Promise<number> {
   const text = await (await fetch(`http://127.0.0.1:${http}/metrics`)).text();
   return Number(/^synod_recent_gets_total\{result="answered".*\} (\d+)$/m.exec(text)?.[1]);
 }
+
+describe('deadlines and versions', () => {
+  const HOUR_MS = 3_600_000;
+  const lifeOf = (entry: Entry | undefined) =>
+    entry?.expiresAt && entry.expiresAt.getTime() - Number(entry.version >> 18n);
+
+  it('a time to live counts from the commit on every shard, and ends the key', async () => {
+    const keys = Array.from({ length: 20 }, (_, index) => `held/${index}`);
+    await synod.transaction(async (tx) => {
+      for (const key of keys) tx.put(key, '1', { ttlMs: HOUR_MS });
+      tx.increment('held/0');
+      tx.increment('held/count', 1, { ttlMs: HOUR_MS });
+      for (const key of keys) tx.put(`brief/${key}`, '', { ttlMs: 1 });
+      expect(await tx.getEntry('held/0')).toMatchObject({
+        value: '2',
+        version: 0n,
+        expiresAt: expect.any(Date) as Date,
+      });
+    });
+    const entries = await synod.kv.entries('held/', { metadata: true }).toArray();
+    expect(entries.map(lifeOf)).toEqual(Array(21).fill(HOUR_MS));
+    for (const maxAgeMs of [0, HOUR_MS, HOUR_MS])
+      expect(await synod.kv.getEntry('held/0', { maxAgeMs })).toEqual(entries[0]);
+    await synod.execute({ then: [{ increment: 'held/0', ttlMs: 1 }] });
+    expect((await synod.kv.getEntry('held/0'))?.expiresAt).toEqual(entries[0]?.expiresAt);
+    await eventually('the keys to expire', async () => (await synod.kv.entries('brief/').toArray()).length === 0);
+  });
+
+  it('a renewal keeps the value, and a stale version fails its condition', async () => {
+    expect(await synod.kv.renew('login', HOUR_MS)).toBe(false);
+    await synod.execute({ then: [{ put: 'login', value: 'ada', ttlMs: HOUR_MS }] });
+    const first = (await synod.kv.getEntry('login')) as Entry;
+    expect(await synod.kv.renew('login', 2 * HOUR_MS)).toBe(true);
+    const second = (await synod.kv.getEntry('login')) as Entry;
+    expect([second.value, lifeOf(first), lifeOf(second)]).toEqual(['ada', HOUR_MS, 2 * HOUR_MS]);
+    const edit = ({ key, version, expiresAt }: Entry) =>
+      synod.execute({ conditions: [{ key, version }], then: [{ put: key, value: 'bob', expiresAt }] });
+    expect([(await edit(first)).succeeded, (await edit(second)).succeeded]).toEqual([false, true]);
+    expect(await synod.kv.getEntry('login')).toMatchObject({ value: 'bob', expiresAt: second.expiresAt });
+    await synod.kv.renew('login', Infinity);
+    expect(await synod.kv.getEntry('login')).toMatchObject({ value: 'bob', expiresAt: undefined });
+  });
+
+  it.each<object>([
+    { ttlMs: 0 },
+    { ttl: 5 },
+    { expiresAt: 5 },
+    { expiresAt: new Date(NaN) },
+    { expiresAt: new Date(8e15) },
+    { ttlMs: 1, expiresAt: new Date() },
+  ])('a transaction refuses the expiry %j', async (options) => {
+    await expect(synod.transaction(async (tx) => tx.put('never', '', options))).rejects.toMatchObject({
+      kind: 'invalid-argument',
+    });
+  });
+
+  it('deleteRange reports its progress, stays within its prefix, and refuses a range that may be too wide', async () => {
+    await Promise.all(
+      ['old', 'old0', ...Array.from({ length: 2_500 }, (_, index) => `old/${index}`)].map((key) =>
+        synod.kv.put(key, ''),
+      ),
+    );
+    for (const range of [
+      '',
+      {},
+      undefined,
+      { prefix: undefined },
+      { start: 'old/', end: undefined },
+      { start: '', end: 'p' },
+    ])
+      await expect(synod.kv.deleteRange(range as string)).rejects.toMatchObject({ kind: 'invalid-argument' });
+    const progress: number[] = [];
+    expect(await synod.kv.deleteRange('old/', { onProgress: ({ deleted }) => progress.push(deleted) })).toBe(2_500);
+    expect(progress).toEqual([1_000, 2_000, 2_500]);
+    expect((await synod.kv.entries('old').toArray()).map(({ key }) => key)).toEqual(['old', 'old0']);
+  });
+
+  it('a thin client sets, reads and renews deadlines, and deletes a range in pages', async () => {
+    const [node = '', coordinator = ''] = [ready.storage[0], ready.coordinators[0]];
+    const [key, other, prefix] = [Buffer.from('grpc/1'), Buffer.from('grpc/2'), Buffer.from('grpc/')];
+    const { ts } = await channels.callUnary(
+      coordinator,
+      TXN.Execute,
+      { then: [{ put: { key, value: key, ttlMs: HOUR_MS } }] },
+      DEADLINE,
+    );
+    const stored = { value: key, version: ts, deadline: String(BigInt(ts) + (BigInt(HOUR_MS) << 18n)) };
+    expect(await channels.callUnary(node, Get, { key }, DEADLINE)).toMatchObject(stored);
+    const check = { conditions: [{ key, version: ts }], then: [{ get: key }] };
+    expect(await channels.callUnary(coordinator, TXN.Execute, check, DEADLINE)).toMatchObject({ values: [stored] });
+    const { transaction } = await channels.callUnary(coordinator, TXN.Begin, {}, DEADLINE);
+    await channels.callUnary(
+      coordinator,
+      TXN.Put,
+      { transaction, key: other, value: key, deadline: stored.deadline },
+      DEADLINE,
+    );
+    await channels.callUnary(coordinator, TXN.Commit, { transaction }, DEADLINE);
+    expect((await channels.callUnary(node, Get, { key: other }, DEADLINE)).deadline).toBe(stored.deadline);
+    await channels.callUnary(node, Mutate, { mutations: [{ key, renew: {}, ttlMs: 2 * HOUR_MS }] }, DEADLINE);
+    expect(lifeOf(await synod.kv.getEntry(key))).toBe(2 * HOUR_MS);
+
+    await expect(channels.callUnary(node, DeleteRange, {}, DEADLINE)).rejects.toThrow('covers all keys');
+    const { deleted, cursor } = await channels.callUnary(node, DeleteRange, { prefix, limit: 1 }, DEADLINE);
+    expect([deleted, await synod.kv.get(key), await synod.kv.get(other)]).toEqual([1, undefined, 'grpc/1']);
+    expect(await channels.callUnary(node, DeleteRange, { prefix, cursor }, DEADLINE)).toEqual({
+      deleted: 1,
+      cursor: '',
+    });
+    expect(await synod.kv.get(other)).toBeUndefined();
+  });
+});
+
+it('synod kv exports, deletes and imports a prefix with any bytes and deadlines', async () => {
+  const kv = async (args: string[], input = '') => {
+    const { code, out, err } = await place.synod(['kv', ...args], { input });
+    return { code, stdout: out.toString(), err };
+  };
+  const binary = Buffer.from([...Buffer.from('saved/'), 0xff, 0]);
+  await synod.kv.put(binary, binary, { ttlMs: 3_600_000 });
+  await Promise.all([0, 1, 2].map((index) => synod.kv.put(`saved/large/${index}`, MIB)));
+  await synod.kv.put('saved/text', '茶\r\n');
+  expect(await kv(['renew', 'saved/text', '2h'])).toMatchObject({ code: 0 });
+  const stored = async () =>
+    (await synod.kv.entries('saved/', { metadata: true }).toArray()).map(({ keyBytes, bytes, expiresAt }) => [
+      Buffer.concat([keyBytes, bytes]).toString('hex'),
+      expiresAt,
+    ]);
+  const before = await stored();
+  const { expiresAt } = JSON.parse((await kv(['info', 'saved/text'])).stdout) as { expiresAt: string };
+  const { stdout: lines } = await kv(['export', 'saved/']);
+  expect(lines).toContain(`{"key":"saved/text","value":"茶\\r\\n","expiresAt":"${expiresAt}"}\n`);
+
+  expect(await kv(['del-range', ''])).toMatchObject({ code: 2 });
+  expect(await kv(['del-range', 'saved/'])).toMatchObject({ code: 0, stdout: '5\n' });
+  expect(await kv(['import'], `${lines}{"key":`)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('line 6') as string,
+  });
+  expect(await stored()).toEqual([]);
+  const expired = '{"key":"saved/gone","value":"","expiresAt":"2001-01-01T00:00:00Z"}\n';
+  expect((await kv(['import'], lines + expired)).stdout).toBe('5 keys written, 1 skipped as expired\n');
+  expect(await stored()).toEqual(before);
+
+  const more = ['saved/text', 'saved/new', 'other'].map((key) => `{"key":"${key}","value":"x"}\n`).join('');
+  expect((await kv(['import', '--keep-existing', '--prefix', 'saved/'], more)).stdout).toBe(
+    '1 key written, 1 kept as they were\n',
+  );
+  expect([await synod.kv.get('saved/text'), await synod.kv.get('other')]).toEqual(['茶\r\n', undefined]);
+});

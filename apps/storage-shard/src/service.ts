@@ -1,10 +1,14 @@
 import { type Guard, guardedService } from '@synod/access';
 import {
+  coversAllKeys,
   cursorAfter,
+  deleteKeys,
   type DirectClient,
   keyOfCursor,
   type Mutated,
+  rangeAfter,
   rangeOf,
+  type RangeOptions,
   readTimestamp,
   type RecentReader,
   type Routing,
@@ -50,10 +54,14 @@ export function storageService(
         permit.checkKey('read', key);
         checkKey(key, 'key');
         const call = callWithin(clock, timeoutUs(remainingMs));
-        const { value, version } = await (maxAgeMs === 0
+        const { value, version, deadline } = await (maxAgeMs === 0
           ? node.direct.get(key, call)
           : node.recent.get(key, maxAgeMs, call));
-        return value === undefined ? { version: version.toString() } : { value, version: version.toString() };
+        return {
+          ...(value && { value }),
+          version: version.toString(),
+          ...(deadline !== undefined && { deadline: deadline.toString() }),
+        };
       },
     },
     Mutate: {
@@ -70,8 +78,8 @@ export function storageService(
     Scan: {
       admits: ['store-user'],
       handle: async (request, { remainingMs }, permit) => {
-        const { prefix, start, end, limit, reverse, keysOnly, readTs: asked } = request;
-        const bounds = { ...(prefix.length > 0 && { prefix }), ...(start.length + end.length > 0 && { start, end }) };
+        const { limit, reverse, keysOnly, readTs: asked } = request;
+        const bounds = boundsOf(request);
         const order = { ...rangeOf(bounds), reverse };
         permit.checkScan(order.start, order.end);
         if (request.cursor !== '' && request.after.length > 0)
@@ -79,9 +87,7 @@ export function storageService(
         const after = request.cursor === '' ? request.after : keyOfCursor(order, request.cursor, 'cursor');
         // The page never leaves the range, wherever `after` lies.
         const range = rangeOf({ ...bounds, reverse, ...(after.length > 0 && { after }) });
-        const rowsMax = limit === 0 ? SCAN_ROWS_DEFAULT : limit;
-        if (rowsMax > SCAN_ROWS_MAX)
-          throw new SynodError('invalid-argument', `limit is ${limit}: at most ${SCAN_ROWS_MAX}`);
+        const rowsMax = rowsMaxOf(limit);
         const { shardCount } = await node.routing.ready();
         const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
         const options = { limit: rowsMax, readTs, reverse, keysOnly, timeoutUs: timeoutUs(remainingMs) };
@@ -95,6 +101,31 @@ export function storageService(
         };
       },
     },
+    DeleteRange: {
+      admits: ['store-user'],
+      handle: async (request, { remainingMs }, permit) => {
+        const order = { ...rangeOf(boundsOf(request)), reverse: false };
+        permit.checkScan(order.start, order.end);
+        if (coversAllKeys(order) && !request.all)
+          throw new SynodError('invalid-argument', 'the range covers all keys; set all to delete them');
+        const range =
+          request.cursor === '' ? order : rangeAfter(order, keyOfCursor(order, request.cursor, 'cursor'), order);
+        const limit = rowsMaxOf(request.limit);
+        const call = callWithin(clock, timeoutUs(remainingMs));
+        const { shardCount } = await node.routing.ready();
+        const readTs = await node.timestamps.nextFor(call);
+        const { rows, more } = await scanShards(node.router, shardCount, range, {
+          limit,
+          readTs,
+          keysOnly: true,
+          call,
+        });
+        for (const { key } of rows) permit.checkKey('write', key);
+        await deleteKeys(node.direct, rows, call);
+        const last = more ? rows.at(-1) : undefined;
+        return { deleted: rows.length, cursor: last === undefined ? '' : cursorAfter(order, last.key) };
+      },
+    },
     Status: {
       admits: ['operator'],
       handle: () => ({
@@ -103,6 +134,15 @@ export function storageService(
       }),
     },
   });
+}
+
+function boundsOf({ prefix, start, end }: Record<'prefix' | 'start' | 'end', Buffer>): RangeOptions {
+  return { ...(prefix.length > 0 && { prefix }), ...(start.length + end.length > 0 && { start, end }) };
+}
+
+function rowsMaxOf(limit: number): number {
+  if (limit > SCAN_ROWS_MAX) throw new SynodError('invalid-argument', `limit is ${limit}: at most ${SCAN_ROWS_MAX}`);
+  return limit === 0 ? SCAN_ROWS_DEFAULT : limit;
 }
 
 function mutationResult(settled: PromiseSettledResult<Mutated>): storageV1.MutationResult {

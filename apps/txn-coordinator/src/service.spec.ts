@@ -36,7 +36,8 @@ it('speaks timestamps as strings, absent values as absent, and handles as txn_id
   const written: unknown[] = [];
   const { channels, address, stop } = await served({
     begin: async () => ({ name: NAME, readTs: 2n ** 60n }),
-    get: async (_permit, _name, key) => (key.toString() === 'there' ? Buffer.from([0, 255]) : undefined),
+    get: async (_permit, _name, key) =>
+      key.toString() === 'there' ? { key, value: Buffer.from([0, 255]), version: 1n } : undefined,
     put: (_permit, ...args) => void written.push(args),
     commit: async () => ({ commitTs: 2n ** 60n + 1n, txn }),
     outcome: async () => ({ outcome: { state: 'aborted', attempt: 1 }, conflict: false, reason: '' }),
@@ -53,7 +54,7 @@ it('speaks timestamps as strings, absent values as absent, and handles as txn_id
       { transaction: NAME, key: Buffer.from('k'), value: Buffer.from('v') },
       options,
     );
-    expect(written).toEqual([[NAME, Buffer.from('k'), Buffer.from('v')]]);
+    expect(written).toEqual([[NAME, Buffer.from('k'), Buffer.from('v'), {}]]);
     const commit = await channels.callUnary(address, Commit, { transaction: NAME }, options);
     expect(commit).toEqual({ commitTs: '1152921504606846977', handle: `${'ab'.repeat(16)}@17` });
     const { record } = await channels.callUnary(address, Outcome, { handle: commit.handle }, options);

@@ -1,6 +1,6 @@
 import { type Guard, guardedService } from '@synod/access';
-import { type Condition, formatHandle, oneShot, type Operation } from '@synod/routing';
-import { recordToWire, type txnV1 } from '@synod/messages';
+import { type Condition, formatHandle, oneShot, type Operation, type TransactionRow } from '@synod/routing';
+import { expiryFromWire, recordToWire, type txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import type { CoordinatorNode } from './node';
@@ -30,8 +30,7 @@ export function coordinatorService(
         const { value: result, ts } = await (at === 0n
           ? transactions.run(work, { timeoutUs, owner: permit.user?.name, mayClaim: (claim) => permit.mayClaim(claim) })
           : transactions.read(work, at, { timeoutUs }));
-        const values = result.gets.map(({ value }) => (value === undefined ? {} : { value }));
-        return { succeeded: result.succeeded, values, ts: ts.toString() };
+        return { succeeded: result.succeeded, values: result.gets.map(rowToWire), ts: ts.toString() };
       },
     },
     Begin: {
@@ -44,14 +43,13 @@ export function coordinatorService(
     Get: {
       admits: ['store-user'],
       handle: async ({ transaction, key, lock }, _context, permit) => {
-        const value = await thin.get(permit, transaction, key, { lock });
-        return value === undefined ? {} : { value };
+        return rowToWire(await thin.get(permit, transaction, key, { lock }));
       },
     },
     Put: {
       admits: ['store-user'],
-      handle: ({ transaction, key, value }, _context, permit) => {
-        thin.put(permit, transaction, key, value);
+      handle: ({ transaction, key, value, ...expiry }, _context, permit) => {
+        thin.put(permit, transaction, key, value, expiryFromWire(expiry));
         return {};
       },
     },
@@ -64,8 +62,8 @@ export function coordinatorService(
     },
     Increment: {
       admits: ['store-user'],
-      handle: async ({ transaction, key, by }, _context, permit) => {
-        await thin.increment(permit, transaction, key, Number(by));
+      handle: async ({ transaction, key, by, ttlMs }, _context, permit) => {
+        await thin.increment(permit, transaction, key, Number(by), expiryFromWire({ ttlMs }).ttlMs);
         return {};
       },
     },
@@ -94,18 +92,25 @@ export function coordinatorService(
   });
 }
 
-function conditionFromWire({ key, equals, exists }: txnV1.Condition__Output, index: number): Condition {
+function rowToWire({ value, version = 0n, deadline }: Partial<Omit<TransactionRow, 'key'>> = {}): txnV1.GetResponse {
+  if (value === undefined) return {};
+  return { value, version: version.toString(), ...(deadline !== undefined && { deadline: deadline.toString() }) };
+}
+
+function conditionFromWire({ key, equals, exists, version }: txnV1.Condition__Output, index: number): Condition {
   if (equals !== undefined) return { key, equals };
   if (exists !== undefined) return { key, exists };
-  throw new SynodError('invalid-argument', `conditions[${index}] needs one of equals and exists`);
+  if (version !== undefined) return { key, version: BigInt(version) };
+  throw new SynodError('invalid-argument', `conditions[${index}] needs one of equals, exists and version`);
 }
 
 function operationsFromWire(operations: readonly txnV1.Operation__Output[], field: string): Operation[] {
   return operations.map((operation, index) => {
     if (operation.get !== undefined) return { get: operation.get, lock: operation.lock };
-    if (operation.increment) return { increment: operation.increment.key, by: Number(operation.increment.by) };
+    const { increment, put } = operation;
+    if (increment) return { increment: increment.key, by: Number(increment.by), ...expiryFromWire(increment) };
     if (operation.delete !== undefined) return { delete: operation.delete };
-    if (operation.put) return { put: operation.put.key, value: operation.put.value };
+    if (put) return { put: put.key, value: put.value, ...expiryFromWire(put) };
     throw new SynodError('invalid-argument', `${field}[${index}] needs one of get, put, delete and increment`);
   });
 }

@@ -12,8 +12,9 @@ import {
   type SnapshotReader,
   type TimestampClient,
   TransactionClaims,
+  type TransactionRow,
 } from '@synod/routing';
-import type { Footprint } from '@synod/messages';
+import { expires, type Expiry, type Footprint } from '@synod/messages';
 import { type Call, callWithin, type Cancel, type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
 import { datedTxnId, type Timestamp, type TxnHandle } from '@synod/two-phase-commit';
 import type { Commits } from './commits';
@@ -100,14 +101,14 @@ export class ThinTransactions {
     return { name: `${this.nodeId}/${id}`, readTs };
   }
 
-  get(permit: Permit, name: string, key: Buffer, { lock = false } = {}): Promise<Buffer | undefined> {
+  get(permit: Permit, name: string, key: Buffer, { lock = false } = {}): Promise<TransactionRow | undefined> {
     permit.checkKey('read', key);
-    return this.open(permit, name).transaction.get(key, { lock: lock && permit.mayClaim({ key, shared: false }) });
+    return this.open(permit, name).transaction.getRow(key, { lock: lock && permit.mayClaim({ key, shared: false }) });
   }
 
-  put(permit: Permit, name: string, key: Buffer, value: Buffer): void {
+  put(permit: Permit, name: string, key: Buffer, value: Buffer, expiry?: Expiry): void {
     permit.checkKey('write', key);
-    this.open(permit, name).transaction.put(key, value);
+    this.open(permit, name).transaction.put(key, value, expiry);
   }
 
   delete(permit: Permit, name: string, key: Buffer): void {
@@ -115,10 +116,10 @@ export class ThinTransactions {
     this.open(permit, name).transaction.delete(key);
   }
 
-  async increment(permit: Permit, name: string, key: Buffer, by: number): Promise<void> {
+  async increment(permit: Permit, name: string, key: Buffer, by: number, ttlMs?: number): Promise<void> {
     authorizeIncrement(key, permit);
     await this.parts.router.require('increments-in-transactions', 'an increment in a transaction', {});
-    this.open(permit, name).transaction.increment(key, by);
+    this.open(permit, name).transaction.increment(key, by, ttlMs);
   }
 
   /**
@@ -175,6 +176,8 @@ export class ThinTransactions {
     const commit = async (): Promise<AttemptOutcome> => {
       // The user may have lost a right since the write was buffered.
       permit.checkFootprint(footprint);
+      if (footprint.writes.some(expires))
+        await this.parts.router.require('key-deadlines', 'a time to live in a transaction', {});
       return this.parts.commits.commit(attempt, footprint);
     };
     const { outcome, conflict, reason } = await commit().catch((error: unknown) => {

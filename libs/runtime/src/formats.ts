@@ -64,6 +64,7 @@ export const STORE_VERSIONS = [
       'lists',
       'increments-in-transactions',
       'claims',
+      'key-deadlines',
     ],
   },
 ] as const;

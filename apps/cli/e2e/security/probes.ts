@@ -234,6 +234,7 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
       methods: {
         Get: [...root({ key }), ...root({ key, maxAgeMs: 1_000 }), ...only(STORE_USERS, { key: Buffer.from('ann/1') })],
         Mutate: root({ mutations }),
+        DeleteRange: root({ prefix: Buffer.from('no such prefix/') }),
         Scan: [...root({ prefix: key }), ...root({ prefix: Buffer.from('an'), after: Buffer.from('ann/'), readTs })],
         Status: only(['operator', 'root'], {}),
         Activity: only(['operator', 'root'], {}),

@@ -5,6 +5,7 @@ import type { Entries, Key, KeyValue } from '@synod/sdk';
 import { SynodError } from '@synod/runtime';
 import { ConditionError } from '../failure';
 import { escapeBytes } from '../format';
+import { addRangeCommands } from '../keys/range-commands';
 import { withClient, withEndpoints, type EndpointOptions } from '../session';
 import { SYNOD } from '../terminal';
 import { parseDuration } from '../units';
@@ -26,7 +27,7 @@ interface ScanOptions extends EndpointOptions {
 const VALUE_HELP = 'the value, or - to read it from standard input';
 
 export function kvCommand(): Command {
-  const kv = new Command('kv').description('Read and write single keys.');
+  const kv = new Command('kv').description('Read and write the keys of the store.');
   const onKey = (name: string, description: string): Command =>
     withEndpoints(kv.command(name)).description(description).argument('<key>', '1 to 1,024 bytes', keyOf);
   const writing = (name: string, description: string): Command =>
@@ -53,6 +54,15 @@ export function kvCommand(): Command {
   writing('append', 'Add to the end of a value and print the new length in bytes.')
     .argument('<value>', VALUE_HELP)
     .action(append);
+  onKey(
+    'info',
+    'Print the version, the size and the deadline of a key as JSON. The exit code is 1 if the key does not exist.',
+  ).action(info);
+  onKey('renew', 'Give a key a new time to live. The exit code is 1 if the key does not exist.')
+    .argument('<duration>', 'such as 30s or 7d, or "forever"', (text) =>
+      text === 'forever' ? Infinity : parseDuration(text),
+    )
+    .action(renew);
   withEndpoints(kv.command('scan'))
     .description('Print all keys with a prefix and their values, in byte order, from one snapshot.')
     .argument('<prefix>')
@@ -63,6 +73,7 @@ export function kvCommand(): Command {
     .option('--keys-only', 'without the values')
     .option('--json', 'one JSON object for each key, with key and value in base64')
     .action(scan);
+  addRangeCommands(kv);
   return kv;
 }
 
@@ -73,10 +84,25 @@ async function put(key: string, value: string, options: WriteOptions): Promise<v
 
 async function get(key: string, options: EndpointOptions & { readonly maxAgeMs?: number }): Promise<void> {
   const value = await withClient(options, ({ kv }) => kv.getBytes(key, { maxAgeMs: options.maxAgeMs ?? 0 }));
-  if (value === undefined) throw new SynodError('not-found', `there is no key ${key}`);
+  if (value === undefined) throw missing(key);
   process.stdout.write(value);
   // Without a newline, the prompt of the shell would follow the value. Programs get the exact bytes.
   if (process.stdout.isTTY) process.stdout.write('\n');
+}
+
+async function info(key: string, options: EndpointOptions): Promise<void> {
+  const entry = await withClient(options, ({ kv }) => kv.getEntry(key));
+  if (entry === undefined) throw missing(key);
+  const { version, bytes, expiresAt = null } = entry;
+  process.stdout.write(`${JSON.stringify({ version: String(version), valueBytes: bytes.length, expiresAt })}\n`);
+}
+
+async function renew(key: string, ttlMs: number, options: EndpointOptions): Promise<void> {
+  if (!(await withClient(options, ({ kv }) => kv.renew(key, ttlMs)))) throw missing(key);
+}
+
+function missing(key: string): SynodError {
+  return new SynodError('not-found', `there is no key ${key}`);
 }
 
 function remove(key: string, options: EndpointOptions): Promise<void> {

@@ -1,4 +1,4 @@
-import { counterError, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { counterError, expires, type StorageRequest, type StorageResponse, type Write } from '@synod/messages';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import {
   covers,
@@ -14,7 +14,7 @@ import {
 } from '@synod/two-phase-commit';
 import type { ShardClaims } from '../claims/shard-claims';
 import { keyBytes, keyText, printableKey } from '../state/key-text';
-import type { Update } from '../state/row-codec';
+import { isExpiring, type Update } from '../state/row-codec';
 import type { ShardResult, ShardStateMachine } from '../state/shard-state-machine';
 import type { Place } from './key-queues';
 import type { LazyResolves } from './lazy-resolves';
@@ -209,10 +209,16 @@ function conflict(reason: string, key: Key): StorageResponse {
 
 function bytesOf({ reads, writes }: Work<Update>): number {
   const read = reads.reduce((sum, { key }) => sum + key.length, 0);
-  return writes.reduce(
-    (sum, { key, value }) => sum + key.length + (typeof value === 'object' ? value.length : 0),
-    read,
-  );
+  return writes.reduce((sum, { key, value }) => {
+    const change = isExpiring(value) ? value.change : value;
+    return sum + key.length + (typeof change === 'object' ? change.length : 0);
+  }, read);
+}
+
+function updateOf(write: Write): Update {
+  const { value, by, ttlMs, deadline } = write;
+  const change = by ?? value;
+  return change !== undefined && expires(write) ? { change, ttlMs, deadline } : change;
 }
 
 function workOf({ attempt, reads, ranges, writes }: Prepare): Work<Update> {
@@ -220,7 +226,7 @@ function workOf({ attempt, reads, ranges, writes }: Prepare): Work<Update> {
     attempt,
     reads: reads.map(({ key, version }) => ({ key: keyText(key), version })),
     ranges: ranges.map(({ start, end }) => ({ start: keyText(start), end: keyText(end) })),
-    writes: writes.map(({ key, value, by }) => ({ key: keyText(key), value: by ?? value })),
+    writes: writes.map((write) => ({ key: keyText(write.key), value: updateOf(write) })),
   };
 }
 

@@ -1,4 +1,4 @@
-import type { StorageRequest } from '@synod/messages';
+import { expires, type StorageRequest } from '@synod/messages';
 import type { StoreView } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 
@@ -6,6 +6,7 @@ const NAMES = {
   'time-to-live': 'a time to live',
   'increments-in-transactions': 'an increment in a transaction',
   claims: 'a claim',
+  'key-deadlines': 'a renewal, or a time to live in a transaction,',
 } as const;
 
 /**
@@ -21,9 +22,11 @@ export function checkFeatures(request: StorageRequest, store: Pick<StoreView, 's
 
 function featureOf(request: StorageRequest): keyof typeof NAMES | undefined {
   if (request.kind === 'claim') return 'claims';
-  if (request.kind === 'mutate')
+  if (request.kind === 'mutate') {
+    if (request.mutations.some(({ kind }) => kind === 'renew')) return 'key-deadlines';
     return request.mutations.some(({ ttlMs }) => ttlMs !== undefined) ? 'time-to-live' : undefined;
-  return 'writes' in request && request.writes.some(({ by }) => by !== undefined)
-    ? 'increments-in-transactions'
-    : undefined;
+  }
+  if (!('writes' in request)) return undefined;
+  if (request.writes.some(expires)) return 'key-deadlines';
+  return request.writes.some(({ by }) => by !== undefined) ? 'increments-in-transactions' : undefined;
 }

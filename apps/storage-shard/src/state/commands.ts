@@ -102,7 +102,7 @@ const CLAIMED_KIND = 40;
 export const DIGEST_KIND = 19;
 /** Type bytes of the commands in the log format of release 0.1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
-const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } as const;
+const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4, renew: 6 } as const;
 /** Kinds of garbage-collected versions. A command encodes a kind as its index in this list. */
 const VERSION_KINDS = ['linked', 'plain', 'copy'] as const;
 /** Tag byte that precedes an encoded mutation with a time to live. */
@@ -294,6 +294,8 @@ function writeMutation(to: ByteWriter, mutation: Mutation): void {
       return void to.int64(BigInt(mutation.by));
     case 'append':
       return void to.blob(mutation.value);
+    case 'renew':
+      return;
   }
 }
 
@@ -310,6 +312,8 @@ function readMutation(from: ByteReader): Mutation {
       return { kind: 'increment', key, by: Number(from.int64()) };
     case MUTATION_KIND.append:
       return { kind: 'append', key, value: from.blob() };
+    case MUTATION_KIND.renew:
+      return { kind: 'renew', key };
     default:
       throw laterRelease('mutation', kind);
   }

@@ -56,6 +56,8 @@ describe('an increment in a transaction', () => {
 it.each<StorageRequest>([
   adding(onePhaseOf(0, { txn: 'a' }), 1),
   adding(prepareOf(0, { txn: 'a' }), 1),
+  { ...onePhaseOf(0, { txn: 'a' }), writes: [{ key: KEY, value: KEY, ttlMs: 1 }] },
+  { kind: 'mutate', shard: 0, session: 1n, sequence: 1, mutations: [{ kind: 'renew', key: KEY }], wait: false },
   { kind: 'claim', shard: 0, priority: 1n, attempt: 1, claims: [], leaseMs: 1, wait: false },
 ])('a node rejects $kind with a new format until the upgrade is finalized', (request) => {
   expect(() => checkFeatures(request, { supports: () => false })).toThrow('synod upgrade finalize');
@@ -76,8 +78,34 @@ describe('the formats of store version 4 never change:', () => {
   it('an intent with a deadline', () => {
     const intent = { lock: { ...attempt, prepTs: 4n }, value: Buffer.from('7'), deadline: 9n };
     const bytes = Buffer.from(`${ATTEMPT}00000000000000040100000001370000000000000009`, 'hex');
-    expect(encodeIntent(intent.lock, intent.value, intent.deadline)).toEqual(bytes);
+    expect(encodeIntent(intent.lock, intent.value, intent)).toEqual(bytes);
     expect(decodeIntent(bytes)).toEqual(intent);
+  });
+
+  it('a time to live and a deadline in a command', () => {
+    const writes = [
+      { key: 'k', value: { ttlMs: 5, change: 1 } },
+      { key: 'l', value: { deadline: 9n, change: Buffer.from('7') } },
+    ];
+    const work = { attempt, reads: [], writes, ranges: [] };
+    const [first, second] = ['00016b030000000000000005020000000000000001', '00016c040000000000000009010000000137'];
+    const bytes = Buffer.from(`0a${ATTEMPT}0000000000000002${first}${second}00`, 'hex');
+    expect(encodeCommand({ kind: 'prepare', work })).toEqual(bytes);
+    expect(decodeCommand(bytes)).toEqual({ kind: 'prepare', work });
+  });
+
+  it('an intent with a time to live', () => {
+    const intent = { lock: { ...attempt, prepTs: 4n }, value: Buffer.from('7'), ttlMs: 5 };
+    const bytes = Buffer.from(`${ATTEMPT}000000000000000401000000013700000000000000000000000000000005`, 'hex');
+    expect(encodeIntent(intent.lock, intent.value, intent)).toEqual(bytes);
+    expect(decodeIntent(bytes)).toEqual(intent);
+  });
+
+  it('a renewal', () => {
+    const batch = { session: 1n, sequence: 1, mutations: [{ kind: 'renew', key: KEY, ttlMs: 7 }] } as const;
+    const command = { kind: 'mutate', batch, firstTs: 2n, sessionFloor: 0n } as const;
+    expect(encodedMutationsOf(encodeCommand(command))).toEqual(Buffer.from('010500000000000000070603302f6e', 'hex'));
+    expect(decodeCommand(encodeCommand(command))).toEqual(command);
   });
 
   it('claimed keys before a batch, whose checksum they leave alone', () => {

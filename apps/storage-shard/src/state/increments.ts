@@ -1,13 +1,12 @@
-import { addToCounter, type CounterFault } from '@synod/messages';
-import type { Change, Key, Timestamp } from '@synod/two-phase-commit';
+import { addToCounter, type CounterFault, type Expiry } from '@synod/messages';
+import type { Change, Key } from '@synod/two-phase-commit';
 import { keyBytes } from './key-text';
-import type { Update, Value } from './row-codec';
+import { isExpiring, type Update, type Value } from './row-codec';
 import type { ShardRows } from './shard-rows';
 
-/** Value to store, with its expiry timestamp. */
-export interface Stored {
+/** Value to store, with its expiry. */
+export interface Stored extends Expiry {
   readonly value: Value;
-  readonly deadline?: Timestamp | undefined;
 }
 
 /** Result of a vote that had no effect, because the transaction increments a key that is no counter. */
@@ -27,13 +26,22 @@ export function evaluateIncrements(
 ): Change<Stored>[] | BadIncrement {
   const evaluated: Change<Stored>[] = [];
   for (const change of changes) {
-    if (change.kind !== 'put-intent' && change.kind !== 'put-version') evaluated.push(change);
-    else if (typeof change.value !== 'number') evaluated.push({ ...change, value: { value: change.value } });
+    if (change.kind !== 'put-intent' && change.kind !== 'put-version') {
+      evaluated.push(change);
+      continue;
+    }
+    const {
+      change: value,
+      ttlMs,
+      deadline,
+    }: Expiry & { change: Value | number } = isExpiring(change.value) ? change.value : { change: change.value };
+    if (typeof value !== 'number') evaluated.push({ ...change, value: { value, ttlMs, deadline } });
     else {
       const before = rows.newest(keyBytes(change.key));
-      const sum = addToCounter(before?.value, change.value);
+      const sum = addToCounter(before?.value, value);
       if (typeof sum === 'string') return { kind: 'bad-increment', key: change.key, fault: sum };
-      evaluated.push({ ...change, value: { value: Buffer.from(String(sum), 'latin1'), deadline: before?.deadline } });
+      const expiry = before?.deadline === undefined ? { ttlMs } : { deadline: before.deadline };
+      evaluated.push({ ...change, value: { value: Buffer.from(String(sum), 'latin1'), ...expiry } });
     }
   }
   return evaluated;

@@ -1,5 +1,5 @@
 import { addToCounter, type Mutation, type MutationResult, VALUE_BYTES_MAX } from '@synod/messages';
-import { LOGICAL_BITS } from '@synod/metadata';
+import { deadlineAt } from '@synod/metadata';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import { keyText } from './key-text';
 import type { LockTable } from './lock-table';
@@ -67,9 +67,9 @@ export function mutate(
 
 /** Returns the expiry timestamp of the version that a mutation writes at `ts`. */
 function deadlineOf(mutation: Mutation, ts: Timestamp, before?: KeyState): Timestamp | undefined {
-  const asked = mutation.ttlMs === undefined ? undefined : ts + (BigInt(mutation.ttlMs) << LOGICAL_BITS);
+  const asked = deadlineAt(ts, mutation);
   if (mutation.kind === 'increment' || mutation.kind === 'append') return before?.deadline ?? asked;
-  return mutation.value === undefined ? undefined : asked;
+  return mutation.kind !== 'renew' && mutation.value === undefined ? undefined : asked;
 }
 
 function evaluate(mutation: Exclude<Mutation, { kind: 'put' }>, before: Value): Evaluated {
@@ -79,6 +79,8 @@ function evaluate(mutation: Exclude<Mutation, { kind: 'put' }>, before: Value): 
       const matches = expected === undefined ? before === undefined : before?.equals(expected) === true;
       return matches ? { result: WRITTEN, value } : refused('mismatch', before);
     }
+    case 'renew':
+      return before === undefined ? refused('mismatch', before) : { result: WRITTEN, value: before };
     case 'increment': {
       const number = addToCounter(before, mutation.by);
       if (typeof number === 'string') return refused(number, before);

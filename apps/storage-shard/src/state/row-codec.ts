@@ -1,4 +1,4 @@
-import { MUTATION_OUTCOMES } from '@synod/messages';
+import { type Expiry, MUTATION_OUTCOMES } from '@synod/messages';
 import { ByteReader, ByteWriter, SynodError } from '@synod/runtime';
 import type {
   Decision,
@@ -19,6 +19,9 @@ const TXN_ID_BYTES = 16;
 const HAS_NUMBER = 0x80;
 /** Tag of an increment, in the place of a value's tag. */
 const INCREMENT_KIND = 2;
+/** Tags of a time to live and of a deadline, which precede an encoded value or increment. */
+const TTL_KIND = 3;
+const DEADLINE_KIND = 4;
 
 /** Watermark timestamps of a shard. They never decrease. */
 export interface Watermarks {
@@ -30,7 +33,16 @@ export interface Watermarks {
 export type Value = Buffer | undefined;
 
 /** Change that a transaction makes to a key: a new value, or a number to add to the key's integer. */
-export type Update = Value | number;
+export type Update = Value | number | Expiring;
+
+/** New value or increment whose key expires. */
+export interface Expiring extends Expiry {
+  readonly change: Buffer | number;
+}
+
+export function isExpiring(update: Update): update is Expiring {
+  return typeof update === 'object' && 'change' in update;
+}
 
 /** Transaction decision record, as stored by the anchor shard. */
 export interface StoredDecision {
@@ -110,15 +122,23 @@ function readValueOfKind(from: ByteReader, kind: number): Value {
   throw laterRelease('value', kind);
 }
 
-/** Encodes a value as `writeValue` does. An increment needs store version 4. */
+/** Encodes a value as `writeValue` does. An increment and an expiry need store version 4. */
 export function writeUpdate(to: ByteWriter, update: Update): void {
   if (typeof update === 'number') to.byte(INCREMENT_KIND).int64(BigInt(update));
-  else writeValue(to, update);
+  else if (!isExpiring(update)) writeValue(to, update);
+  else {
+    if (update.ttlMs !== undefined) to.byte(TTL_KIND).int64(BigInt(update.ttlMs));
+    else if (update.deadline !== undefined) to.byte(DEADLINE_KIND).int64(update.deadline);
+    writeUpdate(to, update.change);
+  }
 }
 
 export function readUpdate(from: ByteReader): Update {
   const kind = from.byte();
-  return kind === INCREMENT_KIND ? Number(from.int64()) : readValueOfKind(from, kind);
+  if (kind === INCREMENT_KIND) return Number(from.int64());
+  if (kind !== TTL_KIND && kind !== DEADLINE_KIND) return readValueOfKind(from, kind);
+  const expiry = kind === TTL_KIND ? { ttlMs: Number(from.int64()) } : { deadline: from.int64() };
+  return { ...expiry, change: readUpdate(from) as Expiring['change'] };
 }
 
 function writeLock(to: ByteWriter, lock: Lock): void {
@@ -130,20 +150,23 @@ function readLock(from: ByteReader): Lock {
   return { ...readAttempt(from), prepTs: from.int64() };
 }
 
-/** @param deadline expiry timestamp of the value; needs store version 4 */
-export function encodeIntent(lock: Lock, value: Value, deadline?: Timestamp): Buffer {
+/** Encodes an intent. An expiry needs store version 4. A time to live follows the deadline 0. */
+export function encodeIntent(lock: Lock, value: Value, { deadline, ttlMs }: Expiry = {}): Buffer {
   const to = new ByteWriter();
   writeLock(to, lock);
   writeValue(to, value);
   if (deadline !== undefined) to.int64(deadline);
+  else if (ttlMs !== undefined) to.int64(0n).int64(BigInt(ttlMs));
   return to.finish();
 }
 
-export function decodeIntent(row: Uint8Array): { lock: Lock; value: Value; deadline: Timestamp | undefined } {
+export function decodeIntent(row: Uint8Array): { lock: Lock; value: Value } & Expiry {
   const from = new ByteReader(row, 'write intent');
-  const intent = { lock: readLock(from), value: readValue(from), deadline: from.isAtEnd ? undefined : from.int64() };
+  const intent = { lock: readLock(from), value: readValue(from) };
+  const deadline = from.isAtEnd ? undefined : from.int64();
+  const expiry = deadline === 0n ? { ttlMs: Number(from.int64()) } : { deadline };
   from.end();
-  return intent;
+  return { ...intent, ...expiry };
 }
 
 export function encodeSession({ id, owner, sequence, checksum, firstTs, results }: Session): Buffer {

@@ -1,4 +1,6 @@
 import { invariant } from '@synod/invariant';
+import type { Expiry } from '@synod/messages';
+import { deadlineAt } from '@synod/metadata';
 import {
   type GarbagePage,
   mergedPage,
@@ -334,8 +336,8 @@ export class ShardRowsWriter extends ShardRows {
     super(transaction, keys, memory);
   }
 
-  putIntent(key: Key, lock: Lock, value: Value, deadline?: Timestamp): void {
-    this.transaction.put(this.keys.intent(key), encodeIntent(lock, value, deadline));
+  putIntent(key: Key, lock: Lock, value: Value, expiry?: Expiry): void {
+    this.transaction.put(this.keys.intent(key), encodeIntent(lock, value, expiry));
   }
 
   dropIntent(key: Key): void {
@@ -373,8 +375,8 @@ export class ShardRowsWriter extends ShardRows {
     const intent = this.transaction.get(this.keys.intent(key));
     invariant(intent !== undefined, 'prepared-keeps-its-intents');
     this.dropIntent(key);
-    const { value, deadline } = decodeIntent(intent);
-    this.putVersion(keyBytes(key), commitTs, value, deadline);
+    const stored = decodeIntent(intent);
+    this.putVersion(keyBytes(key), commitTs, stored.value, deadlineAt(commitTs, stored));
   }
 
   putVersion(key: Uint8Array, commitTs: Timestamp, value: Value, deadline?: Timestamp): void {

@@ -1,6 +1,7 @@
 import { invariant, unreachable } from '@synod/invariant';
 import type { StateMachine } from '@synod/groups';
 import type { BatchResult } from '@synod/messages';
+import { deadlineAt } from '@synod/metadata';
 import { crc32, type PointStore, type PointTransaction, STORE_VERSION } from '@synod/runtime';
 import {
   beganBefore,
@@ -346,7 +347,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
           rows.putDecision(change.txn, { record: change.record, participants });
           break;
         case 'put-intent':
-          rows.putIntent(change.key, change.lock, change.value.value, change.value.deadline);
+          rows.putIntent(change.key, change.lock, change.value.value, change.value);
           break;
         case 'drop-intent':
           rows.dropIntent(change.key);
@@ -355,7 +356,12 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
           rows.commitIntent(change.key, change.commitTs);
           break;
         case 'put-version':
-          rows.putVersion(keyBytes(change.key), change.commitTs, change.value.value, change.value.deadline);
+          rows.putVersion(
+            keyBytes(change.key),
+            change.commitTs,
+            change.value.value,
+            deadlineAt(change.commitTs, change.value),
+          );
           break;
         default:
           unreachable(change);

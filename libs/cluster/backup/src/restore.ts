@@ -1,4 +1,5 @@
 import type { StoreClient } from '@synod/routing';
+import { TTL_MS_MAX } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BackupFolder } from './files';
@@ -65,7 +66,7 @@ async function remainingMs({ timestamps }: StoreClient, { timestamp }: Manifest,
   const now = await timestamps.next();
   // A slow clock in the new cluster must not lengthen a time to live.
   const present = now > timestamp ? now : timestamp;
-  return Number((deadline - present - 1n) >> LOGICAL_BITS) + 1;
+  return Math.min(Number((deadline - present - 1n) >> LOGICAL_BITS) + 1, TTL_MS_MAX);
 }
 
 /**

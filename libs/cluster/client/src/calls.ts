@@ -47,13 +47,17 @@ export class Calls {
   }
 }
 
-/** Checks that options are an object, without misspelt names and without those in `refused`. */
+/**
+ * Checks that options are an object, without misspelt names and without those in `refused`.
+ * @param further options that only this call knows
+ */
 export function checkOptions(
   options: unknown,
   refused: readonly string[],
+  further?: readonly string[],
 ): asserts options is Readonly<Record<string, unknown>> {
   checkObject(options, 'options');
-  checkSpelling(options, SPELLED);
+  checkSpelling(options, further === undefined ? SPELLED : [...SPELLED, ...further]);
   for (const name of refused) if (options[name] !== undefined) throw invalid(`this call does not support ${name}`);
 }
 

@@ -53,7 +53,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const calls = new Calls(ports.clock);
   const store = new StoreClient(etcd, () => endpoints, ports, { cacheBytes });
   const masters = new Masters(ports, () => store.routing.nodes('mapreduce-master').map(({ address }) => address));
-  const transactions = new Transactions(store.transactions, calls, pageRows);
+  const transactions = new Transactions(store, calls, pageRows);
   const coordinating = openCoordination(ports, etcd, calls);
 
   let closing: Promise<void> | undefined;

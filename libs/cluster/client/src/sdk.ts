@@ -4,7 +4,9 @@ export { SynodError, type ErrorKind } from '@synod/runtime';
 export type { Bytes, CallOptions } from './api/options';
 export type { ClientMetrics, ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
 export type {
+  DeleteRangeOptions,
   Entries,
+  Entry,
   GetOptions,
   Key,
   KeyRange,
@@ -15,6 +17,7 @@ export type {
 } from './api/key-values';
 export type {
   Condition,
+  ExpiryOptions,
   OneShot,
   OneShotResult,
   Operation,

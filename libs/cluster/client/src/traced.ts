@@ -1,6 +1,6 @@
 import { failureName, type Span } from '@synod/runtime';
 import { hasApplicationProvider, openTracing, type Tracing } from '@synod/tracing';
-import type { KeyRange, KeyValue, ListOptions } from './api/key-values';
+import type { Entries, Entry, KeyRange, ListOptions } from './api/key-values';
 import type { Bytes } from './api/options';
 import type { Synod } from './api/synod';
 import { withCursor } from './store/entries';
@@ -35,7 +35,7 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
   }
 
   /** Records one span for the whole iteration. The request for each page becomes a child span. */
-  async function* entries(rows: AsyncIterator<KeyValue>): AsyncGenerator<KeyValue> {
+  async function* entries(rows: AsyncIterator<Entry>): AsyncGenerator<Entry> {
     const span = begin('kv.entries');
     try {
       for (;;) {
@@ -58,7 +58,7 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
     kv: {
       ...methods('kv.', synod.kv),
       entries: (range?: KeyRange | Bytes, options?: ListOptions) => {
-        const plain = synod.kv.entries(range, options as undefined);
+        const plain = synod.kv.entries(range, options as undefined) as Entries<Entry>;
         return withCursor(entries(plain[Symbol.asyncIterator]()), () => plain.cursor);
       },
     },

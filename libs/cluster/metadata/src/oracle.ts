@@ -1,10 +1,16 @@
 import { invariant } from '@synod/invariant';
+import type { Expiry } from '@synod/messages';
 import { type Cancel, type Clock, type Log, type Random, SynodError, type Timers } from '@synod/runtime';
 import { oracleCodec, oracleKey, type OracleRecord } from './metadata';
 import type { Coordination, CoordinationEntry } from './port';
 
 /** Width of a timestamp's logical counter, in bits. The layout is `physical_ms << 18 | logical`. */
 export const LOGICAL_BITS = 18n;
+
+/** Returns the timestamp at which a value expires that is written at `ts`; undefined for a permanent value. */
+export function deadlineAt(ts: bigint, { ttlMs, deadline }: Expiry): bigint | undefined {
+  return ttlMs === undefined ? deadline : ts + (BigInt(ttlMs) << LOGICAL_BITS);
+}
 
 /** Maximum number of timestamps in one request. */
 export const TIMESTAMPS_MAX = 1 << Number(LOGICAL_BITS);

@@ -18,6 +18,7 @@ export type { Bytes } from './limits';
 export { DirectClient, type Mutated } from './key-value/direct-client';
 export { RecentReader } from './key-value/recent-reader';
 export { cursorAfter, keyOfCursor, type ListOrder } from './key-value/cursor';
+export { coversAllKeys, deleteKeys, deleteRange } from './key-value/range-deletion';
 export { scanShards } from './key-value/scan';
 export {
   checkRangeTags,
@@ -31,7 +32,7 @@ export {
 
 // Transactions.
 export { SnapshotReader, type VersionedValue } from './transactions/snapshot-reader';
-export { BufferedTransaction, type Transaction } from './transactions/transaction';
+export { BufferedTransaction, type Transaction, type TransactionRow } from './transactions/transaction';
 export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
 export { TransactionClaims } from './transactions/transaction-claims';
 export {

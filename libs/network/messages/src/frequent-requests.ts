@@ -106,6 +106,7 @@ function writeValue(writer: WireWriter, found: NewestValue): void {
   if (found === 'locked') return void writer.number(3, 1);
   if (found.value !== undefined) writer.delimited(1).bytes(found.value);
   writer.bigint(2, found.version);
+  if (found.value !== undefined && found.deadline !== undefined) writer.bigint(5, found.deadline);
 }
 
 function readResponse(reader: WireReader): Response | undefined {
@@ -123,7 +124,9 @@ function readGot(from: WireReader): StorageResponse | undefined {
 
 function readValue(from: WireReader): NewestValue {
   const found = { value: from.view(1), version: from.bigint(2) };
-  return from.number(3) === 0 ? found : 'locked';
+  if (from.number(3) !== 0) return 'locked';
+  const deadline = from.isAtEnd ? 0n : from.bigint(5);
+  return deadline === 0n ? found : { ...found, deadline };
 }
 
 function readMutated(from: WireReader): StorageResponse | undefined {

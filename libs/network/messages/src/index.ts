@@ -14,7 +14,7 @@ export {
 } from './service-definition';
 // Descriptors of the .proto files, for reflection.
 export { fileDescriptors, type FileDescriptor } from './file-descriptors';
-export { recordToWire, withTraceparent } from './wire';
+export { expiryFromWire, recordToWire, withTraceparent } from './wire';
 export { required } from './required';
 export { wireInt64 } from './wire-int64';
 // Changes of single keys.
@@ -29,11 +29,12 @@ export {
 } from './mutation';
 export { mutationFromWire } from './mutation-codec';
 // Types and limits of transactions.
-export type { Footprint, ReadRange, ReadVersion, Write } from './transaction';
+export { expires, type Expiry, type Footprint, type ReadRange, type ReadVersion, type Write } from './transaction';
 export {
   BATCH_OPERATIONS_MAX,
   checkAttemptNumber,
   checkBatchLength,
+  checkExpiry,
   checkHandle,
   checkInteger,
   checkKey,
@@ -48,6 +49,7 @@ export {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
   TRANSACTION_RANGES_MAX,
+  TTL_MS_MAX,
   VALUE_BYTES_MAX,
 } from './limits';
 // Requests that services send to each other, and their codecs.

@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/runtime';
 import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { type Mutation, mutationBytes } from './mutation';
-import type { Footprint, ReadRange } from './transaction';
+import type { Expiry, Footprint, ReadRange } from './transaction';
 
 // Limits of the sharded store. A shard rejects larger requests. Clients and coordinators check the limits before they send a request, to
 // report the mistake early.
@@ -20,7 +20,7 @@ export const SCAN_ROWS_MAX = 10_000;
 /** Maximum number of gets or mutations in one request. */
 export const BATCH_OPERATIONS_MAX = 1_024;
 /** Maximum time to live of a key: 100 years. */
-const TTL_MS_MAX = 36_525 * 86_400_000;
+export const TTL_MS_MAX = 36_525 * 86_400_000;
 
 const TXN_ID = /^[0-9a-f]{32}$/;
 /** Highest shard number. In the store, a shard number has two bytes. */
@@ -53,6 +53,14 @@ export function checkInteger(number: number, field: string): void {
 export function checkTtl(ttlMs: number | undefined, field: string): void {
   if (ttlMs === undefined || (Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= TTL_MS_MAX)) return;
   throw invalid(`${field} is ${ttlMs}: it must be an integer from 1 to ${TTL_MS_MAX} (100 years)`);
+}
+
+/** @param field name of the message that holds the expiry */
+export function checkExpiry({ ttlMs, deadline }: Expiry, field: string): void {
+  checkTtl(ttlMs, `${field}.ttl_ms`);
+  if (deadline === undefined) return;
+  if (ttlMs !== undefined) throw invalid(`${field} has both a time to live and a deadline`);
+  if (deadline < 1n || deadline >= TIMESTAMP_MAX) throw invalid(`${field}.deadline is ${deadline}: not a timestamp`);
 }
 
 /** Checks the number of operations in a batch. */
@@ -88,6 +96,7 @@ const VALUE_FIELDS = { put: 'put', append: 'append', 'compare-and-set': 'compare
 function checkMutation(mutation: Mutation): void {
   checkKey(mutation.key, 'key');
   checkTtl(mutation.ttlMs, 'ttl_ms');
+  if (mutation.kind === 'renew') return;
   if (mutation.kind === 'increment') return checkInteger(mutation.by, 'increment');
   if (mutation.value !== undefined) checkValue(mutation.value, VALUE_FIELDS[mutation.kind]);
   if (mutation.kind === 'compare-and-set' && mutation.expected !== undefined)
@@ -126,7 +135,9 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
   reads.forEach(({ version }, index) => checkTimestamp(version, `reads[${index}].version`));
   let bytes = 0;
   for (const { key } of reads) bytes += key.length;
-  writes.forEach(({ key, value, by }, index) => {
+  writes.forEach((write, index) => {
+    const { key, value, by } = write;
+    checkExpiry(write, `writes[${index}]`);
     if (by !== undefined) checkInteger(by, `writes[${index}].increment.by`);
     if (value !== undefined) checkValue(value, `writes[${index}].value`);
     bytes += key.length + (value?.length ?? 0);

@@ -24,6 +24,8 @@ function changeToWire(mutation: Mutation): storageV1.Mutation {
       return { key, increment: mutation.by };
     case 'append':
       return { key, append: mutation.value };
+    case 'renew':
+      return { key, renew: {} };
   }
 }
 
@@ -51,10 +53,12 @@ function changeFromWire(message: storageV1.Mutation__Output, index: number): Mut
       return { kind: 'increment', key, by: Number(message.increment) };
     case 'append':
       return { kind: 'append', key, value: required(message.append, 'append') };
+    case 'renew':
+      return { kind: 'renew', key };
     default:
       throw new SynodError(
         'invalid-argument',
-        `mutations[${index}] needs one of put, delete, compare_and_set, increment and append`,
+        `mutations[${index}] needs one of put, delete, compare_and_set, increment, append and renew`,
       );
   }
 }

@@ -3,8 +3,8 @@ import type { Timestamp } from '@synod/two-phase-commit';
 /** Atomic change of one key, outside any transaction. */
 export type Mutation = ValueChange & {
   /**
-   * Time to live. A put or compare-and-set replaces the key's expiry time. An increment or append keeps the expiry time, if the key has
-   * one.
+   * Time to live. A put, compare-and-set or renewal replaces the key's expiry time. An increment or append keeps the expiry time, if the
+   * key has one.
    */
   readonly ttlMs?: number | undefined;
 };
@@ -20,7 +20,9 @@ type ValueChange =
     }
   /** Adds to an integer that is stored as decimal text. A missing key counts as 0. */
   | { readonly kind: 'increment'; readonly key: Buffer; readonly by: number }
-  | { readonly kind: 'append'; readonly key: Buffer; readonly value: Buffer };
+  | { readonly kind: 'append'; readonly key: Buffer; readonly value: Buffer }
+  /** Writes the key's value again. The outcome is `mismatch` if the key does not exist. Needs store version 4. */
+  | { readonly kind: 'renew'; readonly key: Buffer };
 
 /** All outcomes of a mutation. Shards store an outcome as its index in this list, so the order must never change. */
 export const MUTATION_OUTCOMES = ['written', 'mismatch', 'locked', 'not-an-integer', 'too-large'] as const;
@@ -56,12 +58,12 @@ export interface MutationBatch {
 
 /** Reports whether a write may store a value. True for every write except a deletion. */
 export function addsData(write: Mutation | { readonly value: Buffer | undefined }): boolean {
-  return 'by' in write || write.value !== undefined;
+  return 'by' in write || !('value' in write) || write.value !== undefined;
 }
 
 /** Returns the total size of a mutation's key and values, in bytes. */
 export function mutationBytes(mutation: Mutation): number {
-  if (mutation.kind === 'increment') return mutation.key.length;
+  if (mutation.kind === 'increment' || mutation.kind === 'renew') return mutation.key.length;
   const expected = mutation.kind === 'compare-and-set' ? (mutation.expected?.length ?? 0) : 0;
   return mutation.key.length + expected + (mutation.value?.length ?? 0);
 }

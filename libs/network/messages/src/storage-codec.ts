@@ -418,15 +418,22 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
 function valueToWire(found: NewestValue): storageV1.ReadValue {
   if (found === 'locked') return { locked: true };
   const version = wireInt64(found.version);
-  return found.value === undefined ? { version } : { value: found.value, version };
+  const { value, deadline } = found;
+  if (value === undefined) return { version };
+  return deadline === undefined ? { value, version } : { value, version, deadline: wireInt64(deadline) };
 }
 
 function newestFromWire(message: storageV1.ReadValue__Output): NewestValue {
   return message.locked ? 'locked' : valueFromWire(message);
 }
 
-function valueFromWire({ value, version, claimed }: storageV1.ReadValue__Output): Exclude<NewestValue, 'locked'> {
-  const found = { value, version: BigInt(version) };
+function valueFromWire({
+  value,
+  version,
+  claimed,
+  deadline,
+}: storageV1.ReadValue__Output): Exclude<NewestValue, 'locked'> {
+  const found = { value, version: BigInt(version), ...(deadline !== '0' && { deadline: BigInt(deadline) }) };
   return claimed ? Object.assign(found, { claimed }) : found;
 }
 

@@ -161,7 +161,9 @@ export interface Row {
 }
 
 /** Latest value and version of a key, or `locked` if the key has an unresolved write intent. */
-export type NewestValue = { readonly value: Buffer | undefined; readonly version: Timestamp } | 'locked';
+export type NewestValue =
+  | { readonly value: Buffer | undefined; readonly version: Timestamp; readonly deadline?: Timestamp | undefined }
+  | 'locked';
 
 export type StorageResponse =
   /** Values returned by a `get`, in request order. The list may be cut short if the values are large. */
@@ -189,6 +191,7 @@ export type StorageResponse =
       readonly values: readonly {
         readonly value: Buffer | undefined;
         readonly version: Timestamp;
+        readonly deadline?: Timestamp | undefined;
         readonly claimed?: true;
       }[];
     }

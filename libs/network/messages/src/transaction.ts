@@ -7,8 +7,20 @@ export interface ReadVersion {
   readonly version: Timestamp;
 }
 
+/** End of the life of a value that a transaction writes. At most one field is set; without both, the key is permanent. */
+export interface Expiry {
+  /** Time to live, from the commit timestamp. An increment keeps the deadline that its key has. */
+  readonly ttlMs?: number | undefined;
+  /** Timestamp at which the key expires. Only for a put. */
+  readonly deadline?: Timestamp | undefined;
+}
+
+export function expires({ ttlMs, deadline }: Expiry): boolean {
+  return ttlMs !== undefined || deadline !== undefined;
+}
+
 /** Change that a transaction makes to a key. Without `value` and `by`, the transaction deletes the key. */
-export interface Write {
+export interface Write extends Expiry {
   readonly key: Buffer;
   readonly value: Buffer | undefined;
   /** Amount to add to the key's integer at the commit. An increment has no `value`. */

@@ -2,7 +2,7 @@ import { required } from './required';
 import type { storageV1 } from './gen/types';
 import type { ErrorKind, Numbered, RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
-import type { Footprint, Write } from './transaction';
+import type { Expiry, Footprint, Write } from './transaction';
 import { wireInt64 } from './wire-int64';
 
 // The functions in this file convert between domain values and the messages in protos/synod/storage/v1/storage.proto.
@@ -29,13 +29,31 @@ export function footprintToWire({ reads, ranges, writes }: Footprint): Pick<stor
   };
 }
 
-function writeToWire({ key, value, by }: Write): storageV1.Write {
-  if (by !== undefined) return { increment: { key, by } };
-  return value === undefined ? { key } : { key, value };
+function writeToWire({ key, value, by, ttlMs, deadline }: Write): storageV1.Write {
+  if (by !== undefined) return { increment: ttlMs === undefined ? { key, by } : { key, by, ttlMs } };
+  if (value === undefined) return { key };
+  if (ttlMs !== undefined) return { expiringPut: { key, value, ttlMs } };
+  return deadline === undefined ? { key, value } : { expiringPut: { key, value, deadline: wireInt64(deadline) } };
 }
 
-function writeFromWire({ key, value, increment }: storageV1.Write__Output): Write {
-  return increment ? { key: increment.key, value: undefined, by: Number(increment.by) } : { key, value };
+function writeFromWire({ key, value, increment, expiringPut }: storageV1.Write__Output): Write {
+  if (increment)
+    return { key: increment.key, value: undefined, by: Number(increment.by), ...expiryFromWire(increment) };
+  if (expiringPut) return { key: expiringPut.key, value: expiringPut.value, ...expiryFromWire(expiringPut) };
+  return { key, value };
+}
+
+export function expiryFromWire({
+  ttlMs,
+  deadline,
+}: {
+  readonly ttlMs?: string | undefined;
+  readonly deadline?: string | undefined;
+}): Expiry {
+  return {
+    ...(ttlMs !== undefined && { ttlMs: Number(ttlMs) }),
+    ...(deadline !== undefined && { deadline: BigInt(deadline) }),
+  };
 }
 
 export function footprintFromWire(message: Pick<storageV1.PrepareRequest__Output, keyof Footprint>): Footprint {

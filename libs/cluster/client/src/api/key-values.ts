@@ -14,6 +14,17 @@ export interface KeyValue extends Key {
   readonly bytes: Uint8Array;
 }
 
+/** Key with its value, its version and its deadline. */
+export interface Entry extends KeyValue {
+  /**
+   * Timestamp of the write. Every write of the key raises it, even a write of the same value. It is 0 for a write that the reading
+   * transaction has made itself.
+   */
+  readonly version: bigint;
+  /** Time at which the key expires, by the cluster's clock; undefined for a permanent key. */
+  readonly expiresAt: Date | undefined;
+}
+
 /** Range of keys, in byte order. */
 export interface KeyRange {
   /** Key prefix to match. Cannot be combined with `start` or `end`. */
@@ -37,6 +48,8 @@ export interface ListOptions {
   readonly after?: string | null | undefined;
   /** Whether to leave out the values. */
   readonly keysOnly?: boolean | undefined;
+  /** Whether to add `version` and `expiresAt` to each entry. */
+  readonly metadata?: boolean | undefined;
 }
 
 /**
@@ -77,6 +90,14 @@ export interface WriteOptions extends CallOptions {
   readonly ttlMs?: number;
 }
 
+/** Options of `KeyValues.deleteRange`. */
+export interface DeleteRangeOptions extends CallOptions {
+  /** Whether the range may cover all keys of the store, as the empty prefix does. */
+  readonly all?: boolean | undefined;
+  /** Function to call after each page of keys, with the number of all keys deleted so far. */
+  readonly onProgress?: ((progress: { readonly deleted: number }) => void) | undefined;
+}
+
 /**
  * Keys and values of the sharded store. By default, each call is linearizable: it sees every write that had finished before the call.
  *
@@ -104,12 +125,28 @@ export interface KeyValues {
    * @throws {SynodError} `failed-precondition` if the value is not JSON
    */
   getJson<T = unknown>(key: Bytes, options?: GetOptions): Promise<T | undefined>;
+  /** Returns a value with its version and its deadline; undefined if the key does not exist. */
+  getEntry(key: Bytes, options?: GetOptions): Promise<Entry | undefined>;
   /** Stores a value. If the call fails with `outcome-unknown`, it is safe to call it again. */
   put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<void>;
   /** Stores a value as JSON. */
   putJson(key: Bytes, value: unknown, options?: WriteOptions): Promise<void>;
   /** Deletes a key. Does nothing if the key does not exist. */
   delete(key: Bytes, options?: CallOptions): Promise<void>;
+  /**
+   * Deletes the keys that a range has at the start of the call, page by page. Others may see a part of the keys deleted. `timeoutMs` limits
+   * each page, not the whole call.
+   * @returns the number of deleted keys
+   * @throws {SynodError} `invalid-argument` for an empty prefix without `all`; `outcome-unknown` if a part of the keys may be gone. It is
+   * safe to call it again.
+   */
+  deleteRange(range: KeyRange | Bytes, options?: DeleteRangeOptions): Promise<number>;
+  /**
+   * Gives a key a new time to live, and keeps its value. The key gets a new version.
+   * @param ttlMs time from now; `Infinity` makes the key permanent
+   * @returns false if the key does not exist
+   */
+  renew(key: Bytes, ttlMs: number, options?: CallOptions): Promise<boolean>;
   /**
    * Stores a value only if the key does not exist.
    * @returns whether the value was stored
@@ -138,6 +175,11 @@ export interface KeyValues {
    * @throws {SynodError} `failed-precondition` if the value would exceed 1 MiB
    */
   append(key: Bytes, value: Bytes, options?: WriteOptions): Promise<number>;
+  /** Yields the entries of a range with their versions and deadlines. */
+  entries(
+    range: KeyRange | Bytes | undefined,
+    options: ListOptions & CallOptions & { readonly metadata: true; readonly keysOnly?: false },
+  ): Entries<Entry>;
   /**
    * Yields the key-value pairs in a range, in byte order. Reads from a snapshot taken at the start of the iteration. `timeoutMs` limits each
    * wait for further pairs, not the whole iteration.

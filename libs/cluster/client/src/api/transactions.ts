@@ -1,4 +1,4 @@
-import type { Entries, Key, KeyRange, KeyValue, ListOptions } from './key-values';
+import type { Entries, Entry, Key, KeyRange, KeyValue, ListOptions } from './key-values';
 import type { Bytes, CallOptions } from './options';
 
 /** Read-only view of the store at one moment. After the transaction has ended, all calls fail with `failed-precondition`. */
@@ -9,6 +9,13 @@ export interface Snapshot {
   get(key: Bytes): Promise<string | undefined>;
   getBytes(key: Bytes): Promise<Uint8Array | undefined>;
   getJson<T = unknown>(key: Bytes): Promise<T | undefined>;
+  /** Returns a value with its version and its deadline; undefined if the key does not exist. */
+  getEntry(key: Bytes): Promise<Entry | undefined>;
+  /** Yields the entries of a range with their versions and deadlines. */
+  entries(
+    range: KeyRange | Bytes | undefined,
+    options: ListOptions & { readonly metadata: true; readonly keysOnly?: false },
+  ): Entries<Entry>;
   /**
    * Yields the keys of a range in byte order, with their values. If the transaction writes anything, the range must lie within one hash
    * tag, such as the prefix `{cart}/`. A concurrent insert into the range then counts as a conflict.
@@ -31,15 +38,24 @@ export interface ReadOptions {
   readonly lock?: boolean | undefined;
 }
 
+/** End of the life of a value that a transaction writes. Without either option, the key is permanent. */
+export interface ExpiryOptions {
+  /** Time to live from the commit, in milliseconds. The store deletes the key after this time, usually within a second. */
+  readonly ttlMs?: number | undefined;
+  /** Time at which the key expires, by the cluster's clock. Pass the `expiresAt` of an entry to change its value and keep its deadline. */
+  readonly expiresAt?: Date | undefined;
+}
+
 /** Running transaction. Reads see one snapshot and the transaction's own writes. The writes take effect together, or not at all. */
 export interface Transaction extends Snapshot {
   /** Returns a value as text; undefined if the key does not exist. Concurrent reads are batched. */
   get(key: Bytes, options?: ReadOptions): Promise<string | undefined>;
   getBytes(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined>;
   getJson<T = unknown>(key: Bytes, options?: ReadOptions): Promise<T | undefined>;
+  getEntry(key: Bytes, options?: ReadOptions): Promise<Entry | undefined>;
   /** Buffers a write, which takes effect when the transaction commits. */
-  put(key: Bytes, value: Bytes): void;
-  putJson(key: Bytes, value: unknown): void;
+  put(key: Bytes, value: Bytes, options?: ExpiryOptions): void;
+  putJson(key: Bytes, value: unknown, options?: ExpiryOptions): void;
   /** Deletes a key when the transaction commits. */
   delete(key: Bytes): void;
   /**
@@ -47,8 +63,9 @@ export interface Transaction extends Snapshot {
    * A missing key counts as 0, and an expiry time stays. If the value or the sum is no safe integer, the transaction fails with
    * `failed-precondition` and writes nothing.
    * @param by integer to add, 1 by default; may be negative
+   * @param options `ttlMs` applies only if the key has no expiry time yet
    */
-  increment(key: Bytes, by?: number): void;
+  increment(key: Bytes, by?: number, options?: Pick<ExpiryOptions, 'ttlMs'>): void;
 }
 
 /** Options of `Synod.transaction`. */
@@ -68,14 +85,17 @@ export interface SnapshotOptions extends CallOptions {
 
 /** Condition on one key in a one-shot transaction (see `Synod.execute`). */
 export type Condition =
-  { readonly key: Bytes; readonly equals: Bytes } | { readonly key: Bytes; readonly exists: boolean };
+  | { readonly key: Bytes; readonly equals: Bytes }
+  | { readonly key: Bytes; readonly exists: boolean }
+  /** Holds if the key exists, and nobody has written it since `getEntry` returned this version. */
+  | { readonly key: Bytes; readonly version: bigint };
 
 /** Read or write of one key in a one-shot transaction. */
 export type Operation =
   | ({ readonly get: Bytes } & ReadOptions)
-  | { readonly put: Bytes; readonly value: Bytes }
+  | ({ readonly put: Bytes; readonly value: Bytes } & ExpiryOptions)
   | { readonly delete: Bytes }
-  | { readonly increment: Bytes; readonly by?: number };
+  | { readonly increment: Bytes; readonly by?: number; readonly ttlMs?: number | undefined };
 
 /** Transaction described as a plain object, for `Synod.execute`. */
 export interface OneShot {

@@ -1,9 +1,10 @@
+import type { Row } from '@synod/messages';
 import { cursorAfter, keyOfCursor, type ListOrder, rangeAfter, type ScanRange } from '@synod/routing';
-import type { Entries, Key, KeyValue, ListOptions } from '../api/key-values';
+import type { Entries, Entry, Key, ListOptions } from '../api/key-values';
 import { checkInteger, checkSpelling, wrong } from '../arguments';
 import { checkOptions } from '../calls';
 import { captureRange, LIST_OPTIONS, NOT_FOR_ENTRIES } from './key-range';
-import { asBytes, entryOf } from './values';
+import { asBytes, entryOf, expiresAtOf } from './values';
 
 /** Rows of a range, as the store or a transaction has them. */
 export interface RowSource {
@@ -14,7 +15,7 @@ export interface RowSource {
     paging: { readonly limit: number; readonly reverse: boolean; readonly keysOnly: boolean },
     options: unknown,
   ): AsyncIterable<{
-    readonly rows: readonly { readonly key: Buffer; readonly value: Buffer }[];
+    readonly rows: readonly Row[];
     readonly more: boolean;
   }>;
   /** Throws if the iteration must not yield another row. */
@@ -22,16 +23,16 @@ export interface RowSource {
 }
 
 /** Implements `entries` of the store, of a snapshot and of a transaction. Reports wrong arguments when the iteration is awaited. */
-export function entriesOf(source: RowSource, range: unknown, given: unknown): Entries<KeyValue> {
+export function entriesOf(source: RowSource, range: unknown, given: unknown): Entries<Entry> {
   const isShared = typeof range === 'object' && !ArrayBuffer.isView(range) && (given ?? range) === range;
   const captured = captureRange(range, isShared ? LIST_OPTIONS : []);
   const options = isShared ? range : given;
   /** Position behind the last entry; undefined before the first entry, and null at the end of the range. */
   let position: { readonly order: ListOrder; readonly key: Buffer } | undefined | null;
 
-  async function* iterate(): AsyncGenerator<Key | KeyValue> {
+  async function* iterate(): AsyncGenerator<Key> {
     const whole = captured();
-    const { limit, reverse, keysOnly, after } = listOptionsOf(options, isShared ? [] : NOT_FOR_ENTRIES);
+    const { limit, reverse, keysOnly, metadata, after } = listOptionsOf(options, isShared ? [] : NOT_FOR_ENTRIES);
     const order = { ...whole, reverse };
     const rest = after === undefined ? order : rangeAfter(order, keyOfCursor(order, after, 'after'), order);
     let left = limit;
@@ -40,17 +41,19 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
       { limit: Math.min(limit, source.pageRows), reverse, keysOnly },
       options,
     )) {
-      for (const [index, { key, value }] of rows.entries()) {
+      for (const [index, { key, value, version, deadline }] of rows.entries()) {
         source.check?.(options);
         position = more || index + 1 < rows.length ? { order, key } : null;
-        yield keysOnly ? { key: key.toString(), keyBytes: asBytes(key, key) } : entryOf(key, value);
+        const entry = keysOnly ? { key: key.toString(), keyBytes: asBytes(key, key) } : entryOf(key, value);
+        // The version is an option, because `JSON.stringify` refuses an entry with a bigint.
+        yield metadata ? Object.assign(entry, { version, expiresAt: expiresAtOf(deadline) }) : entry;
         if (--left === 0) return;
       }
     }
     position = null;
   }
 
-  return withCursor(iterate() as AsyncGenerator<KeyValue>, () => {
+  return withCursor(iterate() as AsyncGenerator<Entry>, () => {
     if (position === undefined) return (options as ListOptions | undefined)?.after || undefined;
     return position === null ? undefined : cursorAfter(position.order, position.key);
   });
@@ -70,10 +73,11 @@ export function withCursor<T>(iteration: AsyncGenerator<T>, cursor: () => string
 function listOptionsOf(options: unknown = {}, refused: readonly string[]) {
   checkOptions(options, refused);
   checkSpelling(options, LIST_OPTIONS);
-  const { limit = Infinity, reverse = false, keysOnly = false, after } = options;
+  const { limit = Infinity, reverse = false, keysOnly = false, metadata = false, after } = options;
   if (limit !== Infinity) checkInteger(limit, 'limit', 1);
   if (typeof reverse !== 'boolean') throw wrong(reverse, 'reverse', 'true or false');
   if (typeof keysOnly !== 'boolean') throw wrong(keysOnly, 'keysOnly', 'true or false');
+  if (typeof metadata !== 'boolean') throw wrong(metadata, 'metadata', 'true or false');
   if (after != null && typeof after !== 'string') throw wrong(after, 'after', 'the cursor of the previous page');
-  return { limit: limit as number, reverse, keysOnly, after: after || undefined };
+  return { limit: limit as number, reverse, keysOnly, metadata, after: after || undefined };
 }

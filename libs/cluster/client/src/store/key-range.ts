@@ -1,14 +1,14 @@
 import { isUint8Array } from 'node:util/types';
-import { rangeOf, type ScanRange } from '@synod/routing';
+import { coversAllKeys, rangeOf, type ScanRange } from '@synod/routing';
 import type { KeyRange } from '../api/key-values';
-import { bytesOf, checkFields, invalid } from '../arguments';
+import { bytesOf, checkFields, invalid, wrong } from '../arguments';
 
 /** Fields of a range. The last two let an application pass one object as both range and options. */
 const FIELDS = ['prefix', 'start', 'end', 'signal', 'timeoutMs'];
 
 /** Options that an iteration would ignore with harm: it would yield other rows than the caller expects. */
 export const NOT_FOR_ENTRIES = ['prefix', 'start', 'end', 'at'];
-export const LIST_OPTIONS = ['limit', 'reverse', 'after', 'keysOnly'];
+export const LIST_OPTIONS = ['limit', 'reverse', 'after', 'keysOnly', 'metadata'];
 
 /**
  * Copies the range of an iteration at the time of the call. Returns a function that gives the range, or throws `invalid-argument`: an
@@ -24,6 +24,23 @@ export function captureRange(given: unknown = {}, options: readonly string[] = [
       throw error;
     };
   }
+}
+
+/**
+ * Returns the range of a `deleteRange`.
+ * @throws {SynodError} `invalid-argument` if the range may be wider than the caller means
+ */
+export function rangeToDelete(given: unknown, { all = false }: { readonly all?: unknown }): ScanRange {
+  if (typeof all !== 'boolean') throw wrong(all, 'all', 'true or false');
+  if (given === undefined) throw wrong(given, 'the range', 'a prefix or a range');
+  const range = captureRange(given)();
+  if (all) return range;
+  if (coversAllKeys(range)) throw invalid('the range covers all keys of the store; pass { all: true } to delete them');
+  for (const bound of ['start', 'end'] as const) {
+    if (Object.hasOwn(given as object, bound) && ((given as KeyRange)[bound]?.length ?? 0) === 0)
+      throw invalid(`${bound} is empty or undefined; leave it out to delete without that bound`);
+  }
+  return range;
 }
 
 function scanRangeOf(given: unknown, options: readonly string[]): ScanRange {

@@ -1,15 +1,27 @@
 import { checkTtl, type Mutation } from '@synod/messages';
-import type { Mutated, StoreClient } from '@synod/routing';
-import type { Entries, GetOptions, KeyRange, KeyValue, KeyValues, ListOptions, WriteOptions } from '../api/key-values';
+import { deleteRange, type Mutated, type StoreClient, type VersionedValue } from '@synod/routing';
+import type { Call } from '@synod/runtime';
+import type {
+  DeleteRangeOptions,
+  Entries,
+  Entry,
+  GetOptions,
+  KeyRange,
+  KeyValues,
+  ListOptions,
+  WriteOptions,
+} from '../api/key-values';
 import type { Bytes, CallOptions } from '../api/options';
-import { checkInteger } from '../arguments';
+import { checkFunction, checkInteger, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { entriesOf, type RowSource } from './entries';
-import { asBytes, asJson, asText, keyOf, toJson, valueOf } from './values';
+import { LIST_OPTIONS, NOT_FOR_ENTRIES, rangeToDelete } from './key-range';
+import { asBytes, asJson, asText, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 
 /** Options of other calls that these calls would ignore with harm. */
 const NOT_FOR_GETS = ['at'];
 const NOT_FOR_WRITES = ['lease', 'ifRevision'];
+const NOT_FOR_RANGE_DELETIONS = [...NOT_FOR_ENTRIES, ...LIST_OPTIONS, 'dryRun'];
 const MAX_AGE_MS_MAX = 0xffff_ffff;
 
 /** Implements `Synod.kv`. */
@@ -32,6 +44,15 @@ export class StoredKeyValues implements KeyValues {
     return this.read(key, options, asJson<T>);
   }
 
+  async getEntry(given: Bytes, options?: GetOptions): Promise<Entry | undefined> {
+    const call = this.calls.begin(options, NOT_FOR_GETS);
+    const key = keyOf(given);
+    // A node of an earlier release leaves out the deadline.
+    await this.store.router.require('key-deadlines', 'getEntry', { call });
+    const { value, version, deadline } = await this.fetch(key, options, call);
+    return value && versionedEntryOf({ key, value, version, deadline });
+  }
+
   async put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<void> {
     await this.mutate({ kind: 'put', key: keyOf(key), value: valueOf(value), ttlMs: options?.ttlMs }, options);
   }
@@ -42,6 +63,25 @@ export class StoredKeyValues implements KeyValues {
 
   async delete(key: Bytes, options?: CallOptions): Promise<void> {
     await this.mutate({ kind: 'put', key: keyOf(key), value: undefined }, options);
+  }
+
+  async deleteRange(given: KeyRange | Bytes, options: DeleteRangeOptions = {}): Promise<number> {
+    const nextCall = (): Call => this.calls.begin(options, NOT_FOR_RANGE_DELETIONS);
+    nextCall();
+    const range = rangeToDelete(given, options);
+    const { onProgress } = options;
+    if (onProgress !== undefined) checkFunction(onProgress, 'onProgress');
+    return deleteRange(this.store, range, {
+      limit: this.pageRows,
+      nextCall,
+      onProgress: (deleted) => onProgress?.({ deleted }),
+    });
+  }
+
+  async renew(key: Bytes, ttlMs: number, options?: CallOptions): Promise<boolean> {
+    if (typeof ttlMs !== 'number') throw wrong(ttlMs, 'ttlMs', 'a number of milliseconds, or Infinity');
+    const mutation = { kind: 'renew', key: keyOf(key), ttlMs: ttlMs === Infinity ? undefined : ttlMs } as const;
+    return (await this.mutate(mutation, options)).outcome === 'written';
   }
 
   async insert(key: Bytes, value: Bytes, options?: WriteOptions): Promise<boolean> {
@@ -68,7 +108,7 @@ export class StoredKeyValues implements KeyValues {
     return (await this.mutate(mutation, options)).number;
   }
 
-  entries(range?: KeyRange | Bytes, options?: ListOptions & CallOptions): Entries<KeyValue> {
+  entries(range?: KeyRange | Bytes, options?: ListOptions & CallOptions): Entries<Entry> {
     const { store, calls, pageRows } = this;
     const source: RowSource = {
       pageRows,
@@ -89,12 +129,14 @@ export class StoredKeyValues implements KeyValues {
   ): Promise<T | undefined> {
     const call = this.calls.begin(options, NOT_FOR_GETS);
     const key = keyOf(given);
+    const { value } = await this.fetch(key, options, call);
+    return value && convert(key, value);
+  }
+
+  private fetch(key: Buffer, options: GetOptions | undefined, call: Call): Promise<VersionedValue> {
     const maxAgeMs = options?.maxAgeMs ?? 0;
     checkInteger(maxAgeMs, 'maxAgeMs', 0, MAX_AGE_MS_MAX);
-    const { value } = await (maxAgeMs > 0
-      ? this.store.recent.get(key, maxAgeMs, call)
-      : this.store.direct.get(key, call));
-    return value && convert(key, value);
+    return maxAgeMs > 0 ? this.store.recent.get(key, maxAgeMs, call) : this.store.direct.get(key, call);
   }
 
   private async swap(

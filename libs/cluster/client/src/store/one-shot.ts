@@ -1,15 +1,21 @@
-import type { Condition, OneShot, Operation } from '../api/transactions';
-import { checkFields, checkInteger, checkObject, invalid, wrong } from '../arguments';
-import { keyOf, valueOf } from './values';
+import type { Condition, OneShot, Operation } from '@synod/routing';
+import type * as api from '../api/transactions';
+import { checkBigint, checkFields, checkInteger, checkObject, invalid, wrong } from '../arguments';
+import { expiryOf, keyOf, valueOf } from './values';
 
-const FURTHER_FIELDS = { get: ['lock'], put: ['value'], delete: [], increment: ['by'] } as const;
+const FURTHER_FIELDS = {
+  get: ['lock'],
+  put: ['value', 'ttlMs', 'expiresAt'],
+  delete: [],
+  increment: ['by', 'ttlMs'],
+} as const;
 
 /**
  * Checks a one-shot transaction, and returns a copy that shares nothing with the caller. Unknown fields are refused, because a misspelt
  * condition would let the writes run unconditionally.
  * @throws {SynodError} `invalid-argument` with the name of the field
  */
-export function copyOneShot(given: OneShot): OneShot {
+export function copyOneShot(given: api.OneShot): OneShot {
   checkFields(given, 'the transaction', ['conditions', 'then', 'else']);
   return {
     conditions: copyAll(given.conditions, 'conditions', copyCondition),
@@ -26,10 +32,15 @@ function copyAll<T>(given: unknown = [], name: string, copy: (item: unknown, nam
 
 function copyCondition(given: unknown, name: string): Condition {
   checkObject(given, name);
-  checkFields(given, name, ['key', 'exists' in given ? 'exists' : 'equals']);
+  checkFields(given, name, ['key', ['exists', 'version'].find((test) => test in given) ?? 'equals']);
   const key = keyOf(given['key'], `${name}.key`);
   if ('equals' in given) return { key, equals: valueOf(given['equals'], `${name}.equals`) };
-  if (!('exists' in given)) throw invalid(`${name} needs one of equals and exists`);
+  if ('version' in given) {
+    const { version } = given;
+    checkBigint(version, `${name}.version`);
+    return { key, version };
+  }
+  if (!('exists' in given)) throw invalid(`${name} needs one of equals, exists and version`);
   if (typeof given['exists'] !== 'boolean') throw wrong(given['exists'], `${name}.exists`, 'true or false');
   return { key, exists: given['exists'] };
 }
@@ -40,10 +51,11 @@ function copyOperation(given: unknown, name: string): Operation {
   if (kind === undefined) throw invalid(`${name} needs one of get, put, delete and increment`);
   checkFields(given, name, [kind, ...FURTHER_FIELDS[kind]]);
   const key = keyOf(given[kind], `${name}.${kind}`);
-  if (kind === 'put') return { put: key, value: valueOf(given['value'], `${name}.value`) };
+  const expiry = expiryOf(given, `${name}.`);
+  if (kind === 'put') return { put: key, value: valueOf(given['value'], `${name}.value`), ...expiry };
   if (kind === 'delete') return { delete: key };
   const { by = 1, lock = false } = given;
   if (typeof lock !== 'boolean') throw wrong(lock, `${name}.lock`, 'true or false');
   checkInteger(by, `${name}.by`, Number.MIN_SAFE_INTEGER);
-  return kind === 'get' ? { get: key, lock } : { increment: key, by: by as number };
+  return kind === 'get' ? { get: key, lock } : { increment: key, by: by as number, ...expiry };
 }

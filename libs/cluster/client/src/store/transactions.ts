@@ -3,10 +3,11 @@ import {
   oneShot,
   type RangeOptions,
   type ScanRange,
-  type TransactionClient,
+  type StoreClient,
+  type TransactionRow,
 } from '@synod/routing';
-import { SynodError } from '@synod/runtime';
-import type { Entries, KeyRange, KeyValue, ListOptions } from '../api/key-values';
+import { type Call, SynodError } from '@synod/runtime';
+import type { Entries, Entry, KeyRange, ListOptions } from '../api/key-values';
 import type { Bytes } from '../api/options';
 import type {
   OneShot,
@@ -21,23 +22,24 @@ import { checkBigint, checkFunction, checkInteger, wrong } from '../arguments';
 import { type Calls, checkOptions } from '../calls';
 import { entriesOf, type RowSource } from './entries';
 import { copyOneShot } from './one-shot';
-import { asBytes, asJson, asText, entryOf, keyOf, toJson, valueOf } from './values';
+import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 
-/** Options of other calls that a transaction and its writes would ignore with harm. */
-const NOT_FOR_TRANSACTIONS = ['ttlMs', 'lease', 'ifRevision', 'at'];
+/** Options of other calls that a transaction or its writes would ignore with harm. */
+const NOT_FOR_WRITES = ['lease', 'ifRevision', 'at'];
+const NOT_FOR_TRANSACTIONS = [...NOT_FOR_WRITES, 'ttlMs'];
 
 /** Implements `Synod.transaction`, `Synod.snapshot` and `Synod.execute`. */
 export class Transactions {
   constructor(
-    private readonly client: TransactionClient,
+    private readonly store: Pick<StoreClient, 'transactions' | 'router'>,
     private readonly calls: Calls,
     private readonly pageRows: number,
   ) {}
 
   async run<T>(work: (tx: Transaction) => Promise<T>, options: TransactionOptions | undefined): Promise<T> {
     checkFunction(work, 'the work of a transaction');
-    return this.commit(options, async (buffered) => {
-      const tx = new OpenTransaction(buffered, this.pageRows);
+    return this.commit(options, async (buffered, call) => {
+      const tx = this.open(buffered, call);
       const value = await work(tx);
       if (tx.reading === 0) return value;
       // The writes that would follow these reads are missing, so a commit would apply a part of the transaction.
@@ -54,8 +56,7 @@ export class Transactions {
     checkFunction(work, 'the work of a snapshot');
     const at = options?.at;
     if (at !== undefined) checkBigint(at, 'at');
-    return (await this.client.read((buffered) => work(new OpenTransaction(buffered, this.pageRows)), at, { call }))
-      .value;
+    return (await this.store.transactions.read((buffered) => work(this.open(buffered, call)), at, { call })).value;
   }
 
   async execute(transaction: OneShot, options: TransactionOptions | undefined): Promise<OneShotResult> {
@@ -63,14 +64,20 @@ export class Transactions {
     return { succeeded, entries: gets.map(({ key, value }) => value && entryOf(Buffer.from(key), value)) };
   }
 
+  private open(buffered: BufferedTransaction, call: Call): OpenTransaction {
+    return new OpenTransaction(buffered, this.pageRows, () =>
+      this.store.router.require('key-deadlines', 'getEntry', { call }),
+    );
+  }
+
   private async commit<T>(
     options: TransactionOptions | undefined,
-    work: (buffered: BufferedTransaction) => Promise<T>,
+    work: (buffered: BufferedTransaction, call: Call) => Promise<T>,
   ): Promise<T> {
     const call = this.calls.begin(options, NOT_FOR_TRANSACTIONS);
     const maxAttempts = options?.attemptsMax;
     if (maxAttempts !== undefined && maxAttempts !== Infinity) checkInteger(maxAttempts, 'attemptsMax', 1);
-    return (await this.client.run(work, { call, maxAttempts })).value;
+    return (await this.store.transactions.run((buffered) => work(buffered, call), { call, maxAttempts })).value;
   }
 }
 
@@ -84,6 +91,8 @@ class OpenTransaction implements Transaction {
   constructor(
     private readonly buffered: BufferedTransaction,
     private readonly pageRows: number,
+    /** Throws if a node may leave out the deadline of a key. */
+    private readonly requireDeadlines: () => Promise<void>,
   ) {}
 
   get timestamp(): bigint {
@@ -102,13 +111,20 @@ class OpenTransaction implements Transaction {
     return this.read(key, options, asJson<T>);
   }
 
-  entries(range?: KeyRange | Bytes, options?: ListOptions): Entries<KeyValue> {
+  async getEntry(key: Bytes, options?: ReadOptions): Promise<Entry | undefined> {
+    const reading = this.read(key, options, (_key, _value, row) => versionedEntryOf(row));
+    return (await Promise.all([reading, this.requireDeadlines()]))[0];
+  }
+
+  entries(range?: KeyRange | Bytes, options?: ListOptions): Entries<Entry> {
     return entriesOf({ pageRows: this.pageRows, pages: (rest, paging) => this.pages(rest, paging) }, range, options);
   }
 
   put(key: Bytes, value: Bytes, options?: unknown): void {
-    if (options !== undefined) checkOptions(options, NOT_FOR_TRANSACTIONS);
-    this.buffered.write({ key: keyOf(key), value: valueOf(value) });
+    const write = { key: keyOf(key), value: valueOf(value) };
+    if (options === undefined) return this.buffered.write(write);
+    checkOptions(options, NOT_FOR_WRITES, ['expiresAt']);
+    this.buffered.write({ ...write, ...expiryOf(options) });
   }
 
   putJson(key: Bytes, value: unknown, options?: unknown): void {
@@ -119,33 +135,33 @@ class OpenTransaction implements Transaction {
     this.buffered.write({ key: keyOf(key), value: undefined });
   }
 
-  increment(key: Bytes, by = 1, options?: unknown): void {
-    if (options !== undefined) checkOptions(options, NOT_FOR_TRANSACTIONS);
+  increment(key: Bytes, by = 1, options: unknown = {}): void {
+    checkOptions(options, NOT_FOR_WRITES);
     checkInteger(by, 'the increment', Number.MIN_SAFE_INTEGER);
-    this.buffered.increment(keyOf(key), by);
+    this.buffered.increment(keyOf(key), by, expiryOf(options).ttlMs);
   }
 
   private async read<T>(
     given: Bytes,
     options: unknown,
-    convert: (key: Buffer, value: Buffer) => T,
+    convert: (key: Buffer, value: Buffer, row: TransactionRow) => T,
   ): Promise<T | undefined> {
     const key = keyOf(given);
     // `keys.map(tx.get, tx)` passes an index.
     const reading = readOptionsOf(typeof options === 'number' ? undefined : options);
     this.reading++;
     try {
-      const value = await this.buffered.get(key, reading).catch((error: unknown) => this.readAlone(key, error));
-      return value && convert(key, value);
+      const row = await this.buffered.getRow(key, reading).catch((error: unknown) => this.readAlone(key, error));
+      return row && convert(key, row.value, row);
     } finally {
       this.reading--;
     }
   }
 
   /** Repeats a read without its batch. A shard refuses a batch with too many bytes, but batching must not decide what a caller can read. */
-  private readAlone(key: Buffer, error: unknown): Promise<Buffer | undefined> {
+  private readAlone(key: Buffer, error: unknown): Promise<TransactionRow | undefined> {
     if (!(error instanceof SynodError) || error.kind !== 'invalid-argument') throw error;
-    const value = (this.singleReads ?? Promise.resolve()).then(() => this.buffered.get(key));
+    const value = (this.singleReads ?? Promise.resolve()).then(() => this.buffered.getRow(key));
     this.singleReads = value.catch(() => undefined);
     return value;
   }

@@ -1,7 +1,9 @@
-import { checkKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
+import { isDate } from 'node:util/types';
+import { checkKey, checkTtl, type Expiry, KEY_BYTES_MAX, type Row, VALUE_BYTES_MAX } from '@synod/messages';
+import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import type { KeyValue } from '../api/key-values';
-import { bytesOf, invalid } from '../arguments';
+import type { Entry, KeyValue } from '../api/key-values';
+import { bytesOf, invalid, wrong } from '../arguments';
 
 const STRICT = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -62,6 +64,27 @@ export function asBytes(_key: Buffer, value: Buffer): Buffer {
 
 export function entryOf(key: Buffer, value: Buffer): KeyValue {
   return { key: key.toString(), keyBytes: ownCopy(key), value: value.toString(), bytes: ownCopy(value) };
+}
+
+export function versionedEntryOf({ key, value, version, deadline }: Row): Entry {
+  return { ...entryOf(key, value), version, expiresAt: expiresAtOf(deadline) };
+}
+
+export function expiresAtOf(deadline: bigint | undefined): Date | undefined {
+  return deadline === undefined ? undefined : new Date(Number(deadline >> LOGICAL_BITS));
+}
+
+/**
+ * Converts the options `ttlMs` and `expiresAt` of a write in a transaction.
+ * @param path text before the name of an option in an error
+ */
+export function expiryOf({ ttlMs, expiresAt }: Readonly<Record<string, unknown>>, path = ''): Expiry {
+  checkTtl(ttlMs as number | undefined, `${path}ttlMs`);
+  if (expiresAt === undefined) return { ttlMs: ttlMs as number | undefined };
+  if (ttlMs !== undefined) throw invalid(`pass ${path}ttlMs or ${path}expiresAt, not both`);
+  if (!isDate(expiresAt) || !(expiresAt.getTime() > 0))
+    throw wrong(expiresAt, `${path}expiresAt`, 'a valid Date after 1970');
+  return { deadline: BigInt(expiresAt.getTime()) << LOGICAL_BITS };
 }
 
 /** Copies bytes into memory of their own. The original is a part of a network message with other values, or belongs to a transaction. */

@@ -66,6 +66,7 @@ export class DirectClient {
    */
   async mutate(mutation: Mutation, given = UNLIMITED): Promise<Mutated> {
     const call = orWithin(given, this.ports.clock, MUTATE_TIMEOUT_US);
+    if (mutation.kind === 'renew') await this.router.require('key-deadlines', 'a renewal', { call });
     if (mutation.ttlMs !== undefined && !this.routing.store.supports('time-to-live')) await this.checkUpgraded(call);
     const result = await this.mutations.run(mutation.key, mutation, mutationBytes(mutation), call);
     if (result.outcome === 'written' || result.outcome === 'mismatch') return result;

@@ -5,6 +5,7 @@ interface Entry {
   /** Value as a Latin-1 string. The cache avoids Buffers: they are mutable, and a small slice can keep a whole network message in memory. */
   readonly text: string | undefined;
   readonly version: Timestamp;
+  readonly deadline: VersionedValue['deadline'];
   /**
    * Time on the client's clock at which the value was known to be current. The value reflects every write that finished before this time.
    */
@@ -40,18 +41,19 @@ export class ValueCache {
       return undefined;
     }
     this.hits++;
-    return { value: entry.text === undefined ? undefined : Buffer.from(entry.text, 'latin1'), version: entry.version };
+    const { text, version, deadline } = entry;
+    return { value: text === undefined ? undefined : Buffer.from(text, 'latin1'), version, deadline };
   }
 
   /** Stores a value, unless the value is too large or the cache has a fresher one. */
-  put(key: Buffer, { value, version }: VersionedValue, currentAtUs: number): void {
+  put(key: Buffer, { value, version, deadline }: VersionedValue, currentAtUs: number): void {
     const bytes = ENTRY_BYTES + key.length + (value?.length ?? 0);
     if (bytes > this.bytesMax) return;
     const name = key.toString('latin1');
     if ((this.entries.get(name)?.currentAtUs ?? -Infinity) >= currentAtUs) return;
     this.remove(name);
     if (this.bytes + bytes > this.bytesMax) this.makeRoom(bytes);
-    this.entries.set(name, { text: value?.toString('latin1'), version, currentAtUs, bytes });
+    this.entries.set(name, { text: value?.toString('latin1'), version, deadline, currentAtUs, bytes });
     this.bytes += bytes;
   }
 

@@ -1,16 +1,27 @@
-import { checkInteger, checkKey, checkValue, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '@synod/messages';
+import {
+  checkExpiry,
+  checkInteger,
+  type Expiry,
+  checkKey,
+  checkValue,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_KEYS_MAX,
+} from '@synod/messages';
 import { SynodError } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
 import type { Bytes } from '../limits';
-import type { Transaction } from './transaction';
+import type { Transaction, TransactionRow } from './transaction';
 
 export type Condition =
-  { readonly key: Bytes; readonly equals: Bytes } | { readonly key: Bytes; readonly exists: boolean };
+  | { readonly key: Bytes; readonly equals: Bytes }
+  | { readonly key: Bytes; readonly exists: boolean }
+  | { readonly key: Bytes; readonly version: Timestamp };
 
 export type Operation =
   | { readonly get: Bytes; readonly lock?: boolean | undefined }
-  | { readonly put: Bytes; readonly value: Bytes }
+  | ({ readonly put: Bytes; readonly value: Bytes } & Expiry)
   | { readonly delete: Bytes }
-  | { readonly increment: Bytes; readonly by?: number | undefined };
+  | { readonly increment: Bytes; readonly by?: number | undefined; readonly ttlMs?: number | undefined };
 
 /**
  * Transaction that is described as data, not as a function. It runs the operations in `then` if all conditions are true, and those in
@@ -26,7 +37,7 @@ export interface OneShotResult {
   /** Whether all conditions were true. */
   readonly succeeded: boolean;
   /** One result for each `get` that ran, in order. */
-  readonly gets: readonly { readonly key: Bytes; readonly value: Buffer | undefined }[];
+  readonly gets: readonly (Partial<Omit<TransactionRow, 'key'>> & { readonly key: Bytes })[];
 }
 
 /** Number of operations that run together at first. */
@@ -48,8 +59,8 @@ export function oneShot({
   then.forEach((operation, index) => checkOperation(operation, `then[${index}]`));
   otherwise.forEach((operation, index) => checkOperation(operation, `else[${index}]`));
   return async (transaction) => {
-    const values = await transaction.getMany(conditions.map(({ key }) => key));
-    const succeeded = conditions.every((condition, index) => holds(condition, values[index]));
+    const rows = await Promise.all(conditions.map(({ key }) => transaction.getRow(key)));
+    const succeeded = conditions.every((condition, index) => holds(condition, rows[index]));
     const operations = succeeded ? then : otherwise;
     const gets: OneShotResult['gets'][number][] = [];
     let bytes = 0;
@@ -65,15 +76,16 @@ export function oneShot({
   };
 }
 
-function holds(condition: Condition, value: Buffer | undefined): boolean {
-  if ('exists' in condition) return condition.exists === (value !== undefined);
-  return value?.equals(Buffer.from(condition.equals)) === true;
+function holds(condition: Condition, row: TransactionRow | undefined): boolean {
+  if ('exists' in condition) return condition.exists === (row !== undefined);
+  if ('version' in condition) return row?.version === condition.version;
+  return row?.value.equals(Buffer.from(condition.equals)) === true;
 }
 
 async function run(transaction: Transaction, operation: Operation): Promise<OneShotResult['gets']> {
-  if ('get' in operation) return [{ key: operation.get, value: await transaction.get(operation.get, operation) }];
-  if ('put' in operation) transaction.put(operation.put, operation.value);
-  else if ('increment' in operation) transaction.increment(operation.increment, operation.by ?? 1);
+  if ('get' in operation) return [{ ...(await transaction.getRow(operation.get, operation)), key: operation.get }];
+  if ('put' in operation) transaction.put(operation.put, operation.value, operation);
+  else if ('increment' in operation) transaction.increment(operation.increment, operation.by ?? 1, operation.ttlMs);
   else transaction.delete(operation.delete);
   return [];
 }
@@ -81,12 +93,14 @@ async function run(transaction: Transaction, operation: Operation): Promise<OneS
 function checkCondition(condition: Condition, field: string): void {
   checkKey(Buffer.from(condition.key), `${field}.key`);
   if ('equals' in condition) checkValue(Buffer.from(condition.equals), `${field}.equals`);
-  else if (!('exists' in condition)) throw invalid(`${field} needs one of equals and exists`);
+  else if (!('exists' in condition || 'version' in condition))
+    throw invalid(`${field} needs one of equals, exists and version`);
 }
 
 function checkOperation(operation: Operation, field: string): void {
   if ('get' in operation) return checkKey(Buffer.from(operation.get), `${field}.get`);
   if ('delete' in operation) return checkKey(Buffer.from(operation.delete), `${field}.delete`);
+  checkExpiry(operation, field);
   if ('increment' in operation) {
     checkKey(Buffer.from(operation.increment), `${field}.increment`);
     return checkInteger(operation.by ?? 1, `${field}.by`);

@@ -1,6 +1,6 @@
 import { ownedTxnId } from '@synod/access';
 import { invariant } from '@synod/invariant';
-import { checkTransaction, type Claim, type Footprint, type Write } from '@synod/messages';
+import { checkTransaction, type Claim, expires, type Footprint, type Write } from '@synod/messages';
 import { Backoff, type Call, callWithin, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
 import { datedTxnId, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 import type { AttemptOutcome, Committer } from './committer';
@@ -269,6 +269,8 @@ export class TransactionClient {
     const increment = writes.find(({ by }) => by !== undefined);
     if (increment)
       await this.parts.router.require('increments-in-transactions', 'an increment in a transaction', { call });
+    if (writes.some(expires))
+      await this.parts.router.require('key-deadlines', 'a time to live in a transaction', { call });
     lineage.anchor ??= this.parts.routing.shardOf(anchorKeyOf(writes));
     if (this.ports.tokens !== undefined) this.user ??= await this.identify(lineage.anchor, call);
     const id = ownedTxnId(lineage.id, lineage.owner ?? this.user);

@@ -1,14 +1,21 @@
 import {
   addToCounter,
+  checkExpiry,
   checkInteger,
+  checkTtl,
   counterError,
+  expires,
+  type Expiry,
   type Footprint,
   type ReadRange,
   type ReadVersion,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
+  type Row,
+  TTL_MS_MAX,
   type Write,
 } from '@synod/messages';
+import { deadlineAt, LOGICAL_BITS } from '@synod/metadata';
 import { compareBytes, successor, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { keyBytes, valueBytes, type Bytes } from '../limits';
@@ -17,10 +24,16 @@ import type { ShardRequestOptions } from '../routing/shard-router';
 import type { SnapshotReader, VersionedValue } from './snapshot-reader';
 import type { TransactionClaims } from './transaction-claims';
 
+/**
+ * Key as a transaction sees it. After a write of the transaction itself, the version is 0, and a time to live counts from the read
+ * timestamp, because the commit timestamp is still open.
+ */
+export type TransactionRow = Row;
+
 /** Page of a scan in a transaction. */
 export interface TransactionPage {
   /** Rows in the order of the scan. */
-  readonly rows: readonly { readonly key: Buffer; readonly value: Buffer }[];
+  readonly rows: readonly TransactionRow[];
   /** Value of `after` for the next page; undefined if the range has no more rows. */
   readonly after: Buffer | undefined;
 }
@@ -39,6 +52,8 @@ export interface Transaction {
   readonly readTs: Timestamp;
   /** Returns the value of a key at `readTs`, or undefined if the key does not exist. The transaction sees its own writes. */
   get(key: Bytes, options?: ReadOptions): Promise<Buffer | undefined>;
+  /** Reads as `get` does, and returns the version and the deadline too. */
+  getRow(key: Bytes, options?: ReadOptions): Promise<TransactionRow | undefined>;
   /** Returns the values of several keys, in the order of the keys. */
   getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(Buffer | undefined)[]>;
   /**
@@ -47,10 +62,10 @@ export interface Transaction {
    */
   scan(options: RangeOptions): Promise<TransactionPage>;
   /** Buffers a write in memory. The write takes effect when the transaction commits. */
-  put(key: Bytes, value: Bytes): void;
+  put(key: Bytes, value: Bytes, expiry?: Expiry): void;
   delete(key: Bytes): void;
   /** Adds to a key's integer at the commit, without reading the key. */
-  increment(key: Bytes, by: number): void;
+  increment(key: Bytes, by: number, ttlMs?: number): void;
 }
 
 /**
@@ -84,17 +99,22 @@ export class BufferedTransaction implements Transaction {
   ) {}
 
   async get(key: Bytes, options?: ReadOptions): Promise<Buffer | undefined> {
+    return (await this.getRow(key, options))?.value;
+  }
+
+  async getRow(key: Bytes, options?: ReadOptions): Promise<TransactionRow | undefined> {
     this.checkOpen();
     const bytes = keyBytes(key);
     const text = name(bytes);
     const own = this.buffered.get(text);
-    if (own !== undefined && own.by === undefined) return own.value;
+    if (own !== undefined && own.by === undefined) return this.rowAfter(own, undefined);
     if (options?.lock === true && this.claims?.holds(bytes) === false) {
       await this.lock(bytes, this.claims);
       this.checkOpen();
     }
-    const { value } = await (this.seen.get(text) ?? this.fetch(bytes, text));
-    return own === undefined ? value : applied(own, value);
+    const { value, version, deadline } = await (this.seen.get(text) ?? this.fetch(bytes, text));
+    const row = value && { key: bytes, value, version, deadline };
+    return own === undefined ? row : this.rowAfter(own, row);
   }
 
   getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(Buffer | undefined)[]> {
@@ -118,31 +138,34 @@ export class BufferedTransaction implements Transaction {
     const read =
       after === undefined ? range : reverse ? { ...range, start: after } : { ...range, end: successor(after) };
     this.ranges.push({ ...read, readTs, rowCount: stored.length });
-    const merged = new Map<string, Write>(stored.map((row) => [name(row.key), row]));
+    const merged = new Map<string, TransactionRow | undefined>(stored.map((row) => [name(row.key), row]));
     for (const write of own.filter(({ key }) => contains(read, key))) {
-      const { key } = write;
-      merged.set(name(key), { key, value: applied(write, keysOnly ? undefined : merged.get(name(key))?.value) });
+      const before = merged.get(name(write.key));
+      merged.set(name(write.key), this.rowAfter(write, keysOnly ? before && { deadline: before.deadline } : before));
     }
-    const rows = [...merged.values()].flatMap(({ key, value }) => (value === undefined ? [] : [{ key, value }]));
+    const rows = [...merged.values()].filter((row) => row !== undefined);
     return { rows: rows.sort((a, b) => (reverse ? byKey(b, a) : byKey(a, b))), after };
   }
 
-  put(key: Bytes, value: Bytes): void {
-    this.write({ key: keyBytes(key), value: valueBytes(value) });
+  put(key: Bytes, value: Bytes, expiry?: Expiry): void {
+    const write = { key: keyBytes(key), value: valueBytes(value) };
+    this.write(expiry === undefined ? write : { ...write, ttlMs: expiry.ttlMs, deadline: expiry.deadline });
   }
 
   delete(key: Bytes): void {
     this.write({ key: keyBytes(key), value: undefined });
   }
 
-  increment(key: Bytes, by: number): void {
+  increment(key: Bytes, by: number, ttlMs?: number): void {
     checkInteger(by, 'the increment');
-    const write = { key: keyBytes(key), value: undefined, by };
+    checkTtl(ttlMs, 'ttl_ms');
+    const write = { key: keyBytes(key), value: undefined, by, ttlMs };
     const before = this.buffered.get(name(write.key));
     if (before === undefined) return this.write(write);
-    if (before.by === undefined) return this.write({ key: write.key, value: applied(write, before.value) });
+    const kept = expires(before) ? before : { ...before, ttlMs };
+    if (before.by === undefined) return this.write({ ...kept, value: applied(write, before.value) });
     if (!Number.isSafeInteger(before.by + by)) throw counterError(write.key, 'too-large');
-    this.write({ ...write, by: before.by + by });
+    this.write({ ...kept, by: before.by + by });
   }
 
   /** Returns a key that the transaction has read during another transaction's turn, and writes. Its commit would almost surely fail. */
@@ -168,6 +191,13 @@ export class BufferedTransaction implements Transaction {
     const writes = this.writes().sort(byKey);
     if (writes.length > 0) checkRangeTags(this.ranges);
     return { reads: [...this.versions.values()], ranges: [...this.ranges], writes };
+  }
+
+  /** Returns the row that one of the transaction's own writes leaves. */
+  private rowAfter(write: Write, before: Partial<TransactionRow> | undefined): TransactionRow | undefined {
+    const value = applied(write, before?.value);
+    const kept = write.by === undefined ? undefined : before?.deadline;
+    return value && { key: write.key, value, version: 0n, deadline: kept ?? deadlineAt(this.readTs, write) };
   }
 
   /** Reads a key from its shard. Reads that the caller starts together are batched into one request per shard. */
@@ -250,6 +280,9 @@ export class BufferedTransaction implements Transaction {
   /** Buffers a write whose key and value are checked, and which the caller does not change afterwards. */
   write(write: Write): void {
     this.checkOpen();
+    checkExpiry(write, 'the write');
+    if (write.deadline !== undefined && (write.deadline - this.readTs) >> LOGICAL_BITS > TTL_MS_MAX)
+      throw new SynodError('invalid-argument', 'the deadline of the key lies more than 100 years ahead');
     const before = this.buffered.get(name(write.key));
     if (before === undefined) this.checkRoomForKey();
     const bytes = this.bytes - sizeOf(before) + sizeOf(write);

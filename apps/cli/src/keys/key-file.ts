@@ -1,0 +1,80 @@
+import { isUtf8 } from 'node:buffer';
+import { SynodError } from '@synod/runtime';
+import { type Encoding, type KeyLine, parseKeyLine } from './key-line';
+
+/** Longest line. JSON may take six bytes for each byte of the largest value. */
+const LINE_BYTES_MAX = 8 << 20;
+const [LF, CR] = [0x0a, 0x0d];
+
+/**
+ * Yields the keys of a JSON Lines file in UTF-8, or in UTF-16 with a byte order mark. Skips blank lines.
+ * @throws {SynodError} `invalid-argument` with the number of a wrong line; after the last line if the whole file may be base64
+ */
+export async function* readKeyFile(chunks: AsyncIterable<Buffer>, encoding?: Encoding): AsyncGenerator<KeyLine> {
+  let number = 1;
+  let isAmbiguous: boolean | undefined;
+  try {
+    for await (const bytes of linesOf(asUtf8(chunks))) {
+      if (!isUtf8(bytes) || bytes.includes(0))
+        throw invalid('this is not UTF-8 text; save the file as UTF-8, uncompressed');
+      // Trimming also removes a byte order mark.
+      const text = bytes.toString().trim();
+      if (text !== '') {
+        const line = parseKeyLine(text, encoding);
+        isAmbiguous = line.isAmbiguous && isAmbiguous !== false;
+        yield line;
+      }
+      number++;
+    }
+  } catch (error) {
+    throw error instanceof SynodError ? invalid(`line ${number}: ${error.message}`) : error;
+  }
+  if (isAmbiguous === true)
+    throw invalid(
+      'all keys and values look like base64, as "kv scan --json" prints them; pass --encoding base64 or --encoding utf8',
+    );
+}
+
+/** Converts UTF-16, which Windows PowerShell writes for `>`. */
+async function* asUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let convert: ((chunk?: Buffer) => Buffer) | undefined;
+  for await (const chunk of chunks) yield (convert ??= converterFor(chunk))(chunk);
+  if (convert !== undefined) yield convert();
+}
+
+/** Returns a function that converts each chunk of a file, and without an argument its end. */
+function converterFor(start: Buffer): (chunk?: Buffer) => Buffer {
+  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[start.toString('hex', 0, 2)];
+  if (encoding === undefined) return (chunk) => chunk ?? Buffer.alloc(0);
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  return (chunk) => {
+    try {
+      return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
+    } catch {
+      throw invalid('the file begins as UTF-16, but this line or a later one is not');
+    }
+  };
+}
+
+/** Splits at LF, CR and CRLF. A JSON string contains neither character. */
+async function* linesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let parts: Buffer[] = [];
+  let [partBytes, previous] = [0, 0];
+  for await (const chunk of chunks) {
+    let start = 0;
+    for (let at = 0; at < chunk.length; previous = chunk[at++] as number) {
+      if (chunk[at] !== LF && chunk[at] !== CR) continue;
+      if (chunk[at] === CR || previous !== CR) yield Buffer.concat([...parts, chunk.subarray(start, at)]);
+      [parts, partBytes, start] = [[], 0, at + 1];
+    }
+    parts.push(chunk.subarray(start));
+    partBytes += chunk.length - start;
+    if (partBytes > LINE_BYTES_MAX)
+      throw invalid(`the line has more than ${LINE_BYTES_MAX} bytes; write one key on each line`);
+  }
+  yield Buffer.concat(parts);
+}
+
+function invalid(message: string): SynodError {
+  return new SynodError('invalid-argument', message);
+}

@@ -1,0 +1,133 @@
+import { once } from 'node:events';
+import { createReadStream } from 'node:fs';
+import { type FileHandle, mkdtemp, open, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { SynodError } from '@synod/runtime';
+import { UsageError } from '@synod/service-kit';
+import { type Command, Option } from 'commander';
+import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { progressBar } from '../terminal';
+import { countText } from '../units';
+import { type Imported, importKeys } from './import';
+import { readKeyFile } from './key-file';
+import { type Encoding, ENCODINGS, formatKeyLine, type KeyLine } from './key-line';
+
+interface ImportOptions extends EndpointOptions {
+  readonly prefix?: string;
+  readonly keepExisting?: boolean;
+  readonly encoding?: Encoding;
+}
+
+const CHUNK_BYTES = 1 << 16;
+
+/** Adds the commands of `synod kv` that work on all keys with a prefix. */
+export function addRangeCommands(kv: Command): void {
+  withEndpoints(kv.command('del-range'))
+    .description('Delete all keys with a prefix, page by page, and print their number.')
+    .argument('<prefix>')
+    .option('--all', 'allow the empty prefix, which deletes all keys of the store')
+    .action(deleteRange);
+  withEndpoints(kv.command('export'))
+    .description('Print all keys with a prefix as JSON lines, with values and deadlines, from one snapshot.')
+    .argument('<prefix>', '"" for all keys')
+    .action(exportKeys);
+  withEndpoints(kv.command('import'))
+    .description('Write the keys of an export. Checks the whole file first.')
+    .argument('[file]', 'JSON lines such as {"key":"a","value":"1"}, or - for standard input', '-')
+    .option('--prefix <prefix>', 'import only the keys with this prefix')
+    .option('--keep-existing', 'do not overwrite keys that exist')
+    .addOption(new Option('--encoding <encoding>', 'of the lines that name none (default: utf8)').choices(ENCODINGS))
+    .action(importFile);
+}
+
+async function deleteRange(prefix: string, options: EndpointOptions & { readonly all?: boolean }): Promise<void> {
+  const { all } = options;
+  if (prefix === '' && all !== true)
+    throw new UsageError('the prefix is empty; add --all to delete all keys of the store');
+  const count = await withClient(options, ({ kv }) => {
+    const bar = progressBar(process.stderr, 'deleting');
+    const onProgress = ({ deleted }: { deleted: number }): void =>
+      bar.update(0, `${countText(deleted, 'key')} deleted`);
+    return kv.deleteRange(prefix, { all, onProgress }).finally(() => bar.stop());
+  });
+  process.stdout.write(`${count}\n`);
+}
+
+function exportKeys(prefix: string, options: EndpointOptions): Promise<void> {
+  return withClient(options, async ({ kv }) => {
+    for await (const { keyBytes, bytes, expiresAt } of kv.entries(prefix, { metadata: true })) {
+      const line = formatKeyLine({ key: Buffer.from(keyBytes), value: Buffer.from(bytes), expiresAt });
+      if (!process.stdout.write(line)) await once(process.stdout, 'drain');
+    }
+  });
+}
+
+async function importFile(file: string, options: ImportOptions): Promise<void> {
+  const prefix = Buffer.from(options.prefix ?? '');
+  const handle = await openForTwoReads(file);
+  async function* lines(): AsyncGenerator<KeyLine> {
+    for await (const line of readKeyFile(chunksOf(handle), options.encoding))
+      if (line.key.subarray(0, prefix.length).equals(prefix)) yield line;
+  }
+  try {
+    let [total, hasDeadlines] = [0, false];
+    for await (const { expiresAt } of lines())
+      [total, hasDeadlines] = [total + 1, hasDeadlines || expiresAt !== undefined];
+    await withClient(options, async (client) => {
+      if (hasDeadlines) await client.store.router.require('key-deadlines', 'an import with deadlines', {});
+      const bar = progressBar(process.stderr, 'importing');
+      let counts: Imported = { written: 0, expired: 0, kept: 0 };
+      const onProgress = (now: Imported): void => {
+        counts = now;
+        bar.update((now.written + now.expired + now.kept) / total, summaryOf(now));
+      };
+      try {
+        await importKeys(client, lines(), { ...options, onProgress });
+      } catch (error) {
+        if (!(error instanceof SynodError) || counts.written === 0) throw error;
+        throw new SynodError(
+          'outcome-unknown',
+          `${error.message}; ${summaryOf(counts)} before that, and it is safe to import again`,
+        );
+      } finally {
+        bar.stop();
+      }
+      process.stdout.write(`${summaryOf(counts)}\n`);
+    });
+  } finally {
+    await handle.close();
+  }
+}
+
+function summaryOf({ written, expired, kept }: Imported): string {
+  const skipped = [expired > 0 && `${expired} skipped as expired`, kept > 0 && `${kept} kept as they were`];
+  return [`${countText(written, 'key')} written`, ...skipped.filter(Boolean)].join(', ');
+}
+
+/** Opens a file. Copies standard input or a pipe into a temporary file, which has no name and so disappears with the process. */
+async function openForTwoReads(file: string): Promise<FileHandle> {
+  if (file === '-' && process.stdin.isTTY) throw new UsageError('name a file, or pipe the lines into this command');
+  try {
+    if (file !== '-' && (await stat(file)).isFile()) return await open(file);
+    const folder = await mkdtemp(join(tmpdir(), 'synod-import-'));
+    const copy = await open(join(folder, 'lines'), 'a+').finally(() => rm(folder, { recursive: true }));
+    for await (const chunk of file === '-' ? process.stdin : createReadStream(file))
+      await copy.appendFile(chunk as Buffer);
+    return copy;
+  } catch (error) {
+    throw new SynodError(
+      'not-found',
+      `${file === '-' ? 'the input' : file} cannot be read: ${(error as Error).message}`,
+    );
+  }
+}
+
+async function* chunksOf(handle: FileHandle): AsyncGenerator<Buffer> {
+  for (let position = 0; ;) {
+    const { buffer, bytesRead } = await handle.read({ buffer: Buffer.allocUnsafe(CHUNK_BYTES), position });
+    if (bytesRead === 0) return;
+    position += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
+}
