@@ -212,9 +212,10 @@ export class Versions {
       for await (const { key: stored, value: row } of snapshot.range(range)) {
         const key = this.keys.keyOfNewest(stored);
         if (entries.length >= limit || bytes >= bytesMax || visits >= VISITS_MAX) return { entries, resume: key };
-        const hasChanged = row.readBigInt64BE() > timestamp;
+        const version = row.readBigInt64BE();
+        const hasChanged = version > timestamp;
         visits += hasChanged ? HISTORY_VISITS : 1;
-        const found = hasChanged ? await this.readHistory(snapshot, key, timestamp) : this.decode(snapshot, key, row);
+        const found = hasChanged ? await this.readHistory(snapshot, key, timestamp) : this.decode(snapshot, key, row, version);
         if (found?.value === undefined) continue;
         entries.push({ key, value: found.value, version: found.version, deadline: found.deadline });
         bytes += key.length + found.value.length;

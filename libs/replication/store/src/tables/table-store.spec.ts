@@ -53,6 +53,29 @@ afterEach(async () => {
 
 describePointStore('TableStore', async (scenario) => scenario({ store, powerCut: reopen }));
 
+it('point reads of a snapshot that move forward fetch many blocks at once, and a step back keeps those blocks', async () => {
+  const valueOf = (index: number) => Buffer.alloc(400, index);
+  store.transaction((tx) => {
+    for (let index = 0; index < 120; index++) tx.put(keyOf(index), valueOf(index));
+  });
+  await store.flush();
+  await reopen();
+  const read = jest.spyOn(Table.prototype, 'read');
+  const [first, second] = [store.snapshot(), store.snapshot()];
+  const readAll = (indexes: readonly number[]): number => {
+    read.mockClear();
+    for (const index of indexes) expect(first.get(keyOf(index))).toEqual(valueOf(index));
+    return read.mock.calls.length;
+  };
+  expect(readAll(Array.from({ length: 120 }, (_, index) => index))).toBeLessThan(25);
+  expect(readAll([118, 0, 119])).toBe(1);
+  // Another snapshot overwrites the shared buffers.
+  for (const index of [0, 2, 4, 6]) expect(second.get(keyOf(index))).toEqual(valueOf(index));
+  expect(readAll([118])).toBe(1);
+  read.mockRestore();
+  for (const snapshot of [first, second]) snapshot.release();
+});
+
 describe('against a model', () => {
   const play = async (seed: number, wrap = (engine: Engine) => engine) => {
     await store.close();
@@ -239,7 +262,8 @@ it('a snapshot fetches a block once for neighbouring keys, and again after anoth
   const reads = jest.spyOn(Table.prototype, 'verifyBlocks');
   const snapshot = store.snapshot();
   for (let index = 0; index < 100; index++) expect(snapshot.get(keyOf(index))).toEqual(Buffer.alloc(100, index));
-  expect(reads).toHaveBeenCalledTimes(20); // A block holds five of these records.
+  // A block holds five of these records.
+  expect(reads.mock.calls.reduce((sum, [{ low, high }]) => sum + high - low, 0)).toBe(20);
   store.get(keyOf(0));
   expect(snapshot.get(keyOf(99))).toEqual(Buffer.alloc(100, 99));
   snapshot.release();

@@ -6,9 +6,23 @@ import { decodeSummary, INDEX_VALUE, type Seal, type Summary } from './table-for
 
 /** Buffer for the block of a point read. Such reads are synchronous, so all tables can share it. */
 const scratch = Buffer.allocUnsafeSlow(16 << 10);
-/** Verified block that `scratch` holds, and the reader that has fetched it. Numbers name the block, so that no closed table stays in memory. */
-let latest:
-  { readonly reader: symbol; readonly table: number; readonly block: number; readonly bytes: Buffer } | undefined;
+/** Buffer for the blocks that follow, if the point reads of a snapshot move forward through a table. Shared like `scratch`. */
+const aheadScratch = Buffer.allocUnsafeSlow(256 << 10);
+/** Largest step, in blocks, from one point read to the next that still counts as moving forward. */
+const STEP_BLOCKS_MAX = 4;
+/** Number of blocks in the first read ahead. Each further one reads twice as many, as long as they fit into the buffer. */
+const AHEAD_BLOCKS_MIN = 4;
+
+/** Verified blocks in a shared buffer, and the reader that has fetched them. A number names the table, so that no closed table stays in memory. */
+interface Fetched extends Blocks {
+  readonly reader: symbol;
+  readonly table: number;
+  readonly bytes: Buffer;
+}
+
+/** Contents of `scratch` and of `aheadScratch`. With two buffers, a read that steps back does not discard the blocks ahead. */
+let latest: Fetched | undefined;
+let ahead: Fetched | undefined;
 
 /** Identity of a table in the manifest. */
 export interface TableEntry extends Seal {
@@ -67,7 +81,8 @@ export class Table {
 
   /**
    * Returns a copy of a key's value; null if the table removes the key, undefined if the table does not have the key.
-   * @param reader identity of a snapshot. Its consecutive reads from one block fetch and verify the block once.
+   * @param reader identity of a snapshot. Its consecutive reads from one block fetch and verify the block once. If its reads move forward
+   * through the table, the blocks ahead are fetched together.
    */
   get(key: Uint8Array, hash: number, reader?: symbol): Buffer | null | undefined {
     const block = this.blockWith(key, hash);
@@ -150,12 +165,35 @@ export class Table {
 
   private readBlock(block: number, reader: symbol | undefined): Buffer {
     const table = this.entry.number;
-    if (reader !== undefined && latest?.reader === reader && latest.table === table && latest.block === block)
-      return latest.bytes;
+    if (reader !== undefined && this.resident === undefined) {
+      const own = (fetched: Fetched | undefined) =>
+        fetched?.reader === reader && fetched.table === table && block >= fetched.low ? fetched : undefined;
+      const [single, several] = [own(latest), own(ahead)];
+      if (single?.low === block) return single.bytes;
+      if (several !== undefined && block < several.high) return this.blockIn(several, block);
+      const passed = [several, single].find((fetched) => fetched && block < fetched.high + STEP_BLOCKS_MAX);
+      const next = passed && this.readAhead(block, Math.max(AHEAD_BLOCKS_MIN, 2 * (passed.high - passed.low)), reader);
+      if (next !== undefined) return this.blockIn(next, block);
+    }
     latest = undefined; // A read that fails has overwritten the buffer too.
     const bytes = this.read({ low: block, high: block + 1 }, scratch);
-    if (reader !== undefined && bytes.buffer === scratch.buffer) latest = { reader, table, block, bytes };
+    if (reader !== undefined && bytes.buffer === scratch.buffer)
+      latest = { reader, table, low: block, high: block + 1, bytes };
     return bytes;
+  }
+
+  /** Reads up to `count` blocks in one system call. Returns undefined if not even the first block fits into the buffer. */
+  private readAhead(low: number, count: number, reader: symbol): Fetched | undefined {
+    let high = Math.min(this.blockCount, low + count);
+    while (this.bytesOf({ low, high }) > aheadScratch.length) high--;
+    if (high === low) return undefined;
+    ahead = undefined;
+    return (ahead = { reader, table: this.entry.number, low, high, bytes: this.read({ low, high }, aheadScratch) });
+  }
+
+  private blockIn({ low, bytes }: Fetched, block: number): Buffer {
+    const base = this.startOf(low);
+    return bytes.subarray(this.startOf(block) - base, this.startOf(block + 1) - base);
   }
 
   /** Returns the only block that may have a key. */

@@ -65,11 +65,18 @@ export class RangeRead implements Iterable<Entry>, AsyncIterable<Entry> {
     for (const entry of this.steps()) if (entry !== undefined) yield entry;
   }
 
-  async *[Symbol.asyncIterator](): AsyncIterator<Entry> {
-    for (const entry of this.steps()) {
-      if (this.pacer.count(entry?.value.length ?? 0)) await this.pacer.pause();
-      if (entry !== undefined) yield entry;
-    }
+  // An async generator would cost several promises for each entry.
+  [Symbol.asyncIterator](): AsyncIterator<Entry> {
+    const steps = this.steps();
+    const next = async (): Promise<IteratorResult<Entry>> => {
+      for (;;) {
+        const step = steps.next();
+        if (step.done === true) return step;
+        if (this.pacer.count(step.value?.value.length ?? 0)) await this.pacer.pause();
+        if (step.value !== undefined) return step as IteratorResult<Entry>;
+      }
+    };
+    return { next };
   }
 
   /** Yields each entry, and undefined for each removed key. */
