@@ -331,7 +331,8 @@ it.concurrent('the commands of docs/jobs.md print what their comments say', asyn
   const guide = readFileSync(path.join(WORKSPACE, 'docs/jobs.md'), 'utf8');
   const code = (language: string): string =>
     [...guide.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}`, 'gms'))].map(([, block]) => block).join('');
-  writeFileSync(path.join(place.folder, 'revenue.ts'), code('ts'));
+  for (const job of code('ts').split(/^(?=\/\/ \S+\.ts$)/m))
+    writeFileSync(path.join(place.folder, job.slice('// '.length, job.indexOf('\n'))), job);
   const comment = / +# (.*)$/gm;
   const script = `npx() { shift; ${STARTS.directly.join(' ')} "$@"; }\n${code('sh').replaceAll(comment, '; echo @@')}`;
   const { output } = await runToEnd('sh', ['-euc', script], {

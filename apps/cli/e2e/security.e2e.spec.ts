@@ -284,6 +284,26 @@ describe('a secure cluster', () => {
     expect(await scan(jobRowKey(jobId))).toMatchObject({ rows: [] });
   });
 
+  it('gives the lookups and the named inputs of a job the rights of its owner', async () => {
+    const lookingUp = (name: string, key: string) => {
+      const map = `async ({ store, emit }) => emit('found', await store.get(${JSON.stringify(key)}).catch(() => 'caught'))`;
+      const bundle = Buffer.from(`exports.default = { [Symbol.for('synod.job')]: true, lookups: true, map: ${map} };`);
+      const settings = JSON.stringify({ lookups: true, asynchronous: true, mapOnly: true, skippedMax: 9 });
+      return { user: { name, bundle }, settings, output: cluster.file(name) };
+    };
+    const own = { name: 'own', store: { prefix: Buffer.from('ann/1') } };
+    const run = async (spec: object) =>
+      endOf((await cluster.ask('ann', 'mapreduce-master', JOBS.SubmitJob, { spec })).jobId);
+    expect(await run({ ...lookingUp('allowed', 'ann/1'), inputs: [own] })).toMatchObject({ reason: '' });
+    expect(readFileSync(cluster.file('allowed/part-00000'), 'utf8')).toBe('found\tword\n');
+    expect(await run({ ...lookingUp('forbidden', String(SECRET_KEY)), inputs: [own] })).toMatchObject({
+      state: 'JOB_STATE_FAILED',
+      reason: expect.stringContaining('may not') as string,
+    });
+    const foreign = { name: 'foreign', store: { prefix: Buffer.from(SECRET_KEY) } };
+    await expect(run({ ...lookingUp('foreign', 'ann/1'), inputs: [own, foreign] })).rejects.toThrow('user ann may not');
+  });
+
   it('logs and counts refusals, and keeps secrets out of logs, metrics, process lists and errors', async () => {
     const pages = await Promise.all(
       SERVICES.map((node) => cluster.callers.root.http(cluster.portsOf(node).http, '/metrics')),

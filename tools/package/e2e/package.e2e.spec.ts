@@ -129,11 +129,19 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
     import averages from './averages.js';
     import geocode from './geocode.js';
     import words from './words.js';
+    import recent from './recent.js';
+    import named from './named.js';
     globalThis.fetch = async (_url, request) => new Response('near ' + request?.body);
     const weather = ['city,celsius', 'Oslo,1', 'Oslo', 'Oslo,', 'Oslo,2'];
     const runs = [await runLocal(averages, weather), await runLocal(geocode, ['Oslo']), await runLocal(words, ['a  b', 'a'])];
+    const orders = ['id,customer,day,currency,total', '1,7,2026-02-01,CHF,5', '2,8,2025-01-01,CHF,5'];
+    runs.push(await runLocal(recent, orders, { params: { since: '2026-01-01' } }));
+    runs.push(await runLocal(named, ['id,customer', '1,7'], { store: { 'customers/7': { name: 'Ada' } } }));
     console.log(runs.flatMap(({ pairs, skipped }) => [...pairs, ...skipped]).join('\\n'));`;
   files.push(program('writing/all.ts', source));
+  program('rates.csv', 'code,rate\nCHF,1.5\n');
+  const recipes = codeIn(readFileSync(path.join(WORKSPACE, 'docs/jobs.md'), 'utf8'));
+  files.push(...recipes.map((code, index) => program(`writing/recipe-${index}.ts`, code)));
   await typeCheck(...files);
   await run(path.join(folder, 'node_modules/.bin/esbuild'), [...files, '--outdir=writing', '--sourcemap']);
   expect((await run(process.execPath, ['--enable-source-maps', 'writing/all.js'])).trim().split('\n')).toEqual([
@@ -142,6 +150,8 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
     'addresses/0,near Oslo',
     'a,2',
     'b,1',
+    '2026-02-01,{"day":"2026-02-01","euros":7.5}',
+    '1,{"id":"1","customer":"7","name":"Ada"}',
   ]);
   expect(read('node_modules/synod/jobs.d.mts')).not.toMatch(/(?<!\*\/\n)^export /m);
 });

@@ -60,14 +60,20 @@ export type ReducerName = 'sum' | 'count' | 'min' | 'max' | 'distinct';
 /** Processes all values of one key. The values are sorted by their bytes, and can be read only once. */
 export type Reduce = (key: string, values: Iterable<string>, emit: Emit, count: Count) => void;
 
+/** Values of one key as text, sorted by their bytes. They can be read only once. */
+export interface Values extends Iterable<string> {
+  /** Yields the values parsed as JSON instead. Unlike `JSON.parse`, it keeps a large integer exact, as a bigint. */
+  json<T = unknown>(): Iterable<T>;
+}
+
 /** Reducer that also receives the job's parameters and side files. Its pairs with the same key stay in the order of their emission. */
-export type ReduceWith<P> = (...call: [...Parameters<Reduce>, context: JobContext<P>]) => void;
+export type ReduceWith<P> = (key: string, values: Values, emit: Emit, count: Count, context: JobContext<P>) => void;
 
 /** Condenses some values of one key before `reduce`. A combiner may run any number of times, and must emit under the same key. */
 export type Combine = (key: string, values: Iterable<string>, emit: Emit) => void;
 
 /** Combiner that also receives the job's parameters and side files. */
-export type CombineWith<P> = (...call: [...Parameters<Combine>, context: JobContext<P>]) => void;
+export type CombineWith<P> = (key: string, values: Values, emit: Emit, context: JobContext<P>) => void;
 
 /** Format of a file: lines of text, JSON lines, or CSV with a header row. */
 export type Format = 'text' | 'jsonl' | 'csv';

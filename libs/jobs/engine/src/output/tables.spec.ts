@@ -167,6 +167,14 @@ describe("a reducer's pairs", () => {
     expect((await runLocal(ranking, numbers)).pairs.map((pair) => pair.join('\t'))).toEqual(lines);
   });
 
+  it('can pass on JSON values with exact integers', async () => {
+    const job = defineJob({
+      map: ({ data, emit }) => emit('k', data as object),
+      reduce: (key, values, emit) => emit(key, [...values.json()]),
+    });
+    expect((await runLocal(job, ['{"id":9007199254740993}'])).pairs).toEqual([['k', '[{"id":9007199254740993}]']]);
+  });
+
   it('keep bytes that are no text', async () => {
     const job = defineJob({
       map: ({ emit }) => emit('k', 1),

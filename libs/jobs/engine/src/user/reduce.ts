@@ -1,5 +1,6 @@
 import type { Params } from '../api/context';
-import type { CombineWith, ReducerName, ReduceWith } from '../api/job';
+import type { CombineWith, ReducerName, ReduceWith, Values } from '../api/job';
+import { parseJson } from '../input/exact-json';
 import type { Results } from '../output/results';
 import { reduceKeys } from '../programs/reduce-keys';
 import type { Combiner } from '../shuffle/collector';
@@ -52,13 +53,14 @@ function named(reduce: ReducerName, { table }: Results): GroupFunction {
 
 /** Wraps a user's `reduce` or `combine`, and throws on mistakes that would otherwise lose data silently. */
 function guarded(reduce: Reduce, strictness: Strictness): GroupFunction {
+  // A program without `defineJob` knows its values only as an iterator.
   if (strictness === 'lenient')
     return ({ key, groups }, call) =>
-      reduce(strictText(key), groups.texts(), call.emit, call.count, call.attempt.context);
+      reduce(strictText(key), groups.texts() as Iterable<string> as Values, call.emit, call.count, call.attempt.context);
   return ({ stage, key, groups }, call) => {
     const returned: unknown = reduce(
       strictText(key),
-      readableOnce(groups.texts()),
+      new ReadableOnce(groups.texts()),
       call.emit,
       call.count,
       call.attempt.context,
@@ -69,15 +71,20 @@ function guarded(reduce: Reduce, strictness: Strictness): GroupFunction {
   };
 }
 
-function readableOnce(values: Iterator<string>): Iterable<string> {
-  let read = false;
-  return {
-    [Symbol.iterator]() {
-      if (read) throw new TypeError('the values of a key can be read only once; copy them with [...values]');
-      read = true;
-      return values;
-    },
-  };
+class ReadableOnce implements Values {
+  private read = false;
+
+  constructor(private readonly texts: Iterator<string>) {}
+
+  [Symbol.iterator](): Iterator<string> {
+    if (this.read) throw new TypeError('the values of a key can be read only once; copy them with [...values]');
+    this.read = true;
+    return this.texts;
+  }
+
+  *json<T>(): Iterable<T> {
+    for (const text of this) yield parseJson(text) as T;
+  }
 }
 
 /** Sorts the pairs that `produce` emits by their keys, and then adds them to the results. Pairs with the same key keep their order. */
