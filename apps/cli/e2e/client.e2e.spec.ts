@@ -328,7 +328,8 @@ describe('synod mr run', () => {
 });
 
 it.concurrent('the commands of docs/jobs.md print what their comments say', async () => {
-  const guide = readFileSync(path.join(WORKSPACE, 'docs/jobs.md'), 'utf8');
+  // s3.e2e.spec.ts runs the job on S3.
+  const guide = readFileSync(path.join(WORKSPACE, 'docs/jobs.md'), 'utf8').replace(/^## A job on S3$.*?(?=^## )/ms, '');
   const code = (language: string): string =>
     [...guide.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}`, 'gms'))].map(([, block]) => block).join('');
   for (const job of code('ts').split(/^(?=\/\/ \S+\.ts$)/m))

@@ -27,7 +27,11 @@ function job(name: string, fields: string): string {
 
 function linesOf(output: string): string[] {
   const parts = readdirSync(pathOf(output)).sort();
-  return parts.flatMap((part) => readFileSync(pathOf(`${output}/${part}`), 'utf8').split('\n').slice(0, -1));
+  return parts.flatMap((part) =>
+    readFileSync(pathOf(`${output}/${part}`), 'utf8')
+      .split('\n')
+      .slice(0, -1),
+  );
 }
 
 const cli = (...args: string[]) => place.synod(['mr', 'run', ...args], { cwd: place.folder });
@@ -39,7 +43,12 @@ beforeAll(async () => {
   const tls = { cert: readFileSync(issued.cert), key: readFileSync(issued.key) };
   service = createServer(tls, (_request, response) => response.end('hello'));
   await new Promise<void>((resolve) => service.listen(0, '127.0.0.1', resolve));
-  const env = { TZ: 'Asia/Tokyo', NODE_EXTRA_CA_CERTS: authority.write(place.folder, 'ca'), SECRET: 'hidden', API_KEY: 'shared' };
+  const env = {
+    TZ: 'Asia/Tokyo',
+    NODE_EXTRA_CA_CERTS: authority.write(place.folder, 'ca'),
+    SECRET: 'hidden',
+    API_KEY: 'shared',
+  };
   up = place.up(['--single'], { env: { ...env, SYNOD_PASS_ENV: 'default,API_KEY' } });
   await up.ready();
   synod = await connect({ endpoints: [place.endpoint] });
@@ -64,7 +73,9 @@ it('a job sees the variables that its worker passes on, and so trusts a private 
     }`,
   );
   const url = `https://127.0.0.1:${(service.address() as AddressInfo).port}/`;
-  expect(await cli(program, '--input', 'one.txt', '--output', 'variables', '--param', `url=${url}`)).toMatchObject({ code: 0 });
+  expect(await cli(program, '--input', 'one.txt', '--output', 'variables', '--param', `url=${url}`)).toMatchObject({
+    code: 0,
+  });
   expect(linesOf('variables')).toEqual(['hello\t[9,"unset","shared"]']);
 });
 
@@ -103,7 +114,9 @@ describe('named inputs', () => {
   it('keep their sources and formats in every split', async () => {
     saved('day=1/a.csv', `n|text\n${'1|a,b\n'.repeat(500)}`);
     await Promise.all([1, 2, 3].map((n) => synod.kv.putJson(`right/${n}`, { n })));
-    expect(await cli(program(), '--input', 'left=day=1', '--output', 'named', '--split-size', '512')).toMatchObject({ code: 0 });
+    expect(await cli(program(), '--input', 'left=day=1', '--output', 'named', '--split-size', '512')).toMatchObject({
+      code: 0,
+    });
     expect(linesOf('named').sort()).toEqual(['left\t500', 'right\t6']);
   });
 

@@ -56,7 +56,13 @@ function guarded(reduce: Reduce, strictness: Strictness): GroupFunction {
   // A program without `defineJob` knows its values only as an iterator.
   if (strictness === 'lenient')
     return ({ key, groups }, call) =>
-      reduce(strictText(key), groups.texts() as Iterable<string> as Values, call.emit, call.count, call.attempt.context);
+      reduce(
+        strictText(key),
+        groups.texts() as Iterable<string> as Values,
+        call.emit,
+        call.count,
+        call.attempt.context,
+      );
   return ({ stage, key, groups }, call) => {
     const returned: unknown = reduce(
       strictText(key),

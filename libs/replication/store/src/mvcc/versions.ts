@@ -215,7 +215,9 @@ export class Versions {
         const version = row.readBigInt64BE();
         const hasChanged = version > timestamp;
         visits += hasChanged ? HISTORY_VISITS : 1;
-        const found = hasChanged ? await this.readHistory(snapshot, key, timestamp) : this.decode(snapshot, key, row, version);
+        const found = hasChanged
+          ? await this.readHistory(snapshot, key, timestamp)
+          : this.decode(snapshot, key, row, version);
         if (found?.value === undefined) continue;
         entries.push({ key, value: found.value, version: found.version, deadline: found.deadline });
         bytes += key.length + found.value.length;
