@@ -9,9 +9,11 @@ module.exports = {
   roots: ['<rootDir>/apps', '<rootDir>/libs', '<rootDir>/tools'],
   maxWorkers: 2,
   setupFilesAfterEnv: ['<rootDir>/tools/test/equal-buffers.cjs'],
-  transform: { '^.+\\.ts$|/tools/.+\\.mjs$|/hyparquet[a-z-]*/.+\\.js$': '<rootDir>/tools/build/jest-transform.cjs' },
-  // These packages exist only as ES modules.
-  transformIgnorePatterns: ['/node_modules/(?!hyparquet)'],
+  transform: {
+    '^.+\\.ts$|/tools/.+\\.mjs$|/node_modules/hy(parquet|snappy).+\\.js$': '<rootDir>/tools/build/jest-transform.cjs',
+  },
+  // The Parquet libraries come only as ES modules.
+  transformIgnorePatterns: ['/node_modules/(?!hyparquet|hysnappy)'],
   moduleNameMapper: Object.fromEntries([
     ...Object.entries(paths).map(([name, [file]]) => [`^${name}$`, file.replace('.', '<rootDir>')]),
     // The playground loads its stages with `import()`, for which TypeScript demands the name of the compiled file.

@@ -22,7 +22,7 @@ interface StorePrefix {
 }
 
 /** Place of one input. */
-export type Place = { readonly kind: 'files'; readonly glob: string } | StorePrefix;
+export type Place = { readonly kind: 'files'; readonly glob: string | readonly string[] } | StorePrefix;
 
 /** A client's validated description of a job. All paths are absolute. */
 export interface JobSpec {

@@ -8,6 +8,8 @@ export interface JobFlags {
   readonly input?: readonly string[];
   readonly param?: readonly string[];
   readonly sideFile?: readonly string[];
+  readonly encoding?: string;
+  readonly invalidUtf8?: 'fail' | 'replace';
   readonly output?: string;
   readonly reducers?: number;
   readonly splitSize?: number;
@@ -26,8 +28,15 @@ export function withJobArguments(command: Command): Command {
     })
     .option(
       '--input <glob>',
-      "files, a folder, or store:PREFIX; NAME=… for a named input (default: the job's own)",
+      "files or a folder (may be repeated), or store:PREFIX; NAME=… for a named input (default: the job's own)",
       collect,
+    )
+    .option('--encoding <name>', 'encoding of the input, such as gbk or windows-1252 (default: UTF-8)')
+    .addOption(
+      new Option('--invalid-utf8 <policy>', 'what to do with bytes that are not text (default: fail)').choices([
+        'fail',
+        'replace',
+      ]),
     )
     .option('--param <name=value>', 'value of a parameter that the job declares; may be repeated', collect)
     .option('--side-file <name=path>', "file for a side file that the job declares (default: the job's own)", collect)
@@ -42,7 +51,7 @@ export function withJobArguments(command: Command): Command {
 
 /** Checks the arguments, and loads the program. Needs no cluster. */
 export async function requestOf(name: string, flags: JobFlags): Promise<JobRequest> {
-  const { output, reducers, splitSize, pattern, words } = flags;
+  const { output, reducers, splitSize, pattern, words, encoding, invalidUtf8 } = flags;
   const program = await loadProgram(name).catch((error: Error) => {
     // A name without an extension is a mistyped built-in program.
     throw name.includes('.') ? error : new UsageError(error.message);
@@ -56,8 +65,13 @@ export async function requestOf(name: string, flags: JobFlags): Promise<JobReque
   if (program !== 'grep' && pattern !== undefined) throw new UsageError('--pattern is only for grep');
   if (program !== 'wordcount' && program !== 'index' && words !== undefined)
     throw new UsageError('--words is only for wordcount and index');
-  const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
-  const input = named ? { inputs: byName('--input', flags.input) } : { input: flags.input?.at(-1) };
+  const settings = {
+    ...(pattern !== undefined && { pattern }),
+    ...(words && { words }),
+    ...(encoding !== undefined && { encoding }),
+    ...(invalidUtf8 && { invalidUtf8 }),
+  };
+  const input = named ? { inputs: byName('--input', flags.input) } : { input: flags.input };
   const choices = { params: byName('--param', flags.param), sideFiles: byName('--side-file', flags.sideFile) };
   return { program, ...input, ...choices, output, reducers, splitBytes: splitSize, settings };
 }

@@ -28,7 +28,7 @@ describe('a job as it was asked for', () => {
     program: 'builtIn',
     builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT',
     input: 'files',
-    files: { glob: '/in/*' },
+    files: { glob: '/in/*', globs: [] as string[] },
     output: '/out/',
     reducers: 0,
     splitBytes: '0',
@@ -56,7 +56,7 @@ describe('a job as it was asked for', () => {
     [null, 'spec is missing'],
     [{ ...spec, output: 'out' }, 'output "out" is not an absolute path'],
     [{ ...spec, output: '/' }, 'output is the root folder'],
-    [{ ...spec, files: { glob: 'in/*' } }, 'files.glob "in/*" is not an absolute path'],
+    [{ ...spec, files: { glob: 'in/*', globs: [] as string[] } }, 'files.glob "in/*" is not an absolute path'],
     [{ ...spec, reducers: 5_000 }, 'reducers 5000 is above 4096'],
     [{ ...spec, builtIn: 'BUILT_IN_PROGRAM_UNSPECIFIED' as const }, 'program is missing: built_in or user'],
     [

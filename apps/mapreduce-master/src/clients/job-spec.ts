@@ -16,6 +16,7 @@ import { PARTITIONS_MAX } from '../planning/sizes';
 
 const NAME_LENGTH_MAX = 255;
 const SETTINGS_LENGTH_MAX = 16_384;
+const GLOBS_MAX = 256;
 const INPUTS_MAX = 32;
 /** Settings that only a user program can obey. */
 const USER_SETTINGS = ['inputs', 'params', 'sideFiles', 'lookups', 'outputTable'] as const;
@@ -107,9 +108,16 @@ function inputsOf(spec: mapreduceV1.JobSpec__Output): JobSpec['input'] {
 function inputOf(spec: Omit<mapreduceV1.NamedInput__Output, 'name'>): Place {
   if (spec.input === 'store' && spec.store) return { kind: 'store', prefix: prefixOf('store', spec.store) };
   if (spec.input !== 'files' || !spec.files) throw invalid('input is missing: files or store');
-  const { glob } = spec.files;
-  checkPath('files.glob', glob);
-  return { kind: 'files', glob };
+  return { kind: 'files', glob: globOf(spec.files) };
+}
+
+function globOf({ glob, globs }: mapreduceV1.FileInput__Output): string | string[] {
+  if (globs.length === 0) checkPath('files.glob', glob);
+  else if (glob !== '') throw invalid('files.glob and files.globs are both set; choose one');
+  if (globs.length > GLOBS_MAX)
+    throw invalid(`files.globs has more than ${GLOBS_MAX} paths; use a folder or a pattern`);
+  for (const each of globs) checkPath('files.globs', each);
+  return globs.length === 0 ? glob : globs;
 }
 
 function outputOf({ output, storeOutput }: mapreduceV1.JobSpec__Output): JobSpec['output'] {

@@ -1,4 +1,4 @@
-import { findFiles, type InputFiles, type PathCheck, totalBytes } from '@synod/engine';
+import { findFiles, type InputFiles, needsScan, type PathCheck, totalBytes } from '@synod/engine';
 import type { JobPlan } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import {
@@ -11,7 +11,7 @@ import {
   sourcesOf,
 } from '../job';
 import type { InputRows, JobStore } from '../store/job-store';
-import { needsScan, splitFiles } from './file-splits';
+import { splitFiles } from './file-splits';
 import { boundariesOf, sampleLines } from './range-sample';
 import { checkSplitCount, partitionsFor, splitBytesFor } from './sizes';
 

@@ -1,7 +1,6 @@
 // Range partitions for a sort in one total order. Source: O'Malley, "TeraByte Sort on Apache Hadoop", 2008.
 // The sample affects only the balance of the partitions. Any boundaries give a correct order.
-import { constants, gunzipSync } from 'node:zlib';
-import { fileFormat, type JobSettings, type InputFiles, totalBytes } from '@synod/engine';
+import { startOfIndivisible, type JobSettings, type InputFiles, totalBytes } from '@synod/engine';
 import type { Base64 } from '../job';
 
 /** Number of evenly spaced offsets at which the input is sampled. */
@@ -11,8 +10,8 @@ const LINES_PER_PROBE = 16;
 const BOUNDARY_BYTES_MAX = 128;
 
 /**
- * Samples lines from evenly spaced places in the input, and returns the start of each line. From a gzip file, only the first lines are
- * sampled.
+ * Samples lines from evenly spaced places in the input, and returns the start of each line. From a compressed or converted file, only
+ * the first lines are sampled.
  */
 export async function sampleLines(input: InputFiles, settings: JobSettings): Promise<Buffer[]> {
   const step = Math.max(BOUNDARY_BYTES_MAX, Math.ceil(totalBytes(input) / PROBES));
@@ -20,14 +19,15 @@ export async function sampleLines(input: InputFiles, settings: JobSettings): Pro
   const sample: Buffer[] = [];
   let offset = 0;
   for (const file of input.files) {
-    const { document, size } = file;
+    const { size } = file;
     if (offset < size) {
       const source = await input.open(file);
       const readAt = async (at: number) => buffer.subarray(0, await source.read(at, buffer));
       try {
         const probes = Math.ceil((size - offset) / step);
-        if (fileFormat(document.toString(), settings).gzip) {
-          sample.push(...firstLines(inflateStart(await readAt(0)), probes * LINES_PER_PROBE));
+        const start = await startOfIndivisible(input, file, settings);
+        if (start !== undefined) {
+          sample.push(...firstLines(start, probes * LINES_PER_PROBE));
         } else {
           // A probe begins in the middle of a line, so the first line is no sample.
           for (let at = offset; at < size; at += step)
@@ -60,12 +60,4 @@ function firstLines(bytes: Buffer, count: number): Buffer[] {
   return lines
     .filter((line, index) => index === 0 || line !== '')
     .map((line) => Buffer.from(line.slice(0, BOUNDARY_BYTES_MAX), 'latin1'));
-}
-
-function inflateStart(bytes: Buffer): Buffer {
-  try {
-    return gunzipSync(bytes, { finishFlush: constants.Z_SYNC_FLUSH });
-  } catch {
-    return Buffer.alloc(0); // The map task reports the corrupt file by name.
-  }
 }

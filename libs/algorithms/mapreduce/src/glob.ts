@@ -1,16 +1,23 @@
 /** Part of a glob pattern between two slashes. */
 export type GlobSegment =
-  /** Glob segment `**`, which matches any number of nested folders. Folders with a leading dot match only if `hidden` is true. */
-  | { readonly kind: 'any-depth'; readonly hidden: boolean }
+  /** Glob segment `**`, which matches any number of nested folders. Hidden folders do not match. */
+  | { readonly kind: 'any-depth' }
   /** Glob segment that matches one file or folder name. */
   | { readonly kind: 'name'; readonly matches: (name: string) => boolean };
+
+/** Pattern without braces. */
+export interface Alternative {
+  readonly segments: readonly GlobSegment[];
+  /** Choices in braces that led to this pattern, each as its position in the glob and its text, such as `4 txt`. */
+  readonly choices: readonly string[];
+}
 
 /** Parsed glob pattern, such as `logs/*.txt`. */
 export interface Glob {
   /** Root folder of the file search. Document names are relative to it. The path ends with `/`, or is empty for the current folder. */
   readonly prefix: string;
   /** Patterns after brace expansion: `a{b,c}` becomes `ab` and `ac`. A file must match one of them. */
-  readonly alternatives: readonly (readonly GlobSegment[])[];
+  readonly alternatives: readonly Alternative[];
   /** Whether the pattern has no wildcards and therefore names exactly one file or folder. */
   readonly plain: boolean;
 }
@@ -18,23 +25,25 @@ export interface Glob {
 /** Maximum number of patterns after brace expansion. Each pair of braces multiplies the number. */
 const ALTERNATIVES_MAX = 256;
 const SPECIAL = /[*?[\]{}\\]/g;
+/** Names of the files and folders that systems, editors and batch frameworks leave beside data. */
+const BYPRODUCT =
+  /^(?:__MACOSX|Icon\r|Thumbs\.db|[dD]esktop\.ini|\$RECYCLE\.BIN|~\$.*|.*~|#.*#|.*\.crc|.*:Zone\.Identifier|.*_\$folder\$|_SUCCESS|_manifest\.json|_temporary|_(?:common_)?metadata|_(?:started|committed)_.*)$/s;
 const ESCAPED = /\\([*?[\]{}\\])/g;
 
 /**
  * Parses a glob pattern with the syntax of shells: `*` and `?` within a name, `[a-z]`, `[!a-z]`, `{a,b}`, `**` for any number of folders,
- * and `\` before a literal character. Special characters do not match a dot at the start of a name.
+ * and `\` before a literal character. Special characters do not match a hidden name.
  * @throws {SyntaxError} if the pattern is invalid, or has too many alternatives
  */
 export function parseGlob(pattern: string): Glob {
   const names = pattern.split('/');
-  let fixed = names.findIndex((name) => name.replace(ESCAPED, '').search(SPECIAL) >= 0);
-  const plain = fixed < 0;
-  if (plain) fixed = names.length - 1;
+  const plain = plainNameCount(names) === names.length;
+  const fixed = Math.min(plainNameCount(names), names.length - 1);
   const prefix = unescapeGlob(names.slice(0, fixed).join('/'));
   const rest = names.slice(fixed).join('/');
   return {
     prefix: fixed === 0 ? '' : `${prefix}/`,
-    alternatives: expandBraces(rest).map((alternative) => segmentsOf(alternative)),
+    alternatives: expandBraces(rest, 0).map(({ text, choices }) => ({ segments: segmentsOf(text), choices })),
     plain,
   };
 }
@@ -49,13 +58,24 @@ export function unescapeGlob(pattern: string): string {
   return pattern.replace(ESCAPED, '$1');
 }
 
-/** Returns a glob that matches every file in a folder and its subfolders, hidden files included. */
+/** Reports whether wildcards and folders leave out a name: one that begins with a dot, or a byproduct such as `_SUCCESS` or `Thumbs.db`. */
+export function isHiddenName(name: string): boolean {
+  return name.startsWith('.') || BYPRODUCT.test(name);
+}
+
+/** Returns a glob that matches every file in a folder and its subfolders, except hidden ones. */
 export function everythingBelow(folder: string): Glob {
-  const segments: GlobSegment[] = [
-    { kind: 'any-depth', hidden: true },
-    { kind: 'name', matches: () => true },
-  ];
-  return { prefix: `${folder.replace(/\/+$/, '')}/`, alternatives: [segments], plain: false };
+  return {
+    prefix: `${folder.replace(/\/+$/, '')}/`,
+    alternatives: [{ segments: segmentsOf('**'), choices: [] }],
+    plain: false,
+  };
+}
+
+/** Returns the number of names at the start of a pattern that have no wildcards. */
+export function plainNameCount(names: readonly string[]): number {
+  const count = names.findIndex((name) => name.replace(ESCAPED, '').search(SPECIAL) >= 0);
+  return count < 0 ? names.length : count;
 }
 
 function segmentsOf(path: string): GlobSegment[] {
@@ -63,17 +83,17 @@ function segmentsOf(path: string): GlobSegment[] {
     .split('/')
     .filter((name) => name !== '' && name !== '.')
     .filter((name, at, all) => name !== '**' || all[at - 1] !== '**');
-  const segments = names.map((name): GlobSegment =>
-    name === '**' ? { kind: 'any-depth', hidden: false } : nameSegment(name),
-  );
+  const segments = names.map((name): GlobSegment => (name === '**' ? { kind: 'any-depth' } : nameSegment(name)));
   // A pattern that ends in `**` matches files at any depth.
   return segments.at(-1)?.kind === 'any-depth' ? [...segments, nameSegment('*')] : segments;
 }
 
 function nameSegment(pattern: string): GlobSegment {
   const tokens = (pattern.match(TOKEN) ?? []).map(tokenOf);
-  const hidden = pattern.startsWith('.') || pattern.startsWith('\\.');
-  return { kind: 'name', matches: (name) => (hidden || !name.startsWith('.')) && matchTokens(tokens, [...name]) };
+  const dotted = pattern.startsWith('.') || pattern.startsWith('\\.');
+  const byproduct = BYPRODUCT.test(pattern);
+  const visible = (name: string): boolean => (name.startsWith('.') ? dotted : byproduct || !BYPRODUCT.test(name));
+  return { kind: 'name', matches: (name) => visible(name) && matchTokens(tokens, [...name]) };
 }
 
 /** Token of a glob pattern: either the wildcard `*`, or a predicate that matches one character. */
@@ -123,7 +143,7 @@ function unbalanced(found: string, missing: string): SyntaxError {
 }
 
 /** Expands braces: `a{b,c}d` becomes `abd` and `acd`. Braces may be nested. */
-function expandBraces(pattern: string): string[] {
+function expandBraces(pattern: string, position: number): { text: string; choices: string[] }[] {
   let open = -1;
   let depth = 0;
   let commas: number[] = [];
@@ -137,17 +157,24 @@ function expandBraces(pattern: string): string[] {
     else if (character === '}' && --depth === 0) {
       if (commas.length === 0) continue;
       const cuts = [open, ...commas, at];
-      const tails = expandBraces(pattern.slice(at + 1));
-      const choices = cuts
-        .slice(1)
-        .flatMap((cut, index) => expandBraces(pattern.slice((cuts[index] as number) + 1, cut)));
+      const tails = expandBraces(pattern.slice(at + 1), position + at + 1);
+      const choices = cuts.slice(1).flatMap((cut, index) => {
+        const start = (cuts[index] as number) + 1;
+        const choice = pattern.slice(start, cut);
+        return expandBraces(choice, position + start).map((it) => ({
+          ...it,
+          choices: [`${position + start} ${choice}`, ...it.choices],
+        }));
+      });
       if (choices.length * tails.length > ALTERNATIVES_MAX)
         throw new SyntaxError(`its braces expand to more than ${ALTERNATIVES_MAX} patterns`);
       const head = pattern.slice(0, open);
-      return choices.flatMap((choice) => tails.map((tail) => head + choice + tail));
+      return choices.flatMap((choice) =>
+        tails.map((tail) => ({ text: head + choice.text + tail.text, choices: [...choice.choices, ...tail.choices] })),
+      );
     }
     if (depth === 0) commas = [];
   }
   if (depth > 0) throw unbalanced('{', '}');
-  return [pattern];
+  return [{ text: pattern, choices: [] }];
 }

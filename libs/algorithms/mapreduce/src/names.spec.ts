@@ -55,7 +55,7 @@ describe('parseGlob', () => {
       }
       return name !== undefined && segment.matches(name) && follow(rest, deeper);
     };
-    return parseGlob(pattern).alternatives.some((segments) => follow(segments, path.split('/')));
+    return parseGlob(pattern).alternatives.some(({ segments }) => follow(segments, path.split('/')));
   }
 
   it.each([

@@ -2,8 +2,7 @@
 export * from './jobs';
 // Settings, and the file formats that a planner must know.
 export { DEFAULT_SETTINGS, type JobSettings, parseSettings } from './settings/settings';
-export { fileFormat, partExtension } from './settings/file-formats';
-export { CsvScanner } from './input/csv';
+export { partExtension } from './settings/file-formats';
 export { settingsFor, unknownSource } from './settings/sources';
 export { PASSED_VARIABLES, passedVariables } from './settings/variables';
 export { paramTexts } from './settings/params';
@@ -12,6 +11,7 @@ export { findFiles, type InputFile, type InputFiles, type PathCheck, totalBytes 
 export { jobOutput, type JobOutput, resolveOutput } from './files/job-output';
 export { stagingFolderOf } from './files/output-folder';
 export { resultFiles } from './files/result-files';
+export { needsScan, splitStarts, startOfIndivisible } from './files/file-cuts';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor } from './tasks/executor';
 export type { ExecutorPorts } from './tasks/context';

@@ -2,8 +2,8 @@ import type { CallOptions } from './options';
 
 /** Input and output of a job. An option that is set overrides the program's default. */
 export interface JobOptions extends CallOptions {
-  /** Input: a folder, a glob pattern for files, or `store:PREFIX` for keys of the store. Files may be `s3://BUCKET/KEY`. */
-  readonly input?: string;
+  /** Input: a folder, a glob pattern for files, a list of those, or `store:PREFIX` for keys of the store. Files may be `s3://BUCKET/KEY`. */
+  readonly input?: string | readonly string[];
   /** Places of a job's named inputs, each in the form of `input`. */
   readonly inputs?: Readonly<Record<string, NonNullable<JobOptions['input']>>>;
   /** Values of the parameters that the job declares. A string is read as the parameter's type. A retry keeps the values. */

@@ -27,8 +27,8 @@ type BuiltInProgram = keyof typeof BUILT_INS;
  */
 export interface JobRequest {
   readonly program: BuiltInProgram | (Partial<PreparedProgram> & Pick<PreparedProgram, 'name' | 'bundle'>);
-  /** Glob pattern for files, a folder, or `store:PREFIX`. */
-  readonly input?: string | undefined;
+  /** Glob pattern for files, a folder, a list of those, or `store:PREFIX`. */
+  readonly input?: string | readonly string[] | undefined;
   /** Places of the program's named inputs, in the form of `input`. */
   readonly inputs?: Readonly<Record<string, NonNullable<JobRequest['input']>>> | undefined;
   /** Values of the program's parameters. A string is read as the parameter's type. */
@@ -115,12 +115,27 @@ function inputMessage(
   given: JobRequest['input'],
   own: PreparedProgram['input'],
 ): Pick<mapreduceV1.JobSpec, 'files' | 'store'> {
-  const input = given ? (storeIn(given) ?? { files: given }) : own;
-  if (input === undefined || given === '')
+  const input = given === undefined ? own : inputIn([given].flat());
+  if (input === undefined)
     throw new SynodError('invalid-argument', 'the job has no input; name files, a folder or store:PREFIX');
-  return 'store' in input
-    ? { store: { prefix: Buffer.from(input.store) } }
-    : { files: { glob: resolvePlace(input.files, escapeGlob(process.cwd())) } };
+  return 'store' in input ? { store: { prefix: Buffer.from(input.store) } } : { files: fileInput(input.files) };
+}
+
+function inputIn(places: readonly string[]): PreparedProgram['input'] {
+  if (places.length === 0 || places.includes('')) return undefined;
+  const store = places.map(storeIn).find((it) => it !== undefined);
+  if (store !== undefined && places.length > 1)
+    throw new SynodError(
+      'invalid-argument',
+      'a list of inputs takes only files; for the store, give the job named inputs',
+    );
+  return store ?? { files: places };
+}
+
+/** With several paths, `glob` stays empty. A master of 0.2.0 then refuses the job, instead of reading only one of them. */
+function fileInput(files: string | readonly string[]): mapreduceV1.FileInput {
+  const globs = [files].flat().map((glob) => resolvePlace(glob, escapeGlob(process.cwd())));
+  return globs.length === 1 ? { glob: globs[0]! } : { globs };
 }
 
 function storeIn(place: string): { store: string } | undefined {

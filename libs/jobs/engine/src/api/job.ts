@@ -21,13 +21,16 @@ export interface JobRecord<Data = unknown> {
   readonly value: string;
   /** Original bytes of the record. */
   readonly bytes: Uint8Array;
-  /** Parsed record: the fields of a CSV row by column name, or else the text parsed as JSON. The type is not checked at run time. */
+  /**
+   * Parsed record: the fields of a CSV or Parquet row by column name, or else the text parsed as JSON. An integer beyond ±(2^53 - 1) is a
+   * bigint. The type is not checked at run time.
+   */
   readonly data: Data;
   /** Key in the store, or path of the file. For the input `logs/*.txt`, the path is relative to `logs/`. */
   readonly key: string;
   /** Synonym of `key`. */
   readonly document: string;
-  /** Offset of the record's first byte in the file. Offsets in a gzip file count uncompressed bytes. */
+  /** Offset of the record's first byte in the file. Counts bytes of uncompressed UTF-8, or rows in a Parquet file. */
   readonly offset: number;
   /** Id that is unique in the input and equal in every attempt. Send the id to other services as an idempotency key. */
   readonly id: string;
@@ -78,15 +81,33 @@ export type CombineWith<P> = (key: string, values: Values, emit: Emit, context: 
 /** Format of a file: lines of text, JSON lines, or CSV with a header row. */
 export type Format = 'text' | 'jsonl' | 'csv';
 
-/** Input of a job: a file, folder or glob, or a key prefix in the store. Files named `*.gz` are decompressed. */
-export type JobInput = ({ readonly files: string } | { readonly store: string }) & {
+/** Format of an input. `json` is one array of records, or a sequence of values. `tsv` is CSV with tabs. */
+export type InputFormat = Format | 'json' | 'tsv' | 'parquet';
+
+/** Options for reading an input. What is not set is detected from the start of each file, and an ambiguous file stops the job. */
+export interface ReadingOptions {
   /** Format of the records. By default, a file's extension decides, and each value in the store is one record. */
-  readonly format?: Format;
-  /** Character between CSV fields. The default is a comma. */
-  readonly delimiter?: string;
-  /** Policy for reading invalid UTF-8 as text. The default is `fail`. `replace` substitutes U+FFFD. */
+  readonly format?: InputFormat;
+  /** Encoding of files without a byte order mark, such as `gbk`, `windows-1252` or `utf-16le`. The default is UTF-8. */
+  readonly encoding?: string;
+  /** Policy for bytes that are invalid in the encoding. The default is `fail`. `replace` substitutes U+FFFD. */
   readonly invalidUtf8?: 'fail' | 'replace';
-};
+  /** Character between CSV fields. A comma, a semicolon, a tab and a bar are detected. */
+  readonly delimiter?: string;
+  /** Form of a quote inside a quoted CSV field: `""` or `\"`. With `none`, quotes are ordinary characters. */
+  readonly quotes?: 'doubled' | 'backslash' | 'none';
+  /** Whether to drop the spaces around CSV fields. */
+  readonly trim?: boolean;
+  /** Whether the first CSV row names the columns. Without a header, they are `column1` and so on, or have the names of a list. */
+  readonly header?: boolean | readonly string[];
+  /** Number of lines above the CSV header. */
+  readonly skipLines?: number;
+  /** Columns of a CSV or Parquet file that `data` has. The other columns of a Parquet file are not read. The default is all. */
+  readonly columns?: readonly string[];
+}
+
+/** Input of a job: files, folders or globs, or a key prefix in the store. Files with gzip or zstd are decompressed. */
+export type JobInput = ({ readonly files: string | readonly string[] } | { readonly store: string }) & ReadingOptions;
 
 /** Output of a job: a new folder, or a prefix for the emitted keys in the store. A string names a folder. */
 export type JobOutput =
@@ -163,7 +184,7 @@ export type NamedInputsDefinition<Sources = Record<string, unknown>, P = Params>
     | { readonly mapBatch: (batch: BatchCall<P, keyof Sources & string>) => void; readonly map?: never }
   );
 
-/** Job that is exported as a plain object, without `defineJob`. All its input is read as lines of text, and invalid UTF-8 is replaced. */
+/** Job that is exported as a plain object, without `defineJob`. All its input is read as lines of text. */
 export interface PlainJob {
   map(record: Pick<JobRecord, 'document' | 'offset' | 'bytes'> & { readonly line: string }, emit: Emit): void;
   readonly reduce: Reduce;

@@ -21,8 +21,19 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-async function find(pattern: string): Promise<string[]> {
-  const { files } = await findFiles(localFiles, path.join(folder, pattern), anyPath);
+function write(below: string, names: readonly string[]): void {
+  for (const name of names) {
+    mkdirSync(path.dirname(path.join(folder, below, name)), { recursive: true });
+    writeFileSync(path.join(folder, below, name), name);
+  }
+}
+
+async function find(...patterns: string[]): Promise<string[]> {
+  const { files } = await findFiles(
+    localFiles,
+    patterns.map((pattern) => path.join(folder, pattern)),
+    anyPath,
+  );
   return files.map(({ document }) => document.toString('latin1'));
 }
 
@@ -33,9 +44,9 @@ describe('findFiles', () => {
     expect(await find('{top,a/*}.{md,txt}')).toEqual(['a/x.md', 'a/y.txt', 'a/\xff.md', 'top.md']);
   });
 
-  it('takes a folder for all files below it, hidden ones too, and a file for itself', async () => {
-    expect(await find('a')).toEqual(['.hidden/q.md', 'b/z.md', 'x.md', 'y.txt', '\xff.md']);
-    expect(await find('a/')).toEqual(['.hidden/q.md', 'b/z.md', 'x.md', 'y.txt', '\xff.md']);
+  it('takes a folder for all files below it, except hidden ones, and a file for itself', async () => {
+    expect(await find('a')).toEqual(['b/z.md', 'x.md', 'y.txt', '\xff.md']);
+    expect(await find('a/')).toEqual(['b/z.md', 'x.md', 'y.txt', '\xff.md']);
     expect(await find('a/y.txt')).toEqual(['y.txt']);
   });
 
@@ -48,7 +59,8 @@ describe('findFiles', () => {
     const check = jest.fn(anyPath);
     const { files } = await findFiles(localFiles, path.join(folder, 'a/**/**/*/**/z.md'), check);
     expect(files).toHaveLength(1);
-    expect(check).toHaveBeenCalledTimes(3); // The prefix, `a` and `a/b`.
+    const checked = check.mock.calls.map((call) => String(call)).filter((file) => !file.includes('*'));
+    expect(checked).toHaveLength(3); // The prefix, `a` and `a/b`.
   });
 
   it.each(['', '/*', '/page'])('takes a folder with escaped wildcards literally before "%s"', async (rest) => {
@@ -59,6 +71,41 @@ describe('findFiles', () => {
 
   it('lists a file once, however many patterns match the file', async () => {
     expect(await find('{top,t*,./top}.md')).toEqual(['top.md']);
+  });
+
+  it('leaves out what systems and tools put beside data, unless the pattern names it', async () => {
+    const byproducts = [
+      '.DS_Store',
+      '.ipynb_checkpoints/a.csv',
+      '__MACOSX/a.csv',
+      '~$a.csv',
+      'a.csv~',
+      'a.crc',
+      '_SUCCESS',
+      'Thumbs.db',
+    ];
+    write('mixed', ['a.csv', '_b.csv', ...byproducts]);
+    expect(await find('mixed')).toEqual(['_b.csv', 'a.csv']);
+    expect(await find('mixed/**/*.csv')).toEqual(['_b.csv', 'a.csv']);
+    expect(await find('mixed/{*.crc,_SUCCESS,.ipynb*/*}')).toEqual(['.ipynb_checkpoints/a.csv', '_SUCCESS', 'a.crc']);
+  });
+
+  it('takes a path that exists literally, not as a glob', async () => {
+    write('literal', ['q[1].csv', 'q1.csv', 'q2.csv', 'x{.csv', 'd[2]/a.csv', 'd2/b.csv']);
+    expect(await find('literal/q[1].csv')).toEqual(['q[1].csv']);
+    expect(await find('literal/q[2].csv')).toEqual(['q2.csv']);
+    expect(await find('literal/x{.csv')).toEqual(['x{.csv']);
+    expect(await find('literal/d[2]')).toEqual(['a.csv']);
+    expect(await find('literal/d[2]/*.csv')).toEqual(['a.csv']);
+  });
+
+  it('names the files of several paths below their common folder, each once', async () => {
+    expect(await find('a/b', 'a-b.md', 'a/b/z.md')).toEqual(['a-b.md', 'a/b/z.md']);
+  });
+
+  it('refuses an input of which one part matches nothing', async () => {
+    await expect(find('top.md', 'gone.md')).rejects.toThrow(/no file matches .*gone.md/);
+    await expect(find('{top,{a-b,gone}}.md')).rejects.toThrow('no file matches the choice "gone"');
   });
 
   it('stops at an abort', async () => {

@@ -1,5 +1,14 @@
 import { type FileInfo, type FileSystem, isTransient, type Source } from '@synod/files';
-import { everythingBelow, type Glob, type GlobSegment, parseGlob, unescapeGlob } from '@synod/mapreduce';
+import {
+  escapeGlob,
+  everythingBelow,
+  type Glob,
+  type GlobSegment,
+  isHiddenName,
+  parseGlob,
+  plainNameCount,
+  unescapeGlob,
+} from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { isStagingFolder } from './output-folder';
 import { listCommitted } from './output-manifest';
@@ -40,29 +49,65 @@ const STATS_AT_ONCE = 32;
 const GROWING_FILES_MAX = 100;
 
 /**
- * Returns the regular files that match a glob. Follows symlinked folders, except when expanding `**`. Skips the staging folders of jobs.
+ * Returns the regular files that match some globs. Follows symlinked folders, except when expanding `**`. Skips the staging folders of jobs.
  * @param check called for each folder and symbolic link, before the search looks inside
- * @throws {SynodError} `not-found` if nothing matches; `failed-precondition` if a folder cannot be read
+ * @throws {SynodError} `not-found` if a glob or a choice in its braces matches nothing; `failed-precondition` if a folder cannot be read
  */
 export async function findFiles(
   fileSystem: FileSystem,
-  pattern: string,
+  patterns: string | readonly string[],
   check: PathCheck,
   signal?: AbortSignal,
 ): Promise<InputFiles> {
-  const glob = await globOf(fileSystem, pattern, check);
-  const folder = Buffer.from(glob.prefix);
-  if (!(await isFolder(fileSystem, folder))) throw new SynodError('not-found', `there is no folder ${glob.prefix}`);
-  const found = new Map<string, Found>();
-  const search = { fileSystem, folder, check, signal, found, foldersRead: 0 };
-  for (const segments of glob.alternatives) await walk(search, Buffer.alloc(0), segments, new Set([0]));
-  if (found.size === 0) throw new SynodError('not-found', `no file matches ${pattern}`);
-  const sorted = [...found.values()].sort((a, b) => a.document.compare(b.document));
-  const files = await stampFiles(search, sorted);
+  const searches: Search[] = [];
+  for (const pattern of [patterns].flat()) searches.push(await searchGlob(fileSystem, pattern, check, signal));
+  const folder = searches.map((search) => search.folder).reduce(commonFolder);
+  const all = searches.flatMap((search) => {
+    const below = search.folder.subarray(folder.length);
+    return [...search.found.values()].map(({ document, info }) => ({
+      document: Buffer.concat([below, document]),
+      info,
+    }));
+  });
+  const sorted = all.sort((a, b) => a.document.compare(b.document));
+  const distinct = sorted.filter(({ document }, at) => at === 0 || !document.equals(sorted[at - 1]!.document));
+  const files = await stampFiles(fileSystem, folder, distinct);
   return { folder, files, open: ({ document, stamp }) => fileSystem.open(Buffer.concat([folder, document]), stamp) };
 }
 
-async function stampFiles({ fileSystem, folder }: Search, found: readonly Found[]): Promise<InputFile[]> {
+async function searchGlob(
+  fileSystem: FileSystem,
+  pattern: string,
+  check: PathCheck,
+  signal: AbortSignal | undefined,
+): Promise<Search> {
+  const glob = await globOf(fileSystem, pattern, check);
+  const folder = Buffer.from(glob.prefix);
+  if (!(await isFolder(fileSystem, folder))) throw new SynodError('not-found', `there is no folder ${glob.prefix}`);
+  const search = { fileSystem, folder, check, signal, found: new Map<string, Found>(), foldersRead: 0, matches: 0 };
+  const unmatched = new Set(glob.alternatives.flatMap(({ choices }) => choices));
+  for (const { segments, choices } of glob.alternatives) {
+    const before = search.matches;
+    await walk(search, Buffer.alloc(0), segments, new Set([0]));
+    if (search.matches > before) for (const choice of choices) unmatched.delete(choice);
+  }
+  if (search.matches === 0) throw new SynodError('not-found', `no file matches ${pattern}`);
+  const [choice] = unmatched;
+  if (choice === undefined) return search;
+  throw new SynodError(
+    'not-found',
+    `no file matches the choice ${JSON.stringify(choice.replace(/^\d+ /, ''))} of ${pattern}`,
+  );
+}
+
+/** Returns the deepest folder that holds two folders. It is empty for a local folder and a bucket. */
+function commonFolder(a: Buffer, b: Buffer): Buffer {
+  const differs = a.findIndex((byte, at) => byte !== b[at]);
+  const shared = differs < 0 ? a : a.subarray(0, differs);
+  return shared.subarray(0, shared.lastIndexOf(SLASH) + 1);
+}
+
+async function stampFiles(fileSystem: FileSystem, folder: Buffer, found: readonly Found[]): Promise<InputFile[]> {
   const files = await inParallel(found, async ({ document, info: listed }) => {
     const file = Buffer.concat([folder, document]);
     const info = listed ?? (await fileSystem.stat(file));
@@ -78,7 +123,8 @@ async function stampFiles({ fileSystem, folder }: Search, found: readonly Found[
 }
 
 /** Parses a glob pattern. If the pattern is the path of a folder, the result matches all files below the folder. */
-async function globOf(fileSystem: FileSystem, pattern: string, check: PathCheck): Promise<Glob> {
+async function globOf(fileSystem: FileSystem, given: string, check: PathCheck): Promise<Glob> {
+  const pattern = await withExistingPathEscaped(fileSystem, given, check);
   try {
     const glob = parseGlob(pattern);
     const root = glob.plain ? unescapeGlob(pattern) : glob.prefix;
@@ -90,6 +136,22 @@ async function globOf(fileSystem: FileSystem, pattern: string, check: PathCheck)
       throw new SynodError('invalid-argument', `${pattern} is not a glob: ${error.message}`);
     throw error;
   }
+}
+
+/** Escapes the longest start of a pattern that exists as a path, so that `orders [2026].csv` means that file. */
+async function withExistingPathEscaped(fileSystem: FileSystem, pattern: string, check: PathCheck): Promise<string> {
+  const names = pattern.split('/');
+  for (let count = names.length; count > plainNameCount(names); count--) {
+    const path = unescapeGlob(names.slice(0, count).join('/'));
+    // An error must not tell whether a forbidden path exists. The search reports the refusal.
+    const allowed = await check(Buffer.from(path)).then(
+      () => true,
+      () => false,
+    );
+    if (allowed && (await targetKind(fileSystem, Buffer.from(path))) !== 'other')
+      return [escapeGlob(path), ...names.slice(count)].join('/');
+  }
+  return pattern;
 }
 
 interface Found {
@@ -104,6 +166,8 @@ interface Search {
   readonly signal: AbortSignal | undefined;
   readonly found: Map<string, Found>;
   foldersRead: number;
+  /** Number of matches so far, with repeats. */
+  matches: number;
 }
 
 /**
@@ -127,12 +191,14 @@ async function walk(
     for (const at of positions) {
       const segment = segments[at];
       if (segment?.kind === 'any-depth') {
-        if (entry.kind === 'folder' && (segment.hidden || !name.startsWith('.'))) inside.add(at);
+        if (entry.kind === 'folder' && !isHiddenName(name)) inside.add(at);
       } else if (segment?.matches(name) === true) {
         const kind = entry.kind === 'link' ? await followLink(search, document) : entry.kind;
         const last = at === segments.length - 1;
-        if (last && kind === 'file') search.found.set(document.toString('latin1'), { document, info: entry.info });
-        else if (!last && kind === 'folder') inside.add(at + 1);
+        if (last && kind === 'file') {
+          search.found.set(document.toString('latin1'), { document, info: entry.info });
+          search.matches++;
+        } else if (!last && kind === 'folder') inside.add(at + 1);
       }
     }
     if (inside.size > 0) await walk(search, Buffer.concat([document, SLASH]), segments, inside);

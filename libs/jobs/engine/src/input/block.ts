@@ -1,4 +1,4 @@
-import type { Format } from '../api/job';
+import type { Table } from './table';
 
 /** Size of one read from a file. A block of this size stays in the processor's cache. */
 export const BLOCK_BYTES = 128 * 1024;
@@ -7,8 +7,6 @@ export const RECORD_BYTES_MAX = 128 * 1024 * 1024;
 
 /** Input file, or row of the store. */
 export class Document {
-  /** Column names of a CSV document. */
-  columns: readonly string[] = [];
   /** Name of the input to which the document belongs; empty unless the job has named inputs. */
   source = '';
   private decodedName: string | undefined;
@@ -16,8 +14,10 @@ export class Document {
   constructor(
     /** Name of the document as bytes, because file names and keys may be invalid UTF-8. */
     readonly rawName: Buffer,
-    /** Format of the records. The format `value` treats the whole document as one record. */
-    readonly format: Format | 'value',
+    /** Format of the records. With `value`, the whole document is one record. With `json`, blocks hold JSON lines that are indented. */
+    readonly format: 'text' | 'jsonl' | 'json' | 'csv' | 'parquet' | 'value',
+    /** Columns and dialect of a CSV document. */
+    readonly table?: Table,
   ) {}
 
   get name(): string {
@@ -32,6 +32,8 @@ export interface Block {
   readonly offset: number;
   /** Bytes of the records. The buffer may be reused for the next block. */
   readonly bytes: Buffer;
+  /** Rows of a Parquet file. Such a block has no bytes, and its offsets and sizes count rows. */
+  readonly rows?: { readonly count: number; readonly at: (offset: number) => object } | undefined;
 }
 
 /** Block with its position in the input of a task. */
@@ -46,6 +48,16 @@ export interface InputBlock extends Block {
 /** Input of a map attempt. Blocks are yielded in groups, to avoid one promise for every small row of the store. */
 export type Input = AsyncIterable<readonly InputBlock[]>;
 
-export function withoutFirstBytes({ document, offset, bytes }: Block, count: number): Block {
-  return { document, offset: offset + count, bytes: bytes.subarray(count) };
+export function sizeOf({ bytes, rows }: Block): number {
+  return rows?.count ?? bytes.length;
+}
+
+/** Returns a block without its first bytes or rows. */
+export function withoutFirst({ document, offset, bytes, rows }: Block, count: number): Block {
+  return {
+    document,
+    offset: offset + count,
+    bytes: bytes.subarray(count),
+    rows: rows && { ...rows, count: rows.count - count },
+  };
 }

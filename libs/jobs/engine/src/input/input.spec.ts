@@ -8,7 +8,7 @@ import { inTemporaryFolder } from '../local/local-tasks';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { runJob } from '../testing/local-engine';
 import { BLOCK_BYTES } from './block';
-import { csvFields, CsvScanner } from './csv';
+import { csvFields, lastRowEnd } from './csv';
 import { FileInput } from './file-input';
 import { streamRecords } from './stream-records';
 
@@ -78,7 +78,6 @@ describe('gzip input', () => {
   it.each([
     ['cut.gz', gzipSync('a\nb\n').subarray(0, -3), 'cannot read cut.gz as gzip: unexpected end'],
     ['plain.gz', 'just text', 'cannot read plain.gz as gzip'],
-    ['hidden', gzipSync('a\n'), 'hidden holds gzip data'],
   ])('refuses the file %s', async (name, bytes, message) => {
     await expect(runJob(values, { [name]: bytes })).rejects.toMatchObject(inputFailure(message));
   });
@@ -90,11 +89,11 @@ describe('gzip input', () => {
 });
 
 describe('CSV input', () => {
-  const csv = '\ufeff"a\nb",c\r\n"x,""y""\nz",5" disk\r\n\n,\n';
-  const rows = 'f.csv:12\t{"a\\nb":"x,\\"y\\"\\nz","c":"5\\" disk"}\nf.csv:34\t{"a\\nb":"","c":""}\n';
+  const csv = '\ufeff"a\nb",c\r\n"x,""y""\nz",5" disk\r\n\n,d\n';
+  const rows = 'f.csv:12\t{"a\\nb":"x,\\"y\\"\\nz","c":"5\\" disk"}\nf.csv:34\t{"a\\nb":"","c":"d"}\n';
 
   it('gives every range the column names of the file', async () => {
-    const cuts = [0, 12, 33, 36];
+    const cuts = [0, 12, 33, 37];
     const ranges = cuts.slice(1).map((end, at) => ({ document: Buffer.from('f.csv'), start: cuts[at]!, end }));
     expect((await runJob(parsed, { 'f.csv': csv }, { ranges })).text).toBe(rows);
     expect((await runJob(parsed, { 'f.csv.gz': gzipSync(csv) })).text).toBe(rows.replaceAll('csv', 'csv.gz'));
@@ -121,10 +120,10 @@ describe('CSV input', () => {
       fc.property(fc.array(field, { minLength: 1 }), fc.nat(), (fields, cut) => {
         const row = fields.map((text) => (/^"|[,\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text)).join(',');
         const at = cut % (row.length + 1);
-        const scanner = new CsvScanner(',');
-        expect(scanner.rowEnd(Buffer.from(row.slice(0, at)), 0)).toBe(-1);
-        expect(at + scanner.rowEnd(Buffer.from(`${row.slice(at)}\nnext\n`), 0)).toBe(row.length + 1);
-        expect(csvFields(row, ',')).toEqual(fields);
+        const dialect = { delimiter: ',', quotes: 'doubled', trim: false } as const;
+        expect(lastRowEnd(Buffer.from(`first\n${row.slice(0, at)}`), dialect)).toBe('first\n'.length);
+        expect(lastRowEnd(Buffer.from(`${row}\nnext`), dialect)).toBe(row.length + 1);
+        expect(csvFields(row, dialect)).toEqual(fields);
       }),
     );
   });

@@ -1,11 +1,8 @@
 import { type RecordChunk, RecordTooLongError } from '@synod/mapreduce';
 import { BLOCK_BYTES, RECORD_BYTES_MAX } from './block';
 
-/**
- * Returns the position after the last record that ends in a chunk of a stream, or 0 if no record ends there. Chunks must be passed in
- * order.
- */
-export type LastRecordEnd = (piece: Buffer) => number;
+/** Returns the position after the last complete record, or 0 if there is none. The bytes begin with a record. */
+export type LastRecordEnd = (bytes: Buffer) => number;
 
 /**
  * Yields the records of a stream in chunks of whole records.
@@ -16,25 +13,28 @@ export async function* streamRecords(
   offset: number,
   lastRecordEnd: LastRecordEnd,
 ): AsyncGenerator<RecordChunk> {
-  let unfinished: Buffer[] = [];
-  let unfinishedBytes = 0;
-  for await (const piece of equalPieces(stream)) {
-    const end = lastRecordEnd(piece);
-    if (end > 0) {
-      yield { offset, bytes: Buffer.concat([...unfinished, piece.subarray(0, end)]) };
-      offset += unfinishedBytes + end;
-      unfinished = [];
-      unfinishedBytes = 0;
-    }
-    unfinished.push(piece.subarray(end));
-    unfinishedBytes += piece.length - end;
-    if (unfinishedBytes >= RECORD_BYTES_MAX) throw new RecordTooLongError(offset, RECORD_BYTES_MAX);
+  let held: Buffer[] = [];
+  let heldBytes = 0;
+  /** Size from which to search again. It doubles, so that a giant record is searched in linear time. */
+  let due = 0;
+  for await (const piece of stream) {
+    held.push(piece);
+    heldBytes += piece.length;
+    if (heldBytes < Math.min(due, RECORD_BYTES_MAX)) continue;
+    const bytes = Buffer.concat(held);
+    const end = lastRecordEnd(bytes);
+    if (end > 0) yield { offset, bytes: bytes.subarray(0, end) };
+    offset += end;
+    held = [bytes.subarray(end)];
+    heldBytes -= end;
+    due = 2 * heldBytes;
+    if (heldBytes >= RECORD_BYTES_MAX) throw new RecordTooLongError(offset, RECORD_BYTES_MAX);
   }
-  if (unfinishedBytes > 0) yield { offset, bytes: Buffer.concat(unfinished) };
+  if (heldBytes > 0) yield { offset, bytes: Buffer.concat(held) };
 }
 
-/** Cuts a stream into chunks of a fixed size. `mapBatch` then always sees the same batches, regardless of the timing of decompression. */
-async function* equalPieces(stream: AsyncIterable<Buffer> | Iterable<Buffer>): AsyncGenerator<Buffer> {
+/** Cuts a stream into pieces of a fixed size. `mapBatch` then always sees the same batches, regardless of the timing of decompression. */
+export async function* equalPieces(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let rest: Buffer = Buffer.alloc(0);
   for await (const bytes of stream) {
     rest = rest.length === 0 ? bytes : Buffer.concat([rest, bytes]);

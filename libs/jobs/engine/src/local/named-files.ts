@@ -24,7 +24,7 @@ export function namedSplits(
       );
     const { folder, files } = await findFiles(
       fileSystem,
-      resolvePlace(place.files, escapeGlob(process.cwd())),
+      [place.files].flat().map((glob) => resolvePlace(glob, escapeGlob(process.cwd()))),
       anyPath,
     );
     const ranges = files.map(({ document, size, stamp }) => ({ document, start: 0, end: size, stamp }));

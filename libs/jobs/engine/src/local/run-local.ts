@@ -8,8 +8,8 @@ import { readSideFiles } from '../bundle/side-files';
 import { lineFormat } from '../output/line-formats';
 import type { ResultSink } from '../output/result-sink';
 import { describeJob, type JobDescription } from '../settings/definition';
-import { fileFormat } from '../settings/file-formats';
 import { paramTexts } from '../settings/params';
+import { namedFormat, TABLE_OPTIONS } from '../settings/reading';
 import { anObject, aString, byName, fields, rule } from '../settings/rules';
 import type { JobSettings } from '../settings/settings';
 import { settingsFor } from '../settings/sources';
@@ -72,9 +72,15 @@ export async function runLocal(job: object, records?: LocalInput, options: Local
   fields({ params: byName(() => undefined), sideFiles: byName(aString), store: anObject })(options, 'options');
   const description = describeJob(job);
   const { output = {} } = description;
-  const settings = { ...description.settings, params: paramTexts(description.params ?? {}, options.params ?? {}) };
+  const params = paramTexts(description.params ?? {}, options.params ?? {});
   const program = userProgram(job, readSideFiles(description.sideFiles ?? {}, options.sideFiles ?? {}));
   const inputs = records === undefined ? [] : localInputs(records, description);
+  const readings = Object.fromEntries(inputs.map(({ source, reading }) => [source, reading]));
+  const settings = {
+    ...description.settings,
+    ...(description.inputs ? { inputs: { ...description.settings.inputs, ...readings } } : readings['']),
+    params,
+  };
   const pairs: [Buffer, Buffer][] = [];
   const sink = listSink(pairs, 'store' in output ? undefined : settings);
   const store: StorePort = {
@@ -117,12 +123,12 @@ type Place = NonNullable<JobDescription['input']>;
 
 /** Returns the documents of each input of a job. */
 function localInputs(records: LocalInput, { input = { files: '' }, inputs, settings }: JobDescription) {
-  if (inputs === undefined) return [{ source: '', place: input, documents: documentsOf(records, input, settings) }];
+  if (inputs === undefined) return [{ source: '', place: input, ...documentsOf(records, input, settings) }];
   const given = records as Readonly<Record<string, unknown>>;
   fields(Object.fromEntries(Object.keys(inputs).map((name) => [name, () => undefined])))(given, 'records');
   return Object.entries(inputs).map(([source, place]) => {
     someRecords(given[source], `records.${source}`);
-    return { source, place, documents: documentsOf(given[source] as LocalInput, place, settingsFor(settings, source)) };
+    return { source, place, ...documentsOf(given[source] as LocalInput, place, settingsFor(settings, source)) };
   });
 }
 
@@ -132,13 +138,42 @@ function asDocuments(records: LocalInput): Documents {
   return Object.entries(records).map(([name, value]) => [name, toBuffer(asTextOrBytes(value))] as const);
 }
 
-function documentsOf(records: LocalInput, input: Place, settings: JobSettings): Documents {
-  const documents = asDocuments(records);
-  if (!Array.isArray(records)) return documents;
-  if ('store' in input) return documents.map(([index, bytes]) => [input.store + index, bytes]);
-  const parsed = records.some((record) => typeof record === 'object' && !types.isUint8Array(record));
-  const format = parsed ? 'jsonl' : fileFormat(input.files, settings).format;
-  return [[`records.${format}`, Buffer.concat(documents.flatMap(([, bytes]) => [bytes, Buffer.from('\n')]))]];
+/** Returns the documents that stand for some records, and the settings with which to read them. */
+function documentsOf(
+  records: LocalInput,
+  input: Place,
+  settings: JobSettings,
+): { documents: Documents; reading: JobSettings } {
+  const { columns, encoding } = settings;
+  // The job's encoding applies only to bytes. A byte order mark overrides it.
+  const markOf = (value: unknown): Buffer =>
+    Buffer.from(encoding === undefined || types.isUint8Array(value) ? '' : '\ufeff');
+  const bytesOf = (value: Value): Buffer => toBuffer(asTextOrBytes(value));
+  if (!Array.isArray(records) || 'store' in input) {
+    const prefix = Array.isArray(records) && 'store' in input ? input.store : '';
+    const documents = Object.entries(records).map(
+      ([name, value]) => [prefix + name, Buffer.concat([markOf(value), bytesOf(value)])] as const,
+    );
+    return { documents, reading: settings };
+  }
+  const fileOf = (format: string, lines: readonly Value[]): Documents => [
+    [
+      `records.${format}`,
+      Buffer.concat([markOf(lines[0]), ...lines.flatMap((line) => [bytesOf(line), Buffer.from('\n')])]),
+    ],
+  ];
+  const values = records as readonly Value[];
+  if (!values.some((it) => typeof it === 'object' && !types.isUint8Array(it))) {
+    return { documents: fileOf(namedFormat([input.files].flat()[0] ?? '', settings), values), reading: settings };
+  }
+  // Objects are parsed rows, whatever the format of the job's own input.
+  const project = (row: Value): Value =>
+    Object.fromEntries(Object.entries(row ?? {}).filter(([name]) => columns?.includes(name)));
+  const unset = Object.fromEntries(TABLE_OPTIONS.map((option) => [option, undefined]));
+  return {
+    documents: fileOf('jsonl', columns ? values.map(project) : values),
+    reading: { ...settings, ...unset, format: 'jsonl' },
+  };
 }
 
 /**

@@ -4,7 +4,7 @@ import type { BuiltInName } from '../tasks/orders';
 import { type LocalJob, runLocally } from '../testing/local-engine';
 import { parseSettings } from '../settings/settings';
 
-const settings = parseSettings('{"words":"whitespace"}');
+const settings = parseSettings('{"words":"whitespace","encoding":"utf-8"}');
 const wordcount = builtInProgram('wordcount', settings);
 const index = builtInProgram('index', settings);
 
@@ -46,7 +46,7 @@ const DOCUMENTS = {
   'b.txt': 'the cat\r\nThe  dog\0 \u00e9t\u00e9 x\nno newline at the end',
   'a,1%.txt': 'the the the\n\nprefix prefixes pre \u6f22\u5b57 \ud83d\ude00\n',
   'empty.txt': '',
-  binary: Buffer.from([0xff, 0xfe, 0x20, 0x80, 0x0b, 0xff, 0xfe, 0x0a, 0x00]),
+  binary: Buffer.from([0xfd, 0xfe, 0x20, 0x80, 0x0b, 0xff, 0xfe, 0x0a, 0x00]),
 };
 
 describe('wordcount', () => {
@@ -72,7 +72,7 @@ describe('wordcount', () => {
         fc.integer({ min: 1, max: 5 }),
         fc.integer({ min: 8, max: 200 }),
         async (documents, splitBytes, partitions, memoryBytes) => {
-          const job = { documents, splitBytes, partitions, memoryBytes };
+          const job = { documents, splitBytes, partitions, memoryBytes, settings };
           const counted = await runLocally({ ...job, program: wordcount });
           expect(linesOf(counted.parts).sort()).toEqual(countSequentially(documents).sort());
           const indexed = await runLocally({ ...job, program: index });

@@ -1,6 +1,7 @@
 import type { Groups, Layout, WordRule } from '@synod/kernel';
 import { escapeDocumentName, LINE_SEPARATORS, WORD_SEPARATORS } from '@synod/mapreduce';
 import type { Block } from '../input/block';
+import { requireText } from '../input/encodings';
 import type { JobSettings } from '../settings/settings';
 import type { Collector } from '../shuffle/collector';
 import type { BuiltInName } from '../tasks/orders';
@@ -12,38 +13,48 @@ import { reduceKeys } from './reduce-keys';
 const NEWLINE = 0x0a;
 
 /** Returns one of the examples from Dean & Ghemawat, OSDI 2004, §2.1 and §2.3. */
-export function builtInProgram(name: BuiltInName, { words, pattern = '' }: JobSettings): Program {
+export function builtInProgram(name: BuiltInName, { words, pattern = '', invalidUtf8 }: JobSettings): Program {
+  // Words between white space are bytes, and need no decoding.
+  const checked = invalidUtf8 === 'fail' && words === 'unicode' ? checkedText : (blocks: readonly Block[]) => blocks;
   switch (name) {
     case 'wordcount':
-      return wordcount(words);
+      return wordcount(words, checked);
     case 'index':
-      return index(words);
+      return index(words, checked);
     case 'sort':
       return sort();
     case 'grep':
-      return grep(pattern);
+      return grep(pattern, invalidUtf8);
   }
 }
 
-function wordcount(rule: WordRule): MapReduceProgram {
+type Check = (blocks: readonly Block[]) => readonly Block[];
+
+function checkedText(blocks: readonly Block[]): readonly Block[] {
+  for (const block of blocks) requireText(block);
+  return blocks;
+}
+
+function wordcount(rule: WordRule, checked: Check): MapReduceProgram {
   const joined = joiner();
   return {
     kind: 'map-reduce',
     separators: WORD_SEPARATORS,
     fold: 'count',
-    map: mapBlocks((blocks, collector) => collector.addWords(joined(blocks), rule)),
+    map: mapBlocks((blocks, collector) => collector.addWords(joined(checked(blocks)), rule)),
     reduce: reduceTo('counts', (group) => group.number()),
   };
 }
 
 /** Returns the program that lists the documents in which each word occurs. */
-function index(rule: WordRule): MapReduceProgram {
+function index(rule: WordRule, checked: Check): MapReduceProgram {
   return {
     kind: 'map-reduce',
     separators: WORD_SEPARATORS,
     fold: 'distinct',
     map: mapBlocks((blocks, collector) => {
-      for (const { document, bytes } of blocks) collector.addWords(bytes, rule, escapeDocumentName(document.rawName));
+      for (const { document, bytes } of checked(blocks))
+        collector.addWords(bytes, rule, escapeDocumentName(document.rawName));
     }),
     reduce: reduceTo('lists', (group) => [...group.texts()].join(',')),
   };

@@ -1,5 +1,7 @@
 import { escapeDocumentName, LINE_SEPARATORS } from '@synod/mapreduce';
 import type { Block } from '../input/block';
+import { requireText } from '../input/encodings';
+import type { Reading } from '../settings/reading';
 import { badInput } from '../tasks/failure';
 import { addResult } from './built-in-result';
 import type { MapOnlyProgram } from './program';
@@ -11,14 +13,18 @@ const RETURN = 0x0d;
  * because that character also matches invalid UTF-8.
  */
 const PLAIN_TEXT = /^[^\\^$.*+?()[\]{}|\ufffd]*$/;
+/** Test for patterns that name characters beyond ASCII, which text in another encoding would never match. */
+const NEEDS_TEXT = /[^\p{ASCII}]|\\[pPux]/u;
 
 /**
  * Returns the program that finds lines. Each result has the key `document:offset`, and the line as its value.
  * @param pattern JavaScript regular expression, with the flag `u`
  */
-export function grep(pattern: string): MapOnlyProgram {
+export function grep(pattern: string, invalidUtf8: Reading['invalidUtf8']): MapOnlyProgram {
   const expression = new RegExp(pattern, 'u');
   const required = PLAIN_TEXT.test(pattern) ? Buffer.from(pattern) : undefined;
+  const strict = invalidUtf8 === 'fail';
+  const needsText = strict && NEEDS_TEXT.test(pattern);
   return {
     kind: 'map-only',
     separators: LINE_SEPARATORS,
@@ -26,9 +32,12 @@ export function grep(pattern: string): MapOnlyProgram {
       for await (const blocks of input) {
         for (const block of blocks) {
           const { document, offset, bytes, position } = block;
+          if (needsText) requireText(block);
           for (const { start, end, next } of matchingLines(block, expression, required)) {
             const key = Buffer.concat([escapeDocumentName(document.rawName), Buffer.from(`:${offset + start}`)]);
-            addResult(results, key, bytes.subarray(start, end));
+            const line = bytes.subarray(start, end);
+            if (strict && results.format === 'jsonl') requireText({ document, offset: offset + start, bytes: line });
+            addResult(results, key, line);
             counters['map-output-pairs']++;
             if (results.due) await results.save(String(position + next));
           }

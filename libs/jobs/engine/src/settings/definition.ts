@@ -1,7 +1,8 @@
 import { types } from 'node:util';
 import { SynodError } from '@synod/runtime';
-import type { JobDefinition, JobInput, NamedInputsDefinition, PlainJob } from '../api/job';
+import type { JobDefinition, JobInput, JobRecord, NamedInputsDefinition, PlainJob } from '../api/job';
 import { type Declarations, paramDeclarations } from './params';
+import { INPUT_FORMATS, READING_RULES } from './reading';
 import { CSV_RULES, someColumns, tableOf } from './table';
 import { aBoolean, aFunction, aString, byName, fields, oneOf, rule, type Rule } from './rules';
 import { type JobSettings, parseSettings, SETTING_RULES } from './settings';
@@ -9,7 +10,7 @@ import { type JobSettings, parseSettings, SETTING_RULES } from './settings';
 /** Serializable parts of a job definition: settings, input and output. Paths appear exactly as the user wrote them. */
 export interface JobDescription {
   readonly settings: JobSettings;
-  readonly input?: { readonly files: string } | { readonly store: string };
+  readonly input?: { readonly files: string | readonly string[] } | { readonly store: string };
   readonly inputs?: Readonly<Record<string, NonNullable<JobDescription['input']>>>;
   readonly params?: Declarations;
   readonly sideFiles?: Readonly<Record<string, string>>;
@@ -20,13 +21,18 @@ const SKIPPED_MAX_DEFAULT = 100;
 /** Default concurrency of a job with lookups. The reads of concurrent calls share their requests. */
 const LOOKUP_CONCURRENCY = 256;
 const REDUCERS: readonly unknown[] = ['sum', 'count', 'min', 'max', 'distinct'];
-const { delimiter, invalidUtf8, outputFormat, concurrency, rate, skippedMax, limits } = SETTING_RULES;
-const format = oneOf('text', 'jsonl', 'csv');
+const { outputFormat, concurrency, rate, skippedMax, limits } = SETTING_RULES;
 const aPath = rule('a path', (value) => typeof value === 'string' && value !== '');
+const somePaths = rule('a path or a list of paths', (value) => {
+  const paths: unknown[] = [value].flat();
+  return paths.length > 0 && paths.every((it) => typeof it === 'string' && it !== '');
+});
 
 const anInput: Rule = (input, path) => {
-  fields({ files: aPath, store: aString, format, delimiter, invalidUtf8 })(input, path);
-  exactlyOne(input, path, 'files', 'store');
+  fields({ files: somePaths, store: aString, ...READING_RULES, format: oneOf(...INPUT_FORMATS) })(input, path);
+  if (exactlyOne(input, path, 'files', 'store') === 'store' && (input as JobInput).format === 'parquet') {
+    refuse(`${path}.format 'parquet' is for files, not for the store`);
+  }
 };
 
 const anOutput: Rule = (output, path) => {
@@ -151,10 +157,27 @@ function definitionOfPlain(exported: unknown): JobDefinition {
     if (types.isAsyncFunction(job[name])) refuse(`${name} must be synchronous; for an async map, ${remedy}`);
   }
   return {
-    map: ({ document, offset, value, bytes, emit }) => job.map({ document, offset, line: value, bytes }, emit),
+    map: (record) => job.map(plainRecord(record), record.emit),
     reduce: (key, values, emit, count) => job.reduce(key, values, emit, count),
     ...(job.combine && { combine: (key, values, emit) => job.combine?.(key, values, emit) }),
   };
+}
+
+function plainRecord(record: JobRecord): Parameters<PlainJob['map']>[0] {
+  const { document, offset, bytes } = record;
+  try {
+    return { document, offset, line: record.value, bytes };
+  } catch {
+    // Invalid UTF-8 fails only a program that reads the line.
+    return {
+      document,
+      offset,
+      bytes,
+      get line() {
+        return record.value;
+      },
+    };
+  }
 }
 
 /** Checks that an object has exactly one of two fields, and returns the name of that field. */

@@ -1,18 +1,14 @@
 import { SynodError } from '@synod/runtime';
 import type { Format, JobLimits } from '../api/job';
 import type { ParamTexts } from './params';
+import { type Reading, READING_RULES } from './reading';
 import { aTable, checkTable, type TableSettings } from './table';
-import { aBoolean, aPattern, aString, byName, fields, oneOf, positive, rule, type Rule, wholeNumber } from './rules';
+import { aBoolean, aPattern, aString, byName, fields, oneOf, positive, type Rule, wholeNumber } from './rules';
 
 export type OutputFormat = Format | 'parquet';
 
 /** Plain data that describes a job. The client reads the settings from the program, and sends them to masters and workers as JSON. */
-export interface JobSettings {
-  /** Format of the input. With `auto`, a file's extension decides, and each value in the store is one record. */
-  readonly format: Format | 'auto';
-  /** Character between the fields of CSV input. */
-  readonly delimiter: string;
-  readonly invalidUtf8: 'fail' | 'replace';
+export interface JobSettings extends Reading {
   /** Settings that differ for each named input. Absent if the job has one input without a name. */
   readonly inputs?: Readonly<Record<string, Partial<JobSettings>>>;
   /** Parameters that the submitter has set. */
@@ -52,8 +48,7 @@ export interface JobSettings {
 /** Settings of built-in programs, and of programs without `defineJob`. */
 export const DEFAULT_SETTINGS: JobSettings = {
   format: 'text',
-  delimiter: ',',
-  invalidUtf8: 'replace',
+  invalidUtf8: 'fail',
   outputFormat: 'text',
   outputGzip: false,
   mapOnly: false,
@@ -66,16 +61,8 @@ export const DEFAULT_SETTINGS: JobSettings = {
 };
 
 export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
-  format: oneOf('auto', 'text', 'jsonl', 'csv'),
-  delimiter: rule(
-    'a tab or one printable ASCII character other than a quote',
-    (value) => typeof value === 'string' && /^[\t !#-~]$/.test(value),
-  ),
-  invalidUtf8: oneOf('fail', 'replace'),
-  inputs: byName((input, path) => {
-    const { format, delimiter, invalidUtf8 } = SETTING_RULES;
-    fields({ format, delimiter, invalidUtf8 })(input, path);
-  }),
+  ...READING_RULES,
+  inputs: byName(fields(READING_RULES)),
   params: byName(aString),
   sideFiles: aBoolean,
   lookups: aBoolean,

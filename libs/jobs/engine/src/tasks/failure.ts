@@ -6,6 +6,8 @@ export interface Place {
   /** File or store key that holds the record. Empty for `combine` and `reduce`. */
   readonly document: string;
   readonly offset: number;
+  /** Unit of the offset, unless it counts bytes. */
+  readonly unit?: 'row';
   /** First characters of the record or key. */
   readonly preview: string;
 }
@@ -48,7 +50,9 @@ export class AttemptError extends Error {
 export function badRecord(place: Place, cause: string, source?: string): BadRecord {
   const preview = JSON.stringify(place.preview);
   const where =
-    place.stage === 'map' ? `${preview} at byte ${place.offset} of ${place.document}` : `the key ${preview}`;
+    place.stage === 'map'
+      ? `${preview} at ${place.unit ?? 'byte'} ${place.offset} of ${place.document}`
+      : `the key ${preview}`;
   const message = `${place.stage} failed on ${where}: ${cause}${source === undefined ? '' : ` (${source})`}`;
   return { kind: 'user', message, place, source };
 }

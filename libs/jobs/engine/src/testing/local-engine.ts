@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { localFiles } from '@synod/files';
-import { addCounters, planSplits } from '@synod/mapreduce';
+import { addCounters } from '@synod/mapreduce';
+import { splitStarts } from '../files/file-cuts';
 import { ALL_ROWS, INTO_STORE, lookupsIn, pagesOf, writeFiles } from '../local/local-input';
 import { inTemporaryFolder, runTasks } from '../local/local-tasks';
 import type { ResultSink } from '../output/result-sink';
@@ -44,7 +45,7 @@ export function runLocally(job: LocalJob): Promise<LocalOutcome> {
   const documents = Object.entries(job.documents).map(([name, bytes]) => [name, Buffer.from(bytes)] as const);
   return inTemporaryFolder(async (folder) => {
     const whole = writeFiles(path.join(folder, 'input'), documents);
-    const cuts = job.ranges?.map((range) => [range]) ?? cut(whole.ranges, job.splitBytes ?? 2 ** 40);
+    const cuts = job.ranges?.map((range) => [range]) ?? (await cut(whole, settings, job.splitBytes));
     const splits = job.from === 'store' ? [ALL_ROWS] : cuts.map((ranges) => ({ ...whole, ranges }));
     const files: string[] = [];
     const outputOf = (index: number): OutputOrder =>
@@ -74,9 +75,23 @@ export async function runJob(
   return { ...outcome, text: Buffer.concat(outcome.parts).toString() };
 }
 
-function cut(files: readonly FileRange[], splitBytes: number): FileRange[][] {
-  const sizes = files.map(({ end }) => end);
-  return planSplits(sizes, splitBytes).map((split) =>
-    split.map((range) => ({ ...range, document: files[range.document]!.document })),
-  );
+/** Cuts files as the planner does. Without a size, all files form one split. */
+async function cut(
+  { folder, ranges }: ReturnType<typeof writeFiles>,
+  settings: JobSettings,
+  splitBytes: number | undefined,
+): Promise<(readonly FileRange[])[]> {
+  if (splitBytes === undefined) return ranges.length === 0 ? [] : [ranges];
+  const splits: FileRange[][] = [];
+  for (const { document, end: size } of ranges) {
+    const file = { document: Buffer.from(document), size, stamp: '' };
+    const input = {
+      folder: Buffer.from(folder),
+      files: [file],
+      open: () => localFiles.open(Buffer.concat([folder, document])),
+    };
+    const starts = await splitStarts(input, file, settings, splitBytes, new AbortController().signal);
+    splits.push(...starts.map((start, at) => [{ document, start, end: starts[at + 1] ?? size }]));
+  }
+  return splits;
 }

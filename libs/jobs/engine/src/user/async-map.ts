@@ -7,7 +7,7 @@ import { type Outbox, PAIR_OVERHEAD_BYTES } from './outboxes';
 import { Pacer } from './pacer';
 import { LazyRecord } from './record';
 import { STRAY_WAIT_MS } from './stray-work';
-import { type RecordSpan, recordsOf } from './subjects';
+import { Records, type RecordSpan } from './subjects';
 
 /**
  * Maximum number of running or buffered calls, as a multiple of the concurrency. A higher number lets work continue past a slow call, but
@@ -66,8 +66,8 @@ export class AsyncMap {
     for await (const blocks of input) {
       for (const block of blocks) {
         // Calls outlive the reader's buffer.
-        const copy = { ...block, bytes: Buffer.from(block.bytes) };
-        for (const span of recordsOf(copy, stage.attempt.settings.delimiter)) {
+        const records = new Records({ ...block, bytes: Buffer.from(block.bytes) });
+        for (let span; (span = records.next()) !== undefined;) {
           if (!stage.admits(span)) continue;
           await this.settleUntil(() => (this.hasRoom() ? this.pacer.acquire(performance.now()) : Infinity));
           this.start(span);

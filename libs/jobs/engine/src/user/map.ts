@@ -1,10 +1,11 @@
 import type { BatchCall, MapCall } from '../api/job';
 import type { Input } from '../input/block';
 import type { Results } from '../output/results';
+import { badInput } from '../tasks/failure';
 import type { Call } from './call';
 import { LazyRecord } from './record';
 import type { Stage } from './stage';
-import { BatchSpan, type RecordSpan, recordsOf } from './subjects';
+import { BatchSpan, Records, type RecordSpan } from './subjects';
 
 /** Context of a user's map function during one attempt. */
 export interface MapRun {
@@ -20,7 +21,8 @@ export async function mapRecords(map: (record: MapCall) => unknown, { input, sta
   const run = (span: RecordSpan, call: Call): unknown => map(new LazyRecord(span, call, settings));
   for await (const blocks of input) {
     for (const block of blocks) {
-      for (const span of recordsOf(block, settings.delimiter)) {
+      const records = new Records(block);
+      for (let span; (span = records.next()) !== undefined;) {
         if (stage.admits(span) && settleMap(stage, span, stage.call(span, run))) counters['map-input-records']++;
         if (results?.due) await results.save(String(span.endPosition));
       }
@@ -30,18 +32,20 @@ export async function mapRecords(map: (record: MapCall) => unknown, { input, sta
 
 /** Calls `mapBatch` for each block. Falls back to batches of one record when a bad record must be found or skipped. */
 export async function mapBatches(map: (batch: BatchCall) => unknown, { input, stage, results }: MapRun): Promise<void> {
-  const { settings, placeFile, skipList } = stage.attempt;
+  const { placeFile, skipList } = stage.attempt;
   const run = (span: RecordSpan, call: Call): unknown => map(batchOf(span, call));
   const singly = placeFile !== undefined || skipList.size > 0;
 
   for await (const blocks of input) {
     for (const block of blocks) {
+      if (block.rows) throw badInput(`mapBatch needs text, but ${block.document.name} is Parquet; use map`);
       const whole = new BatchSpan(block);
       const call = singly ? undefined : stage.call(whole, run);
       if (call === undefined || (call.thrown !== undefined && stage.undo(call))) {
         // A function that sums within each batch emits different pairs for smaller batches.
         stage.attempt.comparable = false;
-        for (const span of recordsOf(block, settings.delimiter)) {
+        const records = new Records(block);
+        for (let span; (span = records.next()) !== undefined;) {
           if (stage.admits(span)) settleMap(stage, span, stage.call(span, run));
           if (results?.due) await results.save(String(span.endPosition));
         }

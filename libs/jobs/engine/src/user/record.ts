@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import type { JobContext, JobStore } from '../api/context';
 import type { Count, Emit, MapCall } from '../api/job';
-import { csvFields } from '../input/csv';
-import { parseJson } from '../input/exact-json';
+import { invalidText } from '../input/encodings';
+import { parseJson, stringifyJson } from '../input/exact-json';
 import { pairIn } from '../input/pair-lines';
 import type { JobSettings } from '../settings/settings';
 import type { Call } from './call';
@@ -24,11 +24,12 @@ export class LazyRecord implements MapCall {
   }
 
   get bytes(): Uint8Array {
-    return this.span.block.bytes.subarray(this.span.start, this.span.end);
+    const { block, start, end } = this.span;
+    return block.rows === undefined ? block.bytes.subarray(start, end) : Buffer.from(this.value);
   }
 
   get data(): unknown {
-    return (this.parsed ??= this.span.block.document.format === 'csv' ? this.parseRow() : this.parseText());
+    return (this.parsed ??= this.parse());
   }
 
   get key(): string {
@@ -82,27 +83,19 @@ export class LazyRecord implements MapCall {
 
   private decode(): string {
     const { block, start, end } = this.span;
+    if (block.rows !== undefined) return stringifyJson(block.rows.at(this.offset))!;
     const text = block.bytes.toString(undefined, start, end);
     if (text.includes('\ufffd') && this.settings.invalidUtf8 === 'fail' && !isUtf8(this.bytes)) {
-      throw new TypeError("the record is not valid UTF-8; read its bytes, or set input.invalidUtf8 to 'replace'");
+      throw new TypeError(invalidText('the record'));
     }
     return text;
   }
 
-  private parseText(): unknown {
-    const { format, name } = this.span.block.document;
-    const mayBePair = format === 'text' && this.settings.format === 'auto';
-    return (mayBePair ? pairIn(this.value, name) : undefined) ?? parseJson(this.value);
-  }
-
-  private parseRow(): Record<string, string | undefined> {
-    const { columns } = this.span.block.document;
-    const fields = csvFields(this.value, this.settings.delimiter);
-    if (fields.length !== columns.length) {
-      throw new SyntaxError(`the CSV header has ${columns.length} fields, but the row has ${fields.length}`);
-    }
-    const row: Record<string, string | undefined> = {};
-    columns.forEach((name, at) => (row[name] = fields[at]));
-    return row;
+  private parse(): unknown {
+    const { rows, document } = this.span.block;
+    if (rows !== undefined) return rows.at(this.span.offset);
+    if (document.table !== undefined) return document.table.parse(this.value);
+    const mayBePair = document.format === 'text' && this.settings.format === 'auto';
+    return (mayBePair ? pairIn(this.value, document.name) : undefined) ?? parseJson(this.value);
   }
 }

@@ -2,12 +2,15 @@ import { isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import type { Groups } from '@synod/kernel';
 import type { InputBlock } from '../input/block';
-import { csvFields, CsvScanner } from '../input/csv';
+import { csvFields, CsvScanner, type Dialect, isEmptyRow } from '../input/csv';
+import { stringifyJson } from '../input/exact-json';
 import { badInput, type Place } from '../tasks/failure';
 import type { Subject } from './call';
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
+const SPACE = 0x20;
+const TAB = 0x09;
 const PREVIEW_CHARACTERS = 80;
 
 /** One record within a block. */
@@ -41,7 +44,9 @@ export class RecordSpan implements Subject {
 
   place(): Place {
     const { id, offset, block, start, end } = this;
-    return { id, stage: 'map', document: block.document.name, offset, preview: preview(block.bytes, start, end) };
+    const place = { id, stage: 'map', document: block.document.name, offset } as const;
+    if (block.rows === undefined) return { ...place, preview: preview(block.bytes, start, end) };
+    return { ...place, unit: 'row', preview: preview(Buffer.from(stringifyJson(block.rows.at(offset))!), 0, Infinity) };
   }
 }
 
@@ -56,36 +61,70 @@ export class BatchSpan extends RecordSpan {
   }
 }
 
-/** Yields the records of a block. Blank lines are records in text, but not in JSON lines or CSV. */
-export function* recordsOf(block: InputBlock, delimiter: string): Generator<RecordSpan> {
-  const { bytes } = block;
-  const { format } = block.document;
-  if (format === 'value') {
-    yield new RecordSpan(block, 0, bytes.length, bytes.length);
-    return;
+/** Cursor over the records of a block. Blank lines are records in text, but not in JSON lines or CSV. A generator would be slower. */
+export class Records {
+  private start = 0;
+  private readonly csv: CsvScanner | undefined;
+
+  constructor(private readonly block: InputBlock) {
+    const { table } = block.document;
+    this.csv = table && new CsvScanner(block.bytes, table.dialect);
   }
-  const csv = format === 'csv' ? new CsvScanner(delimiter) : undefined;
-  for (let start = 0, next; start < bytes.length; start = next) {
-    const newline = csv === undefined ? bytes.indexOf(NEWLINE, start) : csv.rowEnd(bytes, start) - 1;
-    next = newline < 0 ? bytes.length : newline + 1;
-    let end = newline < 0 ? bytes.length : newline;
-    if (newline > start && bytes[newline - 1] === RETURN) end--;
-    if (end === start && format !== 'text') continue;
-    const span = new RecordSpan(block, start, end, next);
-    if (csv !== undefined) refuseRunawayQuote(span, delimiter);
-    yield span;
+
+  next(): RecordSpan | undefined {
+    const { block, csv } = this;
+    const { rows, bytes } = block;
+    if (rows !== undefined)
+      return this.start < rows.count ? new RecordSpan(block, this.start, this.start, ++this.start) : undefined;
+    if (csv !== undefined) return this.nextRow(csv, block.document.table!.dialect);
+    if (block.document.format !== 'value') return this.nextLine();
+    return this.start++ === 0 ? new RecordSpan(block, 0, bytes.length, bytes.length) : undefined;
   }
+
+  private nextRow(csv: CsvScanner, dialect: Dialect): RecordSpan | undefined {
+    while (this.start < csv.text.length) {
+      const { start } = this;
+      const end = csv.rowEnd(start);
+      this.start = csv.nextRow(end);
+      if (isEmptyRow(csv.text, start, end, dialect)) continue;
+      const span = new RecordSpan(this.block, start, end, this.start);
+      if (csv.multiline) refuseRunawayQuote(span, dialect);
+      return span;
+    }
+    return undefined;
+  }
+
+  private nextLine(): RecordSpan | undefined {
+    const { bytes, document } = this.block;
+    while (this.start < bytes.length) {
+      const { start } = this;
+      const newline = bytes.indexOf(NEWLINE, start);
+      let end = newline < 0 ? bytes.length : newline;
+      this.start = newline < 0 ? end : end + 1;
+      if (newline > start && bytes[newline - 1] === RETURN) end--;
+      if (document.format === 'text') return new RecordSpan(this.block, start, end, this.start);
+      let first = start;
+      while (first < end && isBlank(bytes[first])) first++;
+      if (first === end) continue;
+      if (document.format === 'jsonl') return new RecordSpan(this.block, start, end, this.start);
+      while (isBlank(bytes[end - 1])) end--;
+      return new RecordSpan(this.block, first, end, this.start);
+    }
+    return undefined;
+  }
+}
+
+function isBlank(byte: number | undefined): boolean {
+  return byte === SPACE || byte === TAB || byte === RETURN;
 }
 
 /**
  * Fails the job if a malformed CSV row spans several lines. An unclosed quote may have swallowed valid rows, so skipping the malformed row
  * could lose data.
  */
-function refuseRunawayQuote({ block, start, end, offset }: RecordSpan, delimiter: string): void {
-  const newline = block.bytes.indexOf(NEWLINE, start);
-  if (newline < 0 || newline >= end - 1) return;
+function refuseRunawayQuote({ block, start, end, offset }: RecordSpan, dialect: Dialect): void {
   try {
-    csvFields(block.bytes.toString('latin1', start, end), delimiter);
+    csvFields(block.bytes.toString('latin1', start, end), dialect);
   } catch (error) {
     const row = `the row at byte ${offset} of ${block.document.name}`;
     throw badInput(`${row} runs into the next lines: ${(error as Error).message}; repair the quotes`);

@@ -1,0 +1,97 @@
+// The planner's view of an input file: whether it can be read, and where tasks may start.
+import { LINE_SEPARATORS, RecordTooLongError } from '@synod/mapreduce';
+import { SynodError } from '@synod/runtime';
+import { CsvScanner } from '../input/csv';
+import type { Layout } from '../input/layout';
+import { OpenedFile } from '../input/opened-file';
+import { ParquetFile } from '../input/parquet';
+import { namedFormat, type Reading } from '../settings/reading';
+import { AttemptError, PATH_ERRORS } from '../tasks/failure';
+import type { InputFile, InputFiles } from './glob-walk';
+
+/**
+ * Reports whether a file may have to be scanned before it can be split. In CSV, only a scan from the start can tell which newlines are
+ * inside quotes.
+ */
+export function needsScan({ document, size }: InputFile, reading: Reading, splitBytes: number): boolean {
+  return size > splitBytes && ['csv', 'tsv'].includes(namedFormat(document.toString(), reading));
+}
+
+/**
+ * Checks that a file can be read, and returns the offsets at which its splits start, beginning with 0.
+ * @throws {SynodError} `invalid-argument` if the file is ambiguous, damaged or of a format that is not read
+ */
+export async function splitStarts(
+  input: InputFiles,
+  file: InputFile,
+  reading: Reading,
+  splitBytes: number,
+  signal: AbortSignal,
+): Promise<number[]> {
+  const even = Array.from({ length: Math.ceil(file.size / splitBytes) }, (_, index) => index * splitBytes);
+  try {
+    return await withFile(input, file, reading, async (opened) => {
+      const layout = await opened.inspect();
+      if (layout === 'parquet') {
+        const { groups } = await ParquetFile.open(opened.source, file.document, reading);
+        const starts = [0];
+        for (const { start } of groups.slice(1)) if (start >= starts.at(-1)! + splitBytes) starts.push(start);
+        return starts;
+      }
+      if (even.length === 1 || !opened.isDivisible(layout)) return [0];
+      return layout.document.table === undefined ? even : rowStarts(opened, layout, splitBytes, signal);
+    });
+  } catch (error) {
+    // Perhaps only the workers may read the file. They can start anywhere in it, except in a table.
+    const { code = '' } = error as NodeJS.ErrnoException;
+    if (PATH_ERRORS.includes(code)) return needsScan(file, reading, splitBytes) ? [0] : even;
+    throw error;
+  }
+}
+
+/** Returns the first text of a file in which no task can start in the middle, or undefined for any other file. */
+export function startOfIndivisible(input: InputFiles, file: InputFile, reading: Reading): Promise<Buffer | undefined> {
+  return withFile(input, file, reading, async (opened) => {
+    const layout = await opened.inspect();
+    return layout === 'parquet' || opened.isDivisible(layout) ? undefined : opened.firstText();
+  });
+}
+
+async function withFile<T>(
+  input: InputFiles,
+  file: InputFile,
+  reading: Reading,
+  use: (opened: OpenedFile) => Promise<T>,
+): Promise<T> {
+  const opened = new OpenedFile(await input.open(file), file.document, reading);
+  try {
+    return await use(opened);
+  } catch (error) {
+    if (error instanceof RecordTooLongError)
+      throw new SynodError('invalid-argument', `cannot read ${opened.name}: ${error.message}`);
+    throw error instanceof AttemptError ? new SynodError('invalid-argument', error.message) : error;
+  } finally {
+    await opened.close();
+  }
+}
+
+/** Returns offsets of rows that are at least `splitBytes` apart. */
+async function rowStarts(file: OpenedFile, layout: Layout, splitBytes: number, signal: AbortSignal): Promise<number[]> {
+  const { size } = file.source;
+  const starts = [0];
+  let due = splitBytes;
+  for await (const { offset, bytes } of file.chunks(layout, { start: 0, end: size }, LINE_SEPARATORS)) {
+    signal.throwIfAborted();
+    // Local reads are synchronous, and the master must keep answering.
+    if (offset % 2 ** 23 < bytes.length) await new Promise(setImmediate);
+    if (offset + bytes.length <= due) continue;
+    const scanner = new CsvScanner(Buffer.from(bytes), layout.document.table!.dialect);
+    for (let at = 0; at < bytes.length; at = scanner.nextRow(scanner.rowEnd(at))) {
+      if (offset + at < due) continue;
+      starts.push(offset + at);
+      due = offset + at + splitBytes;
+    }
+    if (due >= size) break;
+  }
+  return starts;
+}

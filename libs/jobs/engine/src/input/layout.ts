@@ -1,0 +1,59 @@
+import { namedFormat, type Reading, TABLE_OPTIONS } from '../settings/reading';
+import { badInput } from '../tasks/failure';
+import { Document } from './block';
+import { detectTable, type Head } from './detect-table';
+import { type JsonShape, jsonShape } from './json-values';
+
+const NEWLINE = 0x0a;
+const RETURN = 0x0d;
+
+/** Arrangement of the records in a text. The planner and every task derive the same layout from the first bytes. */
+export interface Layout {
+  readonly document: Document;
+  /** Offset of the first record, after the byte order mark and the header. */
+  readonly start: number;
+  readonly shape: JsonShape;
+  /** True if lines end with CR alone. In a text that has an LF, a CR alone is part of its line, as in the log of a progress bar. */
+  readonly returns: boolean;
+}
+
+/** Returns the layout of a text, or undefined if the head is too short to tell. */
+export function layoutOf(rawName: Buffer, head: Head, reading: Reading): Layout | undefined {
+  const { name, bytes } = head;
+  const format = namedFormat(name, reading);
+  const start = byteOrderMarkSize(bytes);
+  if (format === 'parquet') throw badInput(`${name} is not a Parquet file`);
+  if (format === 'csv' || format === 'tsv') {
+    // The SDK of 0.2.0 sends a comma with every job.
+    const { delimiter, ...detected } = reading;
+    const options = format === 'tsv' && delimiter === ',' ? detected : reading;
+    const found = detectTable(head, start, format === 'tsv' ? '\t' : ',', options);
+    return (
+      found && {
+        document: new Document(rawName, 'csv', found.table),
+        start: found.start,
+        shape: 'lines',
+        returns: false,
+      }
+    );
+  }
+  const option = TABLE_OPTIONS.find((it) => reading[it] !== undefined);
+  if (option !== undefined)
+    throw badInput(`input.${option} is for tables, but ${name} is read as ${format}; set input.format`);
+  const shape = format === 'text' ? 'lines' : jsonShape(bytes.toString('latin1', start), format);
+  const returns =
+    shape === 'lines' && !bytes.includes(NEWLINE) && bytes.subarray(0, head.complete ? undefined : -1).includes(RETURN);
+  const records = format === 'text' ? 'text' : shape === 'lines' ? 'jsonl' : 'json';
+  return { document: new Document(rawName, records), start, shape, returns };
+}
+
+/** Returns the size of the UTF-8 byte order mark at the start of a document: 3 or 0. */
+export function byteOrderMarkSize(bytes: Uint8Array): number {
+  return bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0;
+}
+
+/** Replaces each CR with LF, in place. */
+export function returnsToNewlines<Bytes extends Uint8Array>(bytes: Bytes): Bytes {
+  for (let at = 0; at < bytes.length; at++) if (bytes[at] === RETURN) bytes[at] = NEWLINE;
+  return bytes;
+}
