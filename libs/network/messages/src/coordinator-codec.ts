@@ -3,6 +3,8 @@ import { required } from './required';
 import type { txnV1 } from './gen/types';
 import { unreachable } from '@synod/invariant';
 import type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
+import { withDirectCoding } from './direct-codec';
+import { FREQUENT_COMMITS, FREQUENT_OUTCOMES } from './frequent-transactions';
 import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
 import {
   attemptFromWire,
@@ -22,6 +24,12 @@ export type CoordinatorProtocol = RequestProtocol<CoordinatorRequest, Coordinato
 
 /** Returns the name and codecs of the transaction coordinator's protocol. */
 export function coordinatorProtocol(): CoordinatorProtocol {
+  const { name, up, down } = generatedCoordinatorProtocol();
+  return { name, up: withDirectCoding(up, FREQUENT_COMMITS), down: withDirectCoding(down, FREQUENT_OUTCOMES) };
+}
+
+/** Returns the same protocol with the codecs that protobufjs generates, which know every message. */
+export function generatedCoordinatorProtocol(): CoordinatorProtocol {
   const up = messageCodec('synod.txn.v1.ExchangeRequest');
   const down = messageCodec('synod.txn.v1.ExchangeResponse');
   const toWire = withTraceparent(requestToWire);

@@ -1,5 +1,6 @@
 import type { Codec } from '@synod/runtime';
 import fc from 'fast-check';
+import { coordinatorProtocol, generatedCoordinatorProtocol } from './coordinator-codec';
 import { FREQUENT_REQUESTS, FREQUENT_RESPONSES } from './frequent-requests';
 import { generatedOracleProtocol, oracleProtocol } from './oracle-codec';
 import { generatedStorageProtocol, storageProtocol } from './storage-codec';
@@ -18,14 +19,49 @@ const mostly = <A, B>(frequent: fc.Arbitrary<A>, rare: fc.Arbitrary<B>): fc.Arbi
 const put = fc.record({ kind: kind('put'), key: bytes, value: mostly(bytes, fc.constant(undefined)) });
 const mutation = mostly(put, fc.record({ kind: kind('put'), key: bytes, value: bytes, ttlMs: uint32 }));
 const head = { shard: uint32, wait: fc.boolean() };
+const txn = fc.record({ id: fc.string({ unit: 'binary' }), anchor: uint32 });
+const write = mostly(
+  fc.record({ key: bytes, value: mostly(bytes, fc.constant(undefined)) }),
+  fc.record({ key: bytes, value: fc.constant(undefined), by: fc.integer() }),
+);
+const work = {
+  attempt: fc.record({ txn, attempt: uint32, priority: uint64 }),
+  reads: few(fc.record({ key: bytes, version: uint64 })),
+  writes: few(write),
+  ranges: mostly(fc.constant([]), few(fc.record({ start: bytes, end: bytes, readTs: uint64, rowCount: uint32 }))),
+};
+const vote = { shard: uint32, alone: fc.boolean(), ...work };
+const decision = fc.oneof(
+  fc.record({ state: kind('committed'), attempt: uint32, commitTs: uint64 }),
+  fc.record({ state: kind('aborted'), attempt: uint32 }),
+);
 const request = fc.oneof(
+  fc.record({ kind: kind('read'), shard: uint32, keys: few(bytes), readTs: uint64 }),
+  fc.record({ kind: kind('prepare'), ...vote }),
+  fc.record({ kind: kind('commit-one-phase'), ...vote, afterTs: uint64, otherShards: few(uint32) }),
+  fc.record({ kind: kind('resolve'), shard: uint32, txn, outcome: decision }),
   fc.record({ kind: kind('get'), ...head, keys: few(bytes) }),
   fc.record({ kind: kind('mutate'), ...head, session: uint64, sequence: uint32, mutations: few(mutation) }),
 );
 const value = mostly(fc.record({ value: fc.option(bytes, { nil: undefined }), version: uint64 }), kind('locked'));
 const result = fc.record({ outcome: mostly(kind('written'), kind('mismatch')), number: fc.constant(0) });
 const error = fc.constant({ kind: 'error', error: { kind: 'overloaded', message: 'back off' } } as const);
+const version = { value: fc.option(bytes, { nil: undefined }), version: uint64 };
+const outcome = fc.record({
+  kind: kind('outcome'),
+  outcome: decision,
+  conflict: mostly(fc.constant(false), fc.constant(true)),
+  reason: mostly(kind(''), kind('changed')),
+  key: rarely(bytes),
+});
 const response = fc.oneof(
+  fc.record({
+    kind: kind('read'),
+    values: few(mostly(fc.record(version), fc.record({ ...version, claimed: fc.constant(true as const) }))),
+  }),
+  fc.record({ kind: kind('prepared'), prepTs: uint64 }),
+  fc.record({ kind: kind('record'), record: mostly(decision, fc.record({ state: kind('none') })) }),
+  fc.record({ kind: kind('resolved') }),
   fc.record({ kind: kind('got'), values: few(value) }),
   fc.record({ kind: kind('mutated'), firstTs: uint64, results: few(result) }),
 );
@@ -71,8 +107,8 @@ function agreesWithGenerated<T>(
       fc.property(batches, fc.nat(), fc.nat(255), (batch, at, byte) => {
         const encoded = Buffer.from(direct.encode(batch));
         encoded[at % encoded.length] = byte;
-        const outcome = outcomeOf(direct, encoded);
-        if (outcome !== 'rejected') expect(outcome).toEqual(outcomeOf(generated, encoded));
+        const decoded = outcomeOf(direct, encoded);
+        if (decoded !== 'rejected') expect(decoded).toEqual(outcomeOf(generated, encoded));
       }),
       { seed: 1, numRuns: 300 },
     );
@@ -84,6 +120,10 @@ const [oracle, generatedOracle] = [oracleProtocol(), generatedOracleProtocol()];
 const timestamps = { kind: kind('timestamps'), count: uint32 };
 agreesWithGenerated('storage requests', storage.up, generatedStorage.up, requests(request));
 agreesWithGenerated('storage responses', storage.down, generatedStorage.down, responses(response));
+const [coordinator, generatedCoordinator] = [coordinatorProtocol(), generatedCoordinatorProtocol()];
+const commit = fc.record({ kind: kind('commit'), ...work });
+agreesWithGenerated('commits', coordinator.up, generatedCoordinator.up, requests(commit));
+agreesWithGenerated('outcomes', coordinator.down, generatedCoordinator.down, responses(outcome));
 agreesWithGenerated('timestamp requests', oracle.up, generatedOracle.up, requests(fc.record(timestamps)));
 agreesWithGenerated(
   'timestamps',

@@ -1,4 +1,4 @@
-import type { Codec } from '@synod/runtime';
+import type { Codec, Numbered } from '@synod/runtime';
 import { WireReader } from './wire-reader';
 import { WireWriter } from './wire-writer';
 
@@ -13,6 +13,8 @@ export interface DirectCoding<T> {
 
 /** Field number of the repeated messages in a batch. */
 const MESSAGES = 1;
+/** Field number of the cluster's id in a batch of requests. */
+const CLUSTER_ID = 2;
 
 const sharedWriter = new WireWriter();
 
@@ -59,4 +61,43 @@ export function readRepeated<T>(
     messages.push(message);
   }
   return messages;
+}
+
+/** Writes a batch of untraced requests, and the id of their cluster. */
+export function writeRequests<T>(
+  writer: WireWriter,
+  batch: readonly Numbered<T>[],
+  writeBody: (writer: WireWriter, body: T) => void,
+): void {
+  for (const { id, body } of batch) {
+    writeBody(
+      writer
+        .delimited(MESSAGES)
+        .fork()
+        .number(1, id >>> 0),
+      body,
+    );
+    writer.ldelim();
+  }
+  const clusterId = batch[batch.length - 1]?.clusterId;
+  if (clusterId !== undefined) writer.delimited(CLUSTER_ID).string(clusterId);
+}
+
+/** Reads what `writeRequests` writes. `readBody` receives each body with its field number. */
+export function readRequests<T>(
+  reader: WireReader,
+  readBody: (from: WireReader, field: number) => T | undefined,
+): Numbered<T>[] | undefined {
+  const batch: { id: number; body: T; clusterId: string | undefined; traceparent: undefined }[] = [];
+  for (let next = reader.delimited(MESSAGES); next !== undefined; next = reader.delimited(MESSAGES)) {
+    const id = next.number(1) >>> 0;
+    const field = next.nextField;
+    const from = next.delimited(field);
+    const body = from && readBody(from, field);
+    if (body === undefined || from?.isAtEnd !== true || !next.isAtEnd) return undefined;
+    batch.push({ id, body, clusterId: undefined, traceparent: undefined });
+  }
+  const clusterId = reader.name(CLUSTER_ID);
+  for (const request of batch) request.clusterId = clusterId;
+  return batch;
 }

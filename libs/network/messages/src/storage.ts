@@ -140,7 +140,7 @@ export type StorageRequest =
       readonly kind: 'commit-one-phase';
       readonly afterTs: Timestamp;
       /** The other participants. Absent if there are none, or if the coordinator runs an earlier release. */
-      readonly otherShards?: readonly ShardId[];
+      readonly otherShards?: readonly ShardId[] | undefined;
     } & VoteRequest)
   /**
    * Asks the anchor shard, which stores the decision record, to record an abort unless the attempt is already decided. The response

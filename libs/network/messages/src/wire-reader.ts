@@ -59,6 +59,20 @@ export class WireReader {
     return this.takeTag(field, DELIMITED) ? this.bytes.subarray(this.skipContent(field), this.at) : undefined;
   }
 
+  /** Reads a string; undefined if the field is absent. */
+  text(field: number): string | undefined {
+    return this.takeTag(field, DELIMITED)
+      ? this.bytes.toString(undefined, this.skipContent(field), this.at)
+      : undefined;
+  }
+
+  /** Reads a packed field of unsigned 32-bit integers. */
+  packed(field: number): number[] {
+    const numbers: number[] = [];
+    for (const from = this.delimited(field); from?.isAtEnd === false;) numbers.push(from.varint() >>> 0);
+    return numbers;
+  }
+
   /**
    * Reads a text that many messages repeat, such as the id of a group; undefined if the field is absent. Returns the same string each
    * time, so that no decoder runs and a map need not hash the text again.
