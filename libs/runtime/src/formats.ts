@@ -62,6 +62,7 @@ export const STORE_VERSIONS = [
       'begins-in-current-layout',
       'transaction-aliases',
       'lists',
+      'witnesses',
       'increments-in-transactions',
       'claims',
       'key-deadlines',

@@ -1,4 +1,5 @@
 import type { BarrierResult, Group, NodeId, ProposeResult } from '@synod/groups';
+import type { Lead } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { encodeCommand, type ShardCommand } from '../state/commands';
 import type { ShardResult } from '../state/shard-state-machine';
@@ -72,8 +73,13 @@ export class Leadership {
    * The caller must read the store immediately afterwards, with no `await` in between.
    * @throws {SynodError} `not-leader`, `overloaded`
    */
-  barrier(): Promise<void> {
+  barrier(): Promise<undefined> {
     return this.group === undefined ? Promise.reject(this.notLeader()) : this.group.readBarrier().then(this.confirmed);
+  }
+
+  /** Returns the leadership that a witness must confirm in place of a barrier; undefined if the read needs the barrier. */
+  lead(): Lead | undefined {
+    return this.leading ? this.group?.lead?.() : undefined;
   }
 
   /**
@@ -109,7 +115,7 @@ export class Leadership {
     return new SynodError('not-leader', `${this.name} is led by ${leader}`, hint === undefined ? {} : { hint });
   }
 
-  private readonly confirmed = (result: BarrierResult): void => {
+  private readonly confirmed = (result: BarrierResult): undefined => {
     if (result.kind === 'not-leader') throw this.notLeader(result.leader);
     if (result.kind === 'overloaded') throw this.overloaded();
     this.current();

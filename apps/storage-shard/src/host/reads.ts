@@ -1,5 +1,6 @@
 import {
   isJobRowKey,
+  type Lead,
   packRows,
   SCAN_ROWS_MAX,
   type StorageRequest,
@@ -27,7 +28,7 @@ type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
 /** Steps that one shard takes around the read of a page. They run in this order, and from `begin` on again if `finish` returns false. */
 export interface RangeRead {
   /** Waits until the shard has applied every write that the read must see. */
-  catchUp(): Promise<void>;
+  catchUp(): Promise<unknown>;
   /** Reports whether this replica has led without a break since the read arrived. */
   isLed(): boolean;
   /** Returns the rows. The caller must take its snapshot with no `await` in between. */
@@ -55,9 +56,9 @@ export class ShardReads {
   ) {}
 
   /** Reads the newest value of each key, without asking the oracle. Each key is a separate linearizable read. */
-  async get({ keys, wait }: Request<'get'>): Promise<StorageResponse> {
+  async get({ keys, wait, witnessed }: Request<'get'>): Promise<StorageResponse> {
     const names = keys.map(keyText);
-    await this.catchUp((latched) => names.some((name) => latched.has(name)));
+    const lead = await this.catchUp((latched) => names.some((name) => latched.has(name)), witnessed);
     const horizon = this.newestIntentTs(names);
     if (wait) await this.waitForIntents(names, horizon);
     this.state.dispute?.checkKeys(names);
@@ -67,16 +68,16 @@ export class ShardReads {
       keys,
       (_, index) => this.intentAtOrBelow(names[index] as Key, horizon) !== undefined,
     );
-    return { kind: 'got', values };
+    return { kind: 'got', values, lead };
   }
 
   /**
    * Reads several keys at one timestamp.
    * @throws {SynodError} `not-leader`; `overloaded`; `expired`; `unavailable` if a conflicting transaction stayed undecided for too long
    */
-  async read({ keys, readTs }: Request<'read'>): Promise<StorageResponse> {
+  async read({ keys, readTs, witnessed }: Request<'read'>): Promise<StorageResponse> {
     const names = keys.map(keyText);
-    await this.catchUp((latched) => names.some((key) => latched.has(key)));
+    const lead = await this.catchUp((latched) => names.some((key) => latched.has(key)), witnessed);
     await this.waitForIntents(names, readTs);
     this.state.dispute?.checkKeys(names);
     let bytes = 0;
@@ -97,7 +98,7 @@ export class ShardReads {
       values.push(this.claims.isClaimed(names[values.length] as Key) ? { ...found, claimed: true } : found);
     }
     this.state.dispute?.checkKeys(names);
-    return { kind: 'read', values };
+    return { kind: 'read', values, lead };
   }
 
   /**
@@ -198,10 +199,16 @@ export class ShardReads {
   /**
    * Waits until this replica has applied every write that a read must see, including writes accepted by other leaders.
    * @param overlaps reports whether the read touches any key in the in-flight write batch
+   * @param witnessed whether the client asks a witness
+   * @returns the leadership that the witness must confirm; undefined if a majority has confirmed this leader
    */
-  private catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean): Promise<void> {
+  private catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean, witnessed?: true): Promise<Lead | undefined> {
     const { latch } = this.sequencer;
-    const barrier = (): Promise<void> => this.leadership.barrier();
+    const barrier = (): Promise<Lead | undefined> => {
+      // No witness confirms an error, and the dispute of a deposed leader may be over.
+      const lead = witnessed && this.state.dispute === undefined ? this.leadership.lead() : undefined;
+      return lead === undefined ? this.leadership.barrier() : Promise.resolve(lead);
+    };
     if (latch === undefined || !overlaps(latch.keys)) return barrier();
     this.ports.probes.sometimes('read-met-latch');
     return latch.released.then(barrier);

@@ -210,6 +210,7 @@ export class ShardHost {
       case 'digest':
       case 'expel':
       case 'ping':
+      case 'witness':
       case 'list':
         throw new Error(`the node answers ${request.kind} itself`);
       case 'show-dispute':

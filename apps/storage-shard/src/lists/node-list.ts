@@ -28,7 +28,7 @@ export async function listAtNode(
     if (host !== undefined && (each === shard || host.leads)) reads.set(each, host.rangeRead(start, end, readTs));
   }
   /** Runs a step at every shard. A shard other than the first is left out if it has lost its leader. */
-  const atEach = (step: (read: RangeRead) => Promise<void>): Promise<unknown> =>
+  const atEach = (step: (read: RangeRead) => Promise<unknown>): Promise<unknown> =>
     Promise.all(
       [...reads].map(([each, read]) =>
         step(read).catch((error: unknown) => {

@@ -42,6 +42,8 @@ export class Members {
   readonly others: readonly ReplicaId[];
   /** Whether the configuration is joint. */
   readonly isJoint: boolean;
+  /** Voters of which each forms a quorum with this replica. */
+  readonly partners: readonly ReplicaId[];
   private readonly before: Electorate;
   private readonly after: Electorate;
   private readonly bits = new Map<ReplicaId, Answers>();
@@ -67,6 +69,8 @@ export class Members {
     this.isJoint = Math.min(before.length, after.length) < voterIds.length;
     this.before = this.electorateOf(before);
     this.after = this.electorateOf(after);
+    const own = this.with(NO_ANSWERS, self);
+    this.partners = voterIds.filter((id) => id !== self && this.isQuorum(this.with(own, id)));
   }
 
   has(id: ReplicaId): boolean {

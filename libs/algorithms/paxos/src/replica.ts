@@ -198,6 +198,11 @@ export class Replica {
     return this.membership.configuration;
   }
 
+  /** Voters of which each forms a quorum with this replica, in the present configuration. */
+  get partners(): readonly ReplicaId[] {
+    return this.members.partners;
+  }
+
   /** Last instance that this replica has delivered to the host. */
   get chosenThrough(): Instance {
     return this.learner.chosenThrough;

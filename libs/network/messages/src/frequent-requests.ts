@@ -22,6 +22,7 @@ import type { Mutation, MutationResult } from './mutation';
 import type { NewestValue, StorageRequest, StorageResponse } from './storage';
 import type { WireReader } from './wire-reader';
 import type { WireWriter } from './wire-writer';
+import { readLead, readTestimonies, writeLead, writeTestimony } from './witness';
 
 // Gets, plain puts, the steps of a plain transaction, and their answers. The field numbers come from protos/synod/storage/v1/storage.proto.
 
@@ -38,6 +39,7 @@ const RESOLVED = 7;
 const RESOLVE = 8;
 const GET = 9;
 const MUTATE = 10;
+const WITNESS = 13;
 const WRITTEN: MutationResult = { outcome: 'written', number: 0 };
 
 export const FREQUENT_REQUESTS: DirectCoding<Request> = {
@@ -55,14 +57,14 @@ export const FREQUENT_RESPONSES: DirectCoding<Response> = {
 function isFrequentRequest(body: StorageRequest): boolean {
   if (body.kind === 'mutate') return body.mutations.every(isPlainPut);
   if (body.kind === 'prepare' || body.kind === 'commit-one-phase') return isPlain(body);
-  return body.kind === 'get' || body.kind === 'read' || body.kind === 'resolve';
+  return body.kind === 'get' || body.kind === 'read' || body.kind === 'resolve' || body.kind === 'witness';
 }
 
 function isFrequentResponse(body: Response['body']): boolean {
   if (body.kind === 'mutated') return body.results.every(isPlainResult);
   if (body.kind === 'record') return body.record.state !== 'none';
   if (body.kind === 'read') return body.values.every(({ claimed }) => claimed === undefined);
-  return body.kind === 'got' || body.kind === 'prepared' || body.kind === 'resolved';
+  return body.kind === 'got' || body.kind === 'prepared' || body.kind === 'resolved' || body.kind === 'testimonies';
 }
 
 function isPlainPut(mutation: Mutation): boolean {
@@ -77,7 +79,11 @@ function writeRequest(writer: WireWriter, body: StorageRequest): void {
   if (body.kind === 'get') {
     writer.delimited(GET).fork().number(1, body.shard);
     for (const key of body.keys) writer.delimited(2).bytes(key);
-    writer.number(3, Number(body.wait)).ldelim();
+    writer.number(3, Number(body.wait));
+    if (body.witnessed) writer.number(4, 1);
+    writer.ldelim();
+  } else if (body.kind === 'witness') {
+    writer.delimited(WITNESS).fork().packed(2, body.shards).ldelim();
   } else if (body.kind === 'mutate') {
     writer.delimited(MUTATE).fork().number(1, body.shard).bigint(2, body.session).number(3, body.sequence);
     for (const { key, value } of body.mutations as readonly { key: Buffer; value: Buffer }[])
@@ -86,7 +92,9 @@ function writeRequest(writer: WireWriter, body: StorageRequest): void {
   } else if (body.kind === 'read') {
     writer.delimited(READ).fork().number(1, body.shard);
     for (const key of body.keys) writer.delimited(2).bytes(key);
-    writer.bigint(3, body.readTs).ldelim();
+    writer.bigint(3, body.readTs);
+    if (body.witnessed) writer.number(4, 1);
+    writer.ldelim();
   } else if (body.kind === 'resolve') {
     writeHandle(writer.delimited(RESOLVE).fork().number(1, body.shard), 2, body.txn);
     writeDecision(writer, 3, body.outcome);
@@ -98,11 +106,7 @@ function writeVote(writer: WireWriter, vote: Vote): void {
   writer.delimited(vote.kind === 'prepare' ? PREPARE : COMMIT).fork();
   writeWork(writer.number(1, vote.shard), 2, vote);
   writer.number(6, Number(vote.alone));
-  if (vote.kind === 'commit-one-phase') {
-    writer.bigint(7, vote.afterTs).delimited(8).fork();
-    for (const shard of vote.otherShards ?? []) writer.uint32(shard);
-    writer.ldelim();
-  }
+  if (vote.kind === 'commit-one-phase') writer.bigint(7, vote.afterTs).packed(8, vote.otherShards ?? []);
   writer.ldelim();
 }
 
@@ -110,11 +114,13 @@ function readRequest(from: WireReader, field: number): StorageRequest | undefine
   const shard = from.number(1) >>> 0;
   switch (field) {
     case GET:
-      return { kind: 'get', shard, keys: readKeys(from), wait: from.number(3) !== 0 };
+      return { kind: 'get', shard, keys: readKeys(from), wait: from.number(3) !== 0, witnessed: readWitnessed(from) };
+    case WITNESS:
+      return { kind: 'witness', shard: 0, shards: from.packed(2) };
     case MUTATE:
       return readMutate(from, shard);
     case READ:
-      return { kind: 'read', shard, keys: readKeys(from), readTs: from.bigint(3) };
+      return { kind: 'read', shard, keys: readKeys(from), readTs: from.bigint(3), witnessed: readWitnessed(from) };
     case PREPARE:
     case COMMIT:
       return readVote(from, field, shard);
@@ -126,6 +132,10 @@ function readRequest(from: WireReader, field: number): StorageRequest | undefine
     default:
       return undefined;
   }
+}
+
+function readWitnessed(from: WireReader): true | undefined {
+  return from.number(4) !== 0 || undefined;
 }
 
 function readKeys(from: WireReader): Buffer[] {
@@ -165,6 +175,13 @@ function writeResponse(writer: WireWriter, { id, body }: Response): void {
   if (body.kind === 'got' || body.kind === 'read') {
     writer.delimited(body.kind === 'got' ? GET : READ).fork();
     writeMessages(writer, body.values, writeValue);
+    if (body.lead !== undefined) {
+      writeLead(writer.delimited(2).fork(), body.lead);
+      writer.ldelim();
+    }
+    writer.ldelim();
+  } else if (body.kind === 'testimonies') {
+    writeMessages(writer.delimited(WITNESS).fork(), body.testimonies, writeTestimony);
     writer.ldelim();
   } else if (body.kind === 'mutated') {
     writer.delimited(MUTATE).fork().bigint(1, body.firstTs);
@@ -194,13 +211,19 @@ function readBody(from: WireReader, field: number): StorageResponse | undefined 
   switch (field) {
     case GET: {
       const values = readMessages(from, readValue);
-      return values && { kind: 'got', values };
+      const leads = readRepeated(from, 2, readLead);
+      return values && leads && { kind: 'got', values, lead: leads.at(-1) };
+    }
+    case WITNESS: {
+      const testimonies = readTestimonies(from);
+      return testimonies && { kind: 'testimonies', testimonies };
     }
     case MUTATE:
       return readMutated(from);
     case READ: {
       const values = readMessages(from, readUnlocked);
-      return values && { kind: 'read', values };
+      const leads = readRepeated(from, 2, readLead);
+      return values && leads && { kind: 'read', values, lead: leads.at(-1) };
     }
     case PREPARE:
       return { kind: 'prepared', prepTs: from.bigint(1) };

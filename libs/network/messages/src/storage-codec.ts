@@ -9,6 +9,7 @@ import { listedFromWire, listedToWire, listFromWire, listToWire } from './list';
 import { withDirectCoding } from './direct-codec';
 import { FREQUENT_REQUESTS, FREQUENT_RESPONSES } from './frequent-requests';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
+import { leadFromWire, leadToWire, testimonyFromWire } from './witness';
 import { wireInt64 } from './wire-int64';
 import type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
 import {
@@ -63,7 +64,9 @@ export function generatedStorageProtocol(): StorageProtocol {
 function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Request {
   switch (body.kind) {
     case 'get':
-      return { id, get: { shard: body.shard, keys: [...body.keys], wait: body.wait } };
+      return { id, get: { shard: body.shard, keys: [...body.keys], wait: body.wait, ...witnessedOf(body) } };
+    case 'witness':
+      return { id, witness: { shards: [...body.shards] } };
     case 'get-recent':
       return { id, getRecent: { shard: body.shard, keys: [...body.keys], maxAgeUs: body.maxAgeUs } };
     case 'read-index':
@@ -105,7 +108,10 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
       };
     }
     case 'read':
-      return { id, read: { shard: body.shard, keys: [...body.keys], readTs: wireInt64(body.readTs) } };
+      return {
+        id,
+        read: { shard: body.shard, keys: [...body.keys], readTs: wireInt64(body.readTs), ...witnessedOf(body) },
+      };
     case 'scan': {
       const { shard, start, end, limit, readTs, packed = false } = body;
       return { id, scan: { shard, start, end, limit, readTs: readTs.toString(), packed } };
@@ -145,9 +151,11 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
 function requestFromWire(message: storageV1.Request__Output): StorageRequest {
   switch (message.body) {
     case 'get': {
-      const { shard, keys, wait } = required(message.get, 'get');
-      return { kind: 'get', shard, keys, wait };
+      const get = required(message.get, 'get');
+      return { kind: 'get', shard: get.shard, keys: get.keys, wait: get.wait, ...witnessedOf(get) };
     }
+    case 'witness':
+      return { kind: 'witness', shard: 0, shards: required(message.witness, 'witness').shards };
     case 'getRecent': {
       const { shard, keys, maxAgeUs } = required(message.getRecent, 'get_recent');
       return { kind: 'get-recent', shard, keys, maxAgeUs: Number(maxAgeUs) };
@@ -197,8 +205,8 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
       };
     }
     case 'read': {
-      const { shard, keys, readTs } = required(message.read, 'read');
-      return { kind: 'read', shard, keys, readTs: BigInt(readTs) };
+      const read = required(message.read, 'read');
+      return { kind: 'read', shard: read.shard, keys: read.keys, readTs: BigInt(read.readTs), ...witnessedOf(read) };
     }
     case 'scan': {
       const { shard, start, end, limit, readTs, packed } = required(message.scan, 'scan');
@@ -248,6 +256,10 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
   }
 }
 
+function witnessedOf({ witnessed }: { readonly witnessed?: boolean | undefined }): { witnessed?: true } {
+  return witnessed === true ? { witnessed } : {};
+}
+
 type Work = Omit<Extract<StorageRequest, { kind: 'prepare' }>, 'kind'>;
 
 function workToWire(work: Work): storageV1.PrepareRequest {
@@ -261,7 +273,9 @@ function workFromWire(work: storageV1.PrepareRequest__Output): Work {
 function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>): storageV1.Response {
   switch (body.kind) {
     case 'got':
-      return { id, got: { values: body.values.map(valueToWire) } };
+      return { id, got: { values: body.values.map(valueToWire), ...leadToWire(body.lead) } };
+    case 'testimonies':
+      return { id, testimonies: { testimonies: [...body.testimonies] } };
     case 'got-recent':
       return { id, gotRecent: { values: body.values.map(valueToWire), ageUs: body.ageUs } };
     case 'read-index':
@@ -301,6 +315,7 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
       return {
         id,
         read: {
+          ...leadToWire(body.lead),
           values: body.values.map((found) =>
             found.claimed ? { ...valueToWire(found), claimed: true } : valueToWire(found),
           ),
@@ -337,8 +352,14 @@ function responseFromWire(message: storageV1.Response__Output): Numbered<Storage
 
 function responseBodyFromWire(message: storageV1.Response__Output): StorageResponse {
   switch (message.body) {
-    case 'got':
-      return { kind: 'got', values: required(message.got, 'got').values.map(newestFromWire) };
+    case 'got': {
+      const got = required(message.got, 'got');
+      return { kind: 'got', values: got.values.map(newestFromWire), ...leadFromWire(got) };
+    }
+    case 'testimonies': {
+      const { testimonies } = required(message.testimonies, 'testimonies');
+      return { kind: 'testimonies', testimonies: testimonies.map(testimonyFromWire) };
+    }
     case 'gotRecent': {
       const { values, ageUs } = required(message.gotRecent, 'got_recent');
       return { kind: 'got-recent', values: values.map(newestFromWire), ageUs: Number(ageUs) };
@@ -376,8 +397,10 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
       const { firstTs, results } = required(message.mutated, 'mutated');
       return { kind: 'mutated', firstTs: BigInt(firstTs), results: results.map(resultFromWire) };
     }
-    case 'read':
-      return { kind: 'read', values: required(message.read, 'read').values.map(valueFromWire) };
+    case 'read': {
+      const read = required(message.read, 'read');
+      return { kind: 'read', values: read.values.map(valueFromWire), ...leadFromWire(read) };
+    }
     case 'scan': {
       const { rows, more } = required(message.scan, 'scan');
       return { kind: 'scan', rows: rows.map(rowFromWire), more };

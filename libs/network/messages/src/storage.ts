@@ -5,6 +5,7 @@ import type { DisputePage, Ruling, StoredRows } from './dispute';
 import type { ListRequest, ListResult } from './list';
 import type { BatchResult, MutationBatch } from './mutation';
 import type { Footprint } from './transaction';
+import type { Lead, Testimony } from './witness';
 
 /** Request for a shard's vote on a transaction attempt. A repeated request has no further effect. */
 interface VoteRequest extends Footprint {
@@ -15,6 +16,14 @@ interface VoteRequest extends Footprint {
    * transactions.
    */
   readonly alone: boolean;
+}
+
+/** Read of some keys of a shard. */
+interface KeysRequest {
+  readonly shard: ShardId;
+  readonly keys: readonly Buffer[];
+  /** True if the client asks a witness. The leader may then answer with its `lead`, instead of asking its followers. */
+  readonly witnessed?: true | undefined;
 }
 
 /**
@@ -56,12 +65,14 @@ export interface FloorReport {
 }
 
 /**
- * Request to a shard. Any node answers `get-recent`, `digest`, `ping` and `identify`. All other requests need the shard's leader, and other
+ * Request to a shard. Any node answers `get-recent`, `digest`, `ping`, `witness` and `identify`. All other requests need the shard's leader, and other
  * nodes answer them with `not-leader`.
  */
 export type StorageRequest =
   /** Reads the newest value of each key. With `wait`, the shard first waits for transactions that have locked the keys. */
-  | { readonly kind: 'get'; readonly shard: ShardId; readonly keys: readonly Buffer[]; readonly wait: boolean }
+  | ({ readonly kind: 'get'; readonly wait: boolean } & KeysRequest)
+  /** Asks a node for the ballots that its replicas of `shards` have promised. The `shard` field is ignored. */
+  | { readonly kind: 'witness'; readonly shard: ShardId; readonly shards: readonly ShardId[] }
   /** Reads keys at any replica whose state is at most `maxAgeUs` old. */
   | {
       readonly kind: 'get-recent';
@@ -98,7 +109,7 @@ export type StorageRequest =
   /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
   | ({ readonly kind: 'mutate'; readonly shard: ShardId; readonly wait: boolean } & MutationBatch)
   /** Reads the values of the keys at the timestamp `readTs`. The shard first waits for transactions that may still change these values. */
-  | { readonly kind: 'read'; readonly shard: ShardId; readonly keys: readonly Buffer[]; readonly readTs: Timestamp }
+  | ({ readonly kind: 'read'; readonly readTs: Timestamp } & KeysRequest)
   /** Reads the keys in `[start, end)` that exist at the timestamp `readTs`, in byte order. Returns at most `limit` rows and about 1 MiB. */
   | {
       readonly kind: 'scan';
@@ -167,7 +178,8 @@ export type NewestValue =
 
 export type StorageResponse =
   /** Values returned by a `get`, in request order. The list may be cut short if the values are large. */
-  | { readonly kind: 'got'; readonly values: readonly NewestValue[] }
+  | { readonly kind: 'got'; readonly values: readonly NewestValue[]; readonly lead?: Lead | undefined }
+  | { readonly kind: 'testimonies'; readonly testimonies: readonly Testimony[] }
   /** Answer to a `get-recent` request. The values were at most `ageUs` out of date when the request arrived. */
   | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }
   | { readonly kind: 'read-index'; readonly instance: number }
@@ -188,6 +200,7 @@ export type StorageResponse =
    */
   | {
       readonly kind: 'read';
+      readonly lead?: Lead | undefined;
       readonly values: readonly {
         readonly value: Buffer | undefined;
         readonly version: Timestamp;

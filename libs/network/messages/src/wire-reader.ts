@@ -133,9 +133,10 @@ export class WireReader {
     for (let value = 0, factor = 1; !this.isAtEnd && factor < 2 ** 64; factor *= 0x80) {
       const byte = this.bytes[this.at++] ?? 0;
       value += (byte & 0x7f) * factor;
-      if (byte < 0x80) return value;
+      if (byte < 0x80 && value <= Number.MAX_SAFE_INTEGER) return value;
+      if (byte < 0x80) break;
     }
-    throw new RangeError(`an integer has no end at byte ${this.at}`);
+    throw new RangeError(`an integer is cut off or too large at byte ${this.at}`);
   }
 }
 

@@ -61,6 +61,13 @@ export class WireWriter {
     return this.uint32(field * 8 + DELIMITED);
   }
 
+  /** Writes a packed field of unsigned 32-bit integers, including its tag. */
+  packed(field: number, values: readonly number[]): this {
+    this.delimited(field).fork();
+    for (const value of values) this.uint32(value);
+    return this.ldelim();
+  }
+
   bool(value: boolean): this {
     return this.varint(value ? 1 : 0, 0);
   }

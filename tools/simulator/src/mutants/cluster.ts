@@ -7,10 +7,20 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     breaks:
       'A read is served only after a majority has confirmed the leader, in a round that began after the read arrived.',
     file: 'apps/storage-shard/src/host/reads.ts',
-    find: '=> this.leadership.barrier();',
-    replace: '=> Promise.resolve();',
+    find: '? this.leadership.barrier() :',
+    replace: '? Promise.resolve(undefined) :',
     killedBy: HISTORIES,
     seed: 2,
+  },
+  {
+    name: 'read-ignores-its-witness',
+    area: 'cluster',
+    breaks: 'A client uses the answer of an unconfirmed leader only if a witness has promised no higher ballot.',
+    file: 'libs/cluster/routing/src/routing/witnessed-reads.ts',
+    find: 'testimony !== undefined && confirms(testimony, lead) ?',
+    replace: 'true ?',
+    killedBy: HISTORIES,
+    seed: 1,
   },
   {
     name: 'skip-read-validation',

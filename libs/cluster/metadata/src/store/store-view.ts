@@ -36,6 +36,8 @@ export class StoreView {
   private readonly mirror: RangeMirror;
   private readonly decoded = new WeakMap<CoordinationEntry, unknown>();
   private readonly settingsKey = settingsKey();
+  /** Settings as of the latest change. Most requests ask for a feature. */
+  private current: StoreSettings | undefined;
   private versionRead: Promise<number> | undefined;
 
   constructor(
@@ -47,6 +49,7 @@ export class StoreView {
     },
   ) {
     this.mirror = new RangeMirror(ports, prefixRange(storePrefix()));
+    this.mirror.onChange(() => (this.current = undefined));
   }
 
   /** Whether the records have been read at least once. */
@@ -55,7 +58,7 @@ export class StoreView {
   }
 
   get settings(): StoreSettings {
-    return this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? DEFAULT_SETTINGS;
+    return (this.current ??= this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? DEFAULT_SETTINGS);
   }
 
   /** Reports whether the cluster's store version allows a feature. False until the records have been read; once true, it stays true. */

@@ -31,16 +31,27 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
 
   /** Sends a request and returns the answer. Throws the errors of `Failover.run`. */
   ask(target: Target, request: Req, call: Call, rules: FailoverRules): Promise<Exclude<Res, ErrorResponse>> {
-    return this.failover.run(target, call, rules, async (address, timeoutUs) => {
-      const stream = this.stream(address);
-      try {
-        return await stream.request(request, { timeoutUs, signal: call.signal, clusterId: this.clusterId?.() });
-      } finally {
-        if (stream.isOpen) this.failover.markUp(address);
-        else this.failover.markDown(address);
-        if (stream.inflight === 0 && this.retired.delete(stream)) stream.close();
-      }
-    });
+    return this.failover.run(target, call, rules, (address, timeoutUs) =>
+      this.askAt(address, request, timeoutUs, call.signal),
+    );
+  }
+
+  /** Sends a request to one node, once. Throws the errors of `RequestStream.request`. */
+  async askAt(
+    address: string,
+    request: Req,
+    timeoutUs: number,
+    signal?: AbortSignal,
+  ): Promise<Exclude<Res, ErrorResponse>> {
+    this.closed.throwIfAborted();
+    const stream = this.stream(address);
+    try {
+      return await stream.request(request, { timeoutUs, signal, clusterId: this.clusterId?.() });
+    } finally {
+      if (stream.isOpen) this.failover.markUp(address);
+      else this.failover.markDown(address);
+      if (stream.inflight === 0 && this.retired.delete(stream)) stream.close();
+    }
   }
 
   /** Closes all connections. Writes in progress fail with `outcome-unknown`, and reads with `unavailable`. */

@@ -24,6 +24,8 @@ export class Routing {
   private readonly view: PlacementView;
   private readonly shards = new Map<ShardId, Target>();
   private readonly lastAddresses = new Map<string, string>();
+  /** Addresses of each shard's voters. Cached until the metadata changes, because reads look for their witnesses here. */
+  private readonly voters = new Map<ShardId, readonly string[]>();
   private readonly bootstrap: Promise<ClusterRecord>;
   /** Ids of the running storage nodes with a full disk. Cached, because every write checks this list. */
   private fullNodes: readonly string[] | undefined;
@@ -39,6 +41,7 @@ export class Routing {
     this.directory.onChange(() => (this.fullNodes = undefined));
     this.view = new PlacementView(ports);
     this.store = new StoreView(ports);
+    for (const source of [this.directory, this.view, this.store]) source.onChange(() => this.voters.clear());
     this.bootstrap = this.learnCluster();
     // Callers of `ready` receive the error from the same promise. This handler only prevents an unhandled rejection.
     this.bootstrap.catch(() => undefined);
@@ -176,7 +179,13 @@ export class Routing {
   }
 
   /** Returns the last known address of each voter of a shard. The reported leader comes first. */
-  private addressesOf(shard: ShardId): string[] {
+  private addressesOf(shard: ShardId): readonly string[] {
+    let addresses = this.voters.get(shard);
+    if (addresses === undefined) this.voters.set(shard, (addresses = this.findAddresses(shard)));
+    return addresses;
+  }
+
+  private findAddresses(shard: ShardId): string[] {
     const report = this.reportOf(shard);
     if (report === undefined) return [];
     const voters = report.members.filter(({ learner }) => !learner).map(({ nodeId }) => nodeId);

@@ -14,6 +14,7 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from './routing';
 import { FailoverClient } from './failover-client';
+import { WitnessedReads } from './witnessed-reads';
 
 export type StorageAnswer = Exclude<StorageResponse, ErrorResponse>;
 
@@ -30,10 +31,13 @@ const DEFAULT_TIMEOUT_US = 5_000_000;
 const TRY_TIMEOUT_US = 2_000_000;
 /** Time added to a write's timeout for each byte. Large writes take longer on a slow disk, and an early retry would only add load. */
 const TRY_US_PER_BYTE = 10;
+/** Time limit for the answer of a witness. After this time, the leader must ask its followers. */
+const WITNESS_TIMEOUT_US = 100_000;
 
 /** Sends requests to the leaders of shards. */
 export class ShardRouter {
   private readonly failover: FailoverClient<StorageRequest, StorageResponse>;
+  private readonly witnessed: WitnessedReads;
 
   constructor(
     private readonly ports: ClientPorts,
@@ -44,6 +48,11 @@ export class ShardRouter {
       storageProtocol(),
       () => routing.cluster?.clusterId,
     );
+    this.witnessed = new WitnessedReads(
+      routing,
+      (address, request) => this.failover.askAt(address, request, WITNESS_TIMEOUT_US),
+      ports.tracer,
+    );
   }
 
   /**
@@ -51,15 +60,19 @@ export class ShardRouter {
    * @throws {SynodError} `outcome-unknown` if a write may have taken effect; `unavailable` or `overloaded` if no leader answered in time;
    * otherwise the error that the leader returned
    */
-  async request(shard: ShardId, request: StorageRequest, options: ShardRequestOptions = {}): Promise<StorageAnswer> {
-    const { routing, ports } = this;
+  request(shard: ShardId, request: StorageRequest, options: ShardRequestOptions = {}): Promise<StorageAnswer> {
+    const { routing, ports, failover } = this;
     const target =
       request.kind === 'get-recent' ? routing.anyReplica(shard, ports.random.below(1 << 16)) : routing.shard(shard);
-    return this.failover.ask(target, request, this.callOf(options), {
+    const call = this.callOf(options);
+    const rules = {
       effect: onlyReads(request) ? 'read' : 'idempotent',
       tryTimeoutUs: TRY_TIMEOUT_US + TRY_US_PER_BYTE * writtenBytes(request),
       delivery: options.delivery,
-    });
+    } as const;
+    if ((request.kind === 'get' || request.kind === 'read') && routing.store.supports('witnesses'))
+      return this.witnessed.read(request, (read) => failover.ask(target, read, call, rules));
+    return failover.ask(target, request, call, rules);
   }
 
   /** Waits until the shards of the cluster are known. Unlike `Routing.ready`, the wait ends with its call and with `close`. */
@@ -119,6 +132,7 @@ function onlyReads(request: StorageRequest): boolean {
     case 'digest':
     case 'show-dispute':
     case 'ping':
+    case 'witness':
     case 'get':
     case 'get-recent':
     case 'read-index':
