@@ -71,10 +71,13 @@ export class Leadership {
   /**
    * Waits for a read barrier: confirms that this replica is still the leader, and waits until all previously chosen commands are applied.
    * The caller must read the store immediately afterwards, with no `await` in between.
+   * @param scope `local` if no follower waits to catch up with the read
    * @throws {SynodError} `not-leader`, `overloaded`
    */
-  barrier(): Promise<undefined> {
-    return this.group === undefined ? Promise.reject(this.notLeader()) : this.group.readBarrier().then(this.confirmed);
+  barrier(scope?: 'local'): Promise<undefined> {
+    return this.group === undefined
+      ? Promise.reject(this.notLeader())
+      : this.group.readBarrier(scope).then(this.confirmed);
   }
 
   /** Returns the leadership that a witness must confirm in place of a barrier; undefined if the read needs the barrier. */

@@ -207,7 +207,7 @@ export class ShardReads {
     const barrier = (): Promise<Lead | undefined> => {
       // No witness confirms an error, and the dispute of a deposed leader may be over.
       const lead = witnessed && this.state.dispute === undefined ? this.leadership.lead() : undefined;
-      return lead === undefined ? this.leadership.barrier() : Promise.resolve(lead);
+      return lead === undefined ? this.leadership.barrier('local') : Promise.resolve(lead);
     };
     if (latch === undefined || !overlaps(latch.keys)) return barrier();
     this.ports.probes.sometimes('read-met-latch');

@@ -307,7 +307,7 @@ export class Leadership {
     if (this.proposals.size > 0) return true;
     if (messaging === 'eager' || this.announcedThrough < this.urgentThrough) return false;
     // A follower's read waits for that follower to catch up.
-    return !this.reads.inFlight && !this.awaitsProgress;
+    return !(this.reads.inFlight && this.reads.servesFollowers) && !this.awaitsProgress;
   }
 
   /** Whether a leadership transfer, a queued removal of a voter or the end of a joint configuration may wait for followers to catch up. */

@@ -38,7 +38,7 @@ export interface LeaseTerms {
 /**
  * Trade-off between low latency and few messages (decision 0034).
  * - `eager`: the leader announces chosen values at once, and asks all members to confirm a read.
- * - `thrifty`: the leader delays announcements until its next accept, read or tick, and asks only a majority to confirm a read. An
+ * - `thrifty`: the leader delays announcements until its next accept, follower's read or tick, and asks only a majority to confirm a read. An
  * announcement or a read can then take one tick longer.
  */
 export type Messaging = 'eager' | 'thrifty';

@@ -43,7 +43,9 @@ export class ReadIndex {
   /** Last completed read-index round, used to find the members that answer fastest. Undefined if a tick occurred during that round. */
   private lastConfirmed: Round | undefined;
   /** Member that the host wants a thrifty round to ask first. */
-  preferred: ReplicaId | undefined;
+  private preferred: ReplicaId | undefined;
+  /** Whether a follower may wait to catch up with a read that is in progress. */
+  servesFollowers = true;
   /** Member that completed the latest round; undefined unless that round asked all members. */
   winner: ReplicaId | undefined;
 
@@ -62,6 +64,12 @@ export class ReadIndex {
     return this.round !== undefined;
   }
 
+  /** Notes the wishes of a new read. */
+  arrived({ prefer, local }: { readonly prefer?: ReplicaId | undefined; readonly local?: boolean }): void {
+    this.preferred = prefer;
+    if (local !== true) this.servesFollowers = true;
+  }
+
   /**
    * Answers the waiting reads if the leader has a valid lease. Otherwise, the reads wait until a majority confirms the leader.
    * @param leaseAtUs current time; absent if the leader must not use a lease now
@@ -69,6 +77,7 @@ export class ReadIndex {
   serveReads(chosenThrough: Instance, leaseAtUs?: number): void {
     const renews = this.serveByLease(chosenThrough, leaseAtUs);
     if (!this.requests.hasReads) {
+      if (this.round === undefined && !renews) this.servesFollowers = false;
       if (renews && this.round === undefined) this.beginRound(chosenThrough, leaseAtUs);
       return;
     }

@@ -137,11 +137,12 @@ export class Replica {
       case 'read':
         if (this.current.kind === 'follower') this.outbox.settle({ token: input.token, outcome: 'not-leader' });
         else this.requests.read(input.token);
-        if (this.current.kind === 'leading') this.current.reads.preferred = input.prefer;
+        if (this.current.kind === 'leading') this.current.reads.arrived(input);
         break;
       case 'quorum-read':
         if (this.current.kind === 'follower') this.outbox.settle({ token: input.token, outcome: 'not-leader' });
         else this.requests.readByQuorum(input.token);
+        if (this.current.kind === 'leading') this.current.reads.servesFollowers = true;
         break;
       case 'transfer':
         this.transfer(input.token, input.to);

@@ -153,8 +153,11 @@ export interface Group<R> {
    * @param callers span of each command's caller; by default the active span
    */
   proposeAll(commands: readonly Uint8Array[], callers?: readonly Traced[]): Promise<ProposeResult<readonly R[]>>;
-  /** Waits until the local store is up to date for a linearizable read. Never rejects. */
-  readBarrier(): Promise<BarrierResult>;
+  /**
+   * Waits until the local store is up to date for a linearizable read. Never rejects.
+   * @param scope `local` if no follower waits to catch up with the read. A thrifty leader then announces nothing.
+   */
+  readBarrier(scope?: 'local'): Promise<BarrierResult>;
   /**
    * Returns the ballot under which this replica leads, for a reader that confirms the leader itself. The local store is then up to date for
    * a linearizable read if one of `witnesses`, asked after the read began, has promised no higher ballot.

@@ -59,6 +59,8 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   private inputs: Input[] = [];
   private batch: OpenBatch<R> = { commands: [], proposers: [], bytes: 0 };
   private readers: Resolve<BarrierResult>[] = [];
+  /** Whether all of `readers` are local. */
+  private readsAreLocal = true;
   private waitingBytes = 0;
   private nextToken = 1;
   private readonly proposals = new Map<number, OpenBatch<R>>();
@@ -222,8 +224,9 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     return result;
   }
 
-  readBarrier(): Promise<BarrierResult> {
+  readBarrier(scope?: 'local'): Promise<BarrierResult> {
     if (this.stopped || this.replica.role === 'follower') return Promise.resolve(this.notLeader());
+    if (scope !== 'local') this.readsAreLocal = false;
     this.wake();
     const result = new Promise<BarrierResult>((resolve) => this.readers.push(resolve));
     this.spans?.awaitsBarrier(this.bootstrap.group, result);
@@ -288,8 +291,9 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     if (this.readers.length > 0) {
       this.reads.set(this.nextToken, this.readers);
       const prefer = this.quickestPeer.replicaIn(this.configuration);
-      this.inputs.push({ kind: 'read', token: this.nextToken++, prefer });
+      this.inputs.push({ kind: 'read', token: this.nextToken++, prefer, local: this.readsAreLocal });
       this.readers = [];
+      this.readsAreLocal = true;
     }
     // Read the clock after all inputs of the turn have arrived and before the replica processes any of them. An earlier or later time would
     // make leases start too early or too late.

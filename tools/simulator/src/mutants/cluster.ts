@@ -7,7 +7,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     breaks:
       'A read is served only after a majority has confirmed the leader, in a round that began after the read arrived.',
     file: 'apps/storage-shard/src/host/reads.ts',
-    find: '? this.leadership.barrier() :',
+    find: "? this.leadership.barrier('local') :",
     replace: '? Promise.resolve(undefined) :',
     killedBy: HISTORIES,
     seed: 2,
