@@ -84,7 +84,9 @@ export class ConsensusNode {
       strict,
     });
     const { membership } = this;
-    this.links = new LeaderLinks({ ...ports, transport: peerTransport }, membership.addresses);
+    this.links = new LeaderLinks({ ...ports, transport: peerTransport }, membership.addresses, (member) =>
+      replicas.versionOf(member),
+    );
     const tokens = options.tokens?.(clusterId);
     this.host = new CoordinationHost({
       ...options,

@@ -18,6 +18,11 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Role that the server's certificate must name. Only for unary methods that nodes of several roles serve. */
   readonly serverRole?: NodeRole;
+  /**
+   * Whether a stream takes the built-in HTTP/2 engine, which costs less for each message. The stream then shares no connection with other
+   * calls, so their answers say nothing about it.
+   */
+  readonly frequent?: boolean;
 }
 
 /** Client callbacks for a stream's message and end events. */

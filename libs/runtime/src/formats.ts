@@ -29,7 +29,7 @@ export const FORMATS = {
   backup: 2,
   /** File `_manifest.json` of a job's output in S3. */
   jobOutput: 1,
-  /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. 3: joint configurations. */
+  /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. 3: joint configurations, forwarded batches. */
   consensusPeers: 3,
   /** Session between a MapReduce master and a worker. Both sides must have the same number. */
   workerSession: 2,

@@ -35,6 +35,11 @@ export class LeaderOperations {
         if (proposed.kind !== 'applied') throw failure(proposed);
         return { kind: 'applied', result: proposed.result[0] as ApplyResult };
       }
+      case 'propose-all': {
+        const proposed = await this.propose(request.commands);
+        if (proposed.kind !== 'applied') throw failure(proposed);
+        return { kind: 'applied-all', results: proposed.result };
+      }
       case 'barrier':
         return { kind: 'barrier', applied: await this.confirmLeadership() };
       case 'keep-alive':

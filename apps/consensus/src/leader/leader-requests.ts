@@ -14,6 +14,8 @@ import type { ApplyResult } from '../state/results';
 export type LeaderRequest =
   /** Appends an encoded command to the log. */
   | { readonly kind: 'propose'; readonly command: Buffer }
+  /** Appends several commands to the log: all of them, or none. */
+  | { readonly kind: 'propose-all'; readonly commands: readonly Buffer[] }
   /** Request for the leader's log position. Once a member has applied the log up to that position, it can serve a linearizable read. */
   | { readonly kind: 'barrier' }
   | { readonly kind: 'keep-alive'; readonly lease: LeaseId }
@@ -24,6 +26,7 @@ export type LeaderRequest =
 
 export type LeaderResponse =
   | { readonly kind: 'applied'; readonly result: ApplyResult }
+  | { readonly kind: 'applied-all'; readonly results: readonly ApplyResult[] }
   | { readonly kind: 'barrier'; readonly applied: Instance }
   /** Result of a membership change. If the leader rejected the change, `refusal` names the error, and the members are unchanged. */
   | {
@@ -66,6 +69,8 @@ function requestToWire({ id, body }: Numbered<LeaderRequest>): consensusV1.Leade
   switch (body.kind) {
     case 'propose':
       return { id, propose: { command: body.command } };
+    case 'propose-all':
+      return { id, proposeAll: { commands: [...body.commands] } };
     case 'barrier':
       return { id, barrier: {} };
     case 'keep-alive':
@@ -89,6 +94,8 @@ function requestBodyFromWire(message: consensusV1.LeaderRequest__Output): Leader
   switch (message.body) {
     case 'propose':
       return { kind: 'propose', command: required(message.propose, 'propose').command };
+    case 'proposeAll':
+      return { kind: 'propose-all', commands: required(message.proposeAll, 'propose_all').commands };
     case 'barrier':
       return { kind: 'barrier' };
     case 'keepAlive':
@@ -115,6 +122,8 @@ function responseToWire({ id, body }: Numbered<LeaderResponse | ErrorResponse>):
   switch (body.kind) {
     case 'applied':
       return { id, applied: { result: encodeResult(body.result) } };
+    case 'applied-all':
+      return { id, appliedAll: { results: body.results.map((result) => encodeResult(result)) } };
     case 'barrier':
       return { id, barrierPassed: { applied: body.applied } };
     case 'members-changed': {
@@ -148,6 +157,11 @@ function responseBodyFromWire(message: consensusV1.LeaderResponse__Output): Lead
   switch (message.body) {
     case 'applied':
       return { kind: 'applied', result: decodeResult(required(message.applied, 'applied').result) };
+    case 'appliedAll':
+      return {
+        kind: 'applied-all',
+        results: required(message.appliedAll, 'applied_all').results.map((bytes) => decodeResult(bytes)),
+      };
     case 'barrierPassed':
       return { kind: 'barrier', applied: Number(required(message.barrierPassed, 'barrier_passed').applied) };
     case 'membersChanged': {

@@ -4,6 +4,7 @@ import { failure } from '../leader/failure';
 import type { LeaderOperations } from '../leader/leader-operations';
 import { isDisplaced, LinkBroken, type LeaderLink } from './leader-link';
 import type { LeaderRequest, LeaderResponse } from '../leader/leader-requests';
+import { decodeCommand } from '../state/command-codec';
 import { EtcdError } from '../state/errors';
 import type { ApplyResult } from '../state/results';
 
@@ -25,6 +26,7 @@ type ResponseTo<R extends LeaderRequest> = Extract<
   {
     readonly kind: {
       propose: 'applied';
+      'propose-all': 'applied-all';
       barrier: 'barrier';
       'keep-alive': 'kept-alive';
       'time-to-live': 'lease-state';
@@ -45,6 +47,9 @@ interface Gathered extends Traced {
   readonly command: Buffer;
   readonly waiter: Waiter;
 }
+
+/** Error of a batch that was not proposed, because a member of an earlier release has become the leader. */
+class TakesNoBatches extends Error {}
 
 /**
  * Sends requests to the current leader, which may be this member itself. Repeats a failed request only if the request had no effect or is
@@ -137,12 +142,45 @@ export class LeaderAccess {
       for (const each of gathered) this.fail(each, error);
       return;
     }
-    for (let index = 0; index < gathered.length; index++) {
-      const each = gathered[index] as Gathered;
-      if (proposed.kind === 'applied') this.succeed(each, proposed.result[index] as ApplyResult);
-      // This member does not lead, or has no room now. So send the command to the leader, or try again later.
-      else void (this.ports.tracer?.within(each.span, this.proposeAlone.bind(this, each)) ?? this.proposeAlone(each));
+    // If this member does not lead, or has no room now, send the commands to the leader, or try again later.
+    if (proposed.kind === 'applied') this.succeedAll(gathered, proposed.result);
+    else this.forward(gathered);
+  }
+
+  /** Sends the plain puts to the leader as one request, and every other command by itself. */
+  private forward(gathered: readonly Gathered[]): void {
+    const { leader = this.self } = this.group.status();
+    const mayShare = gathered.length > 1 && leader !== this.self && this.link.takesBatches(leader);
+    const shared: Gathered[] = [];
+    for (const each of gathered) {
+      if (mayShare && each.span === undefined && hasSmallResult(each.command)) {
+        shared.push(each);
+        continue;
+      }
+      // The log keeps the order of the commands.
+      if (shared.length > 0) void this.forwardTogether(shared.splice(0));
+      this.forwardAlone(each);
     }
+    if (shared.length > 0) void this.forwardTogether(shared);
+  }
+
+  private async forwardTogether(gathered: readonly Gathered[]): Promise<void> {
+    try {
+      const { results } = await this.ask({ kind: 'propose-all', commands: gathered.map(({ command }) => command) });
+      this.succeedAll(gathered, results);
+    } catch (error) {
+      if (error instanceof TakesNoBatches) for (const each of gathered) this.forwardAlone(each);
+      else for (const each of gathered) this.fail(each, error);
+    }
+  }
+
+  private forwardAlone(each: Gathered): void {
+    void (this.ports.tracer?.within(each.span, this.proposeAlone.bind(this, each)) ?? this.proposeAlone(each));
+  }
+
+  private succeedAll(gathered: readonly Gathered[], results: readonly ApplyResult[]): void {
+    for (let index = 0; index < gathered.length; index++)
+      this.succeed(gathered[index] as Gathered, results[index] as ApplyResult);
   }
 
   private async proposeAlone(gathered: Gathered): Promise<void> {
@@ -167,6 +205,7 @@ export class LeaderAccess {
   private attempt(request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse> {
     const { leader } = this.group.status();
     if (leader !== undefined && leader !== this.self) {
+      if (request.kind === 'propose-all' && !this.link.takesBatches(leader)) throw new TakesNoBatches();
       return this.whileLeading(leader, this.link.ask(leader, request, timeoutUs));
     }
     return this.within(timeoutUs, this.leaderOperations.answer(request));
@@ -215,7 +254,13 @@ export class LeaderAccess {
 
 /** Reports whether it is harmless to execute a request twice. */
 function isIdempotent({ kind }: LeaderRequest): boolean {
-  return kind !== 'propose' && kind !== 'change-members';
+  return kind !== 'propose' && kind !== 'propose-all' && kind !== 'change-members';
+}
+
+/** Reports whether a command returns no values. The results of other commands might not fit into one message. */
+function hasSmallResult(encoded: Buffer): boolean {
+  const { command } = decodeCommand(encoded);
+  return command.kind === 'put' && !command.previous;
 }
 
 function asEtcdError(error: SynodError): EtcdError {

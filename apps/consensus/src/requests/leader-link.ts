@@ -9,7 +9,7 @@ import {
   type Tracer,
   type Transport,
 } from '@synod/runtime';
-import type { NodeId } from '@synod/groups';
+import { type NodeId, VALUE_BYTES_MAX } from '@synod/groups';
 import type { LeaderOperations } from '../leader/leader-operations';
 import { forwardProtocol, type LeaderRequest, type LeaderResponse } from '../leader/leader-requests';
 import { addsData } from '../state/alarm';
@@ -17,6 +17,9 @@ import { decodeCommand } from '../state/command-codec';
 
 /** Maximum number of forwarded requests in progress on this member. It exceeds the sum of what the links of six followers can carry. */
 const FORWARDED_INFLIGHT_MAX = 65_536;
+
+/** First version of the peer protocol with the request `propose-all`. */
+const BATCHES_VERSION = 3;
 
 /** Error for a connection that broke after a request was sent. The leader may have executed the request. */
 export class LinkBroken extends SynodError {
@@ -34,6 +37,8 @@ export interface LeaderLink {
    * @throws {SynodError} see `RequestStream.request`
    */
   ask(leader: NodeId, request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse>;
+  /** Reports whether a member knows the request `propose-all`. */
+  takesBatches(member: NodeId): boolean;
 }
 
 interface LinkPorts {
@@ -69,7 +74,13 @@ export class LeaderLinks implements LeaderLink {
     private readonly ports: LinkPorts,
     /** Peer address of each member, by node id. Updated when the members change. */
     private readonly addresses: ReadonlyMap<NodeId, string>,
+    /** Returns the version of the peer protocol that a member speaks; undefined if the member is not connected. */
+    private readonly versionOf: (member: NodeId) => number | undefined = () => undefined,
   ) {}
+
+  takesBatches(member: NodeId): boolean {
+    return (this.versionOf(member) ?? 0) >= BATCHES_VERSION;
+  }
 
   async ask(leader: NodeId, request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse> {
     try {
@@ -148,5 +159,9 @@ export function isDisplaced(request: LeaderRequest, error: unknown): boolean {
  */
 function validated(request: LeaderRequest): LeaderRequest {
   if (request.kind === 'propose') decodeCommand(request.command);
+  if (request.kind !== 'propose-all') return request;
+  const bytes = request.commands.reduce((sum, { length }) => sum + length, 0);
+  if (bytes === 0 || bytes > VALUE_BYTES_MAX) throw new SynodError('corrupt', `a forwarded batch has ${bytes} bytes`);
+  for (const command of request.commands) decodeCommand(command);
   return request;
 }

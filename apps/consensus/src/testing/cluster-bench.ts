@@ -180,6 +180,7 @@ export class ClusterBench {
     const store = new MemoryStore();
     const random: Random = { below: () => 0, bytes: (size) => Buffer.alloc(size, ++this.seed) };
     const link: LeaderLink = {
+      takesBatches: () => true,
       ask: async (leader, request) => {
         const answer = await this.member(leader).host.leaderOperations.answer(request);
         if (!this.loseNextForwardedAnswer) return answer;

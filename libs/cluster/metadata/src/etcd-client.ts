@@ -24,7 +24,7 @@ import type { Member } from './etcd-member';
 import { RenewalStream } from './etcd-renewals';
 import { EtcdWatches } from './etcd-watch';
 import { RESERVED_PREFIX } from './metadata';
-import { SilenceDetector } from './silence-detector';
+import { fellSilent, SilenceDetector } from './silence-detector';
 import type {
   Compare,
   Coordination,
@@ -288,10 +288,7 @@ export class EtcdCoordination implements Coordination {
   }
 
   private memberAt(address: string): Member {
-    const observe: Member['observe'] = (silent) =>
-      this.silence.observe(address, () =>
-        silent(new SynodError('outcome-unknown', `${address} fell silent; the process may be suspended`)),
-      );
+    const observe: Member['observe'] = (silent) => this.silence.observe(address, () => silent(fellSilent(address)));
     return {
       ports: this.ports,
       address,

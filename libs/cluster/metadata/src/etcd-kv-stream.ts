@@ -1,6 +1,7 @@
 import { type consensusV1, serviceDefinition } from '@synod/messages';
 import { type Cancel, type ClientStream, type ErrorKind, onAbort, stopwatch, SynodError } from '@synod/runtime';
 import type { Member } from './etcd-member';
+import { fellSilent, SilenceDetector } from './silence-detector';
 
 const EXCHANGE = serviceDefinition('synod.consensus.v1.KvStream').Exchange;
 
@@ -39,6 +40,8 @@ interface Pending {
 /** Stream that carries a client's reads and writes to one member. The requests of one event-loop turn share a message. */
 export class KvStream {
   private readonly stream: ClientStream<consensusV1.KvStreamExchangeRequest>;
+  /** Detector that probes on this stream, because health checks take another connection. */
+  private readonly silence: SilenceDetector;
   private readonly urgent = new Set<Pending>();
   private readonly ordinary = new Set<Pending>();
   private readonly unanswered = new Map<number, Pending>();
@@ -61,7 +64,8 @@ export class KvStream {
       receive: ({ responses }: consensusV1.KvStreamExchangeResponse__Output) => this.receive(responses),
       closed: (error: SynodError | undefined) => this.close(error),
     };
-    this.stream = ports.channels.openStream(address, EXCHANGE, handler, { idempotent: true, metadata });
+    this.stream = ports.channels.openStream(address, EXCHANGE, handler, { idempotent: true, metadata, frequent: true });
+    this.silence = new SilenceDetector(ports, () => this.probe());
   }
 
   /**
@@ -92,7 +96,7 @@ export class KvStream {
       const stopListening = onAbort(signal, () => giveUp('had not answered when the call was aborted'));
       queue.add(pending);
       this.awaited++;
-      this.stopObserving ??= this.member.observe((error) => this.close(error));
+      this.stopObserving ??= this.silence.observe(address, () => this.close(fellSilent(address)));
       this.flushAfter(0);
     });
   }
@@ -127,11 +131,16 @@ export class KvStream {
     if (this.state === 'closed' || this.urgent.size + this.ordinary.size === 0) return;
     this.cancelFlush ??= this.member.ports.timers.after(delayUs, () => {
       this.cancelFlush = undefined;
-      if (this.probeAgeUs !== undefined) return;
       if (this.proofAgeUs() < PROOF_US) this.flush();
-      else if (this.stream.send({ requests: [{ id: PROBE_ID }] })) this.probeAgeUs = stopwatch(this.member.ports.clock);
-      else this.flushAfter(FULL_US);
+      else if (!this.probe()) this.flushAfter(FULL_US);
     });
+  }
+
+  /** Sends a probe, unless one is unanswered. Returns false if the connection's queue is full. */
+  private probe(): boolean {
+    if (this.probeAgeUs === undefined && this.stream.send({ requests: [{ id: PROBE_ID }] }))
+      this.probeAgeUs = stopwatch(this.member.ports.clock);
+    return this.probeAgeUs !== undefined;
   }
 
   private flush(): void {
@@ -166,6 +175,7 @@ export class KvStream {
 
   private receive(responses: readonly KvResponse[]): void {
     this.member.heard();
+    this.silence.heard(this.member.address);
     for (const response of responses) {
       const { id, error } = response;
       const pending = this.unanswered.get(id);

@@ -1,5 +1,5 @@
 import { serviceDefinition } from '@synod/messages';
-import type { Cancel, Channels, Clock, Timers } from '@synod/runtime';
+import { type Cancel, type Channels, type Clock, SynodError, type Timers } from '@synod/runtime';
 
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
 /**
@@ -33,12 +33,18 @@ interface Observed {
   answered: boolean;
 }
 
+export function fellSilent(address: string): SynodError {
+  return new SynodError('outcome-unknown', `${address} fell silent; the process may be suspended`);
+}
+
 /** Detects consensus members that keep their connections open but do not answer, for example because their process is suspended. */
 export class SilenceDetector {
   private readonly members = new Map<string, Observed>();
 
+  /** @param ask sends a request whose answer the caller reports with `heard`; by default, the detector sends health checks */
   constructor(
     private readonly ports: { readonly channels: Channels; readonly clock: Clock; readonly timers: Timers },
+    private readonly ask?: () => void,
   ) {}
 
   /**
@@ -106,7 +112,8 @@ export class SilenceDetector {
     const options = { idempotent: true, deadlineMs: CHECK_MS };
     const done = (): void => void (member.answered = true);
     // An error is an answer as well. If the member does not run, the observed calls fail by themselves.
-    this.ports.channels.callUnary(address, HEALTH.Check, {}, options).then(done, done);
+    if (this.ask === undefined) this.ports.channels.callUnary(address, HEALTH.Check, {}, options).then(done, done);
+    else this.ask();
     let looks = 0;
     const look = (): void => {
       if (member.answered) {

@@ -25,7 +25,7 @@ const STATUS_OF = {
 } satisfies Record<ErrorKind, status>;
 
 /** Name of the gRPC trailer that contains the error kind. The gRPC status is not enough, because several kinds share a status. */
-const KIND_KEY = 'synod-error-kind';
+export const KIND_KEY = 'synod-error-kind';
 /** Name of the gRPC trailer that contains the field `hint` of a `SynodError`. */
 const HINT_KEY = 'synod-hint';
 

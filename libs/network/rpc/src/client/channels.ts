@@ -22,11 +22,12 @@ import {
   type Tracer,
 } from '@synod/runtime';
 import { parseAddress } from '../address';
-import { callError, type CallKind } from '../error-table';
+import { asBuffer } from '../as-buffer';
+import { callError, type CallKind, KIND_KEY } from '../error-table';
 import { GrpcJsOutgoingCall } from '../grpc-js/outgoing-call';
 import { DEFAULT_RPC_LIMITS, type RpcLimits } from '../limits';
 import { Http2Dialler } from './http2-dialler';
-import type { CallEvents, OutgoingCall } from './outgoing-call';
+import type { CallEnd, CallEvents, OutgoingCall } from './outgoing-call';
 import { quietGrpc } from '../quiet-grpc';
 import { OutgoingQueue } from '../outgoing-queue';
 import type { GrpcEngine } from '../server/server-engine';
@@ -54,7 +55,7 @@ export class GrpcChannels implements Channels {
   /**
    * Creates a set of gRPC client channels.
    * @param tls TLS settings; without them, calls are not encrypted
-   * @param engine HTTP/2 implementation for the streams of a `Transport`. All other calls use grpc-js.
+   * @param engine HTTP/2 implementation for the streams of a `Transport` and for `frequent` streams. All other calls use grpc-js.
    * @param tracer tracer that records a span for each unary call made within a trace
    */
   constructor(
@@ -156,9 +157,6 @@ export class GrpcChannels implements Channels {
     options: CallOptions = {},
   ): ClientStream<Request> {
     if (this.closed) return closedStream(address, handler);
-    const call = this.openBytes(address, method.path, requestMetadata(options));
-    this.track(call, options.signal);
-    const queue = new OutgoingQueue(call, this.limits);
     let open = true;
     const end = (error: SynodError | undefined): void => {
       if (!open) return;
@@ -166,7 +164,7 @@ export class GrpcChannels implements Channels {
       queue.close();
       handler.closed(error);
     };
-    call.on('data', (bytes: Buffer) => {
+    const receive = (bytes: Buffer): void => {
       if (!open) return;
       let message: Response;
       try {
@@ -177,11 +175,12 @@ export class GrpcChannels implements Channels {
         return;
       }
       handler.receive(message);
-    });
-    call.on('error', (error: ServiceError) => end(callError(error, address, kindOf(options))));
-    call.on('status', ({ code }: StatusObject) => {
-      if (code === status.OK) end(undefined);
-    });
+    };
+    const isBuiltIn = options.frequent === true && options.signal === undefined && this.engine === 'built-in';
+    const call = isBuiltIn
+      ? this.streamOnBuiltIn(address, method.path, options, { receive, closed: end })
+      : this.streamOnGrpcJs(address, method.path, options, { receive, closed: end });
+    const queue = new OutgoingQueue(call, this.limits);
     return {
       send: (message) => {
         if (!open || !queue.hasRoom) return false;
@@ -192,9 +191,34 @@ export class GrpcChannels implements Channels {
         if (!open) return;
         open = false;
         queue.close();
-        call.end();
+        call.close();
       },
     };
+  }
+
+  private streamOnGrpcJs(address: string, path: string, options: CallOptions, to: StreamHandler<Buffer>): OutgoingCall {
+    const call = this.openBytes(address, path, requestMetadata(options));
+    this.track(call, options.signal);
+    call.on('data', (bytes: Buffer) => to.receive(bytes));
+    call.on('error', (error: ServiceError) => to.closed(callError(error, address, kindOf(options))));
+    call.on('status', ({ code }: StatusObject) => {
+      if (code === status.OK) to.closed(undefined);
+    });
+    return { write: (bytes, left) => call.write(asBuffer(bytes), left), close: () => call.end(), cancel: () => call.cancel() };
+  }
+
+  private streamOnBuiltIn(
+    address: string,
+    path: string,
+    options: CallOptions,
+    to: StreamHandler<Buffer>,
+  ): OutgoingCall {
+    const ended = ({ code, details, kind }: CallEnd): void => {
+      const metadata = Metadata.fromHttp2Headers(kind === undefined ? {} : { [KIND_KEY]: kind });
+      to.closed(code === status.OK ? undefined : callError({ code, details, metadata }, address, kindOf(options)));
+    };
+    const events = { answered: () => undefined, message: (bytes: Buffer) => to.receive(bytes), ended };
+    return this.dial(address, path, events, options.metadata);
   }
 
   /**

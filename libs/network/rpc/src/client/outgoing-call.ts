@@ -1,5 +1,5 @@
 import { status } from '@grpc/grpc-js';
-import { StatusError } from '../error-table';
+import { KIND_KEY, StatusError } from '../error-table';
 import { ErrorCode } from '../http2/frames';
 import type { Headers } from '../http2/hpack-decoder';
 import type { Http2Stream } from '../http2/stream';
@@ -11,6 +11,8 @@ export interface CallEnd {
   readonly details: string;
   /** Whether the call failed because nothing listens at the address. */
   readonly refused: boolean;
+  /** Kind of the error, if the server has named one. */
+  readonly kind?: string | undefined;
 }
 
 /** Event callbacks for an outgoing call. */
@@ -90,7 +92,12 @@ export class Http2OutgoingCall implements OutgoingCall {
 
   private endBy(headers: Headers): void {
     const code = Number(headers.get('grpc-status'));
-    this.end(code in status ? code : status.UNKNOWN, decoded(headers.get('grpc-message') ?? ''));
+    this.end(
+      code in status ? code : status.UNKNOWN,
+      decoded(headers.get('grpc-message') ?? ''),
+      false,
+      headers.get(KIND_KEY),
+    );
     this.stream.end(NOTHING); // Nothing more is said to a server that has ended the call, or the stream would stay half open.
   }
 
@@ -112,10 +119,10 @@ export class Http2OutgoingCall implements OutgoingCall {
     );
   }
 
-  private end(code: status, details: string, refused = false): void {
+  private end(code: status, details: string, refused = false, kind?: string): void {
     if (this.over) return;
     this.over = true;
-    this.events.ended({ code, details, refused });
+    this.events.ended({ code, details, refused, kind });
   }
 }
 

@@ -541,6 +541,31 @@ export function describeEngine(engine: GrpcEngine): void {
       );
     });
 
+    it('gives a frequent stream its metadata, its answers and the kind of its error', async () => {
+      const handlers: ServiceHandlers<'etcdserverpb.Watch'> = {
+        Watch: async (requests, responses, { token }) => {
+          for await (const request of requests) {
+            responses.send({ created: request.createRequest !== undefined });
+            throw new SynodError('no-space', `full for ${token}`);
+          }
+        },
+      };
+      await withServer(
+        {},
+        (server) => server.addService('etcdserverpb.Watch', handlers),
+        async ({ channels, address }) => {
+          const seen: boolean[] = [];
+          const error = await new Promise<SynodError | undefined>((closed) => {
+            const handler = { receive: ({ created }: { created: boolean }) => void seen.push(created), closed };
+            const options = { frequent: true, metadata: { token: 'abc' } };
+            channels.openStream(address, Watch, handler, options).send({ createRequest: { key } });
+          });
+          expect(seen).toEqual([true]);
+          expect(error).toMatchObject({ kind: 'no-space', message: `${address}: full for abc` });
+        },
+      );
+    });
+
     it('ends the requests of a stream whose client is gone', async () => {
       const ended = gate();
       const started = gate();
