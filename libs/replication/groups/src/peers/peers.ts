@@ -5,6 +5,7 @@ import { FailureDetector } from './failure-detector';
 import type { HostedGroup } from '../hosted-group';
 import type { LogArchives } from '../moves/log-archives';
 import { quietHeartbeatUs, type ReplicaHostOptions, type ReplicaHostPorts, type ReplicationTimes } from '../options';
+import { LateAccepts } from './late-accepts';
 import { PeerLinks, type Peer, type PeerEvents } from './peer-link';
 import type { LedGroup, PeerMessage } from './peer-messages';
 
@@ -26,6 +27,8 @@ export class Peers {
   private readonly ports: ReplicaHostPorts;
   private readonly links: PeerLinks;
   private readonly failures: FailureDetector;
+  /** Present if the node is thrifty. */
+  private readonly late: LateAccepts | undefined;
   /** Version of the list of groups that this node leads. Increases whenever the list changes. */
   private ledVersion = 1;
   private readonly sentLedVersion = new Map<NodeId, number>();
@@ -34,7 +37,7 @@ export class Peers {
   private stopped = false;
 
   constructor(
-    { identity, peerProtocol, ports, release }: ReplicaHostOptions,
+    { identity, peerProtocol, ports, release, messaging }: ReplicaHostOptions,
     private readonly times: ReplicationTimes,
     private readonly node: Node,
   ) {
@@ -46,6 +49,7 @@ export class Peers {
     };
     this.links = new PeerLinks(identity, peerProtocol, ports, events, release);
     this.failures = new FailureDetector(identity.nodeId, times.electionTimeoutUs, ports);
+    if (messaging === 'thrifty') this.late = new LateAccepts(ports, (to, message) => this.links.send(to, message));
   }
 
   /** Starts to send heartbeats and to watch the leaders. */
@@ -110,7 +114,9 @@ export class Peers {
   send(group: HostedGroup<unknown>, { to, message }: Envelope): void {
     const nodeId = group.nodeOf(to);
     if (nodeId === undefined) return; // No node has joined as this member yet, or the member was removed.
-    this.links.send(nodeId, { kind: 'group', group: group.bootstrap.group, from: group.self.replicaId, to, message });
+    const sent = { kind: 'group', group: group.bootstrap.group, from: group.self.replicaId, to, message } as const;
+    if (this.late === undefined) this.links.send(nodeId, sent);
+    else this.late.send(nodeId, sent, group);
   }
 
   /** Records that this node gained or lost leadership of a group. The next heartbeat sends peers the updated list of groups. */
@@ -122,6 +128,7 @@ export class Peers {
   stop(): void {
     this.stopped = true;
     this.ticker?.stop();
+    this.late?.flush();
     this.links.stop();
   }
 
@@ -182,6 +189,7 @@ export class Peers {
       case 'group': {
         const group = this.node.groups.get(message.group);
         if (group === undefined || group.self.replicaId !== message.to) return; // A late message to a replica that is no longer on this node.
+        if (message.message.kind === 'accepted') this.late?.voted(peer.nodeId, message.group, message.message.instance);
         if (this.isFromMember(group, peer, message.from)) this.deliver(group, message.from, message.message);
         return;
       }
