@@ -30,7 +30,17 @@ export { failureOfRead, mayResend } from './retry';
 export { Ticker, untilNextTick } from './ticker';
 
 // Time limits, aborts and retries of a call.
-export { abortError, type Call, callWithin, onAbort, orWithin, pause, UNLIMITED, waitFor } from './call';
+export {
+  abortError,
+  type Call,
+  callWithin,
+  onAbort,
+  orWithin,
+  pause,
+  UNLIMITED,
+  waitFor,
+  type WaitPorts,
+} from './call';
 export { Backoff } from './backoff';
 export {
   type Delivery,

@@ -28,7 +28,9 @@ async function read(shards: number[], testify: (shard: number) => Testimony[], v
   return { asked, versions: answers.map((answer) => answer.kind === 'read' && answer.values[0]?.version) };
 }
 
-const promised = (round: number, replica: number, witness = 1) => (shard: number) => [{ shard, witness, round, replica }];
+const promised =
+  (round: number, replica: number, witness = 1) =>
+  (shard: number) => [{ shard, witness, round, replica }];
 
 describe('WitnessedReads', () => {
   it('asks each witness once, and never the leader of the shard', async () => {

@@ -1,9 +1,10 @@
 import { BATCH_OPERATIONS_MAX, type Claim, CLAIM_LEASE_MS_MAX, type Footprint } from '@synod/messages';
-import { type Call, type Clock, compareBytes, SynodError } from '@synod/runtime';
+import { type Call, type Cancel, type Clock, compareBytes, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { contains, type ScanRange } from '../key-value/scan-range';
 import type { Routing } from '../routing/routing';
 import type { ShardRouter } from '../routing/shard-router';
+import type { LocalTurns } from './local-turns';
 
 /** Attempt that has met a conflict. */
 export interface Conflicted {
@@ -43,6 +44,7 @@ export class TransactionClaims {
   /** Shards at which this attempt may hold claims. */
   private readonly asked = new Set<ShardId>();
   private last: Placed | undefined;
+  private endTurn: Cancel | undefined;
 
   constructor(
     private readonly parts: {
@@ -50,6 +52,8 @@ export class TransactionClaims {
       readonly routing: Routing;
       readonly router: ShardRouter;
       readonly timestamps: { nextFor(call: Call): Promise<Timestamp> };
+      /** Absent for a transaction that has only one attempt. */
+      readonly turns?: LocalTurns;
     },
     private readonly priority: Timestamp,
     /** Returns the limits of a wait that begins now. */
@@ -101,7 +105,11 @@ export class TransactionClaims {
 
   /** Waits for the turns of the next attempt. Ends early if a shard fails or the time is over. */
   async queue(): Promise<void> {
-    if (this.wanted.size > 0) await this.take([...this.wanted.values()], this.call());
+    if (this.wanted.size > 0) {
+      const call = this.call();
+      await this.takeLocalTurn(call);
+      await this.take([...this.wanted.values()], call);
+    }
     this.waitedUs = 0;
   }
 
@@ -112,6 +120,8 @@ export class TransactionClaims {
   release(committed?: Footprint): void {
     const { priority, asked } = this;
     const attempt = this.attempt++;
+    this.endTurn?.();
+    this.endTurn = undefined;
     if (asked.size === 0) return;
     const { routing, router } = this.parts;
     for (const { key } of [...(committed?.reads ?? []), ...(committed?.writes ?? [])])
@@ -123,6 +133,18 @@ export class TransactionClaims {
     asked.clear();
     this.held.clear();
     this.last = undefined;
+  }
+
+  /** Waits for the client's other transactions. With one key, the shard's queue is quicker, and the transaction holds nothing in it. */
+  private async takeLocalTurn(call: Call): Promise<void> {
+    const keys = [...this.wanted].flatMap(([name, { shared }]) => (shared ? [] : name));
+    if (keys.length < 2) return;
+    try {
+      this.endTurn = await this.parts.turns?.take(keys, this.priority, this.leaseMs * 1_000, call);
+    } catch (error) {
+      // The attempt can do without its turn. If the call has ended, its next request reports that.
+      if (!(error instanceof SynodError)) throw error;
+    }
   }
 
   private want(claim: Claim): void {

@@ -4,6 +4,7 @@ import { checkTransaction, type Claim, expires, type Footprint, type Write } fro
 import { Backoff, type Call, callWithin, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
 import { datedTxnId, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 import type { AttemptOutcome, Committer } from './committer';
+import { LocalTurns } from './local-turns';
 import { commitAtAnchor } from './one-shard-commit';
 import { OutcomeUnknownError } from './outcome-unknown-error';
 import type { ClientPorts } from '../ports';
@@ -54,6 +55,8 @@ const CONFLICT_PAUSE_MAX_US = 256_000;
 
 /** Number of running transactions at which the client starts to batch their requests (see `Waves`). */
 const BUSY_TRANSACTIONS = 16;
+/** Number of transactions that wait for a local turn at which the client batches the requests of those that have one. */
+const BUSY_WAITERS = 8;
 
 /** State shared by all attempts of one transaction. */
 interface Lineage {
@@ -79,7 +82,7 @@ interface Run<T> {
   readonly workUs: number;
 }
 
-/** Whether a transaction has met contention. Others then wait for it, so it no longer waits for waves. */
+/** Whether a transaction has met contention. Others then wait for it, so it leaves the waves (but see `BUSY_WAITERS`). */
 interface Pace {
   isQueued: boolean;
 }
@@ -87,6 +90,7 @@ interface Pace {
 /** Runs functions as transactions. Retries only if the previous attempt is known to have aborted. */
 export class TransactionClient {
   private readonly waves: Waves;
+  private readonly turns: LocalTurns;
   /** Number of transactions that have met no contention. */
   private running = 0;
   /** Name of this client's user in a secure cluster. The client fetches the name from a storage node at its first commit. */
@@ -104,6 +108,7 @@ export class TransactionClient {
     },
   ) {
     this.waves = new Waves(ports.timers, ports.tracer);
+    this.turns = new LocalTurns({ clock: ports.clock, timers: ports.timers, closed: parts.router.closed });
   }
 
   /**
@@ -146,7 +151,12 @@ export class TransactionClient {
       settled: 0,
     };
     const waitLimits = (): Call => (this.leaveWaves(pace), limited);
-    const claims = new TransactionClaims({ clock, routing, router, timestamps }, hold.ts, waitLimits, options.mayClaim);
+    const claims = new TransactionClaims(
+      { clock, routing, router, timestamps, turns: this.turns },
+      hold.ts,
+      waitLimits,
+      options.mayClaim,
+    );
     const backoff = new Backoff(
       { clock, timers, random, closed: router.closed },
       CONFLICT_PAUSE_MIN_US,
@@ -158,7 +168,7 @@ export class TransactionClient {
     try {
       for (let attempt = 1, runs = 0; ; attempt++) {
         if (run === undefined) {
-          const readTs = ++runs === 1 ? hold.ts : await timestamps.nextFor(call);
+          const readTs = ++runs === 1 ? hold.ts : await this.paced(pace, () => timestamps.nextFor(call));
           run = await this.attempt(work, readTs, call, limited.deadlineUs - clock.monotonicUs(), pace, claims);
         }
         const { value, footprint, transaction } = run;
@@ -256,7 +266,8 @@ export class TransactionClient {
 
   /** Sends a request. If many transactions are running, delays the request and sends it in a batch with others. */
   private paced<T>(pace: Pace, send: () => Promise<T>, cost?: Cost): Promise<T> {
-    return this.running >= BUSY_TRANSACTIONS && !pace.isQueued ? this.waves.join(send, cost) : send();
+    const isBusy = (this.running >= BUSY_TRANSACTIONS && !pace.isQueued) || this.turns.waitingCount >= BUSY_WAITERS;
+    return isBusy ? this.waves.join(send, cost) : send();
   }
 
   private staysAtAnchor({ anchor }: TxnHandle, { reads, ranges, writes }: Footprint): boolean {
