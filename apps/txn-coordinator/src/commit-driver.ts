@@ -48,6 +48,7 @@ export class CommitDriver {
   private readonly core: Coordinator;
   private resolveAnswer: (reply: Reply) => void = () => undefined;
   private cancels: Cancel[] = [];
+  private isTickDue = false;
   private abandoned = false;
 
   /**
@@ -69,12 +70,12 @@ export class CommitDriver {
   start(): void {
     const { prepareUs, replyUs } = this.options;
     const { timers } = this.ports;
-    this.cancels = [
-      // The first time limit is for the votes of the shards. The second one is for the answer to the client.
-      timers.after(prepareUs, () => this.core.phase === 'preparing' && this.feed({ kind: 'timeout' })),
-      timers.after(replyUs, () => this.feed({ kind: 'timeout' })),
-    ];
-    this.tickLater();
+    // The first time limit is for the votes of the shards. The second one is for the answer to the client.
+    const endVote = (): void => {
+      this.cancels.push(timers.after(Math.max(0, replyUs - prepareUs), () => this.feed({ kind: 'timeout' })));
+      if (this.core.phase === 'preparing') this.feed({ kind: 'timeout' });
+    };
+    this.cancels = [timers.after(Math.min(prepareUs, replyUs), endVote)];
     this.feed({ kind: 'start' });
   }
 
@@ -87,6 +88,8 @@ export class CommitDriver {
 
   private feed(input: CoordinatorInput): void {
     if (this.abandoned) return;
+    // Ticks only repeat failed requests, so most commits need none.
+    if (input.kind === 'decide-failed' || input.kind === 'resolve-failed') this.tickLater();
     for (const effect of this.core.step(input)) this.perform(effect);
   }
 
@@ -174,12 +177,13 @@ export class CommitDriver {
   }
 
   private tickLater(): void {
-    const cancel = this.ports.timers.after(this.options.tickUs, () => {
-      this.cancels = this.cancels.filter((other) => other !== cancel);
-      this.tickLater();
+    if (this.isTickDue || this.core.phase === 'finished') return;
+    this.isTickDue = true;
+    const tick = (): void => {
+      this.isTickDue = false;
       this.feed({ kind: 'tick' });
-    });
-    this.cancels.push(cancel);
+    };
+    this.cancels.push(this.ports.timers.after(this.options.tickUs, tick));
   }
 }
 
