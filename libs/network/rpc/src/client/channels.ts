@@ -204,7 +204,11 @@ export class GrpcChannels implements Channels {
     call.on('status', ({ code }: StatusObject) => {
       if (code === status.OK) to.closed(undefined);
     });
-    return { write: (bytes, left) => call.write(asBuffer(bytes), left), close: () => call.end(), cancel: () => call.cancel() };
+    return {
+      write: (bytes, left) => call.write(asBuffer(bytes), left),
+      close: () => call.end(),
+      cancel: () => call.cancel(),
+    };
   }
 
   private streamOnBuiltIn(

@@ -143,9 +143,9 @@ export class Versions {
   ): void {
     const replaced = transaction.get(this.keys.newest(key).lend());
     if (replaced !== undefined) {
-      const row = Buffer.from(replaced);
-      row.writeBigInt64BE(timestamp);
-      transaction.put(this.keys.history(key, replaced.readBigInt64BE()).lend(), row);
+      const version = replaced.readBigInt64BE();
+      replaced.writeBigInt64BE(timestamp);
+      transaction.put(this.keys.history(key, version).lend(), replaced);
     }
     // The search for garbage reads only the history, and must find every deletion.
     if (value === undefined) this.putTwice(transaction, key, timestamp, value);
