@@ -55,6 +55,17 @@ describe('a write', () => {
     expect(bench.logLength).toBe(2);
   });
 
+  it('shares the request to the leader with the other puts of its turn, and their fate', async () => {
+    const bench = await led();
+    const putAll = (keys: string[]) => keys.map((key) => bench.member('n2').host.put(put(key, '1'), 'client'));
+    const results = await bench.time.until(Promise.all(putAll(['a', 'b', 'c'])));
+    expect(results.map(({ revision }) => revision)).toEqual([2n, 3n, 4n]);
+    bench.loseNextForwardedAnswer = true;
+    const codes = await bench.time.until(Promise.all(putAll(['d', 'e']).map(codeOf)));
+    expect(codes).toEqual(['timed-out-connection-lost', 'timed-out-connection-lost']);
+    expect(bench.logLength).toBe(5);
+  });
+
   it('is validated before it is appended to the log', async () => {
     const bench = await led();
     expect(await codeOf(bench.host.put(put('', '1'), 'client'))).toBe('empty-key');

@@ -16,7 +16,7 @@ import { Collection } from './forgetting/collection';
 import { FloorDriver } from './forgetting/floor-driver';
 import { ReadBudget } from './host/read-budget';
 import { ShardHost } from './host/shard-host';
-import { testify } from './host/witness';
+import { attest } from './host/attestation';
 import { WriteFlow } from './host/write-flow';
 import { listAtNode } from './lists/node-list';
 import { WriteRounds } from './host/write-rounds';
@@ -193,7 +193,7 @@ export class StorageNode {
     if (request.kind === 'identify') return { kind: 'identity', user: permit.user?.name };
     if (request.kind === 'ping') return this.admission.pong;
     if (this.withdrawal.obstacle !== undefined) throw new SynodError('unavailable', this.withdrawal.obstacle);
-    if (request.kind === 'witness') return testify(this.groups, request.shards);
+    if (request.kind === 'attest') return attest(this.groups, request.shards);
     if (request.kind === 'digest') return this.digests.exchange.answer(request);
     if (request.kind === 'expel') return this.withdrawal.expel(request);
     checkFeatures(request, this.routing.store);

@@ -14,7 +14,7 @@ export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audienc
   release: ['store-user', 'txn-coordinator'],
   // A read of no keys finds the shard's leader for `synod status`, and needs no right.
   read: ['user', 'job', 'txn-coordinator'],
-  witness: ['user', 'job', 'txn-coordinator', 'storage-shard'],
+  attest: ['user', 'job', 'txn-coordinator', 'storage-shard'],
   'commit-one-phase': ['store-user', 'txn-coordinator'],
   decide: ['store-user', 'txn-coordinator', 'storage-shard'],
   digest: ['storage-shard'],
@@ -43,7 +43,7 @@ export function authorize(request: StorageRequest, permit: Permit): StorageReque
   if (user === undefined) return request;
   switch (request.kind) {
     case 'identify':
-    case 'witness':
+    case 'attest':
     case 'hold':
     case 'show-dispute':
     case 'settle-dispute':

@@ -62,7 +62,7 @@ export const STORE_VERSIONS = [
       'begins-in-current-layout',
       'transaction-aliases',
       'lists',
-      'witnesses',
+      'attested-reads',
       'increments-in-transactions',
       'claims',
       'key-deadlines',

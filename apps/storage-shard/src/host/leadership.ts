@@ -80,7 +80,7 @@ export class Leadership {
       : this.group.readBarrier(scope).then(this.confirmed);
   }
 
-  /** Returns the leadership that a witness must confirm in place of a barrier; undefined if the read needs the barrier. */
+  /** Returns the leadership that an attester must confirm in place of a barrier; undefined if the read needs the barrier. */
   lead(): Lead | undefined {
     return this.leading ? this.group?.lead?.() : undefined;
   }

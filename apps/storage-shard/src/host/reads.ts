@@ -56,9 +56,9 @@ export class ShardReads {
   ) {}
 
   /** Reads the newest value of each key, without asking the oracle. Each key is a separate linearizable read. */
-  async get({ keys, wait, witnessed }: Request<'get'>): Promise<StorageResponse> {
+  async get({ keys, wait, attested }: Request<'get'>): Promise<StorageResponse> {
     const names = keys.map(keyText);
-    const lead = await this.catchUp((latched) => names.some((name) => latched.has(name)), witnessed);
+    const lead = await this.catchUp((latched) => names.some((name) => latched.has(name)), attested);
     const horizon = this.newestIntentTs(names);
     if (wait) await this.waitForIntents(names, horizon);
     this.state.dispute?.checkKeys(names);
@@ -75,9 +75,9 @@ export class ShardReads {
    * Reads several keys at one timestamp.
    * @throws {SynodError} `not-leader`; `overloaded`; `expired`; `unavailable` if a conflicting transaction stayed undecided for too long
    */
-  async read({ keys, readTs, witnessed }: Request<'read'>): Promise<StorageResponse> {
+  async read({ keys, readTs, attested }: Request<'read'>): Promise<StorageResponse> {
     const names = keys.map(keyText);
-    const lead = await this.catchUp((latched) => names.some((key) => latched.has(key)), witnessed);
+    const lead = await this.catchUp((latched) => names.some((key) => latched.has(key)), attested);
     await this.waitForIntents(names, readTs);
     this.state.dispute?.checkKeys(names);
     let bytes = 0;
@@ -199,14 +199,14 @@ export class ShardReads {
   /**
    * Waits until this replica has applied every write that a read must see, including writes accepted by other leaders.
    * @param overlaps reports whether the read touches any key in the in-flight write batch
-   * @param witnessed whether the client asks a witness
-   * @returns the leadership that the witness must confirm; undefined if a majority has confirmed this leader
+   * @param attested whether the client asks an attester
+   * @returns the leadership that the attester must confirm; undefined if a majority has confirmed this leader
    */
-  private catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean, witnessed?: true): Promise<Lead | undefined> {
+  private catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean, attested?: true): Promise<Lead | undefined> {
     const { latch } = this.sequencer;
     const barrier = (): Promise<Lead | undefined> => {
-      // No witness confirms an error, and the dispute of a deposed leader may be over.
-      const lead = witnessed && this.state.dispute === undefined ? this.leadership.lead() : undefined;
+      // No attester confirms an error, and the dispute of a deposed leader may be over.
+      const lead = attested && this.state.dispute === undefined ? this.leadership.lead() : undefined;
       return lead === undefined ? this.leadership.barrier('local') : Promise.resolve(lead);
     };
     if (latch === undefined || !overlaps(latch.keys)) return barrier();

@@ -210,7 +210,7 @@ export class ShardHost {
       case 'digest':
       case 'expel':
       case 'ping':
-      case 'witness':
+      case 'attest':
       case 'list':
         throw new Error(`the node answers ${request.kind} itself`);
       case 'show-dispute':

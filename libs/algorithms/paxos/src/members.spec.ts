@@ -46,3 +46,18 @@ describe('Members', () => {
     expect(() => new Members(1, [1, 2], [2])).toThrow('learners-never-count');
   });
 });
+
+describe('the partners of a replica', () => {
+  it.each([
+    ['both other voters of three', new Members(1, [1, 2, 3], [4]), [2, 3]],
+    ['none among five', new Members(1, [1, 2, 3, 4, 5]), []],
+    ['none for a learner', new Members(4, [1, 2, 3], [4]), []],
+    [
+      'only a voter of both sides in a joint',
+      new Members(1, [1, 2, 3, 4], [], { before: [1, 2, 3], after: [1, 2, 4] }),
+      [2],
+    ],
+  ])('are %s', (_, members, partners) => {
+    expect(members.partners).toEqual(partners);
+  });
+});

@@ -31,6 +31,16 @@ describe('a thrifty leader', () => {
     expect(progress(group.run())).toEqual([2, 2, 2]);
   });
 
+  it('announces nothing for a local read, unless the read of a follower joins', () => {
+    const group = afterOneValue();
+    group.step(1, { kind: 'read', token: 100, local: true });
+    expect(progress(group.run())).toEqual([2, 1, 1]);
+    expect(group.outcome(100)?.outcome).toBe('read-ready');
+    group.step(1, { kind: 'read', token: 101, local: true });
+    group.step(1, { kind: 'read', token: 102 });
+    expect(progress(group.run())).toEqual([2, 2, 2]);
+  });
+
   it('asks only a majority to confirm a read, once it knows the fastest members', () => {
     const group = afterOneValue();
     group.read(1);

@@ -18,9 +18,9 @@ const mostly = <A, B>(frequent: fc.Arbitrary<A>, rare: fc.Arbitrary<B>): fc.Arbi
 
 const put = fc.record({ kind: kind('put'), key: bytes, value: mostly(bytes, fc.constant(undefined)) });
 const mutation = mostly(put, fc.record({ kind: kind('put'), key: bytes, value: bytes, ttlMs: uint32 }));
-const witnessed = fc.option(fc.constant(true as const), { nil: undefined });
+const attested = fc.option(fc.constant(true as const), { nil: undefined });
 const ballot = { round: fc.maxSafeNat(), replica: uint32 };
-const lead = fc.option(fc.record({ ...ballot, witnesses: few(uint32) }), { nil: undefined });
+const lead = fc.option(fc.record({ ...ballot, attesters: few(uint32) }), { nil: undefined });
 const head = { shard: uint32, wait: fc.boolean() };
 const txn = fc.record({ id: fc.string({ unit: 'binary' }), anchor: uint32 });
 const write = mostly(
@@ -39,12 +39,12 @@ const decision = fc.oneof(
   fc.record({ state: kind('aborted'), attempt: uint32 }),
 );
 const request = fc.oneof(
-  fc.record({ kind: kind('read'), shard: uint32, keys: few(bytes), readTs: uint64, witnessed }),
-  fc.record({ kind: kind('witness'), shard: fc.constant(0), shards: few(uint32) }),
+  fc.record({ kind: kind('read'), shard: uint32, keys: few(bytes), readTs: uint64, attested }),
+  fc.record({ kind: kind('attest'), shard: fc.constant(0), shards: few(uint32) }),
   fc.record({ kind: kind('prepare'), ...vote }),
   fc.record({ kind: kind('commit-one-phase'), ...vote, afterTs: uint64, otherShards: few(uint32) }),
   fc.record({ kind: kind('resolve'), shard: uint32, txn, outcome: decision }),
-  fc.record({ kind: kind('get'), ...head, keys: few(bytes), witnessed }),
+  fc.record({ kind: kind('get'), ...head, keys: few(bytes), attested }),
   fc.record({ kind: kind('mutate'), ...head, session: uint64, sequence: uint32, mutations: few(mutation) }),
 );
 const value = mostly(fc.record({ value: fc.option(bytes, { nil: undefined }), version: uint64 }), kind('locked'));
@@ -68,7 +68,10 @@ const response = fc.oneof(
   fc.record({ kind: kind('record'), record: mostly(decision, fc.record({ state: kind('none') })) }),
   fc.record({ kind: kind('resolved') }),
   fc.record({ kind: kind('got'), values: few(value), lead }),
-  fc.record({ kind: kind('testimonies'), testimonies: few(fc.record({ shard: uint32, witness: uint32, ...ballot })) }),
+  fc.record({
+    kind: kind('attestations'),
+    attestations: few(fc.record({ shard: uint32, attester: uint32, ...ballot })),
+  }),
   fc.record({ kind: kind('mutated'), firstTs: uint64, results: few(result) }),
 );
 

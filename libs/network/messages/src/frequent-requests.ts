@@ -22,7 +22,7 @@ import type { Mutation, MutationResult } from './mutation';
 import type { NewestValue, StorageRequest, StorageResponse } from './storage';
 import type { WireReader } from './wire-reader';
 import type { WireWriter } from './wire-writer';
-import { readLead, readTestimonies, writeLead, writeTestimony } from './witness';
+import { readLead, readAttestations, writeLead, writeAttestation } from './attestation';
 
 // Gets, plain puts, the steps of a plain transaction, and their answers. The field numbers come from protos/synod/storage/v1/storage.proto.
 
@@ -39,7 +39,7 @@ const RESOLVED = 7;
 const RESOLVE = 8;
 const GET = 9;
 const MUTATE = 10;
-const WITNESS = 13;
+const ATTEST = 13;
 const WRITTEN: MutationResult = { outcome: 'written', number: 0 };
 
 export const FREQUENT_REQUESTS: DirectCoding<Request> = {
@@ -57,14 +57,14 @@ export const FREQUENT_RESPONSES: DirectCoding<Response> = {
 function isFrequentRequest(body: StorageRequest): boolean {
   if (body.kind === 'mutate') return body.mutations.every(isPlainPut);
   if (body.kind === 'prepare' || body.kind === 'commit-one-phase') return isPlain(body);
-  return body.kind === 'get' || body.kind === 'read' || body.kind === 'resolve' || body.kind === 'witness';
+  return body.kind === 'get' || body.kind === 'read' || body.kind === 'resolve' || body.kind === 'attest';
 }
 
 function isFrequentResponse(body: Response['body']): boolean {
   if (body.kind === 'mutated') return body.results.every(isPlainResult);
   if (body.kind === 'record') return body.record.state !== 'none';
   if (body.kind === 'read') return body.values.every(({ claimed }) => claimed === undefined);
-  return body.kind === 'got' || body.kind === 'prepared' || body.kind === 'resolved' || body.kind === 'testimonies';
+  return body.kind === 'got' || body.kind === 'prepared' || body.kind === 'resolved' || body.kind === 'attestations';
 }
 
 function isPlainPut(mutation: Mutation): boolean {
@@ -80,10 +80,10 @@ function writeRequest(writer: WireWriter, body: StorageRequest): void {
     writer.delimited(GET).fork().number(1, body.shard);
     for (const key of body.keys) writer.delimited(2).bytes(key);
     writer.number(3, Number(body.wait));
-    if (body.witnessed) writer.number(4, 1);
+    if (body.attested) writer.number(4, 1);
     writer.ldelim();
-  } else if (body.kind === 'witness') {
-    writer.delimited(WITNESS).fork().packed(2, body.shards).ldelim();
+  } else if (body.kind === 'attest') {
+    writer.delimited(ATTEST).fork().packed(2, body.shards).ldelim();
   } else if (body.kind === 'mutate') {
     writer.delimited(MUTATE).fork().number(1, body.shard).bigint(2, body.session).number(3, body.sequence);
     for (const { key, value } of body.mutations as readonly { key: Buffer; value: Buffer }[])
@@ -93,7 +93,7 @@ function writeRequest(writer: WireWriter, body: StorageRequest): void {
     writer.delimited(READ).fork().number(1, body.shard);
     for (const key of body.keys) writer.delimited(2).bytes(key);
     writer.bigint(3, body.readTs);
-    if (body.witnessed) writer.number(4, 1);
+    if (body.attested) writer.number(4, 1);
     writer.ldelim();
   } else if (body.kind === 'resolve') {
     writeHandle(writer.delimited(RESOLVE).fork().number(1, body.shard), 2, body.txn);
@@ -114,13 +114,13 @@ function readRequest(from: WireReader, field: number): StorageRequest | undefine
   const shard = from.number(1) >>> 0;
   switch (field) {
     case GET:
-      return { kind: 'get', shard, keys: readKeys(from), wait: from.number(3) !== 0, witnessed: readWitnessed(from) };
-    case WITNESS:
-      return { kind: 'witness', shard: 0, shards: from.packed(2) };
+      return { kind: 'get', shard, keys: readKeys(from), wait: from.number(3) !== 0, attested: readAttested(from) };
+    case ATTEST:
+      return { kind: 'attest', shard: 0, shards: from.packed(2) };
     case MUTATE:
       return readMutate(from, shard);
     case READ:
-      return { kind: 'read', shard, keys: readKeys(from), readTs: from.bigint(3), witnessed: readWitnessed(from) };
+      return { kind: 'read', shard, keys: readKeys(from), readTs: from.bigint(3), attested: readAttested(from) };
     case PREPARE:
     case COMMIT:
       return readVote(from, field, shard);
@@ -134,7 +134,7 @@ function readRequest(from: WireReader, field: number): StorageRequest | undefine
   }
 }
 
-function readWitnessed(from: WireReader): true | undefined {
+function readAttested(from: WireReader): true | undefined {
   return from.number(4) !== 0 || undefined;
 }
 
@@ -180,8 +180,8 @@ function writeResponse(writer: WireWriter, { id, body }: Response): void {
       writer.ldelim();
     }
     writer.ldelim();
-  } else if (body.kind === 'testimonies') {
-    writeMessages(writer.delimited(WITNESS).fork(), body.testimonies, writeTestimony);
+  } else if (body.kind === 'attestations') {
+    writeMessages(writer.delimited(ATTEST).fork(), body.attestations, writeAttestation);
     writer.ldelim();
   } else if (body.kind === 'mutated') {
     writer.delimited(MUTATE).fork().bigint(1, body.firstTs);
@@ -214,9 +214,9 @@ function readBody(from: WireReader, field: number): StorageResponse | undefined 
       const leads = readRepeated(from, 2, readLead);
       return values && leads && { kind: 'got', values, lead: leads.at(-1) };
     }
-    case WITNESS: {
-      const testimonies = readTestimonies(from);
-      return testimonies && { kind: 'testimonies', testimonies };
+    case ATTEST: {
+      const attestations = readAttestations(from);
+      return attestations && { kind: 'attestations', attestations };
     }
     case MUTATE:
       return readMutated(from);

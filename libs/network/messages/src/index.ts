@@ -68,4 +68,4 @@ export { coordinatorProtocol, type CoordinatorProtocol } from './coordinator-cod
 export { WireReader } from './wire-reader';
 export { WireWriter } from './wire-writer';
 export type { DisputedRow, DisputePage, RowHolder, RowVariant, Ruling, StoredRows } from './dispute';
-export { confirms, type Lead, type Testimony } from './witness';
+export { confirms, type Lead, type Attestation } from './attestation';

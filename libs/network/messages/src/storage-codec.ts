@@ -9,7 +9,7 @@ import { listedFromWire, listedToWire, listFromWire, listToWire } from './list';
 import { withDirectCoding } from './direct-codec';
 import { FREQUENT_REQUESTS, FREQUENT_RESPONSES } from './frequent-requests';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
-import { leadFromWire, leadToWire, testimonyFromWire } from './witness';
+import { leadFromWire, leadToWire, attestationFromWire } from './attestation';
 import { wireInt64 } from './wire-int64';
 import type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
 import {
@@ -64,9 +64,9 @@ export function generatedStorageProtocol(): StorageProtocol {
 function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Request {
   switch (body.kind) {
     case 'get':
-      return { id, get: { shard: body.shard, keys: [...body.keys], wait: body.wait, ...witnessedOf(body) } };
-    case 'witness':
-      return { id, witness: { shards: [...body.shards] } };
+      return { id, get: { shard: body.shard, keys: [...body.keys], wait: body.wait, ...attestedOf(body) } };
+    case 'attest':
+      return { id, attest: { shards: [...body.shards] } };
     case 'get-recent':
       return { id, getRecent: { shard: body.shard, keys: [...body.keys], maxAgeUs: body.maxAgeUs } };
     case 'read-index':
@@ -110,7 +110,7 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
     case 'read':
       return {
         id,
-        read: { shard: body.shard, keys: [...body.keys], readTs: wireInt64(body.readTs), ...witnessedOf(body) },
+        read: { shard: body.shard, keys: [...body.keys], readTs: wireInt64(body.readTs), ...attestedOf(body) },
       };
     case 'scan': {
       const { shard, start, end, limit, readTs, packed = false } = body;
@@ -152,10 +152,10 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
   switch (message.body) {
     case 'get': {
       const get = required(message.get, 'get');
-      return { kind: 'get', shard: get.shard, keys: get.keys, wait: get.wait, ...witnessedOf(get) };
+      return { kind: 'get', shard: get.shard, keys: get.keys, wait: get.wait, ...attestedOf(get) };
     }
-    case 'witness':
-      return { kind: 'witness', shard: 0, shards: required(message.witness, 'witness').shards };
+    case 'attest':
+      return { kind: 'attest', shard: 0, shards: required(message.attest, 'attest').shards };
     case 'getRecent': {
       const { shard, keys, maxAgeUs } = required(message.getRecent, 'get_recent');
       return { kind: 'get-recent', shard, keys, maxAgeUs: Number(maxAgeUs) };
@@ -206,7 +206,7 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
     }
     case 'read': {
       const read = required(message.read, 'read');
-      return { kind: 'read', shard: read.shard, keys: read.keys, readTs: BigInt(read.readTs), ...witnessedOf(read) };
+      return { kind: 'read', shard: read.shard, keys: read.keys, readTs: BigInt(read.readTs), ...attestedOf(read) };
     }
     case 'scan': {
       const { shard, start, end, limit, readTs, packed } = required(message.scan, 'scan');
@@ -256,8 +256,8 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
   }
 }
 
-function witnessedOf({ witnessed }: { readonly witnessed?: boolean | undefined }): { witnessed?: true } {
-  return witnessed === true ? { witnessed } : {};
+function attestedOf({ attested }: { readonly attested?: boolean | undefined }): { attested?: true } {
+  return attested === true ? { attested } : {};
 }
 
 type Work = Omit<Extract<StorageRequest, { kind: 'prepare' }>, 'kind'>;
@@ -274,8 +274,8 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
   switch (body.kind) {
     case 'got':
       return { id, got: { values: body.values.map(valueToWire), ...leadToWire(body.lead) } };
-    case 'testimonies':
-      return { id, testimonies: { testimonies: [...body.testimonies] } };
+    case 'attestations':
+      return { id, attestations: { attestations: [...body.attestations] } };
     case 'got-recent':
       return { id, gotRecent: { values: body.values.map(valueToWire), ageUs: body.ageUs } };
     case 'read-index':
@@ -356,9 +356,9 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
       const got = required(message.got, 'got');
       return { kind: 'got', values: got.values.map(newestFromWire), ...leadFromWire(got) };
     }
-    case 'testimonies': {
-      const { testimonies } = required(message.testimonies, 'testimonies');
-      return { kind: 'testimonies', testimonies: testimonies.map(testimonyFromWire) };
+    case 'attestations': {
+      const { attestations } = required(message.attestations, 'attestations');
+      return { kind: 'attestations', attestations: attestations.map(attestationFromWire) };
     }
     case 'gotRecent': {
       const { values, ageUs } = required(message.gotRecent, 'got_recent');

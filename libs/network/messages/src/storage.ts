@@ -5,7 +5,7 @@ import type { DisputePage, Ruling, StoredRows } from './dispute';
 import type { ListRequest, ListResult } from './list';
 import type { BatchResult, MutationBatch } from './mutation';
 import type { Footprint } from './transaction';
-import type { Lead, Testimony } from './witness';
+import type { Lead, Attestation } from './attestation';
 
 /** Request for a shard's vote on a transaction attempt. A repeated request has no further effect. */
 interface VoteRequest extends Footprint {
@@ -22,8 +22,8 @@ interface VoteRequest extends Footprint {
 interface KeysRequest {
   readonly shard: ShardId;
   readonly keys: readonly Buffer[];
-  /** True if the client asks a witness. The leader may then answer with its `lead`, instead of asking its followers. */
-  readonly witnessed?: true | undefined;
+  /** True if the client asks an attester. The leader may then answer with its `lead`, instead of asking its followers. */
+  readonly attested?: true | undefined;
 }
 
 /**
@@ -65,14 +65,14 @@ export interface FloorReport {
 }
 
 /**
- * Request to a shard. Any node answers `get-recent`, `digest`, `ping`, `witness` and `identify`. All other requests need the shard's leader, and other
+ * Request to a shard. Any node answers `get-recent`, `digest`, `ping`, `attest` and `identify`. All other requests need the shard's leader, and other
  * nodes answer them with `not-leader`.
  */
 export type StorageRequest =
   /** Reads the newest value of each key. With `wait`, the shard first waits for transactions that have locked the keys. */
   | ({ readonly kind: 'get'; readonly wait: boolean } & KeysRequest)
   /** Asks a node for the ballots that its replicas of `shards` have promised. The `shard` field is ignored. */
-  | { readonly kind: 'witness'; readonly shard: ShardId; readonly shards: readonly ShardId[] }
+  | { readonly kind: 'attest'; readonly shard: ShardId; readonly shards: readonly ShardId[] }
   /** Reads keys at any replica whose state is at most `maxAgeUs` old. */
   | {
       readonly kind: 'get-recent';
@@ -179,7 +179,7 @@ export type NewestValue =
 export type StorageResponse =
   /** Values returned by a `get`, in request order. The list may be cut short if the values are large. */
   | { readonly kind: 'got'; readonly values: readonly NewestValue[]; readonly lead?: Lead | undefined }
-  | { readonly kind: 'testimonies'; readonly testimonies: readonly Testimony[] }
+  | { readonly kind: 'attestations'; readonly attestations: readonly Attestation[] }
   /** Answer to a `get-recent` request. The values were at most `ageUs` out of date when the request arrived. */
   | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }
   | { readonly kind: 'read-index'; readonly instance: number }

@@ -160,10 +160,10 @@ export interface Group<R> {
   readBarrier(scope?: 'local'): Promise<BarrierResult>;
   /**
    * Returns the ballot under which this replica leads, for a reader that confirms the leader itself. The local store is then up to date for
-   * a linearizable read if one of `witnesses`, asked after the read began, has promised no higher ballot.
+   * a linearizable read if one of `attesters`, asked after the read began, has promised no higher ballot.
    * @returns undefined if the read needs `readBarrier`
    */
-  lead?(): (Ballot & { readonly witnesses: readonly ReplicaId[] }) | undefined;
+  lead?(): (Ballot & { readonly attesters: readonly ReplicaId[] }) | undefined;
   /** Transfers leadership to the replica on another node. New proposals wait until the transfer succeeds or times out. The promise never rejects. */
   transferLeadership(to: NodeId): Promise<TransferResult>;
 }

@@ -239,11 +239,11 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     return result;
   }
 
-  lead(): (Ballot & { readonly witnesses: readonly ReplicaId[] }) | undefined {
+  lead(): (Ballot & { readonly attesters: readonly ReplicaId[] }) | undefined {
     const { leads, partners, promised, chosenThrough } = this.replica;
     if (this.stopped || !leads || partners.length === 0 || this.state_.appliedThrough < chosenThrough) return undefined;
     // A leader that had promised a higher ballot would have stepped down.
-    return { round: promised.round, replica: promised.replica, witnesses: partners };
+    return { round: promised.round, replica: promised.replica, attesters: partners };
   }
 
   quorumBarrier(): Promise<BarrierResult> {

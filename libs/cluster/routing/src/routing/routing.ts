@@ -24,7 +24,7 @@ export class Routing {
   private readonly view: PlacementView;
   private readonly shards = new Map<ShardId, Target>();
   private readonly lastAddresses = new Map<string, string>();
-  /** Addresses of each shard's voters. Cached until the metadata changes, because reads look for their witnesses here. */
+  /** Addresses of each shard's voters. Cached until the metadata changes, because reads look for their attesters here. */
   private readonly voters = new Map<ShardId, readonly string[]>();
   private readonly bootstrap: Promise<ClusterRecord>;
   /** Ids of the running storage nodes with a full disk. Cached, because every write checks this list. */

@@ -14,7 +14,7 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from './routing';
 import { FailoverClient } from './failover-client';
-import { WitnessedReads } from './witnessed-reads';
+import { AttestedReads } from './attested-reads';
 
 export type StorageAnswer = Exclude<StorageResponse, ErrorResponse>;
 
@@ -31,13 +31,13 @@ const DEFAULT_TIMEOUT_US = 5_000_000;
 const TRY_TIMEOUT_US = 2_000_000;
 /** Time added to a write's timeout for each byte. Large writes take longer on a slow disk, and an early retry would only add load. */
 const TRY_US_PER_BYTE = 10;
-/** Time limit for the answer of a witness. After this time, the leader must ask its followers. */
-const WITNESS_TIMEOUT_US = 100_000;
+/** Time limit for the answer of an attester. After this time, the leader must ask its followers. */
+const ATTESTER_TIMEOUT_US = 100_000;
 
 /** Sends requests to the leaders of shards. */
 export class ShardRouter {
   private readonly failover: FailoverClient<StorageRequest, StorageResponse>;
-  private readonly witnessed: WitnessedReads;
+  private readonly attested: AttestedReads;
 
   constructor(
     private readonly ports: ClientPorts,
@@ -48,9 +48,9 @@ export class ShardRouter {
       storageProtocol(),
       () => routing.cluster?.clusterId,
     );
-    this.witnessed = new WitnessedReads(
+    this.attested = new AttestedReads(
       routing,
-      (address, request) => this.failover.askAt(address, request, WITNESS_TIMEOUT_US),
+      (address, request) => this.failover.askAt(address, request, ATTESTER_TIMEOUT_US),
       ports.tracer,
     );
   }
@@ -70,8 +70,8 @@ export class ShardRouter {
       tryTimeoutUs: TRY_TIMEOUT_US + TRY_US_PER_BYTE * writtenBytes(request),
       delivery: options.delivery,
     } as const;
-    if ((request.kind === 'get' || request.kind === 'read') && routing.store.supports('witnesses'))
-      return this.witnessed.read(request, (read) => failover.ask(target, read, call, rules));
+    if ((request.kind === 'get' || request.kind === 'read') && routing.store.supports('attested-reads'))
+      return this.attested.read(request, (read) => failover.ask(target, read, call, rules));
     return failover.ask(target, request, call, rules);
   }
 
@@ -132,7 +132,7 @@ function onlyReads(request: StorageRequest): boolean {
     case 'digest':
     case 'show-dispute':
     case 'ping':
-    case 'witness':
+    case 'attest':
     case 'get':
     case 'get-recent':
     case 'read-index':

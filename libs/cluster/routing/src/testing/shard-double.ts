@@ -50,7 +50,7 @@ export class ShardDouble {
       case 'raise-floor':
         throw new SynodError('unimplemented', 'the double forgets nothing');
       case 'list':
-      case 'witness':
+      case 'attest':
       case 'claim':
       case 'release':
         throw new SynodError('unimplemented', 'the double has store version 1');
