@@ -17,10 +17,10 @@ whereInstalled('weed', 'jobs on S3', () => {
   const lines = Array.from({ length: 40_000 }, (_, index) => `w${index % 1_000} é${index % 7} ${index}`);
 
   beforeAll(async () => {
-    [server, place] = await Promise.all([S3Server.start(['shop']), Place.find()]);
+    [server, place] = await Promise.all([S3Server.start(['shop', 'second']), Place.find()]);
     Object.assign(process.env, server.env);
     const shape = ['--consensus', '1', '--storage', '1', '--coordinators', '1', '--workers', '2'];
-    up = place.up([...shape, '--job-folders', 's3://shop,s3://closed/open'], { env: server.env });
+    up = place.up([...shape, '--job-folders', 's3://shop,s3://second,s3://closed/open'], { env: server.env });
     await server.put('shop/text/a b+(1).txt', lines.slice(0, 30_000).join('\n'));
     await server.put('shop/text/day=2/more.txt.gz', gzipSync(lines.slice(30_000).join('\n')));
     await up.ready();
@@ -90,6 +90,12 @@ whereInstalled('weed', 'jobs on S3', () => {
       rows.map((_, index) => `${index}\t9`),
     );
     expect((await job.results())[0]?.size).toBeGreaterThan(8 * 2 ** 20);
+  });
+
+  it('reads objects of two buckets in one job', async () => {
+    await Promise.all([server.put('shop/pair [1].txt', 'b\n'), server.put('second/pair', 'a\n')]);
+    const input = ['s3://shop/pair [1].txt', 's3://second/pair'];
+    expect(await linesOf(await synod.jobs.run('sort', { input, output: 's3://shop/pairs' }))).toEqual(['a', 'b']);
   });
 
   it('runs a job on its own input and output in runLocal', async () => {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
-import type { Credentials } from 'aws4';
+import http, { type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import aws4, { type Credentials } from 'aws4';
 import { Backoff, systemClock, systemRandom, systemTimers, UNLIMITED } from '@synod/runtime';
 import type { ObjectName } from '../places';
 import type { S3Access } from './access';
@@ -83,9 +84,7 @@ export class S3Requests {
     const access = this.access();
     const { method, body, signal } = request;
     const { url, path } = addressOf(access, request);
-    // Most programs never use S3, and should not pay for these modules at their start.
-    const { default: aws4 } = await import('aws4');
-    const { default: transport } = await (url.protocol === 'https:' ? import('node:https') : import('node:http'));
+    const transport = url.protocol === 'https:' ? https : http;
     const digest = createHash('sha256')
       .update(body ?? '')
       .digest('hex');

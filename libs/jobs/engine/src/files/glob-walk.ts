@@ -1,4 +1,4 @@
-import { type FileInfo, type FileSystem, isTransient, type Source } from '@synod/files';
+import { type FileInfo, type FileSystem, inParallel, isS3, isTransient, type Source } from '@synod/files';
 import {
   escapeGlob,
   everythingBelow,
@@ -11,7 +11,7 @@ import {
 } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { isStagingFolder } from './output-folder';
-import { listCommitted } from './output-manifest';
+import { isPartName, listCommitted } from './output-manifest';
 
 /** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
 export type PathCheck = (file: Buffer) => Promise<void>;
@@ -85,6 +85,12 @@ async function searchGlob(
   const folder = Buffer.from(glob.prefix);
   if (!(await isFolder(fileSystem, folder))) throw new SynodError('not-found', `there is no folder ${glob.prefix}`);
   const search = { fileSystem, folder, check, signal, found: new Map<string, Found>(), foldersRead: 0, matches: 0 };
+  if (glob.plain && isS3(folder)) {
+    // One object needs no listing of its folder, which may have millions of others. Only a part needs its manifest.
+    const document = Buffer.from(unescapeGlob(pattern)).subarray(folder.length);
+    const info = isPartName(document.toString()) ? undefined : await fileSystem.stat(Buffer.concat([folder, document]));
+    if (info?.kind === 'file') return { ...search, found: new Map([['', { document, info }]]), matches: 1 };
+  }
   const unmatched = new Set(glob.alternatives.flatMap(({ choices }) => choices));
   for (const { segments, choices } of glob.alternatives) {
     const before = search.matches;
@@ -108,14 +114,14 @@ function commonFolder(a: Buffer, b: Buffer): Buffer {
 }
 
 async function stampFiles(fileSystem: FileSystem, folder: Buffer, found: readonly Found[]): Promise<InputFile[]> {
-  const files = await inParallel(found, async ({ document, info: listed }) => {
+  const files = await inParallel(found, STATS_AT_ONCE, async ({ document, info: listed }) => {
     const file = Buffer.concat([folder, document]);
     const info = listed ?? (await fileSystem.stat(file));
     if (info === undefined) throw new SynodError('not-found', `${file.toString()} vanished during the search`);
     return { ...info, document };
   });
   const newest = files.toSorted((a, b) => b.modifiedMs - a.modifiedMs).slice(0, GROWING_FILES_MAX);
-  await inParallel(newest, async (file) => {
+  await inParallel(newest, STATS_AT_ONCE, async (file) => {
     // Perhaps only the workers may read the file. Otherwise the map task reports the problem.
     file.stamp = await fileSystem.growingStamp(Buffer.concat([folder, file.document]), file).catch(() => file.stamp);
   });
@@ -244,14 +250,4 @@ async function targetKind(fileSystem: FileSystem, path: Buffer): Promise<FileInf
 
 async function isFolder(fileSystem: FileSystem, path: Buffer): Promise<boolean> {
   return (await targetKind(fileSystem, path)) === 'folder';
-}
-
-async function inParallel<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
-  const results: R[] = [];
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    for (let at = next++; at < items.length; at = next++) results[at] = await work(items[at] as T);
-  };
-  await Promise.all(Array.from({ length: Math.min(STATS_AT_ONCE, items.length) }, worker));
-  return results;
 }
