@@ -51,6 +51,40 @@ describe('a job', () => {
     expect(await second.job(id)).toMatchObject({ ...SUCCEEDED, elapsedMs: 0, counters: { tasks: 2 } });
   });
 
+  it('keeps its named inputs, parameters and snapshot across a change of the leader', async () => {
+    const inputs = [
+      { name: 'text', files: { glob: bench.at('in/a') } },
+      { name: 'rows', store: { prefix: Buffer.from('rows/') } },
+    ];
+    const settings = JSON.stringify({ lookups: true, params: { top: '3' } });
+    const id = await first.submit({ user, files: null, inputs, settings });
+    await first.kill();
+    const second = await bench.addMaster('master1');
+    const worker = await bench.addWorker('w1');
+    await second.runToEnd(id, () => worker.finish());
+    const maps = worker.orders.filter((order) => 'source' in order);
+    expect(maps.map(({ source, split, lookupTs }) => [source, split, lookupTs].join()).sort()).toEqual([
+      'rows,store,42',
+      'text,files,42',
+    ]);
+    // A worker of an earlier release refuses these settings, instead of ignoring `source`.
+    expect(JSON.parse(maps[0]!.program!.settings)).toMatchObject({
+      params: { top: '3' },
+      inputs: { text: {}, rows: {} },
+    });
+  });
+
+  it.each([
+    ['two inputs have the same name', { user, files: null, inputs: [0, 1].map(() => ({ name: 'a', store: {} })) }],
+    ['inputs and files are both set', { user, inputs: [{ name: 'a', store: {} }] }],
+    ['each name in settings.inputs must be', { user, files: null, inputs: [{ name: '', store: {} }] }],
+    ['the job has no input named "a"', { user, settings: '{"inputs":{"a":{}}}' }],
+    ['a built-in program takes no params', { settings: '{"params":{"a":"1"}}' }],
+    ['is not the name of a file', { user: { ...user, sideFiles: [{ name: 'a', fileName: '../a' }] } }],
+  ])('is refused with "%s"', async (message, spec) => {
+    await expect(first.submit(spec)).rejects.toThrow(message);
+  });
+
   it('shows that it waits for a worker', async () => {
     const id = await first.submit();
     while ((await first.job(id))?.state === 'JOB_STATE_PLANNING') await bench.time.settle();

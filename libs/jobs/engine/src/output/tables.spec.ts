@@ -152,6 +152,19 @@ it.each<[object, string]>([
   await expect(fileOf(output, [])).rejects.toThrow(message);
 });
 
+it.each<[string, object, Value]>([
+  ['csv', { columns: ['a b', 'c'] }, { 'a b': ' x;y;z', c: '"\r\n\\"' }],
+  ['csv', { columns: ['a;b;c'] }, { 'a;b;c': '' }],
+  ['csv', { columns: ['a', 'b'], delimiter: ';', byteOrderMark: true }, { a: '1,5', b: '北京' }],
+  ['jsonl', { columns: '*' }, { id: 2n ** 63n, list: [null] }],
+  ['parquet', { columns: { id: 'integer', data: 'json' } }, { id: 2n ** 62n + 1n, data: { id: 2n ** 62n + 1n } }],
+])('the next job reads the rows of a %s table with %j', async (format, output, row) => {
+  const rows: unknown[] = [];
+  const file = await fileOf({ format, ...output }, [row, row]);
+  await runLocal(defineJob({ map: ({ data }) => rows.push(data) }), { [`part-00000.${format}`]: file });
+  expect(rows).toEqual([row, row]);
+});
+
 describe("a reducer's pairs", () => {
   const ranking = defineJob({
     map: ({ value, emit }) => emit('all', value),
@@ -198,6 +211,19 @@ describe('the default output', () => {
     const { text } = await runJob(first, { 'a.txt': 'x' });
     const second = await runLocal(echo, { 'part-00000': text });
     expect(second.pairs.map(([, json]) => JSON.parse(json) as unknown)).toEqual(pairs);
+  });
+
+  it.each([
+    ['PAR1', 'x'],
+    ['BZh9', 'x'],
+    ['sep=;', 'x'],
+    ['[1,', '2]'],
+    ['a\rb', 'c\rd'],
+    [' ', ''],
+  ])('gives the next job the pair %j, %j', async (key, value) => {
+    const { text } = await runJob(defineJob({ map: ({ emit }) => emit(key, value) }), { 'a.txt': 'x\ny\n' });
+    const { pairs } = await runLocal(echo, { 'part-00000': text });
+    expect(pairs).toEqual(Array(2).fill(['', JSON.stringify({ key, value })]));
   });
 
   it('is not confused with JSON lines under the same name', async () => {
