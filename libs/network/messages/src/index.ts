@@ -53,7 +53,8 @@ export {
   VALUE_BYTES_MAX,
 } from './limits';
 // Requests that services send to each other, and their codecs.
-export type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
+export type { Row } from './row';
+export type { NewestValue, StorageRequest, StorageResponse } from './storage';
 export { FLOOR_SHARD, type FloorReport, type FloorTarget } from './storage';
 export type { ListRequest, ListResult } from './list';
 export { checkClaims, type Claim, CLAIM_LEASE_MS_MAX, type Claimant, type ClaimRequest } from './claim';

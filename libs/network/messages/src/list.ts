@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { storageV1 } from './gen/types';
-import type { Row } from './storage';
+import type { Row } from './row';
 import { wireInt64 } from './wire-int64';
 
 /** Request for the first rows of a range at several shards of one node. The node must lead `shard`. */

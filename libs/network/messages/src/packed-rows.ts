@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/runtime';
-import type { Row } from './storage';
+import type { Row } from './row';
 
 const KEY_SIZE_BYTES = 2;
 const HEADER_BYTES = KEY_SIZE_BYTES + 4;

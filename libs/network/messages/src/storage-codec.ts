@@ -11,7 +11,8 @@ import { FREQUENT_REQUESTS, FREQUENT_RESPONSES } from './frequent-requests';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
 import { leadFromWire, leadToWire, attestationFromWire } from './attestation';
 import { wireInt64 } from './wire-int64';
-import type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
+import type { Row } from './row';
+import type { NewestValue, StorageRequest, StorageResponse } from './storage';
 import {
   attemptFromWire,
   attemptToWire,

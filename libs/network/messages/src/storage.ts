@@ -4,6 +4,7 @@ import type { Claimant, ClaimRequest } from './claim';
 import type { DisputePage, Ruling, StoredRows } from './dispute';
 import type { ListRequest, ListResult } from './list';
 import type { BatchResult, MutationBatch } from './mutation';
+import type { Row } from './row';
 import type { Footprint } from './transaction';
 import type { Lead, Attestation } from './attestation';
 
@@ -162,14 +163,6 @@ export type StorageRequest =
   | { readonly kind: 'status'; readonly shard: ShardId; readonly txn: TxnHandle }
   /** Phase 2 of two-phase commit at one shard: applies or drops the writes of the transaction, and releases the locks. */
   | { readonly kind: 'resolve'; readonly shard: ShardId; readonly txn: TxnHandle; readonly outcome: Decision };
-
-export interface Row {
-  readonly key: Buffer;
-  readonly value: Buffer;
-  readonly version: Timestamp;
-  /** Timestamp at which the key expires; undefined if the key has no time to live. */
-  readonly deadline?: Timestamp | undefined;
-}
 
 /** Latest value and version of a key, or `locked` if the key has an unresolved write intent. */
 export type NewestValue =
