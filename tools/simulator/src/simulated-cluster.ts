@@ -326,6 +326,7 @@ export class SimulatedCluster {
     const security = users && { users, connectAs };
     return {
       client,
+      clock: ports.clock,
       security,
       coordination,
       timestamps: client.store.timestamps,

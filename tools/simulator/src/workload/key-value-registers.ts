@@ -1,4 +1,5 @@
 import type { Client } from '@synod/client';
+import { type Call, callWithin } from '@synod/runtime';
 import {
   asAtomic,
   checkRegisters,
@@ -11,6 +12,7 @@ import { type ClientHost, inBurst, recordFailure, type Workload, type WorkloadCo
 
 const KEYS = ['kv/a', 'kv/b', 'kv/c'];
 const OPERATIONS_PER_GENERATION = 90;
+const TIMEOUT_US = 25_000_000;
 
 /** Result of an operation: the value read and the operation's timestamp. */
 interface Answer {
@@ -50,7 +52,7 @@ export class KeyValueRegisters implements Workload {
     ];
   }
 
-  private async operate({ client, random }: ClientHost): Promise<void> {
+  private async operate({ client, clock, random }: ClientHost): Promise<void> {
     const number = this.counter++;
     const key = `${KEYS[random.below(KEYS.length)]}/${Math.floor(number / OPERATIONS_PER_GENERATION)}`;
     const chance = random.below(8);
@@ -61,7 +63,9 @@ export class KeyValueRegisters implements Workload {
       // Deletions use transactions, which can always find out their outcome. The checker cannot place a deletion of unknown outcome.
       const direct = input.f !== 'delete' && random.below(3) > 0;
       const otherKey = this.transactions === 'two-keys' ? `anchor/${number}` : undefined;
-      const { value, ts } = await (direct ? this.directly(client, input) : inTransaction(client, input, otherKey));
+      const { value, ts } = await (direct
+        ? this.directly(client, input, callWithin(clock, TIMEOUT_US))
+        : inTransaction(client, input, otherKey));
       pending.ok(value === undefined ? {} : { value: value.toString() }, ts);
       if (ts > this.finishedTs) this.finishedTs = ts;
       this.context.tally.acknowledged++;
@@ -70,15 +74,15 @@ export class KeyValueRegisters implements Workload {
     }
   }
 
-  private async directly({ store: { direct } }: Client, input: RegisterInput): Promise<Answer> {
+  private async directly({ store: { direct } }: Client, input: RegisterInput, call: Call): Promise<Answer> {
     const key = Buffer.from(input.key);
     if (input.f === 'write') {
-      const { ts } = await direct.mutate({ kind: 'put', key, value: Buffer.from(input.value) });
+      const { ts } = await direct.mutate({ kind: 'put', key, value: Buffer.from(input.value) }, call);
       return { value: undefined, ts };
     }
     // A get has no timestamp of its own. It must be valid at the earliest one that follows both its value and all finished operations.
     const { finishedTs } = this;
-    const { value, version } = await direct.get(key);
+    const { value, version } = await direct.get(key, call);
     return { value, ts: version > finishedTs ? version : finishedTs };
   }
 }

@@ -1,6 +1,6 @@
 import type { Client } from '@synod/client';
 import type { Coordination } from '@synod/metadata';
-import { type Random, SynodError, type Timers } from '@synod/runtime';
+import { type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
 import type { Pending, Verdict, World } from '@synod/simulation';
 import type { SimulatedUsers } from '../simulated-users';
 
@@ -16,6 +16,7 @@ export interface CoordinationClient {
 export interface ClientHost extends CoordinationClient {
   readonly coordination: Coordination;
   readonly client: Client;
+  readonly clock: Clock;
   /** Simulated users, if the cluster is secure. In that case, `client` connects as the root user. */
   readonly security?: { readonly users: SimulatedUsers; connectAs(user: string): Client } | undefined;
 }
