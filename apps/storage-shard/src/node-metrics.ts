@@ -13,6 +13,22 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
   metrics.counter('synod_digest_checks_total', 'Comparisons of the replicas of shards led here.', ['result'], () =>
     Object.entries(node.digests.counts).map(([result, value]) => ({ labels: { result }, value })),
   );
+  const { watches, notifier } = node;
+  metrics.gauge('synod_store_watches', 'Watches of the store that wait at this node.', [], () => [
+    { labels: {}, value: notifier.count },
+  ]);
+  metrics.gauge('synod_store_watch_cache_bytes', 'Memory for the recent changes of watched keys.', [], () => [
+    { labels: {}, value: watches.feeds.bytes + watches.backlogs.bytes },
+  ]);
+  metrics.counter('synod_store_watch_changes_total', 'Changes that this node has sent to watches.', [], () => [
+    { labels: {}, value: watches.sentChanges },
+  ]);
+  metrics.counter(
+    'synod_store_watch_scans_total',
+    'Scans of a shard for watches that were behind the cache.',
+    [],
+    () => [{ labels: {}, value: watches.backlogs.scans }],
+  );
   const ofStore = (name: string, help: string, list: (store: StoreState) => readonly unknown[]): void =>
     metrics.gauge(name, help, [], () => {
       const store = node.routing.storeState();

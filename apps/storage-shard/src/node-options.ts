@@ -15,6 +15,7 @@ import type {
 } from '@synod/runtime';
 import type { StorageHandler } from './activity/request-meter';
 import type { ShardHostOptions } from './host/options';
+import type { WatchLimits } from './watches/node-watches';
 
 export interface StorageNodeOptions {
   readonly nodeId: NodeId;
@@ -70,5 +71,6 @@ export interface StorageNodeOptions {
   readonly times?: ReplicationTimes;
   readonly logLimits?: LogLimits;
   readonly observer?: ReplicationObserver;
+  readonly watchLimits?: WatchLimits;
   readonly shardOptions?: Partial<ShardHostOptions>;
 }

@@ -1,5 +1,13 @@
 import { identifyWith, Permit } from '@synod/access';
-import { DirectClient, RecentReader, Routing, ShardRouter, TimestampClient } from '@synod/routing';
+import {
+  DirectClient,
+  RecentReader,
+  Routing,
+  ShardRouter,
+  SnapshotHolds,
+  StoreWatches,
+  TimestampClient,
+} from '@synod/routing';
 import { type BootstrappedCluster, Registration, type ShardPlacement } from '@synod/metadata';
 import { type Caller, serveRequests, SynodError } from '@synod/runtime';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
@@ -32,6 +40,8 @@ import { ShardReplicas } from './replicas/shard-replicas';
 import { ShardSizes } from './replicas/shard-sizes';
 import { Throttle } from './replicas/throttle';
 import { AUDIENCES, authorize } from './request-access';
+import { NodeWatches } from './watches/node-watches';
+import { Notifier } from './watches/notifier';
 
 /** Maximum number of requests that this node handles at the same time. */
 const REQUESTS_INFLIGHT_MAX = 8_192;
@@ -43,11 +53,16 @@ export class StorageNode {
   readonly router: ShardRouter;
   readonly direct: DirectClient;
   readonly recent: RecentReader;
+  /** Watches that this node runs for simple clients. */
+  readonly clientWatches: StoreWatches;
+  readonly watches: NodeWatches;
+  readonly notifier: Notifier;
   readonly replicas: ShardReplicas;
   readonly space: DiskSpace;
   readonly digests: DigestChecks;
   readonly withdrawal: Withdrawal;
   readonly tasks: BackgroundTasks;
+  private readonly holds: SnapshotHolds;
   private readonly admission: Admission;
   private readonly vacancies: Vacancies;
   private readonly mover: Mover;
@@ -69,6 +84,11 @@ export class StorageNode {
     this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
     this.rounds = new WriteRounds(this.timestamps, this.flow, ports);
     this.readBudget = new ReadBudget(ports.timers);
+    this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
+    const { router, timestamps, holds } = this;
+    this.clientWatches = new StoreWatches(ports, { router, timestamps, holds });
+    this.watches = new NodeWatches(() => this.replicas.hosts, this.readBudget, ports, options.watchLimits);
+    this.notifier = new Notifier(this.watches, options.guard, () => this.routing.cluster?.clusterId, ports);
     this.tasks = new BackgroundTasks(ports);
     this.routing.onChange(() => this.tasks.wake());
     this.routing.store.onChange(() => this.tasks.wake());
@@ -176,6 +196,8 @@ export class StorageNode {
     this.stopped = true;
     this.tasks.stop();
     await this.registration.stop();
+    this.watches.stop();
+    this.holds.close();
     this.timestamps.close();
     this.router.close();
     this.routing.close();
@@ -202,6 +224,8 @@ export class StorageNode {
     try {
       if (host !== undefined && request.kind === 'list')
         return await listAtNode(this.replicas.hosts, this.readBudget, request);
+      if (host !== undefined && request.kind === 'changes')
+        return { kind: 'changes', ...(await this.watches.changes(request)) };
       if (host !== undefined) return await host.handle(request);
     } catch (error) {
       throw this.withdrawal.explain(error);
@@ -245,6 +269,7 @@ export class StorageNode {
       rounds: this.rounds,
       readBudget: this.readBudget,
       router: this.local,
+      watches: this.watches,
       retentionMs: () =>
         this.routing.store.supports('garbage-collection') ? this.routing.store.settings.retentionMs : undefined,
       listsParticipants: () => this.routing.store.supports('listed-participants'),

@@ -34,6 +34,18 @@ function allows(request: StorageRequest, permit = ada): boolean {
   }
 }
 
+function changesOf(key: Buffer, isPrefix: boolean): StorageRequest {
+  return {
+    kind: 'changes',
+    shard: 0,
+    otherShards: [],
+    keys: { key, isPrefix },
+    afterTs: 0n,
+    throughTs: 1n,
+    keysOnly: true,
+  };
+}
+
 const OWN = Buffer.from('rw/own');
 const [READABLE, WRITABLE, BOTH] = [['r/k', 'rw/k'], ['w/k', 'rw/k'], ['rw/k']];
 
@@ -53,6 +65,8 @@ it.each<[string, string[], (key: Buffer, name: string) => StorageRequest]>([
     BOTH,
     (key) => ({ ...commit({}), writes: [{ key, value: undefined, by: 1 }] }) as StorageRequest,
   ],
+  ['watch of a key', READABLE, (key) => changesOf(key, false)],
+  ['watch of a prefix', READABLE, (key) => changesOf(key, true)],
   ['put', WRITABLE, (key) => mutate({ kind: 'put', key: OWN, value }, { kind: 'put', key, value })],
   ['compare-and-set', BOTH, (key) => mutate({ kind: 'compare-and-set', key, expected: value, value })],
   ['increment', BOTH, (key) => mutate({ kind: 'increment', key, by: 0 })],

@@ -1,5 +1,5 @@
 import { type Audience, ownerIdOf, type Permit } from '@synod/access';
-import type { Mutation, StorageRequest } from '@synod/messages';
+import { type Mutation, type StorageRequest, type WatchedKeys, watchedRange } from '@synod/messages';
 
 /** Allowed callers for each kind of request. Storage nodes are listed too, because they forward unary calls and recover transactions. */
 export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audience[]>> = {
@@ -9,6 +9,7 @@ export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audienc
   mutate: ['store-user', 'storage-shard'],
   scan: ['store-user', 'storage-shard'],
   list: ['store-user', 'storage-shard'],
+  changes: ['store-user', 'storage-shard'],
   survey: ['store-user'],
   claim: ['store-user', 'txn-coordinator'],
   release: ['store-user', 'txn-coordinator'],
@@ -28,7 +29,7 @@ export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audienc
   // A shard believes the outcome and the commit timestamp in a resolve.
   resolve: ['txn-coordinator'],
   // A master holds the snapshots of its jobs, but cannot read them.
-  hold: ['store-user', 'txn-coordinator', 'mapreduce-master'],
+  hold: ['store-user', 'txn-coordinator', 'storage-shard', 'mapreduce-master'],
   'raise-floor': ['storage-shard'],
   'read-index': ['storage-shard'],
 };
@@ -57,6 +58,9 @@ export function authorize(request: StorageRequest, permit: Permit): StorageReque
     case 'list':
     case 'survey':
       permit.checkScan(request.start, request.end);
+      return request;
+    case 'changes':
+      authorizeWatch(request.keys, permit);
       return request;
     case 'claim':
       return { ...request, owner: user.name, claims: request.claims.filter((claim) => permit.mayClaim(claim)) };
@@ -94,4 +98,11 @@ export function authorizeMutations(mutations: readonly Mutation[], permit: Permi
     permit.checkKey('write', key);
     if (kind !== 'put') permit.checkKey('read', key);
   }
+}
+
+/** @throws {SynodError} `permission-denied` unless the caller may read all the keys */
+export function authorizeWatch(keys: WatchedKeys, permit: Permit): void {
+  const { start, end } = watchedRange(keys);
+  if (keys.isPrefix) permit.checkScan(start, end);
+  else permit.checkKey('read', keys.key);
 }

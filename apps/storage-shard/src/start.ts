@@ -29,6 +29,7 @@ import { StorageNode } from './node';
 import { exposeNode } from './node-metrics';
 import { OutageLog } from './rescue/outage-log';
 import { storageService } from './service';
+import { watchService } from './watches/watch-service';
 
 export { revertFolder } from './older-formats/revert-folder';
 // `synod backup save --data-dir` reads the folders of stopped nodes.
@@ -129,7 +130,11 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   });
   exposeNode(metrics, node);
   exposeSpace(metrics, data.folder);
-  const handlers = { ...storageService(node, guard), ...activityService(node.replicas.hosts, hotKeys, guard) };
+  const handlers = {
+    ...storageService(node, guard),
+    ...watchService(node.clientWatches, guard),
+    ...activityService(node.replicas.hosts, hotKeys, guard),
+  };
   const inside = nodeService({ log, config, vitals, obstacle: () => node.obstacle });
   clientServer.addService('synod.storage.v1.Storage', handlers, {
     identify: identifyWith(guard, 'synod.storage.v1.Storage'),

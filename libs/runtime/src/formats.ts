@@ -63,6 +63,7 @@ export const STORE_VERSIONS = [
       'transaction-aliases',
       'lists',
       'attested-reads',
+      'watches',
       'increments-in-transactions',
       'claims',
       'key-deadlines',

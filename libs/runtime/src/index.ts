@@ -71,6 +71,7 @@ export { diskFolderParts, diskNameParts } from './disk-name';
 export {
   requestName,
   RequestStream,
+  isFromOtherCluster,
   serveRequests,
   type ErrorResponse,
   type Numbered,

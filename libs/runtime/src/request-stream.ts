@@ -377,10 +377,15 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
 function checkCluster(wanted: string | undefined, own: string | undefined): void {
   if (wanted === undefined || wanted === own) return;
   if (own === undefined) throw new SynodError('unavailable', 'the node has not joined its cluster yet');
-  throw new SynodError(
-    'unavailable',
-    'the node belongs to another cluster than this client; if the cluster was restored or replaced, connect again',
-  );
+  throw new SynodError('unavailable', OTHER_CLUSTER);
+}
+
+const OTHER_CLUSTER =
+  'the node belongs to another cluster than this client; if the cluster was restored or replaced, connect again';
+
+/** Reports whether the last node that a failed call has tried belongs to another cluster. */
+export function isFromOtherCluster(error: SynodError): boolean {
+  return error.message.endsWith(OTHER_CLUSTER);
 }
 
 /** Returns the name of a request in spans and metrics, such as `Storage/mutate`. */

@@ -216,7 +216,7 @@ function administrationProbes() {
   } satisfies Partial<ProbeTable>;
 }
 
-function storeProbes({ readTs, transaction, shard }: Fixtures) {
+function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
   const keys = [key];
   const written = { key, value };
   const mutations = [{ key, put: value }];
@@ -236,6 +236,11 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
         Mutate: root({ mutations }),
         DeleteRange: root({ prefix: Buffer.from('no such prefix/') }),
         Scan: [...root({ prefix: key }), ...root({ prefix: Buffer.from('an'), after: Buffer.from('ann/'), readTs })],
+        Watch: [
+          ...root({ key }, { prefix: Buffer.from('ann') }),
+          ...only(STORE_USERS, { prefix: Buffer.from('ann/') }),
+        ],
+        Notify: only(['storage', 'root'], { clusterId, subscriptions: [{ id: 1, key }] }),
         Status: only(['operator', 'root'], {}),
         Activity: only(['operator', 'root'], {}),
         Exchange: [
@@ -265,13 +270,15 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
             batch({ list: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1, readTs } }),
           ),
           ...only(['root'], batch({ survey: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1 } })),
+          ...only(['storage', 'root'], batch({ changes: { shard, key } })),
+          ...only(['storage', 'root'], batch({ changes: { shard, key: Buffer.from('ann'), isPrefix: true } })),
           ...only(['storage'], batch({ raiseFloor: {} })),
           ...only(['storage'], batch({ digest: {} })),
           ...only(['storage'], batch({ expel: {} })),
           ...only(['root'], batch({ showDispute: { shard } })),
           ...only(['root'], batch({ settleDispute: { shard, nodeId: 'none' } })),
           ...only(['storage'], batch({ ping: {} })),
-          ...only([...STORE_USERS, 'coordinator', 'master'], batch({ hold: { readTs } })),
+          ...only([...STORE_USERS, 'coordinator', 'storage', 'master'], batch({ hold: { readTs } })),
         ],
       },
     },

@@ -7,7 +7,7 @@ import { shardOf } from '@synod/consistent-hashing';
 import { eventually } from '@synod/harness';
 import { fixedPorts, type Ports } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
-import { placementPrefix, prefixRange, type Service } from '@synod/metadata';
+import { clusterKey, type ClusterRecord, placementPrefix, prefixRange, type Service } from '@synod/metadata';
 import type { CalledMethod } from '@synod/runtime';
 import type { Place, Up } from '../test-cluster';
 import { type Credentials, RawCaller } from './raw-caller';
@@ -47,6 +47,7 @@ export const STOLEN_WORKER = 'stolen-worker';
 
 /** Existing objects, such as a transaction and a job, that the access tests use in their requests. */
 export interface Fixtures {
+  readonly clusterId: string;
   /** Shard of `SECRET_KEY`. */
   readonly shard: number;
   readonly readTs: string;
@@ -98,8 +99,12 @@ export class SecureCluster {
       serviceDefinition('etcdserverpb.KV').Range,
       prefixRange(placementPrefix()),
     );
+    const record = await this.ask('root', 'consensus', serviceDefinition('etcdserverpb.KV').Range, {
+      key: clusterKey(),
+    });
     return {
       ...job,
+      clusterId: (JSON.parse(String(record.kvs[0]?.value)) as ClusterRecord).clusterId,
       shard: shardOf(Buffer.from(SECRET_KEY), kvs.length),
       ...(await this.ask('root', 'txn-coordinator', Begin, {})),
     };
@@ -226,7 +231,7 @@ export class SecureCluster {
   }
 
   /** Starts a job that leaks its access token to a file, as malicious code could. The job keeps running until `releaseJob` is called. */
-  private async startHeldJob(): Promise<Omit<Fixtures, 'shard' | 'readTs' | 'transaction'>> {
+  private async startHeldJob(): Promise<Omit<Fixtures, 'clusterId' | 'shard' | 'readTs' | 'transaction'>> {
     const tokenFile = this.file('token');
     const bundle = Buffer.from(`
       const fs = require('node:fs');

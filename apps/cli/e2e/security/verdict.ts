@@ -9,6 +9,7 @@ interface StreamResponse {
   readonly responses?: readonly { readonly error?: { readonly kind: string; readonly message: string } | null }[];
   readonly cancelReason?: string;
   readonly missing?: boolean;
+  readonly notices?: readonly { readonly ts: string }[];
 }
 
 /** Pattern for etcd's access-denied messages. The status code alone is not enough, because some denials use INVALID_ARGUMENT. */
@@ -33,7 +34,8 @@ export function judge(reaction: Reaction, decode: (bytes: Buffer) => unknown): {
       return { verdict: ETCD_REFUSAL.test(text) ? 'refused' : (BY_STATUS[code] ?? 'admitted'), text };
     }
     case 'message': {
-      const { responses, cancelReason = '', missing = false } = decode(reaction.bytes) as StreamResponse;
+      const { responses, notices, cancelReason = '', missing = false } = decode(reaction.bytes) as StreamResponse;
+      if (notices?.[0]?.ts === '0') return { verdict: 'refused', text: '' };
       const { kind = '', message: text = cancelReason } = responses?.[0]?.error ?? {};
       const refused = missing || ['unauthenticated', 'permission-denied'].includes(kind) || ETCD_REFUSAL.test(text);
       return { verdict: refused ? 'refused' : 'admitted', text };

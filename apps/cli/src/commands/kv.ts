@@ -9,6 +9,7 @@ import { addRangeCommands } from '../keys/range-commands';
 import { withClient, withEndpoints, type EndpointOptions } from '../session';
 import { SYNOD } from '../terminal';
 import { parseDuration } from '../units';
+import { addWatchCommand } from './kv-watch';
 
 interface WriteOptions extends EndpointOptions {
   /** Time to live, in milliseconds. */
@@ -73,6 +74,7 @@ export function kvCommand(): Command {
     .option('--keys-only', 'without the values')
     .option('--json', 'one JSON object for each key, with key and value in base64')
     .action(scan);
+  addWatchCommand(kv);
   addRangeCommands(kv);
   return kv;
 }

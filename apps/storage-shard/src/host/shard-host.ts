@@ -32,6 +32,7 @@ import { FloorRequests, outcomeExpired } from '../forgetting/floor-requests';
 import { ShardCollector } from '../forgetting/shard-collector';
 import { printableKey, keyText } from '../state/key-text';
 import { ShardStateMachine, type LockEvent, type ShardResult } from '../state/shard-state-machine';
+import { ShardChanges, type WatchHooks } from '../watches/shard-changes';
 import { InDoubt } from './in-doubt';
 import { LazyResolves } from './lazy-resolves';
 import { Leadership } from './leadership';
@@ -72,6 +73,7 @@ export interface ShardHostParts {
   readonly rounds: WriteRounds;
   readonly readBudget: ReadBudget;
   readonly router: ShardRouter;
+  readonly watches: WatchHooks;
   /** Returns the retention time. Returns undefined during an upgrade, when garbage collection is disabled. */
   readonly retentionMs: () => number | undefined;
   /** Reports whether all replicas understand a commit that lists its participants. */
@@ -91,6 +93,7 @@ export class ShardHost {
   readonly collector: ShardCollector;
   readonly replicaReads: ReplicaReads;
   readonly disputes: DisputeKeeper;
+  readonly changes: ShardChanges;
   private readonly options: ShardHostOptions;
   private readonly leadership: Leadership;
   private readonly sequencer: Sequencer;
@@ -131,6 +134,11 @@ export class ShardHost {
     this.reads = new ShardReads(state, leadership, sequencer, waits, claims, parts.readBudget, options, ports);
     this.replicaReads = new ReplicaReads(shard, state, leadership, router, parts.readBudget, ports);
     this.mutations = new ShardMutations(state, sequencer, waits, claims, options, ports);
+    this.changes = new ShardChanges(shard, state, waits, ports.probes);
+    state.memory.listener = {
+      written: (key, ts) => parts.watches.written(shard, key, ts, leadership.leads),
+      replaced: () => parts.watches.replaced(shard, state.highestTs),
+    };
     this.expiry = new KeyExpiry(state, sequencer, this.mutations, timestamps, ports);
     this.prepares = new ShardPrepares(
       state,
@@ -178,6 +186,7 @@ export class ShardHost {
     this.claims.clear();
     this.disputes.isComplete = false;
     if (leads) for (const { lock } of this.stateMachine.locks.all()) this.inDoubt.add(lock);
+    if (leads) this.parts.watches.elected();
     this.waits.wakeAll();
     this.resolves.flush();
   }
@@ -212,6 +221,7 @@ export class ShardHost {
       case 'ping':
       case 'attest':
       case 'list':
+      case 'changes':
         throw new Error(`the node answers ${request.kind} itself`);
       case 'show-dispute':
         return this.disputes.page(request.start).then((page) => ({ kind: 'dispute', ...page }));
@@ -370,7 +380,8 @@ export class ShardHost {
       if (outcome.commitTs > this.stateMachine.highestTs + TRUSTED_TS_LEAD) await this.checkIssued(outcome.commitTs);
     }
     const resolved = this.resolves.resolve(txn, outcome);
-    if (!this.waits.isEmpty) this.resolves.flush();
+    const written = this.stateMachine.locks.prepared(txn)?.exclusive ?? [];
+    if (!this.waits.isEmpty || this.parts.watches.awaitsAny(written)) this.resolves.flush();
     // The next transaction takes its snapshot while the outcome is logged.
     const lock = this.stateMachine.locks.prepared(txn)?.lock;
     if (lock !== undefined && lock.attempt <= outcome.attempt) this.claims.ended(lock);

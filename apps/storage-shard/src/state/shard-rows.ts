@@ -11,6 +11,7 @@ import {
   type Version,
   type VersionId,
   Versions,
+  type WriteSpan,
 } from '@synod/store';
 import {
   ByteReader,
@@ -158,6 +159,13 @@ export class RowKeys {
   }
 }
 
+/** Observer of a replica's versions. It is called while a command is applied, and must not change the replica. */
+export interface VersionListener {
+  written(key: Uint8Array, ts: Timestamp): void;
+  /** Called when rows have changed without `written`: at startup, by a snapshot, or by the settlement of a dispute. */
+  replaced(): void;
+}
+
 /** State that a replica keeps in memory beside its rows. */
 export class ShardMemory {
   readonly locks = new LockTable();
@@ -167,6 +175,7 @@ export class ShardMemory {
   versionsWritten = 0;
   /** Total size of the written values, in bytes. */
   bytesWritten = 0;
+  listener: VersionListener | undefined;
 }
 
 /** Replicated state of one shard, stored as rows in the node's store. Locks are looked up in memory. */
@@ -270,6 +279,16 @@ export class ShardRowsReader extends ShardRows {
   pageWith(others: readonly ShardRowsReader[], options: Omit<MergedPageOptions, 'bytesMax'>): Promise<ScanPage> {
     const sources = [this, ...others].map(({ keys }) => keys.versions);
     return mergedPage(this.store, sources, { ...options, bytesMax: PAGE_BYTES_MAX });
+  }
+
+  /** Returns the version of a key that was written at exactly `ts`. With `keysOnly`, its value is empty. */
+  writtenAt(key: Uint8Array, ts: Timestamp, keysOnly: boolean): Version | undefined {
+    return this.keys.versions.writtenAt(this.store, key, ts, keysOnly);
+  }
+
+  /** Calls `visit` for each version in a span. Commands that are applied after this call do not change the result. */
+  visitWrites(span: WriteSpan, visit: (key: Buffer, ts: Timestamp) => void): Promise<void> {
+    return this.keys.versions.visitWrites(this.store, span, visit);
   }
 
   /** Divides a key range into pieces of similar size. */
@@ -383,6 +402,7 @@ export class ShardRowsWriter extends ShardRows {
     this.memory.versionsWritten++;
     this.memory.bytesWritten += value?.length ?? 0;
     this.versions.put(this.transaction, key, commitTs, value, deadline);
+    this.memory.listener?.written(key, commitTs);
     if (deadline !== undefined) this.keys.deadlines.set(this.transaction, key, deadline);
   }
 

@@ -152,6 +152,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     this.dispute = Dispute.decode(this.shard, store.get(this.keys.row(DISPUTE_ROW)));
     this.locks.load(prepared);
     this.sessions = new Sessions(sessions, sessionFloor);
+    this.memory.listener?.replaced();
   }
 
   apply(transaction: PointTransaction, bytes: Uint8Array): ShardResult {
@@ -333,6 +334,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       }
     }
     this.sessions = new Sessions([...sessions.values()], floor);
+    this.memory.listener?.replaced();
   }
 
   /** Writes the changes that a step of two-phase commit has produced. */

@@ -107,6 +107,12 @@ export class ShardBench {
         flow,
         rounds: new WriteRounds(timestamps, flow, { timers: this.time }),
         readBudget: new ReadBudget(this.time),
+        watches: {
+          written: () => undefined,
+          replaced: () => undefined,
+          elected: () => undefined,
+          awaitsAny: () => false,
+        },
         shard,
         shardCount: this.shardCount,
         initialStoreVersion: this.initialStoreVersion,

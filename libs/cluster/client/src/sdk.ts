@@ -27,6 +27,7 @@ export type {
   Transaction,
   TransactionOptions,
 } from './api/transactions';
+export type { ChangeBatch, KeyChange, KeyWatch, KeyWatchOptions, WatchedKeys } from './api/watches';
 export { LockBusyError } from './coordination/lock-busy-error';
 export type { Lock, LockHolder, LockOptions, Locks } from './api/locks';
 export type {

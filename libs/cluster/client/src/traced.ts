@@ -57,6 +57,8 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
     ...methods('', synod, ['transaction', 'snapshot', 'execute', 'status']),
     kv: {
       ...methods('kv.', synod.kv),
+      // A watch has no end, and so no span.
+      watch: (keys, options) => synod.kv.watch(keys, options),
       entries: (range?: KeyRange | Bytes, options?: ListOptions) => {
         const plain = synod.kv.entries(range, options as undefined) as Entries<Entry>;
         return withCursor(entries(plain[Symbol.asyncIterator]()), () => plain.cursor);

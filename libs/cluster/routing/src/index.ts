@@ -30,6 +30,9 @@ export {
   type ScanRange,
 } from './key-value/scan-range';
 
+// Watches.
+export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';
+
 // Transactions.
 export { SnapshotReader, type VersionedValue } from './transactions/snapshot-reader';
 export { BufferedTransaction, type Transaction, type TransactionRow } from './transactions/transaction';

@@ -22,6 +22,7 @@ import { SnapshotHolds } from './snapshot-holds';
 import { SnapshotReader } from './transactions/snapshot-reader';
 import { TimestampClient } from './timestamp-client';
 import { TransactionClient } from './transactions/transaction-client';
+import { StoreWatches } from './watches/store-watches';
 
 /** Replicas and leader of one shard. */
 export interface ShardStatus {
@@ -74,6 +75,7 @@ export class StoreClient<C extends Coordination = Coordination> {
   readonly holds: SnapshotHolds;
   readonly reader: SnapshotReader;
   readonly transactions: TransactionClient;
+  readonly watches: StoreWatches;
   private readonly committer: Committer;
 
   /**
@@ -97,6 +99,7 @@ export class StoreClient<C extends Coordination = Coordination> {
     this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer, holds });
     this.direct = new DirectClient(ports, routing, router, timestamps);
     this.recent = new RecentReader(ports, routing, router, options);
+    this.watches = new StoreWatches(ports, { router, timestamps, holds });
   }
 
   /** Yields the pages of a key range from one snapshot. Protects the snapshot from garbage collection until the iteration ends or aborts. */

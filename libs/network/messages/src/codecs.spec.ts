@@ -55,6 +55,15 @@ const storageRequests: StorageRequest[] = [
     keysOnly: true,
   },
   {
+    kind: 'changes',
+    shard: 1,
+    otherShards: [0, 9],
+    keys: { key: KEY, isPrefix: true },
+    afterTs: TS,
+    throughTs: TS + 1n,
+    keysOnly: true,
+  },
+  {
     kind: 'claim',
     shard: 1,
     priority: TS,
@@ -97,6 +106,15 @@ const storageResponses: StorageResponse[] = [
     skippedShards: [0],
   },
   { kind: 'listed', rows: [], resume: undefined, skippedShards: [] },
+  {
+    kind: 'changes',
+    changes: [
+      { key: KEY, value: undefined, version: 1n },
+      { key: KEY, value: Buffer.alloc(0), version: TS, deadline: TS + 1n },
+    ],
+    completeTs: TS,
+    skippedShards: [3],
+  },
   { kind: 'claimed', granted: true },
   { kind: 'released' },
   { kind: 'conflict', reason: 'k has changed', final: false, key: KEY },

@@ -57,6 +57,8 @@ export type { Row } from './row';
 export type { NewestValue, StorageRequest, StorageResponse } from './storage';
 export { FLOOR_SHARD, type FloorReport, type FloorTarget } from './storage';
 export type { ListRequest, ListResult } from './list';
+export type { Change, ChangesRequest, ChangesResult, Notice, Subscription, WatchedKeys } from './watch';
+export { checkWatchedKeys, noticeProtocol, watchedRange } from './watch';
 export { checkClaims, type Claim, CLAIM_LEASE_MS_MAX, type Claimant, type ClaimRequest } from './claim';
 export { addToCounter, counterError, type CounterFault } from './counter';
 export { packRows, rowBounds } from './packed-rows';

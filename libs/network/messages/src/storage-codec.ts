@@ -6,6 +6,7 @@ import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
 import { claimFromWire, claimToWire } from './claim';
 import { disputeFromWire, disputeToWire, listingFromWire, listingToWire } from './dispute';
 import { listedFromWire, listedToWire, listFromWire, listToWire } from './list';
+import { changedFromWire, changedToWire, changesFromWire, changesToWire } from './watch';
 import { withDirectCoding } from './direct-codec';
 import { FREQUENT_REQUESTS, FREQUENT_RESPONSES } from './frequent-requests';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
@@ -123,6 +124,8 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
     }
     case 'list':
       return { id, list: listToWire(body) };
+    case 'changes':
+      return { id, changes: changesToWire(body) };
     case 'claim':
       return { id, claim: claimToWire(body) };
     case 'release':
@@ -219,6 +222,8 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
     }
     case 'list':
       return { kind: 'list', ...listFromWire(required(message.list, 'list')) };
+    case 'changes':
+      return { kind: 'changes', ...changesFromWire(required(message.changes, 'changes')) };
     case 'claim':
       return { kind: 'claim', ...claimFromWire(required(message.claim, 'claim')) };
     case 'release': {
@@ -330,6 +335,8 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
       return { id, surveyed: { pieces: [...body.pieces] } };
     case 'listed':
       return { id, listed: listedToWire(body) };
+    case 'changes':
+      return { id, changes: changedToWire(body) };
     case 'claimed':
       return { id, claimed: { granted: body.granted } };
     case 'released':
@@ -416,6 +423,8 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     }
     case 'listed':
       return { kind: 'listed', ...listedFromWire(required(message.listed, 'listed')) };
+    case 'changes':
+      return { kind: 'changes', ...changedFromWire(required(message.changes, 'changes')) };
     case 'claimed':
       return { kind: 'claimed', granted: required(message.claimed, 'claimed').granted };
     case 'released':

@@ -7,6 +7,7 @@ import type { BatchResult, MutationBatch } from './mutation';
 import type { Row } from './row';
 import type { Footprint } from './transaction';
 import type { Lead, Attestation } from './attestation';
+import type { ChangesRequest, ChangesResult } from './watch';
 
 /** Request for a shard's vote on a transaction attempt. A repeated request has no further effect. */
 interface VoteRequest extends Footprint {
@@ -138,6 +139,7 @@ export type StorageRequest =
       readonly pieceBytes: number;
     }
   | ({ readonly kind: 'list' } & ListRequest)
+  | ({ readonly kind: 'changes' } & ChangesRequest)
   /** Queues a transaction for contended keys. */
   | ({ readonly kind: 'claim' } & ClaimRequest)
   /** Ends the claims of a transaction's attempts up to the given one. */
@@ -203,6 +205,7 @@ export type StorageResponse =
     }
   | { readonly kind: 'scan'; readonly rows: readonly Row[]; readonly more: boolean }
   | ({ readonly kind: 'listed' } & ListResult)
+  | ({ readonly kind: 'changes' } & ChangesResult)
   /** Answer to a `claim`. If `granted` is false, another transaction still holds one of the keys. */
   | { readonly kind: 'claimed'; readonly granted: boolean }
   | { readonly kind: 'released' }

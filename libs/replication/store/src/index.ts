@@ -10,6 +10,7 @@ export {
   type ScanEntry,
   type GarbagePage,
   type VersionId,
+  type WriteSpan,
   type ScanPage,
   type SurveyOptions,
   type Version,

@@ -1,4 +1,5 @@
 import type { Bytes, CallOptions } from './options';
+import type { KeyWatch, KeyWatchOptions, WatchedKeys } from './watches';
 
 /** Key without its value. */
 export interface Key {
@@ -191,4 +192,20 @@ export interface KeyValues {
   ): Entries<KeyValue>;
   /** Yields the keys of a range. With `keysOnly`, their values are not read. */
   entries(range: KeyRange | Bytes | undefined, options: ListOptions & CallOptions): Entries<Key>;
+  /**
+   * Reports the committed changes of a prefix or a key, in commit order and each transaction whole, also across failures of nodes. The loop
+   * ends without an error when the signal aborts or the client is closed. It throws `expired` if the reader, or the cursor in `after`, is
+   * further behind than the store's retention time.
+   * @example
+   * ```ts
+   * const watch = synod.kv.watch('seats/');
+   * await watch.ready;
+   * await synod.kv.put('seats/7', 'ada');
+   * for await (const { changes } of watch) {
+   *   for (const { type, key, value } of changes) console.log(type, key, value);
+   *   break;
+   * }
+   * ```
+   */
+  watch(keys: WatchedKeys, options?: KeyWatchOptions): KeyWatch;
 }

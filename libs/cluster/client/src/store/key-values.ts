@@ -12,11 +12,13 @@ import type {
   WriteOptions,
 } from '../api/key-values';
 import type { Bytes, CallOptions } from '../api/options';
+import type { KeyWatch, KeyWatchOptions, WatchedKeys } from '../api/watches';
 import { checkFunction, checkInteger, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { entriesOf, type RowSource } from './entries';
 import { LIST_OPTIONS, NOT_FOR_ENTRIES, rangeToDelete } from './key-range';
 import { asBytes, asJson, asText, keyOf, toJson, valueOf, versionedEntryOf } from './values';
+import { watchOf } from './watch';
 
 /** Options of other calls that these calls would ignore with harm. */
 const NOT_FOR_GETS = ['at'];
@@ -120,6 +122,10 @@ export class StoredKeyValues implements KeyValues {
       },
     };
     return entriesOf(source, range, options);
+  }
+
+  watch(keys: WatchedKeys, options?: KeyWatchOptions): KeyWatch {
+    return watchOf(this.store.watches, this.calls, this.pageRows, keys, options);
   }
 
   private async read<T>(

@@ -139,6 +139,7 @@ function onlyReads(request: StorageRequest): boolean {
     case 'read':
     case 'scan':
     case 'list':
+    case 'changes':
     case 'survey':
     // A claim changes no data, so a lost answer leaves no outcome in doubt.
     case 'claim':

@@ -51,6 +51,7 @@ export class ShardDouble {
         throw new SynodError('unimplemented', 'the double forgets nothing');
       case 'list':
       case 'attest':
+      case 'changes':
       case 'claim':
       case 'release':
         throw new SynodError('unimplemented', 'the double has store version 1');

@@ -53,6 +53,15 @@ export interface SurveyOptions {
   readonly pieceBytes: number;
 }
 
+/** Key range `[start, end)`, and the span of time `(afterTs, throughTs]`. */
+export interface WriteSpan {
+  readonly start: Uint8Array;
+  /** Undefined to include all keys from `start` on. */
+  readonly end: Uint8Array | undefined;
+  readonly afterTs: bigint;
+  readonly throughTs: bigint;
+}
+
 export interface ScanPage {
   readonly entries: readonly ScanEntry[];
   /** First key of the next page. Undefined if this is the last page. Even an empty page can have a next page. */
@@ -253,6 +262,35 @@ export class Versions {
     const key = this.keyOf(newest);
     if (newest.value.readBigInt64BE() <= timestamp) return this.decode(values, key, newest.value);
     return this.readHistory(snapshot, key, timestamp, values);
+  }
+
+  /**
+   * Returns the version that was written at exactly `timestamp`; undefined if there is none. Needs only point reads.
+   * @param keysOnly whether to return an empty value in place of the stored one
+   */
+  writtenAt(reader: PointReader, key: Uint8Array, timestamp: bigint, keysOnly: boolean): Version | undefined {
+    const newest = reader.get(this.keys.newest(key).lend());
+    const row = newest?.readBigInt64BE() === timestamp ? newest : reader.get(this.keys.history(key, timestamp).lend());
+    if (row === undefined) return undefined;
+    if (!keysOnly || tagOf(row) === TAG.deleted) return this.decode(reader, key, row, timestamp);
+    return { value: Buffer.alloc(0), version: timestamp, deadline: deadlineOf(row) };
+  }
+
+  /** Calls `visit` once for each write or deletion in a span. Reads the newest version of every key, from a snapshot taken at once. */
+  visitWrites(store: PointStore, span: WriteSpan, visit: (key: Buffer, timestamp: bigint) => void): Promise<void> {
+    const { start, end, afterTs, throughTs } = span;
+    return withSnapshot(store, async (snapshot) => {
+      for await (const { key: stored, value: row } of snapshot.range(this.keys.newestRange(start, end))) {
+        const newestTs = row.readBigInt64BE();
+        if (newestTs <= afterTs) continue;
+        const key = this.keys.keyOfNewest(stored);
+        if (newestTs <= throughTs) visit(key, newestTs);
+        // The history may hold a duplicate of the newest version.
+        const from = this.keys.history(key, newestTs <= throughTs ? newestTs - 1n : throughTs).finish();
+        for await (const older of snapshot.range({ start: from, end: this.keys.history(key, afterTs).finish() }))
+          visit(key, this.keys.versionOfHistory(older.key));
+      }
+    });
   }
 
   /** Yields the keys that were written or deleted after `timestamp`, in order. Reads the newest version of every key. */

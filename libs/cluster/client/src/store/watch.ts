@@ -1,0 +1,72 @@
+import { isUint8Array } from 'node:util/types';
+import { type Change, KEY_BYTES_MAX, type WatchedKeys } from '@synod/messages';
+import type { OpenWatch, StoreWatches, WatchOptions } from '@synod/routing';
+import type { ChangeBatch, KeyChange, KeyWatch, KeyWatchOptions } from '../api/watches';
+import { bytesOf, checkFields, checkSpelling, invalid, wrong } from '../arguments';
+import { type Calls, checkOptions } from '../calls';
+import { asBytes, entryOf, expiresAtOf, keyOf } from './values';
+
+const OPTIONS = ['after', 'snapshot', 'keysOnly', 'progress'];
+/** Options of other calls that a watch would ignore with harm. */
+const NOT_FOR_WATCHES = ['prefix', 'key', 'start', 'end', 'at', 'fromRevision', 'limit', 'reverse'];
+
+/** Implements `kv.watch`. Reports wrong arguments when `ready` or the iteration is awaited. */
+export function watchOf(
+  watches: StoreWatches,
+  calls: Calls,
+  pageRows: number,
+  keys: unknown,
+  given: unknown,
+): KeyWatch {
+  const signal = (given as KeyWatchOptions | null | undefined)?.signal;
+  // The executor runs at once, so later changes of the arguments do not matter.
+  const opened = new Promise<OpenWatch>((resolve) =>
+    resolve(watches.open(watchedKeysOf(keys), { ...optionsOf(calls, given), pageRows })),
+  );
+  const ready = opened.then((watch) => watch.ready);
+  ready.catch(() => undefined);
+
+  async function* iterate(): AsyncGenerator<ChangeBatch, void> {
+    if (signal?.aborted === true) return;
+    for await (const { changes, cursor, ts, partial } of (await opened).batches)
+      yield { changes: changes.map(changeOf), cursor, timestamp: ts, partial };
+  }
+  return Object.assign(iterate(), { ready });
+}
+
+function watchedKeysOf(given: unknown): WatchedKeys {
+  const prefixOf = (prefix: unknown) => ({ key: bytesOf(prefix, 'the prefix', KEY_BYTES_MAX), isPrefix: true });
+  if (typeof given !== 'object' || isUint8Array(given)) return prefixOf(given);
+  checkFields(given, 'the first argument', ['prefix', 'key']);
+  const { prefix, key } = given as { prefix?: unknown; key?: unknown };
+  if ((prefix === undefined) === (key === undefined)) throw invalid('a watch takes either a prefix or a key');
+  return key === undefined ? prefixOf(prefix) : { key: keyOf(key), isPrefix: false };
+}
+
+function optionsOf(calls: Calls, options: unknown = {}): WatchOptions {
+  checkOptions(options, NOT_FOR_WATCHES);
+  checkSpelling(options, OPTIONS);
+  const { signal, timeoutUs } = calls.begin(options);
+  const flag = (name: string): boolean => {
+    const value = options[name] ?? false;
+    if (typeof value !== 'boolean') throw wrong(value, name, 'true or false');
+    return value;
+  };
+  const { after } = options;
+  if (after != null && typeof after !== 'string' && typeof after !== 'bigint')
+    throw wrong(after, 'after', 'the cursor of a batch, or the timestamp of a snapshot');
+  return {
+    after: after == null || after === '' ? undefined : after,
+    snapshot: flag('snapshot'),
+    keysOnly: flag('keysOnly'),
+    progress: flag('progress'),
+    signal,
+    timeoutUs: timeoutUs === Infinity ? undefined : timeoutUs,
+  };
+}
+
+function changeOf({ key, value, version, deadline }: Change): KeyChange {
+  if (value !== undefined) return { type: 'put', ...entryOf(key, value), version, expiresAt: expiresAtOf(deadline) };
+  const keyBytes = asBytes(key, key);
+  return { type: 'delete', key: key.toString(), keyBytes, value, bytes: undefined, version, expiresAt: undefined };
+}

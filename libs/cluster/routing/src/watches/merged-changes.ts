@@ -1,0 +1,90 @@
+import type { Change, ChangesResult, WatchedKeys } from '@synod/messages';
+import { type Call, compareBytes, SynodError } from '@synod/runtime';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import type { ShardRouter } from '../routing/shard-router';
+
+interface Selection {
+  readonly shards: readonly ShardId[];
+  readonly keys: WatchedKeys;
+  readonly keysOnly: boolean;
+}
+
+/**
+ * Merges the changes of several shards into commit order. A change is released once every shard is complete up to its timestamp
+ * (invariant `commits-stay-whole`). A shard that is ahead is not asked, so at most one answer of each shard waits here.
+ */
+export class MergedChanges {
+  /** Timestamp up to which each shard's changes have arrived. */
+  private readonly marks: Map<ShardId, Timestamp>;
+  private waiting: Change[] = [];
+
+  constructor(
+    private readonly router: ShardRouter,
+    private readonly selection: Selection,
+    /** Timestamp up to which all changes are released. */
+    public position: Timestamp,
+  ) {
+    this.marks = new Map(selection.shards.map((shard) => [shard, position]));
+  }
+
+  /**
+   * Returns the next changes up to `throughTs`, and advances `position` as far as the shards allow. A failure loses nothing.
+   * @param throughTs timestamp that the oracle has issued
+   */
+  async next(throughTs: Timestamp, call: Call): Promise<Change[]> {
+    const { position, marks } = this;
+    const shards = this.selection.shards.filter((shard) => marks.get(shard) === position);
+    await askLeaders(this.router, { ...this.selection, shards }, position, throughTs, call, (read, answer) => {
+      for (const shard of read) marks.set(shard, answer.completeTs);
+      this.waiting = this.waiting.concat(answer.changes);
+    });
+    const reached = [...marks.values()].reduce((lowest, mark) => (mark < lowest ? mark : lowest));
+    const released = this.waiting.filter(({ version }) => version <= reached);
+    this.waiting = this.waiting.filter(({ version }) => version > reached);
+    this.position = reached;
+    return released.sort((a, b) =>
+      a.version === b.version ? compareBytes(a.key, b.key) : a.version < b.version ? -1 : 1,
+    );
+  }
+}
+
+/** Makes the leaders record the changes of the keys. Returns a timestamp after which they all have a record. */
+export async function startRecording(router: ShardRouter, selection: Selection, call: Call): Promise<Timestamp> {
+  let sinceTs = 0n;
+  await askLeaders(router, selection, 0n, 0n, call, (_, { completeTs }) => {
+    if (completeTs > sinceTs) sinceTs = completeTs;
+  });
+  return sinceTs;
+}
+
+/** Sends one request to each node that leads some of the shards. Returns or throws only after all requests have ended. */
+async function askLeaders(
+  router: ShardRouter,
+  { shards, keys, keysOnly }: Selection,
+  afterTs: Timestamp,
+  throughTs: Timestamp,
+  call: Call,
+  answered: (read: readonly ShardId[], answer: ChangesResult) => void,
+): Promise<void> {
+  const ask = async (shard: ShardId, otherShards: readonly ShardId[]): Promise<void> => {
+    const request = { kind: 'changes', shard, otherShards, keys, afterTs, throughTs, keysOnly } as const;
+    const answer = await router.request(shard, request, { call });
+    if (answer.kind !== 'changes')
+      throw new SynodError('corrupt', `shard ${shard} answered a watch with ${answer.kind}`);
+    const { skippedShards } = answer;
+    answered([shard, ...otherShards.filter((other) => !skippedShards.includes(other))], answer);
+    // These shards have another leader. A request of their own finds it, and the router remembers it.
+    await allEnded(skippedShards.map((stray) => ask(stray, [])));
+  };
+  const byNode = new Map<string | ShardId, [ShardId, ...ShardId[]]>();
+  for (const shard of shards) {
+    const target = router.routing.shard(shard);
+    const node = target.leader ?? target.candidates()[0] ?? shard;
+    if (byNode.get(node)?.push(shard) === undefined) byNode.set(node, [shard]);
+  }
+  await allEnded([...byNode.values()].map(([shard, ...others]) => ask(shard, others)));
+}
+
+async function allEnded(running: readonly Promise<void>[]): Promise<void> {
+  for (const ended of await Promise.allSettled(running)) if (ended.status === 'rejected') throw ended.reason;
+}

@@ -1,0 +1,217 @@
+import { noticeProtocol, type Subscription, type WatchedKeys } from '@synod/messages';
+import { type Cancel, type Connection, untilNextTick } from '@synod/runtime';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import type { ClientPorts } from '../ports';
+import type { Routing } from '../routing/routing';
+
+/** Watch that waits for notices. */
+export interface Listener {
+  readonly keys: WatchedKeys;
+  /** The only shard with such keys; undefined if all shards have some. */
+  readonly shard: ShardId | undefined;
+  /** Called with a timestamp up to which the watch should read; with undefined if it should read up to the present. */
+  wake(ts: Timestamp | undefined): void;
+}
+
+export interface Listening {
+  /** Asks for a call of `wake` as soon as the keys may have changed after `afterTs`. */
+  expect(afterTs: Timestamp): void;
+  cancel(): void;
+}
+
+interface Entry {
+  readonly id: number;
+  readonly listener: Listener;
+  afterTs: Timestamp;
+}
+
+/** Stream to one storage node. */
+interface Link {
+  readonly connection: Connection<Subscription>;
+  readonly token: string | undefined;
+  /** Subscriptions that the node knows, each with whether it still owes a notice. */
+  readonly owes: Map<number, boolean>;
+}
+
+/** Longest time between two reads of an idle watch. The reads keep its position within the retention time. */
+const REFRESH_MS_MAX = 60_000;
+const REFRESHES_PER_RETENTION = 4;
+const RECONNECT_MIN_US = 100_000;
+const RECONNECT_MAX_US = 2_000_000;
+/** Time after which a watch reads by itself if a node has refused to wake it. */
+const REFUSED_US = 1_000_000;
+
+/**
+ * Subscribes the watches of a client at the nodes with a replica of their shards, over one stream for each node. Followers are included,
+ * so the client need not notice an election: the new leader wakes the watch.
+ */
+export class Notices {
+  private readonly protocol = noticeProtocol();
+  private readonly entries = new Map<number, Entry>();
+  private readonly links = new Map<string, Link>();
+  /** Addresses whose stream has broken since the last attempt to reconnect. */
+  private readonly broken = new Set<string>();
+  private readonly refused = new Set<number>();
+  private readonly addresses = new Map<ShardId | undefined, readonly string[]>();
+  /** Timers and listeners. They exist only while there are watches. */
+  private readonly running = new Map<'routing' | 'store' | 'refresh' | 'reconnect' | 'refused', Cancel>();
+  private reconnect = { delayUs: 0, atUs: -Infinity };
+  private refreshUs = 0;
+  private nextId = 1;
+
+  constructor(
+    private readonly ports: ClientPorts,
+    private readonly routing: Routing,
+  ) {}
+
+  /** Subscribes a watch. The cluster must be known. */
+  listen(listener: Listener, afterTs: Timestamp): Listening {
+    if (this.entries.size === 0) this.start();
+    const entry = { id: this.nextId++, listener, afterTs };
+    this.entries.set(entry.id, entry);
+    this.subscribe(entry);
+    return {
+      expect: (ts) => {
+        entry.afterTs = ts;
+        if (this.entries.has(entry.id)) this.subscribe(entry);
+      },
+      cancel: () => this.cancel(entry.id),
+    };
+  }
+
+  private start(): void {
+    this.addresses.clear();
+    this.running.set('routing', this.routing.onChange(this.routingChanged));
+    this.running.set('store', this.routing.store.onChange(this.routingChanged));
+    this.refreshLater();
+  }
+
+  private cancel(id: number): void {
+    if (!this.entries.delete(id)) return;
+    for (const [address, { connection, owes }] of this.links) {
+      if (this.entries.size === 0) this.disconnect(address);
+      else if (owes.delete(id)) connection.send(this.message(id, undefined, 0n));
+    }
+    if (this.entries.size > 0) return;
+    for (const cancel of this.running.values()) cancel();
+    this.running.clear();
+    this.broken.clear();
+  }
+
+  /** Sends the subscription to the nodes that owe no notice for it. */
+  private subscribe({ id, listener, afterTs }: Entry): void {
+    for (const address of this.addressesOf(listener.shard)) {
+      const link = this.linkTo(address);
+      if (link === undefined || link.owes.get(id) === true) continue;
+      link.owes.set(id, true);
+      if (!link.connection.send(this.message(id, listener.keys, afterTs))) this.reconnectLater(address);
+    }
+  }
+
+  private subscribeAll(): void {
+    this.broken.clear();
+    for (const entry of this.entries.values()) this.subscribe(entry);
+  }
+
+  private readonly routingChanged = (): void => {
+    const before = [...this.addresses].join();
+    const shards = [...this.addresses.keys()];
+    this.addresses.clear();
+    const wanted = new Set(shards.flatMap((shard) => this.addressesOf(shard)));
+    for (const address of this.links.keys()) if (!wanted.has(address)) this.disconnect(address);
+    if (this.broken.size > 0 || [...this.addresses].join() !== before) this.subscribeAll();
+    if (this.wantedRefreshUs() < this.refreshUs) this.refresh();
+  };
+
+  private addressesOf(shard: ShardId | undefined): readonly string[] {
+    let known = this.addresses.get(shard);
+    if (known === undefined) {
+      const shards = shard === undefined ? Array.from({ length: this.routing.shardCount }, (_, each) => each) : [shard];
+      known = [...new Set(shards.flatMap((each) => this.routing.shard(each).candidates()))].sort();
+      this.addresses.set(shard, known);
+    }
+    return known;
+  }
+
+  private linkTo(address: string): Link | undefined {
+    const token = this.ports.tokens?.token;
+    const known = this.links.get(address);
+    if (known !== undefined && known.token !== token) this.reconnectLater(address);
+    if (this.broken.has(address)) return undefined;
+    if (known !== undefined) return known;
+    const owes = new Map<number, boolean>();
+    const connection = this.ports.transport.connect(
+      this.protocol,
+      address,
+      {
+        receive: ({ id, ts }) => {
+          if (owes.has(id)) owes.set(id, false);
+          if (ts === 0n) this.wakeLater(id);
+          else this.entries.get(id)?.listener.wake(ts);
+        },
+        closed: (_reason, _refused, rejection) => {
+          // A read renews an expired token, or reports the rejection.
+          if (rejection !== undefined) for (const id of owes.keys()) this.wakeLater(id);
+          this.reconnectLater(address);
+        },
+      },
+      token,
+    );
+    const link = { connection, token, owes };
+    this.links.set(address, link);
+    return link;
+  }
+
+  private disconnect(address: string): void {
+    this.links.get(address)?.connection.close();
+    this.links.delete(address);
+  }
+
+  private reconnectLater(address: string): void {
+    this.disconnect(address);
+    this.broken.add(address);
+    if (this.running.has('reconnect')) return;
+    const nowUs = this.ports.clock.monotonicUs();
+    const failsAgain = nowUs - this.reconnect.atUs < RECONNECT_MAX_US;
+    const delayUs = failsAgain ? Math.min(RECONNECT_MAX_US, 2 * this.reconnect.delayUs) : RECONNECT_MIN_US;
+    this.reconnect = { delayUs, atUs: nowUs + delayUs };
+    this.after('reconnect', delayUs, () => this.subscribeAll());
+  }
+
+  private wakeLater(id: number): void {
+    this.refused.add(id);
+    if (this.running.has('refused')) return;
+    this.after('refused', REFUSED_US, () => {
+      for (const each of this.refused) this.entries.get(each)?.listener.wake(undefined);
+      this.refused.clear();
+    });
+  }
+
+  private refresh(): void {
+    for (const { listener } of this.entries.values()) listener.wake(undefined);
+    this.refreshLater();
+  }
+
+  private refreshLater(): void {
+    this.refreshUs = this.wantedRefreshUs();
+    this.after('refresh', untilNextTick(this.ports.clock, this.refreshUs), () => this.refresh());
+  }
+
+  private wantedRefreshUs(): number {
+    const { retentionMs } = this.routing.store.settings;
+    return 1_000 * Math.min(REFRESH_MS_MAX, Math.ceil(retentionMs / REFRESHES_PER_RETENTION));
+  }
+
+  private after(name: 'refresh' | 'reconnect' | 'refused', delayUs: number, run: () => void): void {
+    this.running.get(name)?.();
+    const cancel = this.ports.timers.after(delayUs, () => {
+      this.running.delete(name);
+      run();
+    });
+    this.running.set(name, cancel);
+  }
+
+  private message(id: number, keys: WatchedKeys | undefined, afterTs: Timestamp): Subscription {
+    return { id, keys, afterTs, clusterId: this.routing.cluster?.clusterId ?? '' };
+  }
+}

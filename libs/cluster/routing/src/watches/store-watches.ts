@@ -1,0 +1,254 @@
+import { type Change, watchedRange, type WatchedKeys } from '@synod/messages';
+import { Backoff, type Call, callWithin, isFromOtherCluster, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { MergedScan } from '../key-value/scan';
+import { isWithinOneTag, rangeAfter } from '../key-value/scan-range';
+import type { ClientPorts } from '../ports';
+import { readTimestamp } from '../read-timestamp';
+import type { ShardRouter } from '../routing/shard-router';
+import type { SnapshotHolds } from '../snapshot-holds';
+import type { TimestampClient } from '../timestamp-client';
+import { MergedChanges, startRecording } from './merged-changes';
+import { Notices } from './notices';
+import { WatchCursors, type WatchPosition } from './watch-cursor';
+
+export interface WatchOptions {
+  /** Cursor or timestamp after which to report; by default the present. */
+  readonly after?: string | Timestamp | undefined;
+  /** Whether to report the present rows first. Ignored with `after`. */
+  readonly snapshot?: boolean | undefined;
+  readonly keysOnly?: boolean | undefined;
+  /** Whether to yield an empty batch at the start, and whenever an idle watch has renewed its position. */
+  readonly progress?: boolean | undefined;
+  /** Signal that ends the iteration without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** Time limit for each wait for the cluster. By default, only the start has one. */
+  readonly timeoutUs?: number | undefined;
+  /** Maximum number of rows in a batch of the snapshot. */
+  readonly pageRows?: number | undefined;
+}
+
+export interface WatchBatch {
+  readonly changes: readonly Change[];
+  readonly cursor: string;
+  /** Timestamp up to which all commits are reported, or that of the unfinished snapshot. */
+  readonly ts: Timestamp;
+  /** Whether more rows of the snapshot follow. */
+  readonly partial: boolean;
+}
+
+export interface OpenWatch {
+  /** Promise that resolves when the watch has fixed its starting point. `batches` reports the same errors. */
+  readonly ready: Promise<void>;
+  readonly batches: AsyncGenerator<WatchBatch, void>;
+}
+
+interface Parts {
+  readonly router: ShardRouter;
+  readonly timestamps: TimestampClient;
+  readonly holds: SnapshotHolds;
+}
+
+/** Starting point of a watch. */
+interface Start extends WatchPosition {
+  readonly hasSnapshot: boolean;
+  /** Timestamp up to which the watch reads before it first waits. */
+  readonly nowTs: Timestamp;
+  readonly shards: readonly ShardId[];
+  readonly cursors: WatchCursors;
+}
+
+const START_TIMEOUT_US = 30_000_000;
+const PAGE_ROWS = 1_000;
+const PAUSE_MIN_US = 10_000;
+const PAUSE_MAX_US = 250_000;
+
+/** Opens the watches of one client. They end when the router is closed. */
+export class StoreWatches {
+  private notices: Notices | undefined;
+
+  constructor(
+    private readonly ports: ClientPorts,
+    private readonly parts: Parts,
+  ) {}
+
+  /** Begins a watch at once. Until its iteration starts, the watch holds nothing that must be released. */
+  open(keys: WatchedKeys, options: WatchOptions): OpenWatch {
+    this.notices ??= new Notices(this.ports, this.parts.router.routing);
+    const watch = new Watch(this.ports, this.parts, this.notices, keys, options);
+    const started = watch.start();
+    const ready = started.then(() => undefined);
+    ready.catch(() => undefined);
+    return { ready, batches: watch.batches(started) };
+  }
+}
+
+/** One watch. It reads only when its caller asks for a batch, and between reads remembers no more than how far to read. */
+class Watch {
+  /** Highest timestamp that a notice has named. */
+  private noticedTs = 0n;
+  private wantsPresent = false;
+  private woken: (() => void) | undefined;
+
+  constructor(
+    private readonly ports: ClientPorts,
+    private readonly parts: Parts,
+    private readonly notices: Notices,
+    private readonly keys: WatchedKeys,
+    private readonly options: WatchOptions,
+  ) {}
+
+  async start(): Promise<Start> {
+    const { router, timestamps } = this.parts;
+    const { after, snapshot = false, timeoutUs = START_TIMEOUT_US, signal } = this.options;
+    const call = callWithin(this.ports.clock, timeoutUs, signal);
+    const { clusterId, shardCount } = await router.ready({ call });
+    await router.require('watches', 'a watch', { call });
+    const { keys } = this;
+    const isInOneShard = !keys.isPrefix || isWithinOneTag(watchedRange(keys));
+    const shards = isInOneShard
+      ? [router.routing.shardOf(keys.key)]
+      : Array.from({ length: shardCount }, (_, at) => at);
+    const cursors = new WatchCursors(clusterId, keys);
+    const given = typeof after === 'string' ? cursors.parse(after) : after === undefined ? undefined : { ts: after };
+    if (given !== undefined) await readTimestamp(timestamps, given.ts, 'the position of the watch', call);
+    const [nowTs, sinceTs] = await Promise.all([
+      timestamps.nextFor(call),
+      startRecording(router, { shards, keys, keysOnly: true }, call),
+    ]);
+    if (given !== undefined)
+      return { ...given, hasSnapshot: 'lastKey' in given && given.lastKey !== undefined, nowTs, shards, cursors };
+    // A start before the leaders' record would cost a scan of the keys.
+    const ts = sinceTs > nowTs ? sinceTs : nowTs;
+    return { ts, hasSnapshot: snapshot, nowTs: ts, shards, cursors };
+  }
+
+  async *batches(started: Promise<Start>): AsyncGenerator<WatchBatch, void> {
+    const cancels: (() => void)[] = [];
+    // An abort releases everything, even if the caller never asks for another batch.
+    const end = (): void => {
+      for (const cancel of cancels.splice(0)) cancel();
+      this.woken?.();
+    };
+    try {
+      const start = await started;
+      if (this.hasEnded()) return;
+      const { keys } = this;
+      const shard = start.shards.length === 1 ? start.shards[0] : undefined;
+      const listening = this.notices.listen({ keys, shard, wake: (ts) => this.wake(ts) }, start.ts);
+      const hold = start.hasSnapshot ? this.parts.holds.hold(start.ts) : undefined;
+      const release = (): void => hold?.release();
+      cancels.push(release, () => listening.cancel());
+      cancels.push(onAbort(this.options.signal, end), onAbort(this.parts.router.closed, end));
+      if (start.hasSnapshot) yield* this.snapshot(start);
+      yield* this.changes(start, (ts) => listening.expect(ts), release);
+    } catch (error) {
+      if (this.hasEnded()) return;
+      throw error instanceof SynodError && error.kind === 'expired' ? expired(error) : error;
+    } finally {
+      end();
+    }
+  }
+
+  private async *snapshot({ ts, lastKey: first, cursors }: Start): AsyncGenerator<WatchBatch, void> {
+    const { router } = this.parts;
+    const { keysOnly, pageRows: limit = PAGE_ROWS } = this.options;
+    const whole = watchedRange(this.keys);
+    let scan: MergedScan | undefined;
+    for (let lastKey = first, partial = true; partial && !this.hasEnded();) {
+      const rest = lastKey === undefined ? whole : rangeAfter(whole, lastKey, { reverse: false });
+      const { rows, more } = await this.persist(async (call) => {
+        // A scan that has failed may have lost rows.
+        const used = scan ?? new MergedScan(router, router.routing.shardCount, rest, { limit, keysOnly, readTs: ts });
+        scan = undefined;
+        const page = await used.nextPage(call);
+        scan = used;
+        return page;
+      });
+      [lastKey, partial] = [rows.at(-1)?.key ?? lastKey, more];
+      if (rows.length === 0 && partial) continue;
+      yield { changes: rows, cursor: cursors.format({ ts, lastKey: partial ? lastKey : undefined }), ts, partial };
+    }
+  }
+
+  /** @param caughtUp called whenever the watch has read all that it knows of */
+  private async *changes(
+    start: Start,
+    expect: (afterTs: Timestamp) => void,
+    caughtUp: () => void,
+  ): AsyncGenerator<WatchBatch, void> {
+    const { router, timestamps } = this.parts;
+    const { keysOnly = false, progress = false } = this.options;
+    const merged = new MergedChanges(router, { shards: start.shards, keys: this.keys, keysOnly }, start.ts);
+    const batchOf = (changes: readonly Change[]): WatchBatch => {
+      const ts = merged.position;
+      return { changes, cursor: start.cursors.format({ ts }), ts, partial: false };
+    };
+    let throughTs = start.nowTs;
+    let owesBatch = progress && !start.hasSnapshot;
+    // The hold of a long snapshot must last until the changes since then are read.
+    this.wantsPresent ||= start.hasSnapshot;
+    while (!this.hasEnded()) {
+      if (merged.position < throughTs) {
+        const before = merged.position;
+        const changes = await this.persist((call) => merged.next(throughTs, call));
+        if (merged.position === before)
+          await new Backoff(this.waitPorts(), PAUSE_MIN_US, PAUSE_MIN_US).pause(UNLIMITED);
+        if (changes.length === 0 || this.hasEnded()) continue;
+        owesBatch = false;
+        yield batchOf(changes);
+      } else if (owesBatch) {
+        owesBatch = false;
+        yield batchOf([]);
+      } else if (this.wantsPresent) {
+        [this.wantsPresent, owesBatch] = [false, progress];
+        throughTs = await this.persist((call) => timestamps.nextFor(call));
+      } else if (this.noticedTs > throughTs) throughTs = this.noticedTs;
+      else {
+        caughtUp();
+        expect(merged.position);
+        await new Promise<void>((resolve) => (this.woken = resolve));
+      }
+    }
+  }
+
+  private wake(ts: Timestamp | undefined): void {
+    if (ts === undefined) this.wantsPresent = true;
+    else if (ts > this.noticedTs) this.noticedTs = ts;
+    this.woken?.();
+  }
+
+  /** Repeats a read until the cluster answers, or until the watch's time limit. */
+  private async persist<T>(read: (call: Call) => Promise<T>): Promise<T> {
+    const { clock, log } = this.ports;
+    const { timeoutUs, signal } = this.options;
+    const call = timeoutUs === undefined ? { ...UNLIMITED, signal } : callWithin(clock, timeoutUs, signal);
+    for (let backoff: Backoff | undefined; ;) {
+      try {
+        return await read(call);
+      } catch (error) {
+        if (!(error instanceof SynodError) || (error.kind !== 'unavailable' && error.kind !== 'overloaded'))
+          throw error;
+        if (this.hasEnded() || clock.monotonicUs() >= call.deadlineUs || isFromOtherCluster(error)) throw error;
+        log.debug('a watch waits for the cluster', { reason: error.message });
+        await (backoff ??= new Backoff(this.waitPorts(), PAUSE_MIN_US, PAUSE_MAX_US)).pause(call);
+      }
+    }
+  }
+
+  private waitPorts(): ClientPorts & { readonly closed: AbortSignal } {
+    return { ...this.ports, closed: this.parts.router.closed };
+  }
+
+  private hasEnded(): boolean {
+    return this.options.signal?.aborted === true || this.parts.router.closed.aborted;
+  }
+}
+
+function expired(cause: SynodError): SynodError {
+  return new SynodError(
+    'expired',
+    "the watch is further behind than the store's retention time; begin again with a snapshot, or raise `synod settings --retention`",
+    { cause },
+  );
+}
