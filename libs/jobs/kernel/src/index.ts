@@ -3,4 +3,5 @@ export { type Fold, partitionCount, type Partitioning, Table, type WordRule } fr
 export { mergeRuns } from './merge';
 export { Groups } from './groups';
 export { formatLines, type Layout, type Lines } from './lines';
+export { csvMarks } from './marks';
 export { MemoryLimitError } from './instance';

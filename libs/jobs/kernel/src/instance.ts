@@ -4,6 +4,7 @@ import { KERNEL_BASE64 } from './gen/binary';
 interface Exports {
   readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): number };
   allocatedBytes(): number;
+  resetMemory(): void;
   reserveInput(size: number): number;
   outputStart(): number;
   outputSize(): number;
@@ -19,6 +20,8 @@ interface Exports {
   orderByKey(): void;
   orderByPartition(count: number): void;
   drainBlock(partition: number): number;
+
+  listMarks(delimiter: number, base: number): void;
 
   startMerge(runs: number): void;
   mergeBlock(): 0 | 1;

@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { csvMarks } from './marks';
 import {
   BlockWriter,
   type Fold,
@@ -273,4 +274,16 @@ describe('a block writer', () => {
       expect(() => writer.addSlice(bytesOf('ab'), start, 1, '')).toThrow('not a range');
     expect(writer.size).toBe(0);
   });
+});
+
+it('the marks of CSV are all its delimiters, quotes and line ends', () => {
+  const texts = fc.string({ unit: fc.constantFrom('a', ';', ',', '"', '\n', '\r', 'é'), maxLength: 70 });
+  fc.assert(
+    fc.property(texts, (text) => {
+      const bytes = Buffer.from(text);
+      const expected = [...bytes.toString('latin1').matchAll(/[;"\n\r]/g)].map(({ index }) => index);
+      expect([...csvMarks(bytes, 0x3b)]).toEqual(expected);
+    }),
+    { examples: [[`${'a'.repeat(262_143)};;a;`]] },
+  );
 });

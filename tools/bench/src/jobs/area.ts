@@ -35,7 +35,8 @@ export async function jobsArea(say: (text: string) => void, args: string[]): Pro
       }
       say(row);
       const [own, ...peers] = await runRace(await prepare(), { rounds, output: path.join(folder, 'output'), say });
-      const ownSeconds = own?.seconds ?? NaN;
+      if (own === undefined) continue;
+      const ownSeconds = own.seconds;
       const start = [row, ownSeconds.toFixed(3)];
       if (peers.length === 0) lines.push(start);
       for (const { name, seconds } of peers)

@@ -1,5 +1,5 @@
 import { createCipheriv } from 'node:crypto';
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Synod } from '@synod/sdk';
 
@@ -9,6 +9,7 @@ const WORDS_PER_LINE = 12;
 const RECORD_BYTES = 100;
 /** Total size of the puts in flight while loading data. Large enough to give each shard full batches. */
 const LOAD_INFLIGHT_BYTES = 4e6;
+const ORDERS_PER_WRITE = 10_000;
 const NEWLINE = 0x0a;
 const SPACE = 0x20;
 
@@ -38,6 +39,28 @@ export function writeRecords(folder: string, bytes: number): Promise<void> {
     for (let at = RECORD_BYTES - 1; at < text.length; at += RECORD_BYTES) text[at] = NEWLINE;
     return text;
   });
+}
+
+/** Writes one CSV file of orders in 1,000 cities. Every tenth row has a quoted field. Every run writes the same bytes. */
+export async function writeOrders(file: string, bytes: number): Promise<void> {
+  const random = seededBytes();
+  const names = (count: number): string[] =>
+    Array.from({ length: count }, (_, rank) => Buffer.from(random(5 + (rank % 9)).map(toLetter)).toString());
+  const [cities, products] = [names(1_000), names(5_000)];
+  const days = Array.from({ length: 365 }, (_, day) => new Date(Date.UTC(2026, 0, day + 1)).toISOString().slice(0, 10));
+  await writeFile(file, 'id,day,customer,city,product,quantity,cents,note\n');
+  for (let id = 0, written = 0; written < bytes;) {
+    const draws = random(ORDERS_PER_WRITE * 24);
+    let at = 0;
+    const below = (bound: number): number => draws.readUInt32LE((at += 4) - 4) % bound;
+    let text = '';
+    for (let row = 0; row < ORDERS_PER_WRITE; row++) {
+      const note = ++id % 10 === 0 ? '"ring twice, then wait"' : 'standard delivery';
+      text += `${id},${days[below(365)]},customer-${below(1e6)},${cities[below(1_000)]},${products[below(5_000)]},${1 + below(9)},${below(1e5)},${note}\n`;
+    }
+    await appendFile(file, text);
+    written += text.length;
+  }
 }
 
 /** Copies the text files of a folder into the store. Each value contains whole lines and is about `valueBytes` long. */

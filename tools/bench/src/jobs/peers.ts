@@ -52,30 +52,63 @@ export class Peers {
   }
 
   duckDb(query: keyof typeof QUERIES, input: string): Runner[] {
-    let library: DuckDb;
-    try {
-      library = createRequire(__filename)('@duckdb/node-api') as DuckDb;
-    } catch {
-      return this.missing('DuckDB');
-    }
     const lines = `read_csv('${input}/*', columns = {line: 'VARCHAR'}, header = false, auto_detect = false, filename = true)`;
     const words = `FROM (SELECT unnest(string_split(line, ' ')) AS word, filename FROM ${lines}) WHERE word <> ''`;
-    const runner = intoFile('DuckDB', async (file) => {
-      const database = await library.DuckDBInstance.create(':memory:', { threads: '2' });
-      const connection = await database.connect();
-      const sql = `COPY (WITH words AS (${words}) ${QUERIES[query]}) TO '${file}' (DELIMITER '\t', HEADER false)`;
-      const seconds = await secondsOf(() => connection.run(sql));
-      connection.closeSync();
-      database.closeSync();
-      return seconds;
-    });
-    return [runner];
+    return this.duckDbRunner(`WITH words AS (${words}) ${QUERIES[query]}`, secondsOf);
+  }
+
+  /** Sums the cents of each city in a CSV or Parquet file. The runner measures processor time. */
+  duckDbRevenue(file: string): Runner[] {
+    return this.duckDbRunner(`SELECT city, sum(cents) FROM '${file}' GROUP BY city`, processorSecondsOf);
+  }
+
+  /** Converts CSV into Parquet with DuckDB's default settings. Returns false if DuckDB is not installed. */
+  async writeParquet(csv: string, parquet: string): Promise<boolean> {
+    const library = this.duckDbLibrary();
+    if (library !== undefined) await runSql(library, `COPY (FROM '${csv}') TO '${parquet}'`, secondsOf);
+    return library !== undefined;
+  }
+
+  private duckDbRunner(query: string, measure: typeof secondsOf): Runner[] {
+    const library = this.duckDbLibrary();
+    if (library === undefined) return [];
+    return [
+      intoFile('DuckDB', (file) =>
+        runSql(library, `COPY (${query}) TO '${file}' (DELIMITER '\t', HEADER false)`, measure),
+      ),
+    ];
+  }
+
+  private duckDbLibrary(): DuckDb | undefined {
+    try {
+      return createRequire(__filename)('@duckdb/node-api') as DuckDb;
+    } catch {
+      this.missing('DuckDB');
+      return undefined;
+    }
   }
 
   private missing(name: string): Runner[] {
     this.say(`  ${name} is not installed and is left out; see docs/benchmarks.md`);
     return [];
   }
+}
+
+async function runSql(library: DuckDb, sql: string, measure: typeof secondsOf): Promise<number> {
+  const database = await library.DuckDBInstance.create(':memory:', { threads: '2' });
+  const connection = await database.connect();
+  const seconds = await measure(() => connection.run(sql));
+  connection.closeSync();
+  database.closeSync();
+  return seconds;
+}
+
+/** Returns the processor time that all threads of this process spend during some work. */
+async function processorSecondsOf(work: () => Promise<unknown>): Promise<number> {
+  const before = process.cpuUsage();
+  await work();
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1e6;
 }
 
 /** Returns a runner for a competing system that writes a single file. */

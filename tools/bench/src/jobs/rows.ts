@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { JobProgress, JobRequest } from '@synod/client';
 import { prepareProgram } from '@synod/engine';
 import type { Synod } from '@synod/sdk';
-import { FILES, storeText, writeRecords, writeText } from './inputs';
+import { FILES, storeText, writeOrders, writeRecords, writeText } from './inputs';
 import { type Peers, PROGRAMS } from './peers';
 import type { Race } from './race';
 import type { S3Input } from './s3-input';
@@ -12,6 +12,7 @@ import type { SynodJobs } from './synod-jobs';
 export const S3_ROW = 'input from S3, processor';
 const TINY_BYTES = 1_000;
 const USER_WORD_COUNT = path.join(PROGRAMS, 'wordcount-job.mjs');
+const USER_REVENUE = path.join(PROGRAMS, 'revenue-job.mjs');
 
 interface Setup {
   readonly synod: Synod;
@@ -37,6 +38,11 @@ export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Recor
   const againstDuckDb = async (program: 'wordcount' | 'index'): Promise<Race> => {
     const input = await text();
     return { runners: [jobs.runner({ ...wordCount(input), program }), ...peers.duckDb(program, input)] };
+  };
+  const orders = (): Promise<string> => generated('orders.csv', (input) => writeOrders(input, bytes));
+  const revenue = async (input: string, settings: JobRequest['settings'] = {}): Promise<Race> => {
+    const program = await prepareProgram(USER_REVENUE);
+    return { runners: [jobs.processorRunner({ program, input, settings }), ...peers.duckDbRevenue(input)] };
   };
   const tiny = async (tasks: number, repeats: number): Promise<Race> => {
     const input = await generated(`tiny-${tasks}`, (target) => writeText(target, tasks * TINY_BYTES, tasks));
@@ -67,6 +73,12 @@ export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Recor
       return { runners: [jobs.runner({ program: 'sort', input }), ...(await peers.gnuSort(input))], ordered: true };
     },
     'inverted index': () => againstDuckDb('index'),
+    'sum of CSV, processor': async () => revenue(await orders()),
+    'sum of Parquet, processor': async () => {
+      const input = path.join(folder, 'orders.parquet');
+      const written = await peers.writeParquet(await orders(), input);
+      return written ? revenue(input, { columns: ['city', 'cents'] }) : { runners: [] };
+    },
     'tiny job': () => tiny(1, 20),
     '1,000 tiny tasks': () => tiny(1_000, 1),
     'worker killed': () => killing(({ workers }) => workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId),

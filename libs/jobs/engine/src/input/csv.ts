@@ -1,4 +1,5 @@
 // CSV as in RFC 4180. A quote has a special meaning only in a field that starts with a quote, so `5" disk` is an ordinary field.
+import { csvMarks } from '@synod/kernel';
 import type { ReadingOptions } from '../api/job';
 
 /** Rules by which a table is written. Outside quotes, LF, CRLF and CR all end a row. */
@@ -7,66 +8,84 @@ export type Dialect = Required<Pick<ReadingOptions, 'delimiter' | 'quotes' | 'tr
 const QUOTE = 0x22;
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
+const TAB = 0x09;
 const SPACE = 0x20;
 const BACKSLASH = 0x5c;
 
-/** Finds the ends of rows. Jumps from quote to quote with native searches, and never looks at the bytes between them. */
+/** Finds the ends of rows. Looks only at the marks that the kernel lists, never at the bytes between them. */
 export class CsvScanner {
-  /** Whether the last row has a line end inside quotes. */
+  /** Positions of the delimiters, quotes and line ends. */
+  readonly marks: Int32Array;
+  /** Indexes in `marks` of the last row's first mark, and of its line end. */
+  firstMark = 0;
+  endMark = 0;
+  /** Whether the last row has a quote, and whether it has a line end inside quotes. */
+  quoted = false;
   multiline = false;
-  /** Bytes as characters, one for one. Strings are searched faster than buffers. */
-  readonly text: string;
-  /** Positions of the next quote, LF and CR, or the length of the text if there is none. */
-  private quote: number;
-  private newline = -1;
-  private return = -1;
+  private readonly delimiter: number;
 
+  /** @param wanted with `rows`, the marks leave out the delimiters, which is faster */
   constructor(
-    bytes: Buffer,
+    readonly bytes: Buffer,
     private readonly dialect: Dialect,
+    wanted: 'rows' | 'fields' = 'rows',
   ) {
-    this.text = bytes.toString('latin1');
-    this.quote = dialect.quotes === 'none' ? bytes.length : -1;
+    this.delimiter = dialect.delimiter.charCodeAt(0);
+    this.marks = csvMarks(bytes, wanted === 'rows' ? QUOTE : this.delimiter);
   }
 
-  /** Returns the position of the line end of the row at `start`, or the length of the text. Rows must be asked for in order. */
+  /** Returns the position of the line end of the row at `start`, or the number of bytes. Rows must be asked for in order. */
   rowEnd(start: number): number {
-    this.multiline = false;
-    let end = this.lineEnd(start);
-    for (let at = start; ; at++) {
-      if (this.quote < at) this.quote = this.find('"', at);
-      if (this.quote >= end) return end;
-      at = this.opensField(this.quote, start) ? closingQuote(this.text, this.quote, this.dialect) : this.quote;
-      if (at >= 0 && at < end) continue;
-      this.multiline ||= at >= 0 || /[^\r\n]/.test(this.text.slice(end));
-      if (at < 0) return this.text.length;
-      end = this.lineEnd(at);
+    const { bytes, marks, delimiter } = this;
+    let mark = this.endMark;
+    while (mark < marks.length && marks[mark]! < start) mark++;
+    this.firstMark = mark;
+    this.quoted = this.multiline = false;
+    for (; mark < marks.length; mark++) {
+      const byte = bytes[marks[mark]!];
+      if (byte === delimiter) continue;
+      if (byte !== QUOTE) break;
+      this.quoted = true;
+      if (this.opensField(marks[mark]!, start)) mark = this.closingMark(mark);
     }
+    this.endMark = mark;
+    return mark < marks.length ? marks[mark]! : bytes.length;
   }
 
   /** Returns the start of the row after the line end at `end`. */
   nextRow(end: number): number {
-    const { text } = this;
-    if (end === text.length) return end;
-    return text.charCodeAt(end) === RETURN && text.startsWith('\n', end + 1) ? end + 2 : end + 1;
+    const { bytes } = this;
+    if (end === bytes.length) return end;
+    return bytes[end] === RETURN && end + 1 < bytes.length && bytes[end + 1] === NEWLINE ? end + 2 : end + 1;
   }
 
-  private lineEnd(from: number): number {
-    if (this.newline < from) this.newline = this.find('\n', from);
-    if (this.return < from) this.return = this.find('\r', from);
-    return Math.min(this.newline, this.return);
-  }
-
-  private find(character: string, from: number): number {
-    const at = this.text.indexOf(character, from);
-    return at < 0 ? this.text.length : at;
+  /** Reports whether a row has only delimiters and white space, as spreadsheets write an empty row. */
+  isEmpty(start: number, end: number): boolean {
+    for (let at = start; at < end; at++) {
+      const byte = this.bytes[at];
+      if (byte !== SPACE && byte !== TAB && byte !== this.delimiter) return false;
+    }
+    return true;
   }
 
   private opensField(quote: number, rowStart: number): boolean {
-    const { text, dialect } = this;
+    const { bytes, dialect } = this;
     let at = quote;
-    if (skipsSpaces(dialect)) while (at > rowStart && text.charCodeAt(at - 1) === SPACE) at--;
-    return at === rowStart || text.charCodeAt(at - 1) === dialect.delimiter.charCodeAt(0);
+    if (skipsSpaces(dialect)) while (at > rowStart && bytes[at - 1] === SPACE) at--;
+    return dialect.quotes !== 'none' && (at === rowStart || bytes[at - 1] === this.delimiter);
+  }
+
+  /** Returns the index of the mark that closes a quote, or the number of marks. */
+  private closingMark(opening: number): number {
+    const { bytes, marks, dialect } = this;
+    for (let mark = opening + 1; mark < marks.length; mark++) {
+      const at = marks[mark]!;
+      if (bytes[at] !== QUOTE) this.multiline ||= bytes[at] !== this.delimiter && this.nextRow(at) < bytes.length;
+      else if (dialect.quotes === 'backslash' && isEscaped((before) => bytes[before], at)) continue;
+      else if (at + 1 < bytes.length && bytes[at + 1] === QUOTE) mark++;
+      else return mark;
+    }
+    return marks.length;
   }
 }
 
@@ -114,31 +133,22 @@ export function csvFields(row: string, dialect: Dialect): string[] {
   return fields;
 }
 
-/** Reports whether a row has only delimiters and white space, as spreadsheets write an empty row. */
-export function isEmptyRow(text: string, start: number, end: number, { delimiter }: Dialect): boolean {
-  for (let at = start; at < end; at++) {
-    const code = text.charCodeAt(at);
-    if (code !== SPACE && code !== 0x09 && code !== delimiter.charCodeAt(0)) return false;
-  }
-  return true;
-}
-
 function skipsSpaces({ trim, delimiter }: Dialect): boolean {
   return trim && delimiter !== ' ';
 }
 
 function closingQuote(text: string, opening: number, { quotes }: Dialect): number {
   for (let at = text.indexOf('"', opening + 1); at >= 0; at = text.indexOf('"', at + 1)) {
-    if (quotes === 'backslash' && isEscaped(text, at)) continue;
+    if (quotes === 'backslash' && isEscaped((before) => text.charCodeAt(before), at)) continue;
     if (at + 1 === text.length || text.charCodeAt(at + 1) !== QUOTE) return at;
     at++;
   }
   return -1;
 }
 
-function isEscaped(text: string, at: number): boolean {
+function isEscaped(codeAt: (at: number) => number | undefined, at: number): boolean {
   let first = at;
-  while (text.charCodeAt(first - 1) === BACKSLASH) first--;
+  while (codeAt(first - 1) === BACKSLASH) first--;
   return (at - first) % 2 === 1;
 }
 

@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Reading } from '../settings/reading';
 import { badInput } from '../tasks/failure';
-import { csvFields, CsvScanner, type Dialect, isEmptyRow } from './csv';
+import { csvFields, CsvScanner, type Dialect } from './csv';
 import { invalidText } from './encodings';
 import { Table } from './table';
 
@@ -101,8 +101,8 @@ function readSample({ bytes, complete }: Head, from: number, dialect: Dialect): 
     const end = scanner.rowEnd(start);
     next = scanner.nextRow(end);
     if (next === bytes.length && !complete) break;
-    if (isEmptyRow(scanner.text, start, end, dialect)) continue;
-    const text = scanner.text.slice(start, end);
+    if (scanner.isEmpty(start, end)) continue;
+    const text = bytes.toString('latin1', start, end);
     const cells = cellsOf(text, dialect);
     rows.push({ start, next, text, cells, afterEmptyRow: start > (rows.at(-1)?.next ?? start) });
     if (cells.length > 0) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);

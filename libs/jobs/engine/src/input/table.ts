@@ -1,24 +1,49 @@
 import { badInput } from '../tasks/failure';
 import { csvFields, type Dialect } from './csv';
 
-/** Function that builds the `data` of a row. */
-export type RowMaker<Values> = (values: Values, at: number) => Record<string, unknown>;
+/** Function that builds the `data` of a row from its values. `at` locates the row among them. */
+export type RowMaker<Values, At = number> = (values: Values, at: At) => Record<string, unknown>;
 
-const makers = new Map<string, RowMaker<never>>();
-const MAKERS_MAX = 100;
+/** Place of a row in its block. With `marks`, the row has no quotes, and its delimiters are the marks from `firstMark` on. */
+interface RowPlace {
+  readonly start: number;
+  readonly end: number;
+  readonly marks?: Int32Array | undefined;
+  readonly firstMark: number;
+}
+
+const compiled = new Map<string, unknown>();
+const COMPILED_MAX = 100;
 
 /**
  * Compiles a function that builds a row with one object literal, which is several times faster than a loop over the names.
  * @param fields pairs of a name and the code for its value, in terms of `values` and `at`
+ * @param preamble statements that run first
  */
-export function rowMaker<Values>(fields: readonly (readonly [name: string, code: string])[]): RowMaker<Values> {
+export function rowMaker<Values, At = number>(
+  fields: readonly (readonly [name: string, code: string])[],
+  preamble = '',
+): RowMaker<Values, At> {
   // Only a computed `__proto__` is an ordinary field.
   const key = (name: string): string => (name === '__proto__' ? '["__proto__"]' : JSON.stringify(name));
-  const code = `return {${fields.map(([name, value]) => `${key(name)}: ${value}`).join()}}`;
-  if (makers.size === MAKERS_MAX) makers.clear();
+  const code = `${preamble} return {${fields.map(([name, value]) => `${key(name)}: ${value}`).join()}}`;
+  if (compiled.size === COMPILED_MAX) compiled.clear();
   // oxlint-disable-next-line typescript/no-implied-eval -- Names enter the code only as JSON strings.
-  if (!makers.has(code)) makers.set(code, new Function('values', 'at', code) as RowMaker<never>);
-  return makers.get(code) as RowMaker<Values>;
+  if (!compiled.has(code)) compiled.set(code, new Function('values', 'at', code));
+  return compiled.get(code) as RowMaker<Values, At>;
+}
+
+/** Compiles a function that cuts a row at its marks, and creates only the wanted fields. Each character of the row must be one byte. */
+function rowCutter(
+  columns: readonly (readonly [name: string, at: number])[],
+  width: number,
+): RowMaker<string, RowPlace> {
+  const end = (at: number): string => (at === width - 1 ? 'values.length' : `marks[firstMark + ${at}] - start`);
+  const field = (at: number): string => `values.substring(${at === 0 ? 0 : `${end(at - 1)} + 1`}, ${end(at)})`;
+  return rowMaker(
+    columns.map(([name, at]) => [name, field(at)]),
+    'const { marks, firstMark, start } = at;',
+  );
 }
 
 /** Fails the job unless a file has all columns that the job names. */
@@ -32,7 +57,8 @@ export function checkColumns(file: string, present: readonly string[], wanted: r
 /** Columns and dialect of a CSV document. */
 export class Table {
   private readonly make: RowMaker<readonly string[]>;
-  private readonly width: number;
+  private readonly cut: RowMaker<string, RowPlace> | undefined;
+  readonly width: number;
   /** Columns without a name. Spreadsheets export many of them, so they are in a row only where they hold something. */
   private readonly unnamed: (readonly [name: string, at: number])[] = [];
 
@@ -65,15 +91,22 @@ export class Table {
     const named = columns.filter(([, at]) => wanted !== undefined || names[at] !== '');
     this.make = rowMaker(named.map(([name, at]) => [name, `values[${at}]`]));
     this.width = names.length;
+    const plain = !dialect.trim && this.unnamed.length === 0;
+    this.cut = plain ? rowCutter(named, this.width) : undefined;
   }
 
   /** Returns the fields of a row by column name. @throws {SyntaxError} if the row does not fit the header */
-  parse(text: string): Record<string, unknown> {
+  parse(text: string, place: RowPlace): Record<string, unknown> {
+    if (this.width > 1 && text === this.header) throw new SyntaxError('the row repeats the CSV header');
+    const plain = place.marks !== undefined && text.length === place.end - place.start;
+    return plain && this.cut !== undefined ? this.cut(text, place) : this.parseAny(text);
+  }
+
+  private parseAny(text: string): Record<string, unknown> {
     const fields = csvFields(text, this.dialect);
     if (fields.length !== this.width) {
       throw new SyntaxError(`the CSV header has ${this.width} fields, but the row has ${fields.length}`);
     }
-    if (this.width > 1 && text === this.header) throw new SyntaxError('the row repeats the CSV header');
     const row = this.make(fields, 0);
     for (const [name, at] of this.unnamed) if (fields[at] !== '') row[name] = fields[at];
     return row;

@@ -55,7 +55,9 @@ describe('an asynchronous map', () => {
       await sleep(starts.push(Date.now()) === 1 ? 1_000 : 0);
       emit('k', 1);
     };
-    await inVirtualTime(runJob(defineJob({ map, rate: 10 }), { f: 'a\nb\nc\nd\ne\n' }, { splitBytes: 8 }));
+    // Virtual time would race ahead while a task waits for its output file, so the results stay in memory.
+    const job = defineJob({ inputs: { first: { store: 'a/' }, second: { store: 'b/' } }, map, rate: 10 });
+    await inVirtualTime(runLocal(job, { first: numbers(4), second: numbers(1) }));
     const gaps = starts.slice(1).map((ms, at) => Math.round((ms - starts[at]!) / 10) * 10);
     expect(gaps).toEqual([1_000, 90, 100, 100]);
   });

@@ -84,6 +84,8 @@ export class LazyRecord implements MapCall {
   private decode(): string {
     const { block, start, end } = this.span;
     if (block.rows !== undefined) return stringifyJson(block.rows.at(this.offset))!;
+    const ascii = this.span.text?.asciiSlice(start, end);
+    if (ascii !== undefined) return ascii;
     const text = block.bytes.toString(undefined, start, end);
     if (text.includes('\ufffd') && this.settings.invalidUtf8 === 'fail' && !isUtf8(this.bytes)) {
       throw new TypeError(invalidText('the record'));
@@ -94,7 +96,7 @@ export class LazyRecord implements MapCall {
   private parse(): unknown {
     const { rows, document } = this.span.block;
     if (rows !== undefined) return rows.at(this.span.offset);
-    if (document.table !== undefined) return document.table.parse(this.value);
+    if (document.table !== undefined) return document.table.parse(this.value, this.span);
     const mayBePair = document.format === 'text' && this.settings.format === 'auto';
     return (mayBePair ? pairIn(this.value, document.name) : undefined) ?? parseJson(this.value);
   }

@@ -2,8 +2,10 @@ import { isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import type { Groups } from '@synod/kernel';
 import type { InputBlock } from '../input/block';
-import { csvFields, CsvScanner, type Dialect, isEmptyRow } from '../input/csv';
+import { BlockText } from '../input/block-text';
+import { csvFields, CsvScanner, type Dialect } from '../input/csv';
 import { stringifyJson } from '../input/exact-json';
+import type { Table } from '../input/table';
 import { badInput, type Place } from '../tasks/failure';
 import type { Subject } from './call';
 
@@ -22,6 +24,11 @@ export class RecordSpan implements Subject {
     readonly end: number,
     /** Start of the next record. */
     readonly next: number,
+    /** Decoder that the records of the block share. */
+    readonly text?: BlockText,
+    /** Marks of the block's CSV, if this row has the header's width and no quotes, and the index of the row's first delimiter. */
+    readonly marks?: Int32Array,
+    readonly firstMark = 0,
   ) {}
 
   get offset(): number {
@@ -65,10 +72,12 @@ export class BatchSpan extends RecordSpan {
 export class Records {
   private start = 0;
   private readonly csv: CsvScanner | undefined;
+  private readonly text: BlockText;
 
   constructor(private readonly block: InputBlock) {
     const { table } = block.document;
-    this.csv = table && new CsvScanner(block.bytes, table.dialect);
+    this.text = new BlockText(block.bytes);
+    this.csv = table && new CsvScanner(block.bytes, table.dialect, 'fields');
   }
 
   next(): RecordSpan | undefined {
@@ -76,18 +85,27 @@ export class Records {
     const { rows, bytes } = block;
     if (rows !== undefined)
       return this.start < rows.count ? new RecordSpan(block, this.start, this.start, ++this.start) : undefined;
-    if (csv !== undefined) return this.nextRow(csv, block.document.table!.dialect);
+    if (csv !== undefined) return this.nextRow(csv, block.document.table!);
     if (block.document.format !== 'value') return this.nextLine();
     return this.start++ === 0 ? new RecordSpan(block, 0, bytes.length, bytes.length) : undefined;
   }
 
-  private nextRow(csv: CsvScanner, dialect: Dialect): RecordSpan | undefined {
-    while (this.start < csv.text.length) {
+  private nextRow(csv: CsvScanner, { dialect, width }: Table): RecordSpan | undefined {
+    while (this.start < csv.bytes.length) {
       const { start } = this;
       const end = csv.rowEnd(start);
       this.start = csv.nextRow(end);
-      if (isEmptyRow(csv.text, start, end, dialect)) continue;
-      const span = new RecordSpan(this.block, start, end, this.start);
+      if (csv.isEmpty(start, end)) continue;
+      const plain = !csv.quoted && csv.endMark - csv.firstMark === width - 1;
+      const span = new RecordSpan(
+        this.block,
+        start,
+        end,
+        this.start,
+        this.text,
+        plain ? csv.marks : undefined,
+        csv.firstMark,
+      );
       if (csv.multiline) refuseRunawayQuote(span, dialect);
       return span;
     }
@@ -102,13 +120,13 @@ export class Records {
       let end = newline < 0 ? bytes.length : newline;
       this.start = newline < 0 ? end : end + 1;
       if (newline > start && bytes[newline - 1] === RETURN) end--;
-      if (document.format === 'text') return new RecordSpan(this.block, start, end, this.start);
+      if (document.format === 'text') return new RecordSpan(this.block, start, end, this.start, this.text);
       let first = start;
       while (first < end && isBlank(bytes[first])) first++;
       if (first === end) continue;
-      if (document.format === 'jsonl') return new RecordSpan(this.block, start, end, this.start);
+      if (document.format === 'jsonl') return new RecordSpan(this.block, start, end, this.start, this.text);
       while (isBlank(bytes[end - 1])) end--;
-      return new RecordSpan(this.block, first, end, this.start);
+      return new RecordSpan(this.block, first, end, this.start, this.text);
     }
     return undefined;
   }
