@@ -3,7 +3,7 @@ import { planSplits } from '@synod/mapreduce';
 import type { SizedSplit } from '../job';
 
 /** Number of small files whose start is checked before the job runs. A task checks the others when it opens them. */
-const CHECKED_FILES_MAX = 256;
+export const CHECKED_FILES_MAX = 256;
 /** Number of files that are read at once. Each read of object storage is a request. */
 const READS_AT_ONCE = 16;
 

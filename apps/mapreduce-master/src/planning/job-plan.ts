@@ -11,7 +11,7 @@ import {
   sourcesOf,
 } from '../job';
 import type { InputRows, JobStore } from '../store/job-store';
-import { splitFiles } from './file-splits';
+import { CHECKED_FILES_MAX, splitFiles } from './file-splits';
 import { boundariesOf, sampleLines } from './range-sample';
 import { checkSplitCount, partitionsFor, splitBytesFor } from './sizes';
 
@@ -51,14 +51,15 @@ export async function findInputs(
 }
 
 /**
- * Reports whether a job can be planned quickly, while the submitting client waits. Planning is slow if an input file must be read in full.
- * The store can be read only after the job is accepted, because that needs the job's token.
+ * Reports whether a job can be planned quickly, while the submitting client waits. Planning is slow if an input file must be read in full,
+ * or the starts of many files. The store can be read only after the job is accepted, because that needs the job's token.
  */
 export function isQuickToPlan(spec: JobSpec, inputs: readonly FoundInput[], slots: number): boolean {
   return inputs.every((input) => {
     if (!('found' in input)) return false;
     const splitBytes = splitBytesFor(spec, totalBytes(input.found), slots);
-    return !input.found.files.some((file) => needsScan(file, input.settings, splitBytes));
+    const large = input.found.files.filter(({ size }) => size > splitBytes);
+    return large.length <= CHECKED_FILES_MAX && !large.some((file) => needsScan(file, input.settings, splitBytes));
   });
 }
 

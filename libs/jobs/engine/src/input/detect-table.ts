@@ -62,7 +62,7 @@ export function detectTable(
   }
   const sampleOf = (delimiter: string): Sample => sampleWith(head, start, delimiter, reading);
   const given = reading.delimiter ?? separatorLine?.[1];
-  const sample = given === undefined ? bestDelimiter(head.name, usual, DELIMITERS.map(sampleOf)) : sampleOf(given);
+  const sample = given === undefined ? bestDelimiter(head.name, usual, DELIMITERS.filter((it) => it === usual || text.includes(it)).map(sampleOf)) : sampleOf(given);
   if (sample.rows.length < 2 && !head.complete) return undefined;
   const rows = sample.rows.slice(reading.skipLines === undefined ? titleRows(head.name, sample, reading) : 0);
   const dialect = { ...sample.dialect, trim: reading.trim ?? isPadded(rows, sample.dialect) };
@@ -131,7 +131,7 @@ function bestDelimiter(file: string, usual: string, samples: readonly Sample[]):
   if (score(best) === 0) {
     return [expected, ...samples].find(({ rows }) => (rows[0]?.cells.length ?? 0) > 1) ?? expected;
   }
-  if (score(best) > score(second)) return best;
+  if (best === second || score(best) > score(second)) return best;
   if (usual === '\t' && score(expected) === score(best)) return expected;
   const [one, other] = [best, second].map(({ dialect }) => JSON.stringify(dialect.delimiter));
   throw badInput(`both ${one} and ${other} could be the delimiter of ${file}; set input.delimiter`);
@@ -147,7 +147,10 @@ function titleRows(file: string, { rows, width, dialect }: Sample, { header }: R
   const gap = rows.slice(0, 20).findIndex(({ afterEmptyRow }) => afterEmptyRow);
   const isSparse = (row: Row): boolean => isTitle(row) || row.cells.at(-1) === '' || hasValues(row);
   if (gap > 0 && gap >= count && rows.slice(0, gap).every(isSparse) && namesValues(rows.slice(gap))) return gap;
-  if (count <= 0) return 0;
+  // The upper row of a header in two rows has gaps, where its cells were merged.
+  const isUpperHeader = rows[0]?.cells.includes('') === true && namesValues(rows.slice(1)) && !rows[1]!.cells.includes('');
+  if (count <= 0 && !isUpperHeader) return 0;
+  if (count <= 0) throw badInput(`${file} seems to have a header of two rows; set input.skipLines to 1 to use the second, or to 0`);
   const below = rows.slice(count);
   if (namesValues(below)) return count;
   if (hasValues(below[0]!) && rows[0]!.cells.length > 1) return 0;

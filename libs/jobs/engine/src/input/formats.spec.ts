@@ -192,6 +192,7 @@ describe('first bytes', () => {
 
   it.each([
     ['cannot read f as zstd', zstd.subarray(0, -9)],
+    ['f has a zstd window above 32 MiB', Buffer.concat([bytes('\x28\xb5\x2f\xfd\x04\x88'), zstd])],
     ['f is a ZIP archive or an Excel workbook', bytes('PK\x03\x04\x14\0')],
     ['f is compressed with bzip2', bytes('BZh91AY&SY')],
     ['f is compressed with xz', bytes('\xfd7zXZ\0')],

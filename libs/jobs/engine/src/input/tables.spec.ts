@@ -127,6 +127,7 @@ describe('the planner refuses a table, and names the option', () => {
     ['a,b;c\n1,2;3\n', 'input.delimiter'],
     ['name\nLovelace, Ada\nTuring, Alan\n', 'input.skipLines'],
     ['a,a\n1,2\n', 'input.header'],
+    ['Place,,Rain\nland,city,days\nNO,Oslo,12\n', 'input.skipLines'],
     ['n,text\n1,say \\"hi\\"\n', 'input.quotes'],
     ['a,b\n1,2\n', 'has no column "c" of input.columns', { columns: ['c'] }],
   ])('%j: %s', async (text, option, options = {}) => {
