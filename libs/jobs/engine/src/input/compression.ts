@@ -59,7 +59,8 @@ function checkFrame(name: string, frame: Buffer): void {
   const [flags = 0, descriptor = 0] = frame.subarray(4);
   if ((flags & 3) !== 0) throw badInput(`${name} needs a zstd dictionary; compress it without one`);
   // The window of a single segment is its content, whose size is small unless it takes four or eight bytes.
-  const contentBytes = flags >> 6 === 3 ? Number(frame.readBigUInt64LE(5)) : flags >> 6 === 2 ? frame.readUInt32LE(5) : 0;
+  const contentBytes =
+    flags >> 6 === 3 ? Number(frame.readBigUInt64LE(5)) : flags >> 6 === 2 ? frame.readUInt32LE(5) : 0;
   const windowBytes = flags & 0x20 ? contentBytes : 2 ** (10 + (descriptor >> 3)) * (1 + (descriptor & 7) / 8);
   if (windowBytes <= ZSTD_WINDOW_BYTES_MAX) return;
   throw badInput(`${name} has a zstd window above 32 MiB; compress it without --long and --ultra`);

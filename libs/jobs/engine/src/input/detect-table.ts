@@ -62,7 +62,10 @@ export function detectTable(
   }
   const sampleOf = (delimiter: string): Sample => sampleWith(head, start, delimiter, reading);
   const given = reading.delimiter ?? separatorLine?.[1];
-  const sample = given === undefined ? bestDelimiter(head.name, usual, DELIMITERS.filter((it) => it === usual || text.includes(it)).map(sampleOf)) : sampleOf(given);
+  const sample =
+    given === undefined
+      ? bestDelimiter(head.name, usual, DELIMITERS.filter((it) => it === usual || text.includes(it)).map(sampleOf))
+      : sampleOf(given);
   if (sample.rows.length < 2 && !head.complete) return undefined;
   const rows = sample.rows.slice(reading.skipLines === undefined ? titleRows(head.name, sample, reading) : 0);
   const dialect = { ...sample.dialect, trim: reading.trim ?? isPadded(rows, sample.dialect) };
@@ -148,9 +151,11 @@ function titleRows(file: string, { rows, width, dialect }: Sample, { header }: R
   const isSparse = (row: Row): boolean => isTitle(row) || row.cells.at(-1) === '' || hasValues(row);
   if (gap > 0 && gap >= count && rows.slice(0, gap).every(isSparse) && namesValues(rows.slice(gap))) return gap;
   // The upper row of a header in two rows has gaps, where its cells were merged.
-  const isUpperHeader = rows[0]?.cells.includes('') === true && namesValues(rows.slice(1)) && !rows[1]!.cells.includes('');
+  const isUpperHeader =
+    rows[0]?.cells.includes('') === true && namesValues(rows.slice(1)) && !rows[1]!.cells.includes('');
   if (count <= 0 && !isUpperHeader) return 0;
-  if (count <= 0) throw badInput(`${file} seems to have a header of two rows; set input.skipLines to 1 to use the second, or to 0`);
+  if (count <= 0)
+    throw badInput(`${file} seems to have a header of two rows; set input.skipLines to 1 to use the second, or to 0`);
   const below = rows.slice(count);
   if (namesValues(below)) return count;
   if (hasValues(below[0]!) && rows[0]!.cells.length > 1) return 0;

@@ -22,7 +22,9 @@ export function parseJson(text: string): unknown {
   const rounded: unknown = JSON.parse(text);
   if (!LONG_NUMBER.test(text)) return rounded;
   const marked = text.replace(STRING_OR_NUMBER, (token) =>
-    token.length >= 16 && /^-?\d+(\.0+)?$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${MARK}${token.split('.')[0]}"` : token,
+    token.length >= 16 && /^-?\d+(\.0+)?$/.test(token) && !Number.isSafeInteger(Number(token))
+      ? `"${MARK}${token.split('.')[0]}"`
+      : token,
   );
   if (marked.length === text.length) return rounded;
   return JSON.parse(marked, (_name, value: unknown) =>

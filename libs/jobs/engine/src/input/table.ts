@@ -57,6 +57,8 @@ export function checkColumns(file: string, present: readonly string[], wanted: r
 /** Columns and dialect of a CSV document. */
 export class Table {
   private readonly make: RowMaker<readonly string[]>;
+  /** Variant of `make` with the unnamed columns in their places. */
+  private readonly makeWide: RowMaker<readonly string[]>;
   private readonly cut: RowMaker<string, RowPlace> | undefined;
   readonly width: number;
   /** Columns without a name. Spreadsheets export many of them, so they are in a row only where they hold something. */
@@ -90,6 +92,7 @@ export class Table {
     if (wanted === undefined) this.unnamed = columns.filter(([, at]) => names[at] === '');
     const named = columns.filter(([, at]) => wanted !== undefined || names[at] !== '');
     this.make = rowMaker(named.map(([name, at]) => [name, `values[${at}]`]));
+    this.makeWide = rowMaker(columns.map(([name, at]) => [name, `values[${at}]`]));
     this.width = names.length;
     const plain = !dialect.trim && this.unnamed.length === 0;
     this.cut = plain ? rowCutter(named, this.width) : undefined;
@@ -107,8 +110,9 @@ export class Table {
     if (fields.length !== this.width) {
       throw new SyntaxError(`the CSV header has ${this.width} fields, but the row has ${fields.length}`);
     }
-    const row = this.make(fields, 0);
-    for (const [name, at] of this.unnamed) if (fields[at] !== '') row[name] = fields[at];
+    if (this.unnamed.every(([, at]) => fields[at] === '')) return this.make(fields, 0);
+    const row = this.makeWide(fields, 0);
+    for (const [name, at] of this.unnamed) if (fields[at] === '') delete row[name];
     return row;
   }
 }

@@ -108,7 +108,7 @@ describe('a table keeps', () => {
     ['numbers as names, if the job says so', '1,2\n3,4\n', [{ 1: '3', 2: '4' }], { header: true }],
     ['no record if it has only a header', 'a;b', []],
   ])('%s', async (_name, text, records, options = {}) => {
-    expect(await readRecords('f.csv', text, options)).toEqual(records);
+    expect(JSON.stringify(await readRecords('f.csv', text, options))).toBe(JSON.stringify(records));
   });
 
   it('a header that is longer than the first read', async () => {
