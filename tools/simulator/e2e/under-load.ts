@@ -68,7 +68,7 @@ class Load {
     const client = await openClient({ endpoints: this.endpoints }, callWithin(systemClock, 60_000_000));
     this.clients.push(client);
     const [coordination, { timestamps }] = [client.etcd, client.store];
-    return { client, coordination, timestamps, random: systemRandom, timers: systemTimers };
+    return { client, clock: systemClock, coordination, timestamps, random: systemRandom, timers: systemTimers };
   }
 
   async start(host: ClientHost): Promise<void> {
