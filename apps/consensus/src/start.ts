@@ -117,7 +117,10 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   let wasReady = false;
   const probe = new QuorumProbe(
     ports,
-    () => host.serviceBarrier(),
+    {
+      barrier: () => host.serviceBarrier(),
+      hearsQuorum: () => node.membership.hearsQuorum(host.group.status().leader),
+    },
     (ready) => {
       servers.setReady(ready, cluster.clusterId);
       if (!ready || wasReady) return;

@@ -2,20 +2,32 @@ import { type Cancel, type Clock, type Timers, untilNextTick } from '@synod/runt
 import type { BackgroundTask } from '../background-task';
 
 const CHECK_US = 1_000_000;
+/** Interval between the barriers of a ready member that hears a quorum. Such a barrier only finds faults that heartbeats do not show. */
+const QUIET_BARRIER_US = 8_000_000;
 /** Minimum grace period between losing the quorum and reporting this member as not ready, in election timeouts. */
 const TIMEOUT_ELECTIONS = 4;
 
-/** Periodically runs a read barrier to check whether this member can serve linearizable requests. The health service reports the result. */
+/** Evidence that a member belongs to a quorum. */
+export interface QuorumEvidence {
+  /** Waits for a read barrier, which needs a quorum. Rejects if no quorum answers in time. */
+  barrier(): Promise<void>;
+  /** Reports whether the leader and a quorum have sent a message within the last election timeout. */
+  hearsQuorum(): boolean;
+}
+
+/** Checks whether this member can serve linearizable requests. The health service reports the result. */
 export class QuorumProbe implements BackgroundTask {
-  private passedAtUs: number | undefined;
+  /** Latest time at which this member is known to have had a quorum. */
+  private confirmedAtUs = -Infinity;
+  /** Time at which the next barrier is due, whatever the heartbeats show. */
+  private barrierDueUs = -Infinity;
   private asking = false;
   private isReady = false;
   private cancel: Cancel = () => undefined;
 
   constructor(
     private readonly ports: { readonly clock: Clock; readonly timers: Timers },
-    /** Waits for a read barrier, which needs a quorum. Rejects if no quorum answers in time. */
-    private readonly barrier: () => Promise<void>,
+    private readonly evidence: QuorumEvidence,
     private readonly changed: (ready: boolean) => void,
     private readonly electionTimeoutUs: number,
   ) {
@@ -33,21 +45,24 @@ export class QuorumProbe implements BackgroundTask {
   private check(): void {
     this.cancel = this.ports.timers.after(untilNextTick(this.ports.clock, CHECK_US), () => this.check());
     const now = this.ports.clock.monotonicUs();
-    // A ready member skips every other barrier. The second half of the grace period still outlasts an election.
-    const isFresh = this.isReady && now - (this.passedAtUs ?? 0) < CHECK_US && this.timeoutUs >= 4 * CHECK_US;
-    if (!this.asking && !(isFresh && Math.floor(now / CHECK_US) % 2 === 1)) void this.ask();
-    if (this.isReady && now - (this.passedAtUs ?? 0) > this.timeoutUs) this.set(false);
+    if (this.isReady && now < this.barrierDueUs && this.evidence.hearsQuorum()) {
+      this.confirmedAtUs = Math.max(this.confirmedAtUs, now - this.electionTimeoutUs);
+    } else if (!this.asking) void this.ask();
+    if (now - this.confirmedAtUs > this.timeoutUs) this.set(false);
   }
 
   private async ask(): Promise<void> {
     this.asking = true;
-    const passed = await this.barrier().then(
+    this.barrierDueUs = -Infinity;
+    const passed = await this.evidence.barrier().then(
       () => true,
       () => false,
     );
     this.asking = false;
     if (!passed) return;
-    this.passedAtUs = this.ports.clock.monotonicUs();
+    this.confirmedAtUs = this.ports.clock.monotonicUs();
+    // All members ask at the same ticks, so that the leader confirms its leadership once for all. A timer may fire slightly early.
+    this.barrierDueUs = this.confirmedAtUs + untilNextTick(this.ports.clock, QUIET_BARRIER_US) - CHECK_US / 2;
     this.set(true);
   }
 

@@ -49,6 +49,13 @@ export class Membership {
     return this.listed.members;
   }
 
+  /** Reports whether the leader and a quorum of members have sent a message within the last election timeout. */
+  hearsQuorum(leader: NodeId | undefined): boolean {
+    const { nodeId: self, replicas } = this.options;
+    const isHeard = (nodeId = self): boolean => nodeId === self || replicas.isResponsive(nodeId);
+    return leader !== undefined && isHeard(leader) && hasQuorum(this.configuration, ({ nodeId }) => isHeard(nodeId));
+  }
+
   /** Whether the other members can form a majority without this member. */
   get canBeSpared(): boolean {
     const { nodeId: self, replicas } = this.options;

@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks';
 import { backgroundTimers, systemClock, Ticker, type Timers } from '@synod/runtime';
 
 /** Periods between two samples. A stall seems shorter than it was, by up to one period. */
-const PERIODS = { busyUs: 50_000, idleUs: 500_000 };
+const PERIODS = { busyUs: 50_000, idleUs: 1_000_000 };
 /** Share of its time that the event loop must work to count as busy. */
 const BUSY_SHARE = 0.1;
 

@@ -8,6 +8,12 @@ import { GrpcJsIncomingCall } from './incoming-call';
 /** Pass-through serializer for grpc-js. Messages are encoded and decoded elsewhere. */
 const untouched = (bytes: Buffer): Buffer => bytes;
 
+/**
+ * Interval between a server's pings, in keepalive intervals. grpc-js also pings connections that are in use. A server's ping only frees
+ * the calls of a vanished client, so no failover waits for it.
+ */
+const SERVER_PING_PERIODS = 8;
+
 /** Serves gRPC calls with @grpc/grpc-js. */
 export class GrpcJsEngine implements ServerEngine {
   private readonly server: Server;
@@ -18,7 +24,7 @@ export class GrpcJsEngine implements ServerEngine {
     this.server = new Server({
       'grpc.max_receive_message_length': limits.messageBytesMax,
       'grpc.max_concurrent_streams': limits.connectionStreamsMax,
-      'grpc.keepalive_time_ms': limits.keepaliveTimeMs,
+      'grpc.keepalive_time_ms': SERVER_PING_PERIODS * limits.keepaliveTimeMs,
       'grpc.keepalive_timeout_ms': limits.keepaliveTimeoutMs,
       'grpc.enable_channelz': 0,
     });
