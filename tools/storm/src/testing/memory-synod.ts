@@ -38,6 +38,7 @@ export class MemorySynod {
       const result = await work({
         get: async (key: string) => writes.get(key) ?? get(key),
         put: writes.set.bind(writes),
+        increment: (key: string, by: number) => writes.set(key, String(Number(this.values.get(key)?.value) + by)),
       });
       for (const [key, value] of [...writes].slice(this.bug === 'torn transaction' ? 1 : 0)) this.write(key, value);
       return result;

@@ -18,7 +18,7 @@ export async function openAccounts(synod: Synod): Promise<void> {
   await Promise.all(ACCOUNTS.map((account) => synod.kv.insert(account, String(OPENING_BALANCE))));
 }
 
-/** Transfers money between accounts, and reads all accounts. The total must never change. */
+/** Transfers money between accounts, with plain reads, locking reads and increments, and reads all accounts. The total must never change. */
 export class Bank implements Workload {
   readonly beatMs = 1_000;
   private readonly history = new History<Input, Output>(nowUs);
@@ -34,15 +34,17 @@ export class Bank implements Workload {
     const first = random.below(ACCOUNTS.length);
     const second = (first + 1 + random.below(ACCOUNTS.length - 1)) % ACCOUNTS.length;
     const [from = '', to = '', amount] = [ACCOUNTS[first], ACCOUNTS[second], 1 + random.below(10)];
+    const [lock, increments] = [random.below(3) === 0, random.below(3) === 0];
     await tally.record(this.history, {
       input: { from, to, amount },
       wrote: ({ moved }) => moved === true,
       run: () =>
         synod.transaction(async (tx) => {
-          const [debit, credit] = await Promise.all([tx.get(from), tx.get(to)]);
+          const [debit, credit] = await Promise.all([tx.get(from, { lock }), increments ? undefined : tx.get(to)]);
           if (Number(debit) < amount) return { moved: false };
           tx.put(from, String(Number(debit) - amount));
-          tx.put(to, String(Number(credit) + amount));
+          if (increments) tx.increment(to, amount);
+          else tx.put(to, String(Number(credit) + amount));
           return { moved: true };
         }, CALL),
     });
