@@ -12,6 +12,7 @@ import { kvCommand } from './commands/kv';
 import { lockCommand } from './commands/lock';
 import { mrCommand } from './jobs/mr';
 import { playCommand } from './commands/play';
+import { queueCommand } from './commands/queue';
 import { serveCommand } from './commands/serve';
 import { snapshotCommand } from './commands/snapshot';
 import { txnCommand } from './commands/txn';
@@ -47,7 +48,7 @@ export const COMMANDS = {
     settingsCommand(),
     upgradeCommand(),
   ],
-  'Use the sharded store': () => [kvCommand(), txnCommand(), backupCommand()],
+  'Use the sharded store': () => [kvCommand(), txnCommand(), queueCommand(), backupCommand()],
   'Run jobs': () => [mrCommand()],
   'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],
   'Secure a cluster': () => [certsCommand(), userCommand(), roleCommand(), tokenCommand()],

@@ -21,6 +21,8 @@ export const FORMATS = {
   bootstrapRecord: 1,
   /** Rows of a shard that hold a dispute and its evidence. */
   disputeRows: 1,
+  /** Values of the keys of queues and schedules, which clients write. */
+  queueRows: 1,
   /** Segment of a write-ahead log. */
   logSegment: 1,
   /** Snapshot file of release 0.1, which is only read. Later snapshots have etcd's format, and carry etcd's numbers. */

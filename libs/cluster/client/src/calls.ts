@@ -1,4 +1,5 @@
 import { type Call, callWithin, type Clock, SynodError, UNLIMITED } from '@synod/runtime';
+import type { CallOptions } from './api/options';
 import { checkObject, checkSpelling, invalid, wrong } from './arguments';
 
 /** Options whose misspelling is refused in every call. */
@@ -34,6 +35,15 @@ export class Calls {
     if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0))
       throw wrong(timeoutMs, 'timeoutMs', 'a number of at least 0');
     return callWithin(this.clock, Math.ceil(Math.min(timeoutMs, TIMEOUT_MS_MAX) * 1_000), signal ?? undefined);
+  }
+
+  /** Starts a call that consists of other public calls. Returns a function that gives the options of the next: the signal, and the time left. */
+  steps(options: unknown): () => CallOptions {
+    const { signal, deadlineUs } = this.begin(options);
+    return () => ({
+      ...(signal && { signal }),
+      ...(deadlineUs < Infinity && { timeoutMs: Math.max(0, deadlineUs - this.clock.monotonicUs()) / 1_000 }),
+    });
   }
 
   /** @throws {SynodError} `failed-precondition` after `close` */

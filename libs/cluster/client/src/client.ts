@@ -4,8 +4,9 @@ import type { Call, Channels } from '@synod/runtime';
 import type { Synod } from './api/synod';
 import { Calls } from './calls';
 import { openCoordination } from './coordination';
-import { ClusterJobs } from './jobs/jobs';
+import { checkJob, ClusterJobs } from './jobs/jobs';
 import { Masters } from './jobs/masters';
+import { openQueues } from './queues/queues';
 import { StoredKeyValues } from './store/key-values';
 import { Transactions } from './store/transactions';
 
@@ -24,6 +25,8 @@ export interface ClientOptions {
   readonly cacheBytes?: number | undefined;
   /** Number of rows that an iteration fetches at a time. No result depends on it. */
   readonly pageRows?: number;
+  /** Tells a person about an error that no caller receives; by default a process warning. */
+  readonly warn?: (text: string) => void;
   /** Closes the ports, as the last step of `close`. */
   readonly release?: () => void | Promise<void>;
 }
@@ -55,9 +58,22 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const masters = new Masters(ports, () => store.routing.nodes('mapreduce-master').map(({ address }) => address));
   const transactions = new Transactions(store, calls, pageRows);
   const coordinating = openCoordination(ports, etcd, calls);
+  const kv = new StoredKeyValues(store, calls, pageRows);
+  const jobs = new ClusterJobs(ports, masters, calls);
+  const snapshot: Synod['snapshot'] = (work, options) => transactions.snapshot(work, options);
+  const { warn = (text) => process.emitWarning(`synod: ${text}`) } = options;
+  const queuing = openQueues(
+    { kv, snapshot, transaction: (work, options) => transactions.run(work, options) },
+    { run: (program, options) => jobs.run(program, options), check: checkJob },
+    { ...ports, warn },
+    calls,
+  );
 
   let closing: Promise<void> | undefined;
   const closeParts = async (): Promise<void> => {
+    // Handlers need the client until they have ended.
+    const draining = queuing.close();
+    if (draining !== undefined) await draining;
     calls.close();
     store.close();
     masters.close();
@@ -69,12 +85,13 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const close = (): Promise<void> => (closing ??= closeParts());
 
   return {
-    kv: new StoredKeyValues(store, calls, pageRows),
+    kv,
+    queues: queuing.queues,
     locks: coordinating.locks,
     coordination: coordinating.coordination,
-    jobs: new ClusterJobs(ports, masters, calls),
-    transaction: (work, options) => transactions.run(work, options),
-    snapshot: (work, options) => transactions.snapshot(work, options),
+    jobs,
+    transaction: queuing.transaction,
+    snapshot,
     execute: (transaction, options) => transactions.execute(transaction, options),
     status: async (options) => {
       const { nodes, cluster, shards, store: state } = await store.status(calls.begin(options));
@@ -85,7 +102,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
         shardsUnderReplicated: underReplicated(state).length,
       };
     },
-    metrics: () => ({ cache: store.recent.cache.metrics() }),
+    metrics: () => ({ cache: store.recent.cache.metrics(), queues: queuing.metrics() }),
     close,
     [Symbol.asyncDispose]: close,
     store,

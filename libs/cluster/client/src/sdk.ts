@@ -28,6 +28,25 @@ export type {
   TransactionOptions,
 } from './api/transactions';
 export type { ChangeBatch, KeyChange, KeyWatch, KeyWatchOptions, WatchedKeys } from './api/watches';
+export { timeOf } from './store/time';
+export type {
+  CountOptions,
+  Enqueued,
+  Handler,
+  Message,
+  MessageOptions,
+  MessageState,
+  QueueCounts,
+  QueueMetrics,
+  Queues,
+  Schedule,
+  ScheduleOptions,
+  ScheduleTimes,
+  Selection,
+  StoredMessage,
+  Worker,
+  WorkOptions,
+} from './api/queues';
 export { LockBusyError } from './coordination/lock-busy-error';
 export type { Lock, LockHolder, LockOptions, Locks } from './api/locks';
 export type {

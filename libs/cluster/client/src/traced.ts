@@ -64,6 +64,8 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
         return withCursor(entries(plain[Symbol.asyncIterator]()), () => plain.cursor);
       },
     },
+    // A worker outlives its call, and has no span.
+    queues: { ...methods('queues.', synod.queues), work: synod.queues.work.bind(synod.queues) },
     locks: methods('locks.', synod.locks),
     coordination: methods('coordination.', synod.coordination),
     jobs: methods('jobs.', synod.jobs),

@@ -20,6 +20,8 @@ export interface JobOptions extends CallOptions {
   readonly pattern?: string;
   /** Rule by which `wordcount` and `index` split text into words; `unicode` by default. */
   readonly words?: 'unicode' | 'whitespace';
+  /** Id against duplicates, of at most 128 characters. A repeated call returns the same job, while the masters remember that job. */
+  readonly requestId?: string;
 }
 
 /** Phase of a job. `succeeded`, `failed` and `cancelled` are final. */

@@ -3,6 +3,7 @@ import type { Jobs } from './jobs';
 import type { KeyValues } from './key-values';
 import type { Locks } from './locks';
 import type { CallOptions } from './options';
+import type { QueueMetrics, Queues } from './queues';
 import type {
   OneShot,
   OneShotResult,
@@ -60,6 +61,8 @@ export interface ClientMetrics {
     /** Estimated memory in use. */
     readonly bytes: number;
   };
+  /** Counters of this connection's workers, by queue. */
+  readonly queues: Readonly<Record<string, QueueMetrics>>;
 }
 
 /** Running process of the cluster. */
@@ -83,6 +86,7 @@ export interface ClusterStatus {
 /** Connection to a cluster. While it is open, the Node process keeps running. */
 export interface Synod extends AsyncDisposable {
   readonly kv: KeyValues;
+  readonly queues: Queues;
   readonly locks: Locks;
   readonly coordination: Coordination;
   readonly jobs: Jobs;
@@ -124,8 +128,8 @@ export interface Synod extends AsyncDisposable {
   /** Returns the counters of this connection, without asking the cluster. */
   metrics(): ClientMetrics;
   /**
-   * Closes the connection, and releases its locks and leases. Calls in progress fail, and later calls fail with `failed-precondition`.
-   * Nothing of the connection keeps the process running afterwards.
+   * Drains the workers of queues, closes the connection, and releases its locks and leases. Calls in progress fail, and later calls fail
+   * with `failed-precondition`. Nothing of the connection keeps the process running afterwards.
    */
   close(): Promise<void>;
 }

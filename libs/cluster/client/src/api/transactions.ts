@@ -1,5 +1,6 @@
 import type { Entries, Entry, Key, KeyRange, KeyValue, ListOptions } from './key-values';
 import type { Bytes, CallOptions } from './options';
+import type { MessageOptions } from './queues';
 
 /** Read-only view of the store at one moment. After the transaction has ended, all calls fail with `failed-precondition`. */
 export interface Snapshot {
@@ -66,6 +67,8 @@ export interface Transaction extends Snapshot {
    * @param options `ttlMs` applies only if the key has no expiry time yet
    */
   increment(key: Bytes, by?: number, options?: Pick<ExpiryOptions, 'ttlMs'>): void;
+  /** Adds a message to a queue if the transaction commits. A duplicate is dropped, and the transaction goes on. */
+  enqueue(queue: string, data: unknown, options?: MessageOptions): void;
 }
 
 /** Options of `Synod.transaction`. */

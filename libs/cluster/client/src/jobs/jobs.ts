@@ -8,7 +8,7 @@ import { loadProgram } from './job-request';
 import { resultsOf } from './job-results';
 import { lastOf, type Masters } from './masters';
 
-const TEXT_OPTIONS = ['input', 'output', 'pattern', 'words'];
+const TEXT_OPTIONS = ['input', 'output', 'pattern', 'words', 'requestId'];
 const OBJECT_OPTIONS = ['inputs', 'params', 'sideFiles'];
 const NUMBER_OPTIONS = ['reducers', 'splitBytes'];
 
@@ -28,7 +28,7 @@ export class ClusterJobs implements Jobs {
     const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
     const program = await waitFor(this.ports, call, loadProgram(name), `the bundle of ${name}`);
     const request = { program, input, inputs, params, sideFiles, output, reducers, splitBytes, settings };
-    return this.job(await this.masters.submit(request, call));
+    return this.job(await this.masters.submit(request, call, options.requestId));
   }
 
   async get(id: string, options?: CallOptions): Promise<ListedJob> {
@@ -72,6 +72,12 @@ export class ClusterJobs implements Jobs {
       skipped: async (options) => masters.skipped(id, calls.begin(options)),
     };
   }
+}
+
+/** Throws if a job's program or options are wrong, without asking a master. */
+export async function checkJob(program: string, options: JobOptions): Promise<void> {
+  checkJobOptions(options);
+  await loadProgram(program);
 }
 
 function checkJobOptions(options: unknown): void {

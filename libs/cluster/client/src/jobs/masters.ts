@@ -80,8 +80,8 @@ export class Masters {
    * @throws {SynodError} `already-exists` if the output folder exists; `not-found` if there is no input; `unavailable` if no master
    * answers; `outcome-unknown` if the job may be running
    */
-  async submit(request: JobRequest, call = UNLIMITED): Promise<string> {
-    const submission = { requestId: this.requestId(), spec: jobSpec(request) };
+  async submit(request: JobRequest, call = UNLIMITED, requestId = this.requestId()): Promise<string> {
+    const submission = { requestId, spec: jobSpec(request) };
     const { jobId, leader } = await this.ask(this.methods.SubmitJob, submission, CHANGE, call);
     // An unknown address may be out of this client's reach.
     if (this.target.candidates().includes(leader)) this.target.leader = leader;

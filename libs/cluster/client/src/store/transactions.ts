@@ -28,6 +28,9 @@ import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, ver
 const NOT_FOR_WRITES = ['lease', 'ifRevision', 'at'];
 const NOT_FOR_TRANSACTIONS = [...NOT_FOR_WRITES, 'ttlMs'];
 
+/** Transaction of the store. The queues add `enqueue` to it. */
+export type StoreTransaction = Omit<Transaction, 'enqueue'>;
+
 /** Implements `Synod.transaction`, `Synod.snapshot` and `Synod.execute`. */
 export class Transactions {
   constructor(
@@ -36,18 +39,13 @@ export class Transactions {
     private readonly pageRows: number,
   ) {}
 
-  async run<T>(work: (tx: Transaction) => Promise<T>, options: TransactionOptions | undefined): Promise<T> {
+  async run<T>(work: (tx: StoreTransaction) => Promise<T>, options: TransactionOptions | undefined): Promise<T> {
     checkFunction(work, 'the work of a transaction');
     return this.commit(options, async (buffered, call) => {
       const tx = this.open(buffered, call);
       const value = await work(tx);
-      if (tx.reading === 0) return value;
-      // The writes that would follow these reads are missing, so a commit would apply a part of the transaction.
-      const advice = 'await them all, for example with Promise.all instead of forEach; nothing was written';
-      throw new SynodError(
-        'failed-precondition',
-        `the transaction's function returned while its reads still ran; ${advice}`,
-      );
+      checkReadsEnded(tx);
+      return value;
     });
   }
 
@@ -81,8 +79,19 @@ export class Transactions {
   }
 }
 
+/** Throws if reads of a transaction still run. Call it as soon as the application's function has returned. */
+export function checkReadsEnded(tx: StoreTransaction): void {
+  if ((tx as OpenTransaction).reading === 0) return;
+  // The writes that would follow these reads are missing, so a commit would apply a part of the transaction.
+  const advice = 'await them all, for example with Promise.all instead of forEach; nothing was written';
+  throw new SynodError(
+    'failed-precondition',
+    `the transaction's function returned while its reads still ran; ${advice}`,
+  );
+}
+
 /** One attempt of a transaction, as its function sees it. */
-class OpenTransaction implements Transaction {
+class OpenTransaction implements StoreTransaction {
   /** Number of reads in progress. */
   reading = 0;
   /** End of the queue of reads that are sent one at a time. */

@@ -1,0 +1,176 @@
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { SynodError } from '@synod/runtime';
+import type { MessageState, QueueCounts, Schedule, StoredMessage } from '@synod/sdk';
+import { UsageError } from '@synod/service-kit';
+import { escapeBytes, table } from '../format';
+import { type EndpointOptions, withClient, withEndpoints } from '../session';
+
+interface PrintOptions extends EndpointOptions {
+  readonly json?: boolean;
+}
+
+interface ListOptions extends PrintOptions {
+  readonly exact?: boolean;
+  readonly prometheus?: boolean;
+}
+
+interface ChoiceOptions extends PrintOptions {
+  readonly state?: MessageState;
+  readonly id?: string;
+  readonly limit?: number;
+  readonly all?: boolean;
+}
+
+const STATES = ['waiting', 'delayed', 'running', 'dead'] as const;
+/** Number of characters of data and of an error that a table shows. */
+const CELL_LENGTH_MAX = 60;
+
+export function queueCommand(): Command {
+  const queue = new Command('queue').description('Look at queues and schedules, and retry or delete messages.');
+  const onQueue = (name: string, description: string): Command =>
+    withEndpoints(queue.command(name))
+      .description(description)
+      .argument('<queue>')
+      .option('--id <id>', 'only the messages with this id');
+  const state = (states: readonly string[]): Option =>
+    new Option('--state <state>', 'only the messages in this state').choices(states);
+  withEndpoints(queue.command('list'))
+    .description('Print the number of messages of each queue, or of the named queues.')
+    .argument('[queues...]')
+    .option('--exact', 'count beyond 10,000 messages')
+    .option('--json', 'one JSON object for each queue')
+    .addOption(new Option('--prometheus', "as metrics in Prometheus's text format").conflicts('json'))
+    .action(list);
+  onQueue('peek', 'Print the first messages of a queue, without taking them.')
+    .addOption(state(STATES))
+    .option('--limit <count>', 'maximum number of messages (default: 20)', countOf)
+    .option('--json', 'one JSON object for each message, with its whole data and error')
+    .action(peek);
+  onQueue('retry', 'Enqueue the dead letters of a queue again.').action(retry);
+  onQueue('purge', 'Delete messages. Running messages stay.')
+    .addOption(state(STATES.filter((each) => each !== 'running')))
+    .addOption(new Option('--all', 'waiting, delayed and dead messages').conflicts(['state', 'id']))
+    .action(purge);
+  withEndpoints(queue.command('schedules'))
+    .description('Print the schedules with their next due times.')
+    .option('--json', 'one JSON object for each schedule')
+    .action(schedules);
+  return queue;
+}
+
+async function list(names: readonly string[], options: ListOptions): Promise<void> {
+  const counting = options.exact === true ? { countMax: Infinity } : {};
+  const all = await withClient(options, ({ queues }) =>
+    names.length === 0 ? queues.list(counting) : Promise.all(names.map((name) => queues.counts(name, counting))),
+  );
+  if (options.prometheus === true) return void process.stdout.write(metricsText(all));
+  print(all, options, 'There are no queues.', ['queue', ...STATES, 'lag'], (counts) => [
+    text(counts.name),
+    ...STATES.map((state) => `${counts[state]}${counts.capped ? '+' : ''}`),
+    `${(counts.lagMs / 1_000).toFixed(1)} s`,
+  ]);
+}
+
+async function peek(name: string, options: ChoiceOptions): Promise<void> {
+  const { state, id, limit } = options;
+  const messages = await withClient(options, ({ queues }) => queues.peek(name, { state, id, limit }));
+  const heading = ['id', 'state', 'attempts', 'since or until', 'group', 'data', 'error'];
+  print(messages, options, 'There are no such messages.', heading, (message: StoredMessage) => [
+    text(message.id),
+    message.state,
+    String(message.attempts),
+    timeText(message.dueAtMs),
+    text(message.group ?? ''),
+    shortened(JSON.stringify(message.data ?? null)),
+    shortened(message.error?.split('\n', 1)[0] ?? ''),
+  ]);
+}
+
+async function retry(name: string, options: ChoiceOptions): Promise<void> {
+  const { id } = options;
+  const count = await withClient(options, ({ queues }) => queues.retry(name, { id }));
+  if (count === 0 && id !== undefined)
+    throw new SynodError('not-found', `the queue has no dead letter with the id ${id}`);
+  process.stdout.write(`Enqueued ${count} ${count === 1 ? 'message' : 'messages'} again.\n`);
+}
+
+async function purge(name: string, options: ChoiceOptions): Promise<void> {
+  const { state, id, all } = options;
+  if (state === undefined && id === undefined && all !== true)
+    throw new UsageError('choose the messages to delete with --state, --id or --all');
+  const count = await withClient(options, ({ queues }) =>
+    queues.purge(name, { state, ...(id !== undefined && { id }) }),
+  );
+  if (count === 0 && id !== undefined)
+    throw new SynodError('not-found', `the queue has no such message with the id ${id}, or it is running`);
+  process.stdout.write(`Deleted ${count} ${count === 1 ? 'message' : 'messages'}.\n`);
+}
+
+async function schedules(options: PrintOptions): Promise<void> {
+  const all = await withClient(options, ({ queues }) => queues.schedules());
+  print(
+    all,
+    options,
+    'There are no schedules.',
+    ['schedule', 'cron', 'time zone', 'queue', 'next'],
+    (each: Schedule) => [
+      ...[each.name, each.cron, each.timeZone, each.queue].map(text),
+      each.nextAtMs === undefined ? 'never' : timeText(each.nextAtMs),
+    ],
+  );
+}
+
+/** Returns gauges in Prometheus's text format. */
+export function metricsText(all: readonly QueueCounts[]): string {
+  const label = ({ name }: QueueCounts): string => `queue="${name.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+  const gauge = (name: string, help: string, samples: (counts: QueueCounts) => string[]): string[] => [
+    `# HELP ${name} ${help}`,
+    `# TYPE ${name} gauge`,
+    ...all.flatMap(samples).map((sample) => name + sample),
+  ];
+  const lines = [
+    ...gauge('synod_queue_messages', 'Messages of a queue, by state.', (counts) =>
+      STATES.map((state) => `{${label(counts)},state="${state}"} ${counts[state]}`),
+    ),
+    ...gauge('synod_queue_lag_seconds', 'Time for which the oldest waiting message has been due.', (counts) => [
+      `{${label(counts)}} ${counts.lagMs / 1_000}`,
+    ]),
+    ...gauge(
+      'synod_queue_capped',
+      'Whether counting stopped early, so that the numbers are lower bounds.',
+      (counts) => [`{${label(counts)}} ${Number(counts.capped)}`],
+    ),
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+function print<T>(
+  items: readonly T[],
+  { json }: PrintOptions,
+  none: string,
+  heading: readonly string[],
+  cells: (item: T) => string[],
+): void {
+  if (json === true) for (const item of items) process.stdout.write(`${JSON.stringify(item)}\n`);
+  else process.stdout.write(items.length === 0 ? `${none}\n` : table([heading, ...items.map(cells)]));
+}
+
+function text(given: string): string {
+  return escapeBytes(Buffer.from(given));
+}
+
+function shortened(given: string): string {
+  const characters = [...given.slice(0, 2 * CELL_LENGTH_MAX + 2)];
+  return characters.length > CELL_LENGTH_MAX
+    ? `${text(characters.slice(0, CELL_LENGTH_MAX).join(''))}...`
+    : text(given);
+}
+
+function timeText(timeMs: number): string {
+  return new Date(timeMs).toISOString().replace(/\.\d+/, '');
+}
+
+function countOf(given: string): number {
+  if (/^[1-9]\d{0,8}$/.test(given)) return Number(given);
+  throw new InvalidArgumentError('expected a whole number, at least 1');
+}

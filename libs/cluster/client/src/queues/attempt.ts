@@ -1,0 +1,211 @@
+import { type Cancel, SynodError } from '@synod/runtime';
+import type { Handler, Message } from '../api/queues';
+import type { Transaction, TransactionOptions } from '../api/transactions';
+import { encodeRow, type QueueKeys, type Row } from './layout';
+import { fail, type Failure, finish } from './moves';
+import type { QueuePorts, Store, StoreTransaction } from './ports';
+import type { Producer } from './producer';
+
+/** Number of renewals within the time of a lease. */
+const RENEWALS = 3;
+/** Time limit for returning a message at the end of `close`. After a failure, its lease runs out instead. */
+const RELEASE_MS = 2_000;
+
+/** End of a handler. `lost` leaves the message to whoever finds its lease ended. */
+export type Ending =
+  { readonly kind: 'returned' | 'stopped' } | { readonly kind: 'failed' | 'lost'; readonly error: unknown };
+
+export interface AttemptParts {
+  readonly store: Store;
+  readonly ports: QueuePorts;
+  readonly producer: Producer;
+  readonly keys: QueueKeys;
+  readonly leaseMs: number;
+  readonly timeoutMs: number;
+  /** Signal that aborts when the worker stops waiting for its writes. */
+  readonly abandoned: AbortSignal;
+}
+
+/**
+ * One attempt at a message, under a lease. Invariant `only-the-holder-acknowledges`: every write compares the row with `value`, which no
+ * other attempt has. A renewal writes the same value again, so a lost answer leaves no doubt about it.
+ */
+export class Attempt {
+  /** Row while the attempt holds it. */
+  readonly row: Row;
+  /** Whether the handler's transaction has committed. */
+  isAcknowledged = false;
+  private readonly value: string;
+  private readonly aborter = new AbortController();
+  private ending: Ending | undefined;
+  private onEnd: ((ending: Ending) => void) | undefined;
+  /** Moment before the last successful write of the lease was sent. */
+  private heldUs = 0;
+  private cancelRenewal: Cancel | undefined;
+  /** Transaction of the handler that is in progress. */
+  private committing: Promise<unknown> | undefined;
+
+  constructor(
+    private readonly parts: AttemptParts,
+    private readonly key: Uint8Array,
+    private readonly waiting: { readonly row: Row; readonly value: string },
+    readonly token: string,
+  ) {
+    this.row = { ...waiting.row, attempts: waiting.row.attempts + 1, lease: { token, ms: parts.leaseMs } };
+    this.value = encodeRow(this.row);
+  }
+
+  /** Takes the lease. Returns false if another worker was faster. */
+  async take(): Promise<boolean> {
+    const { abandoned: signal } = this.parts;
+    if (!(await this.hold(this.waiting.value, { signal }))) return false;
+    // After an outage, the answer may come when the lease is nearly over.
+    return this.leftUs() > this.parts.leaseMs * 500 || this.hold(this.value, { signal });
+  }
+
+  /** Runs the handler, and renews the lease. Resolves when the attempt is over, which may be before the handler is. */
+  run(handler: Handler): Promise<Ending> {
+    const { ports, timeoutMs } = this.parts;
+    return new Promise((resolve) => {
+      const late = (): void => {
+        const error = new Error(`the handler did not end within the worker's timeoutMs of ${timeoutMs}`);
+        this.abort({ kind: 'failed', error }, error);
+      };
+      const cancelLimit = timeoutMs === Infinity ? undefined : ports.timers.after(timeoutMs * 1_000, late);
+      this.onEnd = (ending) => (cancelLimit?.(), resolve(ending));
+      this.renewSoon();
+      this.call(handler).then(
+        () => this.end({ kind: 'returned' }),
+        (error: unknown) => this.end({ kind: 'failed', error }),
+      );
+    });
+  }
+
+  /** Ends a running attempt because its worker closes. */
+  stop(): void {
+    if (this.onEnd === undefined) return;
+    this.abort({ kind: 'stopped' }, new SynodError('failed-precondition', 'the worker is closed'));
+  }
+
+  /** Deletes the message. Returns false if the lease is lost. */
+  acknowledge(): Promise<boolean> {
+    const { store, keys, abandoned: signal } = this.parts;
+    const { key, row, value } = this;
+    if (row.group === undefined && row.data !== undefined)
+      return store.kv.compareAndSet(key, value, undefined, { signal });
+    return this.ifHeld((tx) => finish(tx, keys, key, row));
+  }
+
+  /** Records a failure. Returns false if the lease is lost. */
+  fail(failure: Failure): Promise<boolean> {
+    return this.ifHeld((tx) => fail(tx, this.parts.keys, this.key, this.row, failure));
+  }
+
+  /** Returns the message to the queue as it was. */
+  async release(): Promise<void> {
+    await this.parts.store.kv.compareAndSet(this.key, this.value, this.waiting.value, { timeoutMs: RELEASE_MS });
+  }
+
+  private async call(handler: Handler): Promise<void> {
+    const { store, keys } = this.parts;
+    const { id, name, group, attempts: attempt, enqueuedAtMs } = this.row;
+    const { aborter } = this;
+    const data = this.row.data ?? (await store.kv.get(keys.data(name), { signal: aborter.signal }));
+    if (data === undefined) throw new Error(`the data of the message is missing: somebody deleted ${keys.data(name)}`);
+    const transaction: Message['transaction'] = (work, options) => this.transaction(work, options);
+    await handler({ id, data: JSON.parse(data), group, attempt, enqueuedAtMs, signal: aborter.signal, transaction });
+    // A handler that forgot to await its transaction must not be acknowledged without it.
+    await this.committing;
+  }
+
+  private transaction<R>(work: (tx: Transaction) => R | Promise<R>, options?: TransactionOptions): Promise<R> {
+    if (this.isAcknowledged || this.committing !== undefined) {
+      const advice = "only one transaction can commit with a message; use the connection's transaction for others";
+      return Promise.reject(new SynodError('failed-precondition', advice));
+    }
+    const committing = this.commit(work, options).finally(() => (this.committing = undefined));
+    return (this.committing = committing);
+  }
+
+  private async commit<R>(work: (tx: Transaction) => R | Promise<R>, options?: TransactionOptions): Promise<R> {
+    const { producer, keys } = this.parts;
+    const result = await producer.transaction(work, options, {
+      before: async (tx) => {
+        if (!(await this.isHeld(tx))) throw this.lose();
+      },
+      after: async (tx) => {
+        if (this.ending !== undefined) throw over();
+        await finish(tx, keys, this.key, this.row);
+      },
+    });
+    this.isAcknowledged = true;
+    return result;
+  }
+
+  private ifHeld(move: (tx: StoreTransaction) => Promise<void>): Promise<boolean> {
+    const work = async (tx: StoreTransaction): Promise<boolean> => (await this.isHeld(tx)) && (await move(tx), true);
+    return this.parts.store.transaction(work, { signal: this.parts.abandoned });
+  }
+
+  private async isHeld(tx: StoreTransaction): Promise<boolean> {
+    return (await tx.getEntry(this.key))?.value === this.value;
+  }
+
+  private async hold(expected: string, options: TransactionOptions): Promise<boolean> {
+    const sentUs = this.parts.ports.clock.monotonicUs();
+    const isHeld = await this.parts.store.kv.compareAndSet(this.key, expected, this.value, options);
+    if (isHeld) this.heldUs = sentUs;
+    return isHeld;
+  }
+
+  private leftUs(): number {
+    return this.heldUs + this.parts.leaseMs * 1_000 - this.parts.ports.clock.monotonicUs();
+  }
+
+  private renewSoon(): void {
+    const delayUs = Math.ceil(Math.max(0, Math.min((this.parts.leaseMs * 1_000) / RENEWALS, this.leftUs() / 2)));
+    this.cancelRenewal = this.parts.ports.timers.after(delayUs, () => void this.renew());
+  }
+
+  private async renew(): Promise<void> {
+    // A renewal would make the handler's transaction run again, and a slow one for ever.
+    const isSettled = async (): Promise<boolean> => {
+      while (this.committing !== undefined) await this.committing.catch(() => undefined);
+      return this.isAcknowledged || this.ending !== undefined;
+    };
+    if (await isSettled()) return;
+    const timeoutMs = Math.floor(this.leftUs() / 1_000);
+    // After an error the lease may still hold, so the next renewal tries again.
+    const mayHold = timeoutMs > 0 && (await this.hold(this.value, { timeoutMs }).catch(() => true));
+    if (await isSettled()) return;
+    if (mayHold) this.renewSoon();
+    else this.lose();
+  }
+
+  private lose(): SynodError {
+    const error = leaseLost();
+    this.abort({ kind: 'lost', error }, error);
+    return error;
+  }
+
+  private abort(ending: Ending, reason: Error): void {
+    if (this.ending !== undefined) return;
+    this.end(ending);
+    this.aborter.abort(reason);
+  }
+
+  private end(ending: Ending): void {
+    if (this.ending !== undefined) return;
+    this.ending = ending;
+    this.cancelRenewal?.();
+    this.onEnd?.(ending);
+  }
+}
+
+export function leaseLost(): SynodError {
+  return new SynodError('failed-precondition', 'the lease of the message is lost; another attempt may run');
+}
+
+function over(): SynodError {
+  return new SynodError('failed-precondition', 'the attempt at the message is over; nothing was written');
+}

@@ -1,0 +1,85 @@
+import type { Bytes } from '../api/options';
+import { timeOf } from '../store/time';
+import { decodeRow, encodeRow, INLINE_BYTES_MAX, type QueueKeys, type Row } from './layout';
+import type { StoreTransaction } from './ports';
+
+// The steps of a message between the ranges of its queue. Each runs in a transaction that has read the row. All keys of a step have one hash
+// tag. Invariant `one-head-per-group`: a group that has messages has exactly one of them in `due`, the one with the lowest turn.
+
+/** Returns a new message's row, after it has written large data to a key of its own. */
+export function withDataStored(tx: StoreTransaction, keys: QueueKeys, row: Row): Row {
+  if (row.data === undefined || isInline(row.data)) return row;
+  tx.put(keys.data(row.name), row.data);
+  return { ...row, data: undefined };
+}
+
+export function isInline(data: string): boolean {
+  return data.length * 3 <= INLINE_BYTES_MAX || Buffer.byteLength(data) <= INLINE_BYTES_MAX;
+}
+
+/** Adds a message to the queue, or to the end of its group. Reads nothing for a message without a group. */
+export async function add(tx: StoreTransaction, keys: QueueKeys, row: Row, dueAtMs: number): Promise<void> {
+  if (row.group === undefined) return tx.put(keys.dueAt(dueAtMs, row.name), encodeRow(row));
+  const turn = Number((await tx.get(keys.group(row.group))) ?? 0);
+  tx.put(keys.group(row.group), String(turn + 1));
+  if (turn === 0) tx.put(keys.dueAt(dueAtMs, row.name), encodeRow({ ...row, turn }));
+  else tx.put(keys.heldAt(row.group, turn), encodeRow({ ...row, turn, dueAtMs }));
+}
+
+/** Deletes a message in any range, and its data. Leaves its group alone. */
+export function erase(tx: StoreTransaction, keys: QueueKeys, key: Bytes, row: Row): void {
+  tx.delete(key);
+  if (row.data === undefined) tx.delete(keys.data(row.name));
+}
+
+/** Deletes a message from `due`, and lets the next of its group follow. */
+export async function finish(tx: StoreTransaction, keys: QueueKeys, key: Bytes, row: Row): Promise<void> {
+  erase(tx, keys, key, row);
+  await passTurn(tx, keys, row);
+}
+
+/** End of an attempt that has failed. */
+export interface Failure {
+  readonly error: string;
+  readonly lapsed?: true;
+  /** Pause before the next attempt; undefined if there is none. */
+  readonly pauseMs: number | undefined;
+}
+
+/** Moves a running message to the time of its next attempt, or to the dead letters. */
+export async function fail(
+  tx: StoreTransaction,
+  keys: QueueKeys,
+  key: Bytes,
+  row: Row,
+  { error, lapsed = row.lapsed, pauseMs }: Failure,
+): Promise<void> {
+  const nowMs = timeOf(tx.timestamp);
+  const failed = encodeRow({ ...row, lease: undefined, error, lapsed });
+  tx.delete(key);
+  if (pauseMs !== undefined) return tx.put(keys.dueAt(nowMs + pauseMs, row.name), failed);
+  tx.put(keys.deadAt(nowMs, row.name), failed);
+  await passTurn(tx, keys, row);
+}
+
+/** Makes the next message of a group its head, or ends the group. While the group has a backlog, this does not conflict with enqueues. */
+async function passTurn(tx: StoreTransaction, keys: QueueKeys, { group, turn = 0 }: Row): Promise<void> {
+  if (group === undefined) return;
+  const nowMs = timeOf(tx.timestamp);
+  let next = await tx.getEntry(keys.heldAt(group, turn + 1));
+  const end = next === undefined ? Number((await tx.get(keys.group(group))) ?? 0) : 0;
+  if (end > turn + 1) {
+    // A purge has left a gap.
+    const rest = { start: keys.heldAt(group, turn + 1), end: keys.heldAt(group, end) };
+    [next] = await tx.entries(rest, { limit: 1, metadata: true }).toArray();
+  }
+  if (next === undefined) return tx.delete(keys.group(group));
+  tx.delete(next.keyBytes);
+  const row = decodeRow(next);
+  if (row !== undefined) {
+    const dueAtMs = Math.max(nowMs, row.dueAtMs ?? 0);
+    return tx.put(keys.dueAt(dueAtMs, row.name), encodeRow({ ...row, dueAtMs: undefined }));
+  }
+  tx.put(keys.deadAt(nowMs, next.key.slice(keys.held.length)), next.bytes);
+  await passTurn(tx, keys, { group, turn: Number(next.key.slice(next.key.lastIndexOf('/') + 1)) } as Row);
+}

@@ -1,0 +1,18 @@
+import { checkText, invalid } from '../arguments';
+import { QueueKeys } from './layout';
+
+// With every byte escaped, a queue's name and one id or group still fit into a key.
+const QUEUE_BYTES_MAX = 100;
+export const ID_BYTES_MAX = 200;
+
+/** @throws {SynodError} `invalid-argument` unless `given` is text of 1 to `bytesMax` bytes */
+export function checkName(given: unknown, name: string, bytesMax: number): asserts given is string {
+  checkText(given, name);
+  const bytes = Buffer.byteLength(given);
+  if (bytes === 0 || bytes > bytesMax) throw invalid(`${name} has ${bytes} bytes: 1 to ${bytesMax}`);
+}
+
+export function keysOf(queue: unknown): QueueKeys {
+  checkName(queue, 'the name of the queue', QUEUE_BYTES_MAX);
+  return new QueueKeys(queue);
+}

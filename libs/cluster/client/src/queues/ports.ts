@@ -1,0 +1,22 @@
+import type { Clock, Random, Timers } from '@synod/runtime';
+import type { KeyValues } from '../api/key-values';
+import type { Synod } from '../api/synod';
+import type { TransactionOptions } from '../api/transactions';
+import type { StoreTransaction } from '../store/transactions';
+
+export type { StoreTransaction };
+
+/** Calls on which queues are built. Each is public, so a queue can do nothing that an application could not. */
+export interface Store extends Pick<Synod, 'snapshot'> {
+  readonly kv: KeyValues;
+  transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
+}
+
+export interface QueuePorts {
+  /** Clock for durations. No decision reads its wall time. */
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  /** Tells a person about an error that no caller receives. */
+  readonly warn: (text: string) => void;
+}

@@ -1,0 +1,219 @@
+import type { Jobs } from '../api/jobs';
+import type { CallOptions } from '../api/options';
+import type {
+  CountOptions,
+  Enqueued,
+  Handler,
+  MessageOptions,
+  QueueCounts,
+  QueueMetrics,
+  Queues,
+  Schedule,
+  ScheduleOptions,
+  Selection,
+  StoredMessage,
+  Worker,
+  WorkOptions,
+} from '../api/queues';
+import type { Synod } from '../api/synod';
+import { checkFields, checkFunction, checkInteger, checkText, invalid, wrong } from '../arguments';
+import type { Calls } from '../calls';
+import { ClusterClock } from './cluster-clock';
+import { countMessages, peek, purge, queueNames, retry } from './inspection';
+import { QueueKeys } from './layout';
+import { keysOf } from './names';
+import type { QueuePorts, Store } from './ports';
+import { Producer } from './producer';
+import { Scheduler } from './scheduler';
+import { definitionOf, deleteSchedule, listSchedules, saveSchedule, type ScheduledJob } from './schedules';
+import { Warnings } from './warnings';
+import { settingsOf, type WorkSettings } from './work-options';
+import { type Counters, QueueWorker, type Shared } from './worker';
+
+const COUNT_MAX = 10_000;
+const PEEK_LIMIT = 20;
+const STATES: readonly unknown[] = ['waiting', 'delayed', 'running', 'dead'];
+
+/** Calls with which a schedule starts a job. */
+export interface JobStarter extends Pick<Jobs, 'run'> {
+  /** Throws the errors that `run` would throw before it asks a master. */
+  check(program: string, options: Omit<ScheduledJob, 'program'>): Promise<void>;
+}
+
+/** Queues of one client, and what the client needs to offer and to end them. */
+export interface OpenQueues {
+  readonly queues: Queues;
+  readonly transaction: Synod['transaction'];
+  metrics(): Record<string, QueueMetrics>;
+  /** Drains the workers. Returns undefined if nothing runs. */
+  close(): Promise<unknown> | undefined;
+}
+
+export function openQueues(store: Store, jobs: JobStarter, ports: QueuePorts, calls: Calls): OpenQueues {
+  const clock = new ClusterClock(store, ports);
+  const producer = new Producer(store, ports, clock);
+  const background = new Background({ store, ports, clock, producer }, jobs);
+  return {
+    queues: new StoredQueues(background, jobs, calls),
+    transaction: (work, options) => producer.transaction(work, options),
+    metrics: () => Object.fromEntries([...background.counters].map(([queue, counters]) => [queue, { ...counters }])),
+    close: () => background.close(),
+  };
+}
+
+/** Workers and schedulers of one client. */
+class Background {
+  readonly counters = new Map<string, Counters>();
+  private readonly workers = new Set<QueueWorker>();
+  /** Schedulers that `schedule` has started, by queue. */
+  private readonly schedulers = new Map<string, Promise<void>>();
+  /** Workers that start jobs, by schedule. */
+  private readonly starters = new Map<string, Worker>();
+  private readonly closing = new AbortController();
+
+  constructor(
+    readonly shared: Shared,
+    private readonly jobs: JobStarter,
+  ) {}
+
+  work(keys: QueueKeys, settings: WorkSettings, handler: Handler): Worker {
+    const counters = this.counters.get(keys.queue) ?? {
+      started: 0,
+      acknowledged: 0,
+      retried: 0,
+      dead: 0,
+      leasesLost: 0,
+    };
+    this.counters.set(keys.queue, counters);
+    const worker = new QueueWorker(this.shared, keys, settings, handler, counters);
+    this.workers.add(worker);
+    void worker.closed.then(() => this.workers.delete(worker));
+    if (this.closing.signal.aborted) void worker.close();
+    return worker;
+  }
+
+  /** Takes part in running a schedule. The job's code and options are this process's own, never those of a row. */
+  follow(name: string, keys: QueueKeys, job: ScheduledJob | undefined): void {
+    this.leave(name);
+    if (job !== undefined) {
+      const start: Handler = ({ id, enqueuedAtMs, signal }) => {
+        const { program, ...options } = job;
+        const time = new Date(enqueuedAtMs).toISOString().replace(/[-:]|\.\d+/g, '');
+        const output = options.output?.replaceAll('{time}', time);
+        return this.jobs.run(program, { ...options, ...(output !== undefined && { output }), requestId: id, signal });
+      };
+      this.starters.set(name, this.work(keys, settingsOf({}), start));
+    } else if (!this.schedulers.has(keys.queue)) {
+      const warnings = new Warnings(this.shared.ports, keys.queue);
+      const scheduler = new Scheduler(this.shared, keys, this.closing.signal, (error) => warnings.error(error));
+      this.schedulers.set(keys.queue, scheduler.run());
+    }
+  }
+
+  leave(name: string): void {
+    void this.starters.get(name)?.close();
+    this.starters.delete(name);
+  }
+
+  close(): Promise<unknown> | undefined {
+    this.closing.abort();
+    const running = [...this.schedulers.values(), ...[...this.workers].map((worker) => worker.close())];
+    return running.length === 0 ? undefined : Promise.all(running);
+  }
+}
+
+/** Implements `Synod.queues`. */
+class StoredQueues implements Queues {
+  private readonly store: Store;
+
+  constructor(
+    private readonly background: Background,
+    private readonly jobs: JobStarter,
+    private readonly calls: Calls,
+  ) {
+    this.store = background.shared.store;
+  }
+
+  async enqueue(queue: string, data: unknown, options?: MessageOptions & CallOptions): Promise<Enqueued> {
+    return this.background.shared.producer.enqueue(queue, data, options, this.calls.steps(options));
+  }
+
+  work<T>(queue: string, given: WorkOptions | Handler<T>, last?: Handler<T>): Worker {
+    const [options, handler] = typeof given === 'function' && last === undefined ? [{}, given] : [given, last];
+    const settings = settingsOf(options);
+    this.calls.begin({ signal: settings.signal });
+    checkFunction(handler, 'the handler');
+    return this.background.work(keysOf(queue), settings, handler as Handler);
+  }
+
+  async schedule(name: string, options: ScheduleOptions): Promise<Schedule> {
+    const limits = this.calls.steps(options);
+    const definition = definitionOf(name, options);
+    const { keys, job } = definition;
+    if (job !== undefined) {
+      const { program, ...jobOptions } = job;
+      await this.jobs.check(program, jobOptions);
+    }
+    const schedule = await saveSchedule(this.store, definition, limits());
+    this.background.follow(name, keys, job);
+    return schedule;
+  }
+
+  async unschedule(name: string, options?: CallOptions): Promise<boolean> {
+    const existed = await deleteSchedule(this.store, name, this.calls.steps(options)());
+    this.background.leave(name);
+    return existed;
+  }
+
+  async schedules(options?: CallOptions): Promise<Schedule[]> {
+    return listSchedules(this.store, this.calls.steps(options)());
+  }
+
+  async list(options?: CountOptions): Promise<QueueCounts[]> {
+    const [limits, countMax] = [this.calls.steps(options), countMaxOf(options)];
+    return this.store.snapshot(async (now) => {
+      const all: QueueCounts[] = [];
+      for (const name of await queueNames(now)) all.push(await countMessages(now, new QueueKeys(name), countMax));
+      return all;
+    }, limits());
+  }
+
+  async counts(queue: string, options?: CountOptions): Promise<QueueCounts> {
+    const [limits, keys, countMax] = [this.calls.steps(options), keysOf(queue), countMaxOf(options)];
+    return this.store.snapshot((now) => countMessages(now, keys, countMax), limits());
+  }
+
+  async peek<T>(queue: string, options: Parameters<Queues['peek']>[1] = {}): Promise<StoredMessage<T>[]> {
+    const [limits, keys, choice] = [this.calls.steps(options), keysOf(queue), choiceOf(options, ['state', 'limit'])];
+    const { limit = PEEK_LIMIT } = options;
+    if (limit !== Infinity) checkInteger(limit, 'limit', 1);
+    return (await this.store.snapshot((now) => peek(now, keys, choice, limit), limits())) as StoredMessage<T>[];
+  }
+
+  async retry(queue: string, options: Omit<Selection, 'state'> = {}): Promise<number> {
+    const limits = this.calls.steps(options);
+    return retry(this.store, keysOf(queue), choiceOf(options, []).id, limits);
+  }
+
+  async purge(queue: string, options: Selection = {}): Promise<number> {
+    const [limits, keys, choice] = [this.calls.steps(options), keysOf(queue), choiceOf(options, ['state'])];
+    if (choice.state === 'running') throw invalid('running messages cannot be purged; close their workers first');
+    if ('id' in options && options.id === undefined && options.state === undefined)
+      throw invalid('id is undefined; to purge the whole queue, pass no id');
+    return purge(this.store, keys, choice, limits);
+  }
+}
+
+function countMaxOf({ countMax = COUNT_MAX }: CountOptions = {}): number {
+  if (countMax !== Infinity) checkInteger(countMax, 'countMax', 1);
+  return countMax;
+}
+
+/** Checks a choice of messages. A mistake must not widen it. */
+function choiceOf(options: Selection, fields: readonly string[]): Pick<Selection, 'state' | 'id'> {
+  checkFields(options, 'the choice of messages', ['id', ...fields, 'signal', 'timeoutMs']);
+  const { state, id } = options;
+  if (id !== undefined) checkText(id, 'id');
+  if (state !== undefined && !STATES.includes(state)) throw wrong(state, 'state', `one of ${STATES.join(', ')}`);
+  return { state, id };
+}

@@ -1,0 +1,101 @@
+import { FORMATS, SynodError } from '@synod/runtime';
+import type { Entry } from '../api/key-values';
+import type { Schedule } from '../api/queues';
+import { timeOf } from '../store/time';
+import { Alarm } from './cluster-clock';
+import { DueTimes } from './due-times';
+import { parseRecord, type QueueKeys } from './layout';
+import { Mirror } from './mirror';
+import { add, withDataStored } from './moves';
+import type { StoreTransaction } from './ports';
+import type { Shared } from './worker';
+
+/** Maximum number of messages that one transaction enqueues for a schedule. */
+const BATCH_MAX = 100;
+/** Maximum number of schedules whose transactions run at a time. */
+const FIRING_MAX = 16;
+
+/** Schedule as its row has it. */
+export interface ScheduleRow extends Omit<Schedule, 'queue'> {
+  readonly group?: string | undefined;
+  /** Data of each message, as JSON. */
+  readonly data: string;
+}
+
+export function encodeSchedule(row: ScheduleRow): string {
+  return JSON.stringify({ format: FORMATS.queueRows, ...row });
+}
+
+export function decodeSchedule(value: string | undefined): ScheduleRow | undefined {
+  return parseRecord(value ?? '') as ScheduleRow | undefined;
+}
+
+/**
+ * Enqueues the messages of one queue's schedules. Any number of schedulers may run. Invariant `one-message-per-due-time`: one transaction
+ * enqueues a message and advances the schedule.
+ */
+export class Scheduler {
+  private readonly mirror: Mirror<{ readonly key: Uint8Array; readonly atMs: number }>;
+  private readonly alarm: Alarm;
+  private readonly firing = new Set<Promise<void>>();
+
+  constructor(
+    private readonly shared: Shared,
+    private readonly keys: QueueKeys,
+    private readonly signal: AbortSignal,
+    report: (error: unknown) => void,
+  ) {
+    const parse = ({ keyBytes: key, value }: Entry) => ({ key, atMs: decodeSchedule(value)?.nextAtMs ?? Infinity });
+    this.mirror = new Mirror(keys.schedules, { ...shared, signal, parse, changed: () => this.pump(), report });
+    this.alarm = new Alarm(shared.clock, shared.ports, () => this.pump());
+  }
+
+  /** Runs until the signal aborts. Never rejects. */
+  async run(): Promise<void> {
+    await this.mirror.run();
+    this.alarm.set(Infinity);
+    await Promise.all(this.firing);
+  }
+
+  private pump(): void {
+    const { mirror, firing, signal } = this;
+    if (signal.aborted) return;
+    const { store, clock } = this.shared;
+    mirror.extend();
+    for (const row of mirror.rows.filter(({ atMs }) => atMs <= clock.reachedMs).slice(0, FIRING_MAX - firing.size)) {
+      const fired: Promise<void> = mirror
+        .attend(row, () => store.transaction((tx) => this.fire(tx, row.key), { signal }))
+        .then(() => (firing.delete(fired), this.pump()));
+      firing.add(fired);
+    }
+    const nextMs = mirror.rows.reduce((first, { atMs }) => Math.min(first, atMs), Infinity);
+    this.alarm.set(firing.size < FIRING_MAX ? nextMs : Infinity);
+  }
+
+  private async fire(tx: StoreTransaction, key: Uint8Array): Promise<void> {
+    const { keys } = this;
+    const schedule = decodeSchedule((await tx.getEntry(key))?.value);
+    const nowMs = timeOf(tx.timestamp);
+    if (schedule?.nextAtMs === undefined || schedule.nextAtMs > nowMs) return;
+    const { name, group, data, missed } = schedule;
+    const times = timesOf(schedule);
+    let dueMs: number | undefined =
+      missed === 'all' ? schedule.nextAtMs : times.withoutMissed(schedule.nextAtMs, nowMs);
+    for (let count = 0; dueMs !== undefined && dueMs <= nowMs && count < BATCH_MAX; count++) {
+      const id = `${name}@${new Date(dueMs).toISOString()}`;
+      const row = { id, name: this.shared.producer.name(group), enqueuedAtMs: dueMs, attempts: 0, group, data };
+      await add(tx, keys, withDataStored(tx, keys, row), dueMs);
+      dueMs = times.after(dueMs);
+    }
+    tx.put(key, encodeSchedule({ ...schedule, nextAtMs: dueMs }));
+  }
+}
+
+function timesOf({ name, cron, timeZone }: ScheduleRow): DueTimes {
+  try {
+    return new DueTimes(cron, timeZone);
+  } catch (cause) {
+    const message = `this process cannot run the schedule ${JSON.stringify(name)}: ${(cause as Error).message}`;
+    throw new SynodError('failed-precondition', message, { cause });
+  }
+}

@@ -1,0 +1,101 @@
+import type { CallOptions } from '../api/options';
+import type { Schedule, ScheduleOptions } from '../api/queues';
+import { checkFields, checkObject, checkText, invalid, wrong } from '../arguments';
+import { timeOf } from '../store/time';
+import { DueTimes } from './due-times';
+import { escaped, QueueKeys, SCHEDULES_PREFIX, unescaped } from './layout';
+import { checkName, ID_BYTES_MAX, keysOf } from './names';
+import type { Store } from './ports';
+import { dataOf } from './producer';
+import { decodeSchedule, encodeSchedule, type ScheduleRow } from './scheduler';
+
+/** The name of a job's queue adds `JOB_QUEUE` to the name of its schedule. */
+const NAME_BYTES_MAX = 90;
+const JOB_QUEUE = 'job:';
+/** One transaction may enqueue the data a hundred times. */
+const DATA_BYTES_MAX = 65_536;
+const FIELDS = ['cron', 'timeZone', 'missed', 'signal', 'timeoutMs'];
+
+export type ScheduledJob = Extract<ScheduleOptions, { job: unknown }>['job'];
+
+/** Checked arguments of `Queues.schedule`. */
+export interface Definition {
+  readonly keys: QueueKeys;
+  readonly times: DueTimes;
+  readonly row: Omit<ScheduleRow, 'nextAtMs'>;
+  readonly job: ScheduledJob | undefined;
+}
+
+/** Checks a schedule. Unknown fields are refused, because a misspelt time zone would run it at other times. */
+export function definitionOf(name: unknown, options: unknown): Definition {
+  checkName(name, 'the name of the schedule', NAME_BYTES_MAX);
+  checkObject(options, 'the schedule');
+  const { cron, timeZone = 'UTC', missed = 'latest', queue, job, group } = options;
+  if ((queue === undefined) === (job === undefined)) throw invalid('the schedule needs one of queue and job');
+  checkFields(options, 'the schedule', [...FIELDS, ...(job === undefined ? ['queue', 'data', 'group'] : ['job'])]);
+  const times = new DueTimes(cron, timeZone);
+  if (missed !== 'latest' && missed !== 'all') throw wrong(missed, 'missed', '"latest" or "all"');
+  if (group !== undefined) checkName(group, 'group', ID_BYTES_MAX);
+  if (job !== undefined) {
+    checkObject(job, 'job');
+    checkText(job['program'], 'job.program');
+  }
+  const data = dataOf(job === undefined ? options['data'] : { program: job['program'] }, DATA_BYTES_MAX);
+  return {
+    keys: keysOf(job === undefined ? queue : JOB_QUEUE + name),
+    times,
+    row: { name, cron: cron as string, timeZone: timeZone as string, missed, group, data },
+    job: job && ({ ...job } as ScheduledJob),
+  };
+}
+
+/** Stores a schedule with its queue, so that a worker needs no right outside its queue. */
+export function saveSchedule(store: Store, { keys, times, row }: Definition, options: CallOptions): Promise<Schedule> {
+  const { name, cron, timeZone } = row;
+  return store.transaction(async (tx) => {
+    const queue = await tx.get(pointerOf(name));
+    const oldKey = queue === undefined ? undefined : new QueueKeys(queue).schedule(name);
+    const oldValue = oldKey === undefined ? undefined : await tx.get(oldKey);
+    const old = decodeSchedule(oldValue);
+    const hasSameTimes = old?.cron === cron && old.timeZone === timeZone;
+    const nextAtMs = hasSameTimes ? old.nextAtMs : times.after(timeOf(tx.timestamp));
+    if (nextAtMs === undefined && !hasSameTimes) throw invalid(`cron ${JSON.stringify(cron)} is never due`);
+    const saved = { ...row, nextAtMs };
+    if (queue !== keys.queue || oldValue !== encodeSchedule(saved)) {
+      if (oldKey !== undefined) tx.delete(oldKey);
+      tx.put(pointerOf(name), keys.queue);
+      tx.put(keys.schedule(name), encodeSchedule(saved));
+    }
+    return scheduleOf(saved, keys.queue);
+  }, options);
+}
+
+export function deleteSchedule(store: Store, name: unknown, options: CallOptions): Promise<boolean> {
+  checkName(name, 'the name of the schedule', NAME_BYTES_MAX);
+  return store.transaction(async (tx) => {
+    const queue = await tx.get(pointerOf(name));
+    if (queue === undefined) return false;
+    tx.delete(pointerOf(name));
+    tx.delete(new QueueKeys(queue).schedule(name));
+    return true;
+  }, options);
+}
+
+export function listSchedules(store: Store, options: CallOptions): Promise<Schedule[]> {
+  return store.snapshot(async (now) => {
+    const read = async ({ key, value: queue }: { key: string; value: string }): Promise<Schedule[]> => {
+      const name = unescaped(key.slice(SCHEDULES_PREFIX.length));
+      const row = decodeSchedule(await now.get(new QueueKeys(queue).schedule(name)));
+      return row === undefined ? [] : [scheduleOf(row, queue)];
+    };
+    return (await Promise.all((await now.entries(SCHEDULES_PREFIX).toArray()).map(read))).flat();
+  }, options);
+}
+
+function pointerOf(name: string): string {
+  return SCHEDULES_PREFIX + escaped(name);
+}
+
+function scheduleOf({ name, cron, timeZone, missed, nextAtMs }: ScheduleRow, queue: string): Schedule {
+  return { name, cron, timeZone, missed, queue, nextAtMs };
+}

@@ -1,0 +1,36 @@
+import type { WorkOptions } from '../api/queues';
+import { checkFunction, checkInteger, checkObject, checkSpelling } from '../arguments';
+import { checkOptions } from '../calls';
+
+const DEFAULTS = { concurrency: 1, attemptsMax: 5, backoffMs: 1_000, leaseMs: 30_000, timeoutMs: 600_000 };
+const CONCURRENCY_MAX = 10_000;
+const DAY_MS = 86_400_000;
+/** Options of other queue libraries, which a worker would ignore with harm. */
+const REFUSED = ['attempts', 'retries', 'retryLimit', 'lockDuration', 'ttlMs'];
+
+export type WorkSettings = Readonly<typeof DEFAULTS> & Pick<WorkOptions, 'signal' | 'onError'>;
+
+/** Checks the options of a worker, and adds the defaults. */
+export function settingsOf(options: unknown): WorkSettings {
+  checkObject(options, 'options');
+  // For other calls, `leaseMs` is a misspelling of `lease`.
+  checkOptions({ ...options, leaseMs: undefined }, REFUSED);
+  checkSpelling(options, [...Object.keys(DEFAULTS), 'onError']);
+  const given = options as WorkOptions;
+  const integer = (name: keyof typeof DEFAULTS, min: number, max: number): number => {
+    const value = given[name] ?? DEFAULTS[name];
+    if (value !== max) checkInteger(value, name, min, Math.min(max, Number.MAX_SAFE_INTEGER));
+    return value;
+  };
+  const { signal, onError } = given;
+  if (onError !== undefined) checkFunction(onError, 'onError');
+  return {
+    concurrency: integer('concurrency', 1, CONCURRENCY_MAX),
+    attemptsMax: integer('attemptsMax', 1, Infinity),
+    backoffMs: integer('backoffMs', 0, DAY_MS),
+    leaseMs: integer('leaseMs', 1_000, DAY_MS),
+    timeoutMs: integer('timeoutMs', 1, Infinity),
+    signal: signal ?? undefined,
+    onError,
+  };
+}

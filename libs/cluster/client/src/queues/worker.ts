@@ -1,0 +1,266 @@
+import { FORMATS, onAbort } from '@synod/runtime';
+import type { Entry } from '../api/key-values';
+import type { CallOptions } from '../api/options';
+import type { Handler, QueueMetrics, Worker, WorkOptions } from '../api/queues';
+import { checkInteger } from '../arguments';
+import { timeOf } from '../store/time';
+import { Attempt, type AttemptParts, type Ending, leaseLost } from './attempt';
+import { Alarm, type ClusterClock } from './cluster-clock';
+import { decodeRow, type QueueKeys, type Row, timeIn } from './layout';
+import { Mirror, type Mirrored, PAGE_ROWS } from './mirror';
+import { fail, type Failure } from './moves';
+import type { QueuePorts, Store } from './ports';
+import type { Producer } from './producer';
+import { Scheduler } from './scheduler';
+import { describe, Warnings } from './warnings';
+import type { WorkSettings } from './work-options';
+
+const DRAIN_MS = 30_000;
+const BACKOFF_MS_MAX = 3_600_000;
+/** Steps by which `spread` follows lost and won races. It settles where one race in seventeen is lost. */
+const SPREAD_UP = 4;
+const SPREAD_DOWN = 0.25;
+
+/** Parts that the workers and schedulers of one client share. */
+export interface Shared {
+  readonly store: Store;
+  readonly ports: QueuePorts;
+  readonly clock: ClusterClock;
+  readonly producer: Producer;
+}
+
+export type Counters = { -readonly [Name in keyof QueueMetrics]: number };
+
+/** Row of `due`. */
+interface Due {
+  readonly key: Uint8Array;
+  /** Time from which a worker has something to do: the due time, or the end of the lease. */
+  readonly atMs: number;
+  readonly version: bigint;
+  /** Message; undefined if the row is none. */
+  readonly message: { readonly row: Row; readonly value: string } | undefined;
+}
+
+/** Takes the due messages of one queue, runs their handlers, and ends the leases of workers that have fallen silent. */
+export class QueueWorker implements Worker {
+  private readonly closing = new AbortController();
+  private readonly abandoning = new AbortController();
+  private readonly parts: AttemptParts;
+  private readonly mirror: Mirror<Due>;
+  private readonly alarm: Alarm;
+  private readonly warnings: Warnings;
+  /** Attempts from the request for their lease to their acknowledgement, by token. */
+  private readonly attempts = new Map<string, Attempt>();
+  private readonly tasks = new Set<Promise<void>>();
+  /** Number of used slots. A message frees its slot before its acknowledgement, which then shares a batch with the next lease. */
+  private busy = 0;
+  private runsSuspect = false;
+  /** Number of due messages that the worker may skip at random, so that it does not race other workers for the same ones. */
+  private spread = 0;
+  private readonly origin: string;
+  private taken = 0;
+  /** Resolves when the worker has closed. */
+  readonly closed: Promise<void>;
+
+  constructor(
+    private readonly shared: Shared,
+    private readonly keys: QueueKeys,
+    private readonly settings: WorkSettings,
+    private readonly handler: Handler,
+    private readonly counters: Counters,
+  ) {
+    const { ports, clock, store } = shared;
+    const { signal } = this.closing;
+    const report = (error: unknown): void => this.report(error);
+    this.origin = ports.random.bytes(9).toString('base64url');
+    this.warnings = new Warnings(ports, keys.queue);
+    this.parts = { ...shared, ...settings, keys, abandoned: this.abandoning.signal };
+    this.alarm = new Alarm(clock, ports, () => this.pump());
+    const parse = (entry: Entry): Due => dueOf(keys, entry);
+    this.mirror = new Mirror(keys.due, { ...shared, signal, parse, changed: () => this.pump(), report });
+    // The row only lets `list` show a queue that is empty. The mirror reports what keeps it from being written.
+    const about = JSON.stringify({ format: FORMATS.queueRows });
+    store.kv.insert(keys.about, about, { signal }).catch(() => undefined);
+    const cancel = onAbort(settings.signal, () => void this.close());
+    this.closed = Promise.all([this.mirror.run(), new Scheduler(shared, keys, signal, report).run()]).then(async () => {
+      cancel();
+      await Promise.all(this.tasks);
+    });
+  }
+
+  async close(options?: Pick<CallOptions, 'timeoutMs'>): Promise<void> {
+    const { timeoutMs = DRAIN_MS } = options ?? {};
+    if (timeoutMs !== Infinity) checkInteger(timeoutMs, 'timeoutMs', 0);
+    this.closing.abort();
+    this.alarm.set(Infinity);
+    const abandon = (): void => {
+      this.abandoning.abort();
+      for (const attempt of this.attempts.values()) attempt.stop();
+    };
+    const cancel = timeoutMs === Infinity ? undefined : this.shared.ports.timers.after(timeoutMs * 1_000, abandon);
+    await this.closed;
+    cancel?.();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Fills the free slots with the first rows that need work, and sets the alarm for the next. */
+  private pump(): void {
+    const { concurrency } = this.settings;
+    const free = Math.min(concurrency - this.busy, 2 * concurrency - this.tasks.size);
+    if (free <= 0 || this.closing.signal.aborted) return;
+    const { rows } = this.mirror;
+    const { reachedMs } = this.shared.clock;
+    const ready: Mirrored<Due>[] = [];
+    let wakeMs = Infinity;
+    let index = 0;
+    for (; index < rows.length && ready.length < free + Math.floor(this.spread); index++) {
+      const due = rows[index] as Mirrored<Due>;
+      const lease = due.message?.row.lease;
+      if ((lease !== undefined && this.attempts.has(lease.token)) || this.mustWait(due)) continue;
+      if (due.atMs <= reachedMs) ready.push(due);
+      else wakeMs = Math.min(wakeMs, due.atMs);
+      if (due.atMs > reachedMs && lease === undefined) break;
+    }
+    if (rows.length - index < PAGE_ROWS / 2) this.mirror.extend();
+    this.alarm.set(ready.length < free ? wakeMs : Infinity);
+    const first = ready.length > free ? this.shared.ports.random.below(ready.length - free + 1) : 0;
+    const chosen = ready.slice(first, first + free);
+    const started = chosen.filter((due) => !this.mustWait(due) && (this.start(due), true));
+    if (started.length < chosen.length) this.pump();
+  }
+
+  /**
+   * Reports whether a message is at its last attempt after the death of a worker. Such messages run one at a time, so that a message which
+   * kills its process does not take the others with it to the dead letters.
+   */
+  private isSuspect({ message }: Due): boolean {
+    if (message?.row.lapsed !== true || message.row.lease !== undefined) return false;
+    return message.row.attempts + 1 >= this.settings.attemptsMax;
+  }
+
+  private mustWait(due: Due): boolean {
+    return this.runsSuspect && this.isSuspect(due);
+  }
+
+  private start(due: Mirrored<Due>): void {
+    const isSuspect = this.isSuspect(due);
+    this.runsSuspect ||= isSuspect;
+    this.busy++;
+    let hasSlot = true;
+    const freeSlot = (): void => {
+      if (hasSlot) this.busy--;
+      hasSlot = false;
+      this.pump();
+    };
+    const { message } = due;
+    const work = (): Promise<void> =>
+      message === undefined
+        ? this.bury(due)
+        : message.row.lease === undefined
+          ? this.process(due.key, message, freeSlot)
+          : this.endLease(due, message.row);
+    const task = this.mirror.attend(due, work).then(() => {
+      this.tasks.delete(task);
+      if (isSuspect) this.runsSuspect = false;
+      freeSlot();
+    });
+    this.tasks.add(task);
+  }
+
+  private async process(key: Uint8Array, message: NonNullable<Due['message']>, freeSlot: () => void): Promise<void> {
+    const attempt = new Attempt(this.parts, key, message, this.origin + (this.taken++).toString(36));
+    this.attempts.set(attempt.token, attempt);
+    try {
+      const isTaken = await attempt.take();
+      this.spread = Math.max(0, Math.min(PAGE_ROWS / 2, this.spread + (isTaken ? -SPREAD_DOWN : SPREAD_UP)));
+      if (!isTaken) return;
+      if (this.closing.signal.aborted) return await attempt.release();
+      this.counters.started++;
+      const ending = await attempt.run(this.handler);
+      const settled = this.settle(attempt, ending);
+      freeSlot();
+      // After an error the lease runs out, and the message runs again.
+      await settled.catch((error: unknown) => this.abandoning.signal.aborted || this.report(error));
+    } finally {
+      this.attempts.delete(attempt.token);
+    }
+  }
+
+  private async settle(attempt: Attempt, ending: Ending): Promise<void> {
+    const { row } = attempt;
+    if ('error' in ending) this.report(ending.error, row);
+    if (attempt.isAcknowledged) return void this.counters.acknowledged++;
+    switch (ending.kind) {
+      case 'stopped':
+        return attempt.release();
+      case 'lost':
+        return void this.counters.leasesLost++;
+      case 'returned':
+        if (await attempt.acknowledge()) return void this.counters.acknowledged++;
+        this.report(leaseLost(), row);
+        return void this.counters.leasesLost++;
+      case 'failed': {
+        const failure = this.failureOf(row, describe(ending.error));
+        if (await attempt.fail(failure)) return this.count(row, failure);
+        return void this.counters.leasesLost++;
+      }
+    }
+  }
+
+  /** Fails the attempt of a silent worker, unless that has renewed its lease. */
+  private async endLease({ key, version }: Due, row: Row): Promise<void> {
+    const error = `the worker did not renew its lease within ${row.lease?.ms} ms: its process died, was blocked or was cut off`;
+    const failure = { ...this.failureOf(row, error), lapsed: true } as const;
+    const hasEnded = await this.shared.store.transaction(
+      async (tx) =>
+        (await tx.getEntry(key))?.version === version && (await fail(tx, this.keys, key, row, failure), true),
+      { signal: this.closing.signal },
+    );
+    if (hasEnded) this.count(row, failure);
+  }
+
+  /** Moves a row that is no message to the dead letters, unchanged. */
+  private async bury({ key, version }: Due): Promise<void> {
+    await this.shared.store.transaction(
+      async (tx) => {
+        const entry = await tx.getEntry(key);
+        if (entry?.version !== version) return;
+        tx.delete(key);
+        tx.put(this.keys.deadAt(timeOf(tx.timestamp), this.shared.producer.name(undefined)), entry.bytes);
+      },
+      { signal: this.closing.signal },
+    );
+  }
+
+  private failureOf({ attempts }: Row, error: string): Failure {
+    const { attemptsMax, backoffMs } = this.settings;
+    if (attempts >= attemptsMax) return { error, pauseMs: undefined };
+    const pauseMs = Math.min(Math.max(backoffMs, BACKOFF_MS_MAX), backoffMs * 2 ** Math.min(attempts - 1, 40));
+    return { error, pauseMs: pauseMs + this.shared.ports.random.below(1 + Math.floor(pauseMs / 4)) };
+  }
+
+  private count({ id }: Row, { error, pauseMs }: Failure): void {
+    if (pauseMs !== undefined) return void this.counters.retried++;
+    this.counters.dead++;
+    if (this.settings.onError === undefined) this.warnings.deadLetter(id, error);
+  }
+
+  private report(error: unknown, row?: Row): void {
+    const { onError }: WorkOptions = this.settings;
+    if (onError === undefined) return row === undefined ? this.warnings.error(error) : undefined;
+    const message = row && { id: row.id, attempt: row.attempts };
+    // A faulty listener must not keep a message from its next step.
+    new Promise((resolve) => resolve(onError(error, message))).catch((fault: unknown) => this.warnings.error(fault));
+  }
+}
+
+function dueOf(keys: QueueKeys, entry: Entry): Due {
+  const { keyBytes: key, value, version } = entry;
+  const row = decodeRow(entry);
+  if (row === undefined) return { key, version, atMs: 0, message: undefined };
+  const atMs = row.lease === undefined ? timeIn(entry.key, keys.due) : timeOf(version) + row.lease.ms;
+  return { key, version, atMs, message: { row, value } };
+}

@@ -1,0 +1,6 @@
+import { LOGICAL_BITS } from '@synod/metadata';
+
+/** Returns the cluster's time at a timestamp or version, in milliseconds since 1970. */
+export function timeOf(timestamp: bigint): number {
+  return Number(timestamp >> LOGICAL_BITS);
+}
