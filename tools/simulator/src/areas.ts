@@ -11,6 +11,7 @@ import type { SeedResult } from './seed-result';
 import type { SeedOptions } from './seed-run';
 import { sometimesUpgraded, UPGRADE_STATES } from './upgrade';
 import { runSdkSeed, SDK_STATES } from './sdk/sdk-area';
+import { QUEUE_STATES, runQueuesSeed } from './queues/queues-area';
 import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
 import { IDLE_STATES, runIdleSeed } from './idle/idle-area';
@@ -29,6 +30,7 @@ export type AreaName =
   | 'users'
   | 'backup'
   | 'jobs'
+  | 'queues'
   | 'sdk';
 
 /** Size of a run over all areas: `few` for `npm test`, `many` for `npm test -- all`, and `campaign`. */
@@ -48,6 +50,7 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   consensus: { few: 20, many: 800, campaign: 1_000 },
   users: { few: 20, many: 800, campaign: 1_000 },
   sdk: { few: 2, many: 80, campaign: 1_000 },
+  queues: { few: 2, many: 80, campaign: 500 },
   jobs: { few: 1_000, many: 40_000, campaign: 100_000 },
 };
 
@@ -107,6 +110,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
   },
   idle: { runSeed: runIdleSeed, rareStates: IDLE_STATES, rareStatesFromSeeds: 50 },
   jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 1000 },
+  queues: { runSeed: runQueuesSeed, rareStates: QUEUE_STATES, rareStatesFromSeeds: 20 },
   sdk: { runSeed: runSdkSeed, rareStates: SDK_STATES, rareStatesFromSeeds: 200 },
   users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },
 };

@@ -37,3 +37,4 @@ export { asAtomic } from './checkers/single-key';
 export { checkListAppend } from './checkers/list-append';
 export type { ListOperation, ListStep } from './checkers/list-history';
 export { checkBank, type BankOperation } from './checkers/bank';
+export { checkQueue, type EnqueueOperation, type QueueEnd } from './checkers/queue';

@@ -9,6 +9,7 @@ import { IDLE_MUTANTS } from './idle';
 import { JOBS_MUTANTS } from './jobs';
 import { JOINT_MUTANTS } from './joint';
 import type { Mutant } from './mutant';
+import { QUEUE_MUTANTS } from './queues';
 import { SDK_MUTANTS } from './sdk';
 import { STORE_MUTANTS } from './store';
 import { USERS_MUTANTS } from './users';
@@ -29,6 +30,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BACKUP_MUTANTS,
   ...FORGETTING_MUTANTS,
   ...JOBS_MUTANTS,
+  ...QUEUE_MUTANTS,
   ...SDK_MUTANTS,
 ];
 

@@ -1,0 +1,176 @@
+import { type CallOptions, type Message, type MessageOptions, type Synod, timeOf } from '@synod/sdk';
+import { type Anomaly, checkQueue, type EnqueueOperation, History, verdictOf, type World } from '@synod/simulation';
+import { Broken } from '../broken';
+import type { Application } from '../sdk/application';
+import type { Workload } from '../workload/workload';
+
+export const QUEUE = 'orders';
+export const WORK = { concurrency: 4, attemptsMax: 3, backoffMs: 100, leaseMs: 1_500, timeoutMs: 3_000 };
+const EFFECTS = 'effects/';
+const GROUPS = 4;
+
+/** Behaviour of a handler. All but `plain` write their effect in the acknowledging transaction, if they get that far. */
+const KINDS = { quick: 50, plain: 24, flaky: 12, slow: 6, late: 3, throws: 3, hangs: 1, kills: 1 };
+type Kind = keyof typeof KINDS;
+const DRAWN = Object.entries(KINDS).flatMap(([kind, weight]) => Array<Kind>(weight).fill(kind as Kind));
+
+export interface Data {
+  readonly id: string;
+  readonly kind: Kind;
+  /** Cluster's time before which the message must not start. */
+  readonly notBeforeMs: number;
+  readonly padding: string;
+}
+
+interface Planned extends MessageOptions {
+  readonly data: Data;
+}
+
+/** Workload that enqueues messages of all kinds, retries and purges some as an operator would, and judges what their handlers did. */
+export class Messages implements Workload<Application> {
+  readonly name = 'messages';
+  readonly clients = 4;
+  private readonly history: History<EnqueueOperation['input'], object>;
+  /** Highest attempt that has begun for each message. */
+  private readonly attempts = new Map<string, number>();
+  private readonly excused = new Set<string>();
+  private readonly moved = new Set<string>();
+  private readonly anomalies: Record<string, Anomaly[]> = { 'never-early': [], 'only-the-holder-acknowledges': [] };
+  private effects: string[][] = [];
+  private count = 0;
+
+  constructor(private readonly world: World) {
+    this.history = new History(() => world.now);
+  }
+
+  async step(app: Application): Promise<void> {
+    const { random } = app;
+    const choice = random.below(20);
+    if (choice === 0) return this.retry(app);
+    if (choice === 1) return this.purge(app);
+    const now = await app.call((options) => app.synod.snapshot((it) => Promise.resolve(timeOf(it.timestamp)), options));
+    if (now.kind !== 'yes') return;
+    const planned = Array.from({ length: choice < 12 ? 1 : 1 + random.below(4) }, () => this.plan(app, now.value));
+    await this.send(app, planned, choice < 12 ? 'alone' : 'in a transaction');
+    const repeated = planned.filter(({ id }) => id !== undefined);
+    if (repeated[0] !== undefined)
+      await this.send(app, repeated.slice(0, 1), choice % 2 === 0 ? 'alone' : 'in a transaction');
+  }
+
+  /** @param kill ends the process of the worker */
+  async handle(app: Application, message: Message<Data>, kill: () => void): Promise<void> {
+    const { data, group, attempt, transaction } = message;
+    const { id, kind, notBeforeMs } = data;
+    this.attempts.set(id, Math.max(attempt, this.attempts.get(id) ?? 0));
+    if (attempt > WORK.attemptsMax) throw this.broken('attempts-are-bounded', `${id} has attempt ${attempt}`);
+    if (kind === 'kills') kill();
+    if (kind === 'kills' || kind === 'hangs') await new Promise(() => undefined);
+    if (kind === 'throws' || (kind === 'flaky' && attempt === 1)) throw new Error(`${id} fails`);
+    // A late handler ignores its signal, and goes on beside the next attempt.
+    const pausesMs = { slow: 2_000, late: attempt === 1 ? 3_500 : 800 }[kind as string] ?? app.random.below(100);
+    await app.sleep(1 + 1_000 * pausesMs);
+    if (kind === 'plain') return void this.excused.add(id);
+    const key = EFFECTS + (group ?? id);
+    let latest = attempt;
+    await transaction(async (tx) => {
+      latest = this.attempts.get(id) ?? attempt;
+      if (timeOf(tx.timestamp) < notBeforeMs) this.note('never-early', `${id} ran at ${timeOf(tx.timestamp)}`);
+      tx.put(key, `${(await tx.get(key)) ?? ''} ${id}`);
+    });
+    if (latest > attempt && !this.moved.has(id))
+      this.note('only-the-holder-acknowledges', `attempt ${attempt} of ${id} committed after attempt ${latest} began`);
+  }
+
+  /** Reads the effects and the dead letters. The queue must have run empty. */
+  async finish({ synod }: Application): Promise<void> {
+    this.effects = (await synod.kv.entries(EFFECTS).toArray()).map(({ value }) => value.trim().split(' '));
+    const done = new Set(this.effects.flat());
+    for (const { data, error } of await synod.queues.peek<Data>(QUEUE, { state: 'dead', limit: Infinity })) {
+      this.world.probes.sometimes(
+        error?.includes('did not renew') === true ? 'dead-after-lapses' : 'dead-after-errors',
+      );
+      if (done.has(data.id))
+        throw new Broken('history', 'effect-happens-once', `${data.id} is done, and a dead letter`);
+      this.excused.add(data.id);
+    }
+    await synod.queues.purge(QUEUE);
+    const left = await synod.kv.entries(`synod/queues/${QUEUE}/`).toArray();
+    const litter = left.filter(({ key }) => !key.includes('/ids/')).map(({ key }) => key);
+    if (litter.length > 0) throw new Broken('invariant', 'no-key-is-left', litter.join());
+  }
+
+  check() {
+    const { effects, excused, moved } = this;
+    return Object.entries({
+      ...checkQueue(this.history.operations(), { effects, excused, moved }),
+      ...Object.fromEntries(Object.entries(this.anomalies).map(([name, found]) => [name, verdictOf(found)])),
+    }).map(([name, verdict]) => ({ name, verdict }));
+  }
+
+  private plan({ random }: Application, nowMs: number): Planned {
+    const id = `m${this.count++}`;
+    const delayMs = random.below(5) === 0 ? random.below(2_000) : 0;
+    const padding = random.below(8) === 0 ? 'x'.repeat(2_000) : '';
+    return {
+      data: { id, kind: DRAWN[random.below(DRAWN.length)] as Kind, notBeforeMs: delayMs && nowMs + delayMs, padding },
+      delayMs,
+      id: random.below(4) === 0 ? id : undefined,
+      group: random.below(3) === 0 ? `g${random.below(GROUPS)}` : undefined,
+    };
+  }
+
+  private async send(app: Application, planned: readonly Planned[], way: 'alone' | 'in a transaction'): Promise<void> {
+    const { synod } = app;
+    const input = planned.map(({ data, group }) => ({ id: data.id, group }));
+    const pending = this.history.invoke(`p${this.count++}`, input);
+    const { kind } = await app.call((options) =>
+      way === 'alone' ? this.sendAlone(synod, planned[0] as Planned, options) : sendTogether(synod, planned, options),
+    );
+    if (kind === 'yes') pending.ok({});
+    else pending[kind === 'no' ? 'fail' : 'info']();
+  }
+
+  private async sendAlone({ queues }: Synod, { data, ...given }: Planned, options: CallOptions): Promise<void> {
+    const { duplicate } = await queues.enqueue(QUEUE, data, { ...given, ...options });
+    if (duplicate) this.world.probes.sometimes('duplicate-dropped');
+  }
+
+  private async retry(app: Application): Promise<void> {
+    const { queues } = app.synod;
+    const dead = await app.call((options) => queues.peek<Data>(QUEUE, { state: 'dead', ...options }));
+    const letter = dead.kind === 'yes' ? dead.value.at(-1) : undefined;
+    if (letter === undefined) return;
+    this.moved.add(letter.data.id);
+    const retried = await app.call((options) => queues.retry(QUEUE, { id: letter.id, ...options }));
+    if (retried.kind === 'yes' && retried.value > 0) this.world.probes.sometimes('dead-letter-retried');
+  }
+
+  private async purge(app: Application): Promise<void> {
+    const { queues } = app.synod;
+    const waiting = await app.call((options) => queues.peek<Data>(QUEUE, { state: 'waiting', ...options }));
+    const messages = waiting.kind === 'yes' ? waiting.value : [];
+    const message = messages[app.random.below(messages.length + 1)];
+    if (message === undefined) return;
+    const purged = await app.call((options) => queues.purge(QUEUE, { id: message.id, ...options }));
+    if (purged.kind === 'yes' && purged.value === 0) return;
+    this.excused.add(message.data.id);
+    if (message.group !== undefined) this.world.probes.sometimes('purged-from-group');
+  }
+
+  private note(name: string, detail: string): void {
+    this.anomalies[name]?.push({ name, detail, operations: [] });
+  }
+
+  private broken(name: string, detail: string): Broken {
+    const broken = new Broken('invariant', name, detail);
+    this.world.fail(broken);
+    return broken;
+  }
+}
+
+function sendTogether(synod: Synod, planned: readonly Planned[], options: CallOptions): Promise<void> {
+  return synod.transaction(async (tx) => {
+    await tx.get('stock');
+    for (const { data, ...given } of planned) tx.enqueue(QUEUE, data, given);
+  }, options);
+}
