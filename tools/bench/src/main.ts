@@ -2,6 +2,7 @@ import { consensusArea } from './consensus/area';
 import { jobsArea } from './jobs/area';
 import { plannerArea } from './planner/area';
 import { playgroundArea } from './playground/area';
+import { queueArea } from './queue/area';
 import { rpcArea } from './rpc/area';
 import { elasticArea } from './store/elastic-area';
 import { engineArea } from './store/engine-area';
@@ -23,6 +24,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   engine: (say, keys) => engineArea(say, keys === '' ? 3_000_000 : Number(keys)),
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
   txn: (say, rows) => txnArea(say, new RegExp(rows), keyCount()),
+  queue: (say, rows) => queueArea(say, new RegExp(rows), keyCount()),
   elastic: (say, megabytes) => elasticArea(say, megabytes === '' ? 1_000 : Number(megabytes)),
   jobs: (say) => jobsArea(say, process.argv.slice(3)),
   planner: (say, shapes) => plannerArea(say, new RegExp(shapes)),

@@ -17,6 +17,7 @@ export async function connectUsers({ certs }: Cluster): Promise<Synod[]> {
   const password = randomUUID();
   await synod(`role add storm --read ${GRANTED} --write ${GRANTED} --jobs`);
   await synod(`role grant storm --coordination --read ${GRANTED} --write ${GRANTED}`);
+  await synod('role grant storm --read synod/queues/storm- --write synod/queues/storm-');
   await synod('user add certified --role storm --no-password');
   await synod('user add typed --role storm', `${password}\n`);
   await certs.issue({ kind: 'user', name: 'certified' });

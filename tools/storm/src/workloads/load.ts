@@ -9,6 +9,7 @@ import { Jobs } from './jobs';
 import { ListAppend } from './list-append';
 import { Locks } from './locks';
 import { Overwrites } from './overwrites';
+import { Queues } from './queues';
 import { COORDINATION_STORE, Registers, SHARDED_STORE } from './registers';
 import { Tally } from './tally';
 import { Watches } from './watches';
@@ -20,6 +21,7 @@ const WORKLOADS: Readonly<Record<string, (context: Context) => Workload>> = {
   'store-registers': (context) => new Registers(context, SHARDED_STORE),
   'coordination-registers': (context) => new Registers(context, COORDINATION_STORE),
   overwrites: (context) => new Overwrites(context),
+  queues: (context) => new Queues(context),
   locks: (context) => new Locks(context),
   watches: (context) => new Watches(context),
   jobs: (context) => new Jobs(context),

@@ -1,0 +1,149 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { builtProgram, eventually, finished, synod as command, WORKSPACE } from '@synod/harness';
+import { connect, type QueueCounts, type Synod } from '@synod/sdk';
+import { buildSync } from 'esbuild';
+import { startCluster, type TestCluster } from '../src/start-cluster';
+
+let folder: string;
+let cluster: TestCluster;
+let synod: Synod;
+let env: Record<string, string>;
+
+const cli = (line: string, ...rest: string[]) => command([...line.split(' '), ...rest], { env });
+
+function counted(queue: string, expected: Partial<QueueCounts>): Promise<unknown> {
+  return eventually(`the counts of ${queue}`, async () => {
+    const counts = await synod.queues.counts(queue);
+    return Object.entries(expected).every(([name, value]) => counts[name as keyof QueueCounts] === value);
+  });
+}
+
+beforeAll(async () => {
+  folder = mkdtempSync(path.join(tmpdir(), 'synod-queues-'));
+  cluster = await startCluster({ program: builtProgram('cli'), secure: true });
+  env = { SYNOD_ENDPOINTS: cluster.endpoints.join(), SYNOD_CERTS_DIR: cluster.certsDir ?? '' };
+  synod = await connect(cluster);
+});
+afterAll(async () => {
+  await synod.close();
+  await cluster.stop();
+  rmSync(folder, { recursive: true });
+});
+
+it('a message that kills every process becomes a dead letter, and the others take effect once', async () => {
+  const program = path.join(folder, 'worker.cjs');
+  const contents = `
+    import { connect } from '@synod/sdk';
+    connect().then(async (synod) => {
+      const options = { concurrency: 4, leaseMs: 2000, attemptsMax: 3, backoffMs: 0, onError: () => {} };
+      synod.queues.work('deadly', options, async ({ data, transaction }) => {
+        if (data === 'poison') process.kill(process.pid, 'SIGKILL');
+        await transaction((tx) => tx.increment('done/' + data));
+      });
+      for (;;) {
+        const { waiting, delayed, running } = await synod.queues.counts('deadly');
+        if (waiting + delayed + running === 0) return synod.close();
+        await new Promise((resolve) => setTimeout(resolve, 100));
+      }
+    });`;
+  const stdin = { contents, resolveDir: WORKSPACE };
+  const tsconfig = path.join(WORKSPACE, 'tsconfig.base.json');
+  buildSync({
+    stdin,
+    tsconfig,
+    outfile: program,
+    bundle: true,
+    platform: 'node',
+    packages: 'external',
+    logLevel: 'error',
+  });
+  await synod.transaction(async (tx) => {
+    for (let n = 0; n < 20; n++) tx.enqueue('deadly', n === 5 ? 'poison' : n);
+  });
+  const codes: (number | null)[] = [];
+  const options = { env: { ...env, NODE_PATH: path.join(WORKSPACE, 'node_modules') } };
+  while (codes.at(-1) !== 0 && codes.length < 6)
+    codes.push((await finished(process.execPath, [program], options)).code);
+  expect(codes).toEqual([null, null, null, 0]);
+  expect((await synod.kv.entries('done/').toArray()).map(({ value }) => value)).toEqual(Array(19).fill('1'));
+  expect(await synod.queues.peek('deadly')).toMatchObject([{ state: 'dead', data: 'poison', attempts: 3 }]);
+});
+
+it('the command line lists, shows, retries and purges messages', async () => {
+  const name = 'mail "\x1b[2J"';
+  const worker = synod.queues.work(name, { attemptsMax: 1, onError: () => undefined }, () =>
+    Promise.reject(new Error('no \x07 address')),
+  );
+  for (const id of ['a', 'b']) await synod.queues.enqueue(name, { to: id }, { id });
+  await counted(name, { dead: 2 });
+  await worker.close();
+  await synod.queues.enqueue(name, 'later', { delayMs: 3_600_000 });
+
+  expect((await cli('queue list')).output).toMatch(/^mail "\\x1b\[2J" +0 +1 +0 +2 +0.0 s$/m);
+  expect((await cli('queue list --prometheus', name)).output).toContain(
+    '{queue="mail \\"\x1b[2J\\"",state="dead"} 2\n',
+  );
+  expect((await cli('queue peek --state dead', name)).output).toMatch(
+    /^a +dead +1 .+ \{"to":"a"\} +Error: no \\x07 address$/m,
+  );
+  expect(JSON.parse((await cli('queue peek --json --id b', name)).output)).toMatchObject({
+    data: { to: 'b' },
+    state: 'dead',
+  });
+  expect((await cli('queue retry --id a', name)).output).toBe('Enqueued 1 message again.\n');
+  expect(await cli('queue retry --id a', name)).toMatchObject({ code: 1 });
+  expect(await cli('queue purge', name)).toMatchObject({ code: 2 });
+  expect((await cli('queue purge --state dead', name)).output).toBe('Deleted 1 message.\n');
+  expect((await cli('queue purge --all', name)).output).toBe('Deleted 2 messages.\n');
+});
+
+it('rights apply by the prefix of a queue', async () => {
+  await cli('role add sender --write synod/queues/mail/');
+  await cli('role add mailer --read synod/queues/mail/ --write synod/queues/mail/');
+  const users: Synod[] = [];
+  for (const user of ['sender', 'mailer']) {
+    await cli(`user add ${user} --role ${user} --no-password`);
+    await cli(`certs add user ${user}`);
+    users.push(await connect({ ...cluster, user }));
+  }
+  const [sender, mailer] = users as [Synod, Synod];
+  const denied = { kind: 'permission-denied' };
+  await eventually('the rights', () =>
+    sender.queues.enqueue('mail', 'hello').then(
+      () => true,
+      () => false,
+    ),
+  );
+  await expect(sender.queues.enqueue('mail/x', 1)).rejects.toMatchObject(denied);
+  await expect(sender.queues.peek('mail')).rejects.toMatchObject(denied);
+  await expect(mailer.queues.list()).rejects.toMatchObject(denied);
+  expect(await new Promise((onError) => sender.queues.work('mail', { onError }, () => undefined))).toMatchObject(
+    denied,
+  );
+  expect(await new Promise((resolve) => mailer.queues.work('mail', ({ data }) => resolve(data)))).toBe('hello');
+  await Promise.all(users.map((user) => user.close()));
+  await counted('mail', { waiting: 0, running: 0 });
+});
+
+it('a schedule that two connections declare starts one job for each due time', async () => {
+  const program = path.join(folder, 'lines.ts');
+  writeFileSync(
+    program,
+    "export default { map({ value, emit }) { emit(value, 1); }, reduce(key, _, emit) { emit(key, 'seen'); } };",
+  );
+  await synod.kv.put('notes/1', 'word');
+  await using other = await connect(cluster);
+  const options = { cron: '*/2 * * * * *', job: { program, input: 'store:notes/', output: 'store:reports/{time}/' } };
+  await Promise.all([synod, other].map(({ queues }) => queues.schedule('report', options)));
+  expect((await cli('queue schedules')).output).toMatch(/^report +\*\/2 \* \* \* \* \* +UTC +job:report +20/m);
+  await eventually('two reports', async () => (await synod.kv.entries('reports/').toArray()).length >= 2);
+  await synod.queues.unschedule('report');
+  const outputs = (await synod.jobs.list()).map(({ output }) => output);
+  expect(new Set(outputs).size).toBe(outputs.length);
+  expect(outputs[0]).toMatch(/reports\/\d{8}T\d{6}Z\/$/);
+
+  const request = { input: 'store:notes/', output: 'store:once/', requestId: 'once' };
+  expect((await synod.jobs.run('wordcount', request)).id).toBe((await other.jobs.run('wordcount', request)).id);
+});

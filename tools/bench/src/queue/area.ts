@@ -1,0 +1,153 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Contender, inTurns, type Sample, table, whole } from '../measure';
+import { Comparison, type Side } from '../store/comparison';
+import { fill } from '../store/keys';
+import { startPostgres, startRedis } from '../store/peers';
+import { startSynod } from '../store/synod-cluster';
+import type { System } from '../store/system';
+import { type BenchQueue, bossQueue, bullQueue, DATA, synodQueue } from './contenders';
+
+const AT_A_TIME = 32;
+/** Number of messages by which the producers may be ahead of the worker. Each poll of pg-boss then finds a full batch. */
+const LEAD_MAX = 2_000;
+const BOSS_BATCH = 1_000;
+/** Lead that keeps a queue nearly empty: one set of messages each for the producers, the leases and the handlers. */
+const EMPTY_LEAD = 3 * AT_A_TIME;
+/** Duration of the warm-up. V8 needs this long to optimize eight processes on two cores. */
+const WARM_UP_SECONDS = 15;
+/** Pause between two lone calls, in which the first one's acknowledgement ends. */
+const LONE_PAUSE_MS = 10;
+const FILL_BATCH = 500;
+const LATENCY_ROW = 'from enqueue to start';
+
+/** Benchmarks the queues of Synod (three replicas) against BullMQ on one Redis that syncs every write, and pg-boss on one PostgreSQL. */
+export async function queueArea(say: (text: string) => void, only: RegExp, waiting = 1_000_000): Promise<string> {
+  const comparison = new Comparison(say, only);
+  const [redis, postgres] = [await startRedis(), await startPostgres()];
+  if (redis === undefined) say('without BullMQ: needs redis-server');
+  if (postgres === undefined) say('without pg-boss: needs postgres (Debian: postgresql)');
+  const cluster = await startSynod(say);
+  const { synod } = cluster;
+  const opened: BenchQueue[] = [];
+  const side = (name: string, system: System, queue: BenchQueue, leadMax = LEAD_MAX): Side => {
+    opened.push(queue);
+    const flow = new Flow(queue, leadMax);
+    return { name, system, load: (inflight, seconds) => flow.run(inflight, seconds) };
+  };
+  try {
+    await new Flow(synodQueue(synod, 'warm-up'), LEAD_MAX).run(AT_A_TIME, WARM_UP_SECONDS);
+    await comparison.run('32 at a time, against BullMQ', AT_A_TIME, [
+      redis && side('BullMQ', redis, bullQueue(redis.port, 'flow')),
+      side('synod', cluster, synodQueue(synod, 'against BullMQ')),
+    ]);
+    await comparison.run('32 at a time, against pg-boss', AT_A_TIME, [
+      postgres && side('pg-boss, 1,000 a poll', postgres, await bossQueue(postgres.port, 'large', BOSS_BATCH)),
+      postgres && side('pg-boss, 32 a poll', postgres, await bossQueue(postgres.port, 'small')),
+      side('synod', cluster, synodQueue(synod, 'against pg-boss')),
+    ]);
+    const bull = redis && bullQueue(redis.port, 'lone');
+    if (bull) opened.push(bull);
+    const lone = [
+      { name: 'a lone put', run: (seconds: number) => loneCalls(seconds, () => synod.kv.put('lone', DATA.text)) },
+      startLatency('synod', synodQueue(synod, 'lone')),
+      ...(bull ? [startLatency('BullMQ', bull)] : []),
+    ];
+    const latencies = only.test(LATENCY_ROW) ? [await latencyTable(lone, say)] : [];
+    const backlogRow = `${whole(waiting)} waiting messages`;
+    if (only.test(backlogRow)) {
+      say('filling');
+      const enqueueBatch = (): Promise<void> =>
+        synod.transaction((tx) =>
+          Promise.resolve(Array.from({ length: FILL_BATCH }).forEach(() => tx.enqueue('full', DATA))),
+        );
+      await fill(waiting / FILL_BATCH, enqueueBatch, 2);
+      await comparison.run(backlogRow, AT_A_TIME, [
+        side('empty', cluster, synodQueue(synod, 'empty'), EMPTY_LEAD),
+        side('full', cluster, synodQueue(synod, 'full'), EMPTY_LEAD),
+      ]);
+    }
+    return [comparison.toString(), ...latencies].join('\n\n');
+  } finally {
+    for (const queue of opened) await queue.close?.();
+    await Promise.all([cluster, redis, postgres].map(async (running) => running?.remove()));
+  }
+}
+
+/** Producers and one worker on a queue. */
+class Flow {
+  private enqueued = 0;
+  private started = 0;
+
+  constructor(
+    private readonly queue: BenchQueue,
+    private readonly leadMax: number,
+  ) {}
+
+  /** Counts the messages that were enqueued, or those that were worked off if they are fewer. The latencies are those of the enqueues. */
+  async run(atATime: number, seconds: number): Promise<Sample> {
+    const { queue, leadMax } = this;
+    const latenciesMs: number[] = [];
+    const blocked: (() => void)[] = [];
+    let isOver = false;
+    const produce = async (): Promise<void> => {
+      while (!isOver) {
+        if (this.enqueued - this.started >= leadMax) await new Promise<void>((resolve) => blocked.push(resolve));
+        else {
+          this.enqueued++;
+          const sentMs = performance.now();
+          await queue.enqueue();
+          latenciesMs.push(performance.now() - sentMs);
+        }
+      }
+    };
+    const startedBefore = this.started;
+    const drain = await queue.work(atATime, () => (this.started++, blocked.pop()?.()));
+    const producers = Promise.all(Array.from({ length: atATime }, produce));
+    while (this.started === startedBefore) await Promise.race([sleep(1), producers]);
+    const [fromMs, enqueued, started] = [performance.now(), this.enqueued, this.started];
+    await Promise.race([sleep(seconds * 1_000), producers]);
+    const operations = Math.min(this.enqueued - enqueued, this.started - started);
+    const sample = { operations, seconds: (performance.now() - fromMs) / 1_000, latenciesMs };
+    isOver = true;
+    for (const resume of blocked.splice(0)) resume();
+    await Promise.all([producers, drain()]);
+    return sample;
+  }
+}
+
+function startLatency(name: string, queue: BenchQueue): Contender {
+  return {
+    name,
+    run: async (seconds) => {
+      let onStart = (): void => undefined;
+      const drain = await queue.work(1, () => onStart());
+      const sample = await loneCalls(
+        seconds,
+        () => new Promise<void>((resolve, reject) => ((onStart = resolve), void queue.enqueue().catch(reject))),
+      );
+      await drain();
+      return sample;
+    },
+  };
+}
+
+async function loneCalls(seconds: number, call: () => Promise<unknown>): Promise<Sample> {
+  const latenciesMs: number[] = [];
+  for (const endMs = performance.now() + seconds * 1_000; performance.now() < endMs; await sleep(LONE_PAUSE_MS)) {
+    const sentMs = performance.now();
+    await call();
+    latenciesMs.push(performance.now() - sentMs);
+  }
+  return { operations: latenciesMs.length, seconds, latenciesMs };
+}
+
+async function latencyTable(contenders: readonly Contender[], say: (text: string) => void): Promise<string> {
+  say(LATENCY_ROW);
+  const figures = await inTurns(contenders, { rounds: 3, seconds: 2, say });
+  const putMs = figures[0]?.p50Ms ?? NaN;
+  const rows = figures.map(({ name, p50Ms, p99Ms }) => [
+    name,
+    ...[p50Ms, p99Ms, p50Ms / putMs].map((it) => it.toFixed(2)),
+  ]);
+  return table([[LATENCY_ROW, 'p50 ms', 'p99 ms', 'lone puts'], ...rows]);
+}
