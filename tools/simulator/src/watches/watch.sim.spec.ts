@@ -109,6 +109,22 @@ it('a cursor resumes a snapshot in another client, and the changes follow withou
     });
   }));
 
+it('large values come in batches of about 1 MiB, in the snapshot and after it', () =>
+  withCluster(async (bench) => {
+    const value = 'x'.repeat(600_000);
+    await bench.fill('a/', 4, value);
+    const watch = bench.client.kv.watch('a/', { snapshot: true });
+    await watch.ready;
+    await bench.fill('a/', 4, value);
+    const batches = [await next(watch), await next(watch), await next(watch), await next(watch)];
+    expect(batches.map(({ changes, partial }) => `${changes.length} ${partial}`)).toEqual([
+      '2 true',
+      '2 false',
+      '2 false',
+      '2 false',
+    ]);
+  }));
+
 it('a watch needs no scan to begin among writes, to resume, or to follow an election', () =>
   withCluster(async (bench) => {
     const { client } = bench;

@@ -3,6 +3,9 @@ import { type Call, compareBytes, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ShardRouter } from '../routing/shard-router';
 
+/** Size at which a batch ends, after the running commit. Many gRPC clients refuse messages above 4 MiB. */
+const BATCH_BYTES = 1 << 20;
+
 interface Selection {
   readonly shards: readonly ShardId[];
   readonly keys: WatchedKeys;
@@ -39,13 +42,21 @@ export class MergedChanges {
       this.waiting = this.waiting.concat(answer.changes);
     });
     const reached = [...marks.values()].reduce((lowest, mark) => (mark < lowest ? mark : lowest));
-    const released = this.waiting.filter(({ version }) => version <= reached);
-    this.waiting = this.waiting.filter(({ version }) => version > reached);
-    this.position = reached;
-    return released.sort((a, b) =>
-      a.version === b.version ? compareBytes(a.key, b.key) : a.version < b.version ? -1 : 1,
-    );
+    const filling = this.waiting.sort(inCommitOrder)[fullAt(this.waiting)]?.version ?? reached;
+    this.position = filling < reached ? filling : reached;
+    const count = this.waiting.findLastIndex(({ version }) => version <= this.position) + 1;
+    return this.waiting.splice(0, count);
   }
+}
+
+/** Returns the index of the change that fills a batch; -1 if all changes together do not. */
+export function fullAt(changes: readonly Change[]): number {
+  let bytes = 0;
+  return changes.findIndex(({ key, value }) => (bytes += key.length + (value?.length ?? 0)) >= BATCH_BYTES);
+}
+
+function inCommitOrder(a: Change, b: Change): number {
+  return a.version === b.version ? compareBytes(a.key, b.key) : a.version < b.version ? -1 : 1;
 }
 
 /** Makes the leaders record the changes of the keys. Returns a timestamp after which they all have a record. */

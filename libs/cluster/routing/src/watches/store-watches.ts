@@ -8,7 +8,7 @@ import { readTimestamp } from '../read-timestamp';
 import type { ShardRouter } from '../routing/shard-router';
 import type { SnapshotHolds } from '../snapshot-holds';
 import type { TimestampClient } from '../timestamp-client';
-import { MergedChanges, startRecording } from './merged-changes';
+import { fullAt, MergedChanges, startRecording } from './merged-changes';
 import { Notices } from './notices';
 import { WatchCursors, type WatchPosition } from './watch-cursor';
 
@@ -165,9 +165,11 @@ class Watch {
         scan = used;
         return page;
       });
-      [lastKey, partial] = [rows.at(-1)?.key ?? lastKey, more];
-      if (rows.length === 0 && partial) continue;
-      yield { changes: rows, cursor: cursors.format({ ts, lastKey: partial ? lastKey : undefined }), ts, partial };
+      do {
+        const changes = rows.splice(0, fullAt(rows) + 1 || rows.length);
+        [lastKey, partial] = [changes.at(-1)?.key ?? lastKey, more || rows.length > 0];
+        yield { changes, cursor: cursors.format({ ts, lastKey: partial ? lastKey : undefined }), ts, partial };
+      } while (rows.length > 0 && !this.hasEnded());
     }
   }
 
