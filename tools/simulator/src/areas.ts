@@ -16,12 +16,14 @@ import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
 import { IDLE_STATES, runIdleSeed } from './idle/idle-area';
 import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
+import { WATCHES_STATES, watchesScenario } from './watches/watches-scenario';
 
 /** Part of the system that a simulation tests. The simulator's README describes each area. */
 export type AreaName =
   | 'cluster'
   | 'store'
   | 'contention'
+  | 'watches'
   | 'elastic'
   | 'forgetting'
   | 'consensus'
@@ -42,6 +44,7 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   cluster: { few: 5, many: 200, campaign: 1_000 },
   store: { few: 10, many: 400, campaign: 1_000 },
   contention: { few: 4, many: 120, campaign: 500 },
+  watches: { few: 4, many: 120, campaign: 500 },
   elastic: { few: 3, many: 120, campaign: 1_000 },
   forgetting: { few: 2, many: 80, campaign: 1_000 },
   healing: { few: 5, many: 200, campaign: 1_000 },
@@ -73,6 +76,11 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     runSeed: (options) => runClusterSeed(sometimesUpgraded(contentionScenario(options.seed), options.seed), options),
     rareStates: CONTENTION_STATES,
     rareStatesFromSeeds: 20,
+  },
+  watches: {
+    runSeed: (options) => runClusterSeed(watchesScenario(options.seed), options),
+    rareStates: WATCHES_STATES,
+    rareStatesFromSeeds: 50,
   },
   backup: {
     runSeed: runBackupSeed,

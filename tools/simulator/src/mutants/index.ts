@@ -13,6 +13,7 @@ import { QUEUE_MUTANTS } from './queues';
 import { SDK_MUTANTS } from './sdk';
 import { STORE_MUTANTS } from './store';
 import { USERS_MUTANTS } from './users';
+import { WATCHES_MUTANTS } from './watches';
 
 export type { Mutant };
 
@@ -22,6 +23,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLUSTER_MUTANTS,
   ...STORE_MUTANTS,
   ...CONTENTION_MUTANTS,
+  ...WATCHES_MUTANTS,
   ...USERS_MUTANTS,
   ...HEALING_MUTANTS,
   ...IDLE_MUTANTS,

@@ -11,6 +11,7 @@ import { Locks } from './locks';
 import { Overwrites } from './overwrites';
 import { Queues } from './queues';
 import { COORDINATION_STORE, Registers, SHARDED_STORE } from './registers';
+import { StoreWatches } from './store-watches';
 import { Tally } from './tally';
 import { Watches } from './watches';
 import type { Context, Workload } from './workload';
@@ -24,6 +25,7 @@ const WORKLOADS: Readonly<Record<string, (context: Context) => Workload>> = {
   queues: (context) => new Queues(context),
   locks: (context) => new Locks(context),
   watches: (context) => new Watches(context),
+  'store-watches': (context) => new StoreWatches(context),
   jobs: (context) => new Jobs(context),
 };
 

@@ -1,0 +1,96 @@
+import type { Mutant } from './mutant';
+
+const SERVER = 'apps/storage-shard/src/watches';
+const CLIENT = 'libs/cluster/routing/src/watches';
+/** Checks that notice a missing or misplaced change. */
+const COPIES = [
+  'changes-in-commit-order',
+  'copy-equals-store',
+  'copies-agree',
+  'only-whole-commits-are-shown',
+  'commits-are-shown',
+  'watches-catch-up',
+];
+
+export const WATCHES_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'mark-passes-an-intent',
+    area: 'watches',
+    breaks: 'An undecided transaction holds the mark of its shard back.',
+    file: `${SERVER}/shard-changes.ts`,
+    find: 'return below(held, throughTs);',
+    replace: 'return throughTs;',
+    killedBy: COPIES,
+    seed: 1,
+  },
+  {
+    name: 'mark-passes-a-latch',
+    area: 'watches',
+    breaks: 'A shard waits for its stamped writes before it calls itself complete.',
+    file: `${SERVER}/shard-changes.ts`,
+    find: 'if (this.highestTs < throughTs) await read.catchUp();',
+    replace: '',
+    killedBy: COPIES,
+    seed: 1,
+  },
+  {
+    name: 'watch-follows-the-fastest-shard',
+    area: 'watches',
+    breaks: 'A change is released only when all shards are complete up to it.',
+    file: `${CLIENT}/merged-changes.ts`,
+    find: 'return this.waiting.splice(0, count);',
+    replace: 'return this.waiting.splice(0);',
+    killedBy: COPIES,
+    seed: 1,
+  },
+  {
+    name: 'answer-ends-within-a-commit',
+    area: 'watches',
+    breaks: 'A full answer still takes the rest of its last commit.',
+    file: `${SERVER}/node-watches.ts`,
+    find: 'if (id.ts > completeTs) break;',
+    replace: 'if (id.ts > completeTs || bytes >= this.limits.answerBytes) break;',
+    killedBy: COPIES,
+    seed: 1,
+  },
+  {
+    name: 'feed-hides-its-cut',
+    area: 'watches',
+    breaks: 'A watch behind a cut log continues from the history.',
+    file: `${SERVER}/change-log.ts`,
+    find: 'this.afterTs = last.ts;',
+    replace: '',
+    killedBy: COPIES,
+    seed: 1,
+  },
+  {
+    name: 'history-passes-an-intent',
+    area: 'watches',
+    breaks: 'A scan of the history ends below the undecided transactions.',
+    file: `${SERVER}/shard-changes.ts`,
+    find: 'below(this.intentsIn(bounds, this.highestTs), this.highestTs)',
+    replace: 'this.highestTs',
+    killedBy: COPIES,
+    seed: 1,
+  },
+  {
+    name: 'watch-ignores-the-floor',
+    area: 'watches',
+    breaks: 'A watch behind the floor reports that it has expired.',
+    file: `${SERVER}/node-watches.ts`,
+    find: 'host.rangeRead(start, bounds.end, afterTs)',
+    replace: 'host.rangeRead(start, bounds.end, 1n << 62n)',
+    killedBy: COPIES,
+    seed: 2,
+  },
+  {
+    name: 'watch-stays-unsubscribed',
+    area: 'watches',
+    breaks: 'A client subscribes again after its stream to a node has broken.',
+    file: `${CLIENT}/notices.ts`,
+    find: 'if (this.broken.has(address)) return undefined;',
+    replace: 'if (this.broken.has(address) || (known === undefined && this.reconnect.delayUs > 0)) return undefined;',
+    killedBy: ['watches-catch-up'],
+    seed: 1,
+  },
+];
