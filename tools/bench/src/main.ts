@@ -10,6 +10,7 @@ import { IDLE_ROW, idleRow } from './store/idle-row';
 import { secureArea } from './store/secure-area';
 import { storeArea } from './store/store-area';
 import { txnArea } from './store/txn-area';
+import { watchArea } from './store/watch-area';
 import { tracingArea } from './tracing/area';
 
 /** Benchmarks by name. Each function runs one benchmark and returns a table of results. */
@@ -25,6 +26,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
   txn: (say, rows) => txnArea(say, new RegExp(rows), keyCount()),
   queue: (say, rows) => queueArea(say, new RegExp(rows), keyCount()),
+  watch: watchArea,
   elastic: (say, megabytes) => elasticArea(say, megabytes === '' ? 1_000 : Number(megabytes)),
   jobs: (say) => jobsArea(say, process.argv.slice(3)),
   planner: (say, shapes) => plannerArea(say, new RegExp(shapes)),
