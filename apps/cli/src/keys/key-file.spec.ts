@@ -56,7 +56,9 @@ it('a deadline may have any zone', async () => {
 
 it.each<[string | Buffer, string]>([
   ['{"key":"a","val', 'not complete JSON'],
-  ['[{"key":"a","value":"1"}]', 'no object'],
+  ['[{"key":"a","value":"1"}]', 'a JSON array'],
+  ['# keys', '"# keys" is no object'],
+  ['{"key":"a","value":"1"},', 'ends with a comma'],
   ['{"key":"a"}', 'value is missing'],
   ['{"key":"a","value":12345678901234567890}', 'value is not a string'],
   ['{"key":"","value":"1"}', 'key is empty'],

@@ -56,11 +56,18 @@ function objectOf(line: string): Record<string, unknown> {
   try {
     parsed = JSON.parse(line);
   } catch {
-    throw invalid(`this is not complete JSON; ${form}`);
+    throw invalid(`${faultOf(line)}; ${form}`);
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed))
-    throw invalid(`this is no object; ${form}`);
+    throw invalid(`${faultOf(line)}; ${form}`);
   return parsed as Record<string, unknown>;
+}
+
+/** Says why a line is no JSON object. */
+function faultOf(line: string): string {
+  if (line.startsWith('[')) return `this is a JSON array, which "jq -c '.[]'" turns into lines`;
+  if (!line.startsWith('{')) return `${quoted(line)} is no object`;
+  return /,\s*\}?$/.test(line) ? 'the line ends with a comma' : 'this is not complete JSON';
 }
 
 function textOf(fields: Record<string, unknown>, name: string): string {
