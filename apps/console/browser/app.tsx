@@ -124,7 +124,8 @@ function Guarded({ news, children }: { news: unknown; children: preact.Component
 
 /** Handles keyboard shortcuts: `1` to `5` open a page, and `/` focuses the search field. */
 function followShortcut(event: KeyboardEvent): void {
-  if (event.target instanceof HTMLInputElement || event.altKey || event.ctrlKey || event.metaKey) return;
+  const isTyping = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement;
+  if (isTyping || event.altKey || event.ctrlKey || event.metaKey) return;
   const page = PAGES[Number(event.key) - 1];
   if (page !== undefined) location.hash = linkTo(page);
   const field = event.key === '/' ? document.querySelector<HTMLElement>('input[type=search]') : null;

@@ -90,6 +90,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.verdict', '1 of 7 nodes does not answer.');
     // The writes happened before anybody looked.
     await visitor.sees('.chart.write .peak', /peak \d/);
+    await visitor.sees('.chart.write .latency .ticks', /1(0*|\.\d+)\sm?s/);
     expect(await visitor.inaccessible()).toEqual([]);
   });
 
@@ -121,6 +122,58 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
       return (await visitor.text('.hot')).includes('vault/gold');
     });
     expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+  });
+
+  it('formats JSON, and edits a value without losing its deadline or a concurrent change', async () => {
+    const { kv } = cluster.client;
+    const [key, field] = ['seats/7', visitor.page.getByLabel('New value')];
+    await kv.put(key, '{"id":12345678901234567890,"name":"<img src=x>"}', { ttlMs: 3_600_000 });
+    const { expiresAt } = (await kv.getEntry(key)) ?? {};
+    await visitor.open('store?prefix=seats/&key=seats/7');
+    await visitor.sees('.rows tbody', /\d\d\smin/);
+    await visitor.sees('.value dl', /Expires.*in \d\d\smin/);
+    expect(await visitor.text('.value pre')).toBe('{\n  "id": 12345678901234567890,\n  "name": "<img src=x>"\n}');
+    await visitor.button('Edit').click();
+    await field.fill('');
+    // Digits and the slash are shortcuts outside the field.
+    await field.pressSequentially('1/2');
+    await visitor.sees('.value .notice', 'this text is not');
+    expect(await visitor.inaccessible()).toEqual([]);
+    await visitor.button('Save').click();
+    await visitor.button('Edit').waitFor();
+    await visitor.sees('.value pre', '1/2');
+    expect(await kv.getEntry(key)).toMatchObject({ value: '1/2', expiresAt });
+
+    await visitor.button('Edit').click();
+    await field.fill('mine');
+    await kv.put(key, 'theirs');
+    await visitor.sees('.value pre', 'theirs');
+    await visitor.button('Save').click();
+    await visitor.sees('.value .conflict', 'nothing was written');
+    expect([await kv.get(key), await field.inputValue()]).toEqual(['theirs', 'mine']);
+  });
+
+  it('edits a binary value byte for byte, and deletes only the version that the visitor has seen', async () => {
+    const { kv } = cluster.client;
+    const value = Buffer.from([0xff, 0, 13, 10, ...Buffer.from('\\x41键')]);
+    await kv.put('seats/8', value);
+    await visitor.open('store?prefix=seats/&key=seats/8');
+    await visitor.sees('.value pre', '键');
+    await visitor.button('Edit').click();
+    const field = visitor.page.getByLabel('New value');
+    await field.fill(`${await field.inputValue()}!`);
+    await visitor.button('Save').click();
+    await visitor.sees('.value pre', '键!');
+    expect(await kv.getBytes('seats/8')).toEqual(Buffer.concat([value, Buffer.from('!')]));
+
+    await visitor.button('Delete').click();
+    await kv.put('seats/8', 'newer');
+    await visitor.sees('.value pre', 'newer');
+    await visitor.button('Yes, delete the key').click();
+    await visitor.sees('.value .conflict', 'nothing was written');
+    for (const name of ['Delete', 'Yes, delete the key']) await visitor.button(name).click();
+    await visitor.sees('.value', 'This key does not exist.');
+    expect(await kv.get('seats/8')).toBeUndefined();
   });
 
   it("shows a job's tasks, its logs, and a failed record with the source line", async () => {
@@ -176,6 +229,12 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.rows .notice', 'You lack the right');
     await visitor.open('store?prefix=orders/');
     await visitor.sees('.rows', 'orders/100');
+    const read = { key: 'orders/100', version: String((await cluster.client.kv.getEntry('orders/100'))?.version) };
+    for (const name of ['saveRow', 'deleteRow'])
+      expect(await answerTo(name, { ...read, text: '', escaped: false })).toMatchObject({
+        failure: { kind: 'permission-denied' },
+      });
+    expect(await cluster.client.kv.get('orders/100')).toBe('fruit 0');
     await cluster.synod.coordination.write(AUTH.UserDelete, { name: 'ann' });
     await visitor.sees('h1', 'Sign in');
   });

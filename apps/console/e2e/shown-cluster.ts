@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { connect, loadProgram, MapReduceClient, type SynodClient } from '@synod/client';
+import { type Client, connect, loadProgram, MapReduceClient, openClient, type SynodClient } from '@synod/client';
 import { builtProgram, eventually, freePortBase, LoggedProcess } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
@@ -64,6 +64,7 @@ export class ShownCluster {
     readonly up: LoggedProcess,
     readonly ready: Ready,
     readonly synod: SynodClient<EtcdCoordination>,
+    readonly client: Client,
   ) {
     this.material =
       ready.certsDir === undefined ? undefined : new TlsMaterial(clientTlsFiles(ready.certsDir, 'root'), silentLog);
@@ -92,7 +93,13 @@ export class ShownCluster {
     const tls = ready.certsDir === undefined ? undefined : clientTlsFiles(ready.certsDir, 'root');
     const synod = await persistently(() => connect({ endpoints: ready.consensus, tls }));
     await synod.routing.ready();
-    return new ShownCluster(folder, up, ready, synod);
+    return new ShownCluster(
+      folder,
+      up,
+      ready,
+      synod,
+      await persistently(() => openClient({ endpoints: ready.consensus, tls })),
+    );
   }
 
   /**
@@ -153,6 +160,7 @@ export class ShownCluster {
   async stop(): Promise<number | null> {
     this.stopped.abort();
     for (const client of [this.jobs, this.synod, this.channels, this.material]) client?.close();
+    await this.client.close();
     const code = await this.up.end('SIGTERM');
     rmSync(this.folder, { recursive: true, force: true });
     return code;

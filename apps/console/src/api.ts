@@ -17,7 +17,10 @@ export interface Calls {
   locks: [{ prefix: string }, Lock[]];
   watches: [object, { count: number; ranges: WatchedRange[] } & Partly];
   rows: [Listing, Page<StoreRow>];
-  row: [{ key: string }, { value?: Shown }];
+  row: [{ key: string }, { row?: ChosenRow }];
+  /** Replaces a value and keeps its deadline. `done` is false if the key no longer has this version. */
+  saveRow: [{ key: string; version: string } & Draft, { done: boolean }];
+  deleteRow: [{ key: string; version: string }, { done: boolean }];
   activity: [object, { hotKeys: HotKey[]; inDoubt: InDoubt[]; inDoubtCount: number } & Partly];
   jobs: [{ filter: JobFilter; skip: number }, { count: number; jobs: Job[] }];
   job: [{ id: string }, JobDetails];
@@ -195,6 +198,23 @@ export interface StoreRow {
   value: Shown;
   shard: number;
   writtenMs: number;
+  /** Deadline of the key, and the time until then by the cluster's clock. */
+  expiry?: { atMs: number; leftMs: number } | undefined;
+}
+
+export interface ChosenRow extends StoreRow {
+  version: string;
+  /** Value with indentation, if it is a JSON object or array. */
+  json?: string | undefined;
+  /** Whole value for the editor; absent if the value is too large. */
+  draft?: Draft | undefined;
+}
+
+/** Value as the editor shows it. */
+export interface Draft {
+  text: string;
+  /** Whether `\xNN` stands for one byte. Otherwise the text is the value. */
+  escaped: boolean;
 }
 
 export interface HotKey {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { readableText } from '@synod/service-kit';
-import { bytesOf, shownValue } from './byte-text';
+import { bytesOf, draftOf, shownValue, valueOfDraft } from './byte-text';
 
 describe('the text of a key', () => {
   it('restores any bytes', () => {
@@ -20,4 +20,19 @@ describe('the text of a key', () => {
 
 it('a long value is cut, and keeps its line breaks', () => {
   expect(shownValue(Buffer.alloc(2 ** 20, 'a\n'), 4)).toEqual({ text: 'a\na\n', bytes: 2 ** 20, cut: true });
+});
+
+it('any value passes through a text field unchanged', () => {
+  const parts = fc.array(fc.oneof(fc.uint8Array({ maxLength: 3 }), fc.constantFrom('\r\n', '\\x41', '\\', '键', '\n')));
+  fc.assert(
+    fc.property(parts, (all) => {
+      const value = Buffer.concat(all.map((part) => Buffer.from(part)));
+      const { text, escaped } = draftOf(value);
+      expect(valueOfDraft({ text: text.replaceAll(/\r\n?/g, '\n'), escaped })).toEqual(value);
+    }),
+  );
+});
+
+it('an escaped draft with half an escape is refused', () => {
+  expect(() => valueOfDraft({ text: 'a\\x0', escaped: true })).toThrow('a backslash must begin a byte');
 });

@@ -10,7 +10,7 @@ import type { LocalCluster } from './local-cluster';
 import { Sessions } from './sessions';
 import { keyHistory, listKeys, listLeases, listLocks, listWatches } from './views/coordination';
 import { listJobs, readJob, readJobLogs } from './views/jobs';
-import { listRows, readActivity, readRow } from './views/store';
+import { deleteRow, listRows, readActivity, readRow, saveRow } from './views/store';
 
 const SWEEP_MS = 10_000;
 const LOG_LINES = 200;
@@ -18,6 +18,7 @@ const LOG_LINES = 200;
 const text = z.string();
 const nothing = z.object({});
 const listing = z.object({ prefix: text, from: text });
+const versioned = z.object({ key: text, version: text.regex(/^\d{1,19}$/) });
 const rangeMs = z.number().min(SLOT_MS).max(HOUR_MS);
 
 const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
@@ -36,6 +37,8 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   watches: nothing,
   rows: listing,
   row: z.object({ key: text }),
+  saveRow: versioned.extend({ text, escaped: z.boolean() }),
+  deleteRow: versioned,
   activity: nothing,
   jobs: z.object({ filter: z.enum(JOB_FILTERS), skip: z.number().int().min(0) }),
   job: z.object({ id: text }),
@@ -135,6 +138,8 @@ export class Calls {
       watches: (_, token) => listWatches(this.observer(token)),
       rows: async (request, token) => listRows(await client(token), request),
       row: async ({ key }, token) => readRow(await client(token), key),
+      saveRow: async (request, token) => saveRow(await client(token), request),
+      deleteRow: async (request, token) => deleteRow(await client(token), request),
       activity: (_, token) => readActivity(this.observer(token)),
       jobs: async (request, token) => listJobs(await jobs(token), request),
       job: async ({ id }, token) => readJob(await jobs(token), id),

@@ -89,7 +89,7 @@ describe('the server of the console', () => {
     ['constructor', '{}', 'no such call'],
     ['rows', '{', 'not JSON'],
     ['rates', '{"rangeMs":1e99}', 'rangeMs'],
-    ['row', JSON.stringify({ key: 'k'.repeat(70_000) }), 'at most 65536 bytes'],
+    ['row', JSON.stringify({ key: 'k'.repeat(140_000) }), 'at most 131072 bytes'],
   ])('explains what is wrong with a malformed call of %s', async (name, body, explanation) => {
     expect((await call(name, await ownHeaders(), body)).text).toMatch(new RegExp(`invalid-argument.*${explanation}`));
   });

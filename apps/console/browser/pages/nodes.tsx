@@ -1,7 +1,8 @@
 import type { NodeView, NodeVitals, Series } from '../../src/api';
+import { bytesScale, logarithmicScale } from '../../src/scale';
 import { type PageProps, useWords } from '../context';
 import { bytesText, durationText, timeText } from '../format';
-import { Axis, Plot, RangeChoice, rangeMsOf, usePointer } from '../parts/chart';
+import { Axis, Plot, type PlotProps, RangeChoice, rangeMsOf, usePointer } from '../parts/chart';
 import { NodeName, useNodeActions } from '../parts/node';
 import { Loaded, Notice, Panel } from '../parts/panel';
 import { Table } from '../parts/table';
@@ -85,8 +86,13 @@ function Measurements({ node, query }: { node: NodeView; query: Place['query'] }
       <Loaded live={live}>
         {({ memoryBytes, loopDelayMs }) => (
           <>
-            <Measurement title={words.memory} series={memoryBytes} format={bytesText} />
-            <Measurement title={words.loopDelay} series={loopDelayMs} format={durationText} />
+            <Measurement title={words.memory} series={memoryBytes} scaleOf={bytesScale} format={bytesText} />
+            <Measurement
+              title={words.loopDelay}
+              series={loopDelayMs}
+              scaleOf={logarithmicScale}
+              format={durationText}
+            />
           </>
         )}
       </Loaded>
@@ -95,7 +101,12 @@ function Measurements({ node, query }: { node: NodeView; query: Place['query'] }
   );
 }
 
-function Measurement({ title, series, format }: { title: string; series: Series; format: (value: number) => string }) {
+function Measurement({
+  title,
+  series,
+  scaleOf,
+  format,
+}: { title: string; series: Series } & Pick<PlotProps, 'scaleOf' | 'format'>) {
   const { index, marked, events } = usePointer(series);
   const value = series.values[index] ?? null;
   return (
@@ -104,8 +115,8 @@ function Measurement({ title, series, format }: { title: string; series: Series;
       <p class="reading">
         <b>{value === null ? '–' : format(value)}</b>
       </p>
-      <Plot area={series} format={format} label={title} marked={marked} />
-      <Axis series={series} index={index} />
+      <Plot area={series} scaleOf={scaleOf} format={format} label={title} marked={marked} />
+      <Axis series={series} marked={marked} />
     </div>
   );
 }

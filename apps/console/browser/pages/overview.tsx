@@ -1,4 +1,5 @@
 import { type ClusterEvent, type ResultOf, WORK_KINDS, type WorkKind } from '../../src/api';
+import { linearScale, logarithmicScale } from '../../src/scale';
 import { type PageProps, useWords } from '../context';
 import { durationText, numberText, timeText } from '../format';
 import { Axis, Plot, RangeChoice, rangeMsOf, usePointer } from '../parts/chart';
@@ -73,19 +74,38 @@ function Rate({ kind, perSecond, p50Ms, p99Ms }: { kind: WorkKind } & ResultOf<'
   const { index, marked, events } = usePointer(perSecond);
   const [rate = null, median = null, slowest = null] = [perSecond, p50Ms, p99Ms].map(({ values }) => values[index]);
   const title = words.work[kind];
+  const peak = Math.max(0, ...perSecond.values.map((value) => value ?? 0));
   return (
     <div class={`chart ${kind}`} {...events}>
       <h3>{title}</h3>
       <p class="reading">
         <b>{rate === null ? '–' : numberText(rate)}</b> {words.perSecond}
+        <span class="peak">{peak > 0 && words.peak(numberText(peak))}</span>
       </p>
-      <Plot area={perSecond} format={numberText} label={`${title}, ${words.perSecond}`} marked={marked} />
+      <Plot
+        area={perSecond}
+        scaleOf={linearScale}
+        format={numberText}
+        label={`${title}, ${words.perSecond}`}
+        marked={marked}
+      />
       <p class="quantiles">
-        p50 <b>{median === null ? '–' : durationText(median)}</b> p99{' '}
-        <b>{slowest === null ? '–' : durationText(slowest)}</b>
+        <span class="median">
+          {words.median} <b>{median === null ? '–' : durationText(median)}</b>
+        </span>
+        <span class="slowest">
+          p99 <b>{slowest === null ? '–' : durationText(slowest)}</b>
+        </span>
       </p>
-      <Plot area={p99Ms} line={p50Ms} format={durationText} label={`${title}, ${words.latency}`} marked={marked} />
-      <Axis series={perSecond} index={index} />
+      <Plot
+        area={p99Ms}
+        line={p50Ms}
+        scaleOf={logarithmicScale}
+        format={durationText}
+        label={`${title}, ${words.latency}`}
+        marked={marked}
+      />
+      <Axis series={perSecond} marked={marked} />
     </div>
   );
 }

@@ -1,17 +1,20 @@
+import { useState } from 'preact/hooks';
 import type { ClusterView, ResultOf } from '../../src/api';
 import { type PageProps, useWords } from '../context';
 import { bytesText, durationText, numberText, timeText } from '../format';
 import { Pager, PrefixField } from '../parts/browse';
 import { Loaded, Missing, Panel } from '../parts/panel';
-import { Bytes, Progress, Table, Value } from '../parts/table';
+import { Bytes, Progress, Table } from '../parts/table';
 import { linkTo, type Place } from '../place';
 import { type Live, useLive } from '../server';
+import { ChosenRow } from './chosen-row';
 
 export function Store({ cluster, query }: PageProps) {
   const all = useWords();
   const words = all.store;
   const { prefix = '', from = '', key } = query;
-  const listed = useLive('rows', { prefix, from }, { everyMs: 2_000 });
+  const [writes, setWrites] = useState(0);
+  const listed = useLive('rows', { prefix, from }, { everyMs: 2_000, version: writes });
   const activity = useLive('activity', {});
   return (
     <div class="grid halves">
@@ -35,6 +38,11 @@ export function Store({ cluster, query }: PageProps) {
                     [words.size, ({ value }) => bytesText(value.bytes), 'number wide'],
                     [words.shard, ({ shard }) => shard, 'number wide'],
                     [words.written, ({ writtenMs }) => timeText(writtenMs), 'number wide'],
+                    rows.some(({ expiry }) => expiry) && [
+                      words.expiresIn,
+                      ({ expiry }) => (expiry ? durationText(expiry.leftMs) : '–'),
+                      'number',
+                    ],
                   ]}
                 />
                 <Pager page="store" query={query} next={next} />
@@ -44,24 +52,20 @@ export function Store({ cluster, query }: PageProps) {
         </Panel>
       </div>
       <div>
-        {key !== undefined && <Chosen name={key} closed={linkTo('store', { ...query, key: '' })} />}
+        {key !== undefined && (
+          <ChosenRow
+            key={key}
+            name={key}
+            closed={linkTo('store', { ...query, key: '' })}
+            writes={writes}
+            written={() => setWrites((old) => old + 1)}
+          />
+        )}
         <HotKeys live={activity} query={query} />
         <InDoubt live={activity} />
         <Moves cluster={cluster} />
       </div>
     </div>
-  );
-}
-
-function Chosen({ name, closed }: { name: string; closed: string }) {
-  const words = useWords();
-  return (
-    <Panel name="value" title={words.store.value} chosen={name} aside={<a href={closed}>{words.close}</a>}>
-      <code class="subject">{name}</code>
-      <Loaded live={useLive('row', { key: name })}>
-        {({ value }) => (value === undefined ? <p class="empty">{words.noSuchKey}</p> : <Value of={value} />)}
-      </Loaded>
-    </Panel>
   );
 }
 

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { Series } from '../../src/api';
+import type { Scale } from '../../src/scale';
 import { useWords } from '../context';
 import { timeText } from '../format';
 import type { Place } from '../place';
@@ -29,22 +30,22 @@ export function usePointer({ values }: Series) {
   return { index, marked: share === undefined ? undefined : index, events };
 }
 
-interface PlotProps {
+export interface PlotProps {
   /** Series that is drawn as an area. */
   readonly area: Series;
   /** Series that is drawn as a line inside the area. */
   readonly line?: Series;
+  readonly scaleOf: (values: readonly number[]) => Scale;
   readonly format: (value: number) => string;
   readonly label: string;
   readonly marked: number | undefined;
 }
 
-/** Draws series from zero up. A step without a measurement is a gap. */
-export function Plot({ area, line, format, label, marked }: PlotProps) {
-  const words = useWords();
-  const highest = Math.max(0, ...area.values.map((value) => value ?? 0));
+/** Draws series with a vertical axis. A step without a measurement is a gap. */
+export function Plot({ area, line, scaleOf, format, label, marked }: PlotProps) {
+  const { ticks, share } = scaleOf([...area.values, ...(line?.values ?? [])].filter((value) => value !== null));
   const x = (index: number): number => (100 * index) / Math.max(1, area.values.length - 1);
-  const y = (value: number): number => 100 - (96 * value) / (highest || 1);
+  const y = (value: number): number => 100 - 100 * share(value);
   const trace = (run: Run): string =>
     run.map(([index, value]) => `${x(index).toFixed(1)},${y(value).toFixed(1)}`).join('L');
   const stroke = (series: Series): string =>
@@ -54,9 +55,14 @@ export function Plot({ area, line, format, label, marked }: PlotProps) {
   const fill = runsOf(area).map((run) => `M${x(run[0]?.[0] ?? 0)},100L${trace(run)}V100Z`);
   return (
     <div class={line ? 'plot latency' : 'plot'}>
-      <span class="peak">{highest > 0 && words.peak(format(highest))}</span>
+      <p class="ticks">
+        {ticks.map((tick) => (
+          <span>{format(tick)}</span>
+        ))}
+      </p>
       <svg viewBox="0 0 100 100" preserveAspectRatio="none" role="img" aria-label={label}>
         <path class="area" d={fill.join('')} />
+        <path class="rules" d={ticks.map((tick) => `M0,${y(tick).toFixed(1)}H100`).join('')} />
         <path class="edge" d={stroke(area)} />
         {line && <path class="inner" d={stroke(line)} />}
         {marked !== undefined && <path class="mark" d={`M${x(marked)},0V100`} />}
@@ -65,12 +71,14 @@ export function Plot({ area, line, format, label, marked }: PlotProps) {
   );
 }
 
-export function Axis({ series: { endMs, stepMs, values }, index }: { series: Series; index: number }) {
+/** Shows the times of the first, the middle and the last point. While the pointer marks a point, shows its time instead of the middle. */
+export function Axis({ series: { endMs, stepMs, values }, marked }: { series: Series; marked: number | undefined }) {
   const timeOf = (at: number): string => timeText(endMs - (values.length - 1 - at) * stepMs);
   return (
     <p class="axis">
       <span>{timeOf(0)}</span>
-      <span>{timeOf(index)}</span>
+      {marked === undefined ? <span class="middle">{timeOf((values.length - 1) / 2)}</span> : <b>{timeOf(marked)}</b>}
+      <span>{timeOf(values.length - 1)}</span>
     </p>
   );
 }

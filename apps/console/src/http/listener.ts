@@ -6,8 +6,8 @@ import type { Answer } from '../api';
 import { failureOf } from '../failure';
 import { checkHost, checkOrigin, type Refusal, SECURITY_HEADERS } from './gate';
 
-/** Maximum size of a request body. The limit leaves room for two keys of maximum length, even if every byte is escaped. */
-const BODY_BYTES_MAX = 64 * 1024;
+/** Maximum size of a request body. The limit leaves room for a key and an edited value, even if every byte is escaped. */
+const BODY_BYTES_MAX = 128 * 1024;
 /** Maximum number of calls in progress. An open page makes at most six. */
 const CALLS_MAX = 256;
 /** Time limit for a call. Without the limit, calls that wait for a store with no shards would pile up until `CALLS_MAX` is reached. */

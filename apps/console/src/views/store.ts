@@ -1,12 +1,13 @@
 import type { Client } from '@synod/client';
-import { serviceDefinition } from '@synod/messages';
+import { type Row, serviceDefinition } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { rangeOf } from '@synod/routing';
 import { successor } from '@synod/runtime';
 import { readableText } from '@synod/service-kit';
-import { type Listing, PAGE_ROWS, type ResultOf } from '../api';
-import { bytesOf, shownKey, shownValue } from '../byte-text';
+import { type Listing, PAGE_ROWS, type RequestOf, type ResultOf, type StoreRow } from '../api';
+import { bytesOf, draftOf, shownKey, shownValue, valueOfDraft } from '../byte-text';
 import type { Observer } from '../cluster/observer';
+import { indentedJson } from '../json-text';
 import { askEachNode } from './each-node';
 
 const STORAGE = serviceDefinition('synod.storage.v1.Storage');
@@ -17,15 +18,10 @@ const HOT_KEYS_MAX = 10;
 
 export async function listRows(synod: Client, { prefix, from }: Listing): Promise<ResultOf<'rows'>> {
   const range = { prefix: bytesOf(prefix), ...(from !== '' && { after: bytesOf(from) }) };
-  const { rows, more } = await synod.store.firstPage(rangeOf(range), { limit: PAGE_ROWS });
+  const { rows, more, readTs } = await synod.store.firstPage(rangeOf(range), { limit: PAGE_ROWS });
   const last = rows.at(-1);
   return {
-    rows: rows.map(({ key, value, version }) => ({
-      key: shownKey(key),
-      value: shownValue(value, SHOWN_BYTES.listed),
-      shard: synod.store.routing.shardOf(key),
-      writtenMs: Number(version >> LOGICAL_BITS),
-    })),
+    rows: rows.map((row) => shownRow(synod, row, readTs, SHOWN_BYTES.listed)),
     next: more && last !== undefined ? readableText(last.key) : undefined,
   };
 }
@@ -33,8 +29,40 @@ export async function listRows(synod: Client, { prefix, from }: Listing): Promis
 /** Reads one value. Uses a scan instead of a get, so that the console's page refreshes do not make the key show up as a hot key. */
 export async function readRow(synod: Client, text: string): Promise<ResultOf<'row'>> {
   const key = bytesOf(text);
-  const [row] = (await synod.store.firstPage(rangeOf({ start: key, end: successor(key) }), { limit: 1 })).rows;
-  return row === undefined ? {} : { value: shownValue(row.value, SHOWN_BYTES.chosen) };
+  const { rows, readTs } = await synod.store.firstPage(rangeOf({ start: key, end: successor(key) }), { limit: 1 });
+  const [row] = rows;
+  if (row === undefined) return {};
+  const shown = shownRow(synod, row, readTs, SHOWN_BYTES.chosen);
+  const whole = !shown.value.cut && { json: indentedJson(row.value), draft: draftOf(row.value) };
+  return { row: { ...shown, version: String(row.version), ...whole } };
+}
+
+export function saveRow(synod: Client, request: RequestOf<'saveRow'>): Promise<ResultOf<'saveRow'>> {
+  const [key, value] = [bytesOf(request.key), valueOfDraft(request)];
+  return synod.transaction(async (tx) => {
+    const entry = await tx.getEntry(key);
+    if (entry?.version !== BigInt(request.version)) return { done: false };
+    tx.put(key, value, { expiresAt: entry.expiresAt });
+    return { done: true };
+  });
+}
+
+export async function deleteRow(synod: Client, request: RequestOf<'deleteRow'>): Promise<ResultOf<'deleteRow'>> {
+  const [key, version] = [bytesOf(request.key), BigInt(request.version)];
+  // oxlint-disable-next-line no-thenable
+  const { succeeded } = await synod.execute({ conditions: [{ key, version }], then: [{ delete: key }] });
+  return { done: succeeded };
+}
+
+function shownRow(synod: Client, { key, value, version, deadline }: Row, now: bigint, bytesMax: number): StoreRow {
+  const msOf = (ts: bigint): number => Number(ts >> LOGICAL_BITS);
+  return {
+    key: shownKey(key),
+    value: shownValue(value, bytesMax),
+    shard: synod.store.routing.shardOf(key),
+    writtenMs: msOf(version),
+    expiry: deadline === undefined ? undefined : { atMs: msOf(deadline), leftMs: Math.max(0, msOf(deadline - now)) },
+  };
 }
 
 export async function readActivity(observer: Observer): Promise<ResultOf<'activity'>> {
