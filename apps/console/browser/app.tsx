@@ -5,6 +5,7 @@ import { Coordination } from './pages/coordination';
 import { Jobs } from './pages/jobs';
 import { Nodes } from './pages/nodes';
 import { Overview } from './pages/overview';
+import { Queues } from './pages/queues';
 import { SignIn } from './pages/sign-in';
 import { Store } from './pages/store';
 import { Notice } from './parts/panel';
@@ -19,6 +20,7 @@ const VIEWS: Readonly<Record<PageName, FunctionComponent<PageProps>>> = {
   overview: Overview,
   coordination: Coordination,
   store: Store,
+  queues: Queues,
   jobs: Jobs,
   nodes: Nodes,
 };
@@ -122,7 +124,7 @@ function Guarded({ news, children }: { news: unknown; children: preact.Component
   return error ? <Notice failure={{ kind: 'internal', message: String(error) }} /> : <>{children}</>;
 }
 
-/** Handles keyboard shortcuts: `1` to `5` open a page, and `/` focuses the search field. */
+/** Handles keyboard shortcuts: `1` to `6` open a page, and `/` focuses the search field. */
 function followShortcut(event: KeyboardEvent): void {
   const isTyping = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement;
   if (isTyping || event.altKey || event.ctrlKey || event.metaKey) return;

@@ -46,10 +46,12 @@ whereInstalled('chromium', 'the console', () => {
     it(
       'fits every width, theme and language',
       async () => {
+        await cluster.populateQueues('mail');
         const views = {
           overview: 'overview',
           coordination: 'coordination?key=config/colour',
           store: `store?key=${encodeURIComponent(ODD_KEY.text)}`,
+          queues: 'queues?queue=mail&state=dead',
           jobs: 'jobs',
           job: `jobs?job=${job}`,
           nodes: 'nodes',

@@ -176,6 +176,23 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     expect(await kv.get('seats/8')).toBeUndefined();
   });
 
+  it('shows queues and schedules, and retries and deletes dead letters', async () => {
+    const { queues } = cluster.client;
+    const name = 'mail\n<b>&';
+    await cluster.populateQueues(name);
+    await visitor.open('queues');
+    await visitor.sees('.schedules tr', /nightly.*0 3 1 1 \*.*Asia\/Shanghai/);
+    await visitor.page.locator('.queue-list .dead', { hasText: '3' }).click();
+    await visitor.sees('.messages .subject', 'mail\\x0a<b>&');
+    await visitor.sees('.messages .record', /1 attempt.*"to": "ada".*no mailbox <img src=x>/s);
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    await visitor.page.locator('.record', { hasText: 'ada' }).getByRole('button', { name: 'Retry' }).click();
+    await visitor.sees('.queue-list .dead', '2');
+    for (const label of ['Delete all', 'Yes, delete all dead letters']) await visitor.button(label).click();
+    await visitor.sees('.messages', 'No message is in this state.');
+    expect(await queues.peek(name)).toMatchObject([{ state: 'waiting', data: { to: 'ada' } }, { state: 'delayed' }]);
+  });
+
   it("shows a job's tasks, its logs, and a failed record with the source line", async () => {
     const id = await cluster.submit('orders/');
     await visitor.open('jobs');
@@ -222,6 +239,9 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
       nodeLog: { node },
       rates: { rangeMs: 60_000 },
       watches: {},
+      queues: {},
+      messages: { queue: 'mail', state: 'dead' },
+      deadLetters: { queue: 'mail', action: 'purge' },
     };
     for (const [name, request] of Object.entries(forbidden))
       expect([name, await answerTo(name, request)]).toMatchObject([name, { failure: { kind: 'permission-denied' } }]);

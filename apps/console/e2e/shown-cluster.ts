@@ -148,6 +148,19 @@ export class ShownCluster {
     return { holder: holder.toString(16), waiter: waiter.toString(16) };
   }
 
+  /** Fills a queue with three dead letters and a delayed message, and creates a schedule. */
+  async populateQueues(name: string): Promise<void> {
+    const { queues } = this.client;
+    for (const to of ['ada', 'bob', 'cy']) await queues.enqueue(name, { to });
+    await queues.enqueue(name, { to: 'dan' }, { delayMs: 3_600_000 });
+    await queues.schedule('nightly', { cron: '0 3 1 1 *', timeZone: 'Asia/Shanghai', queue: 'reports' });
+    const worker = queues.work(name, { attemptsMax: 1, onError: () => undefined }, () => {
+      throw new Error('no mailbox <img src=x>');
+    });
+    await eventually('three dead letters', async () => (await queues.counts(name)).dead === 3);
+    await worker.close();
+  }
+
   /** Submits the test job over a prefix of the store, and returns the job's id. */
   async submit(prefix: string): Promise<string> {
     const file = path.join(this.folder, 'orders.ts');

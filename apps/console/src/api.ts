@@ -22,6 +22,11 @@ export interface Calls {
   saveRow: [{ key: string; version: string } & Draft, { done: boolean }];
   deleteRow: [{ key: string; version: string }, { done: boolean }];
   activity: [object, { hotKeys: HotKey[]; inDoubt: InDoubt[]; inDoubtCount: number } & Partly];
+  queues: [object, QueueCounts[]];
+  schedules: [object, Schedule[]];
+  messages: [{ queue: string; state: MessageState }, Message[]];
+  /** Enqueues the dead letters of a queue again, or deletes them; with `id`, only that one. */
+  deadLetters: [{ queue: string; action: 'retry' | 'purge'; id?: string | undefined }, { count: number }];
   jobs: [{ filter: JobFilter; skip: number }, { count: number; jobs: Job[] }];
   job: [{ id: string }, JobDetails];
   jobLogs: [{ id: string }, { logs: { attempt: string; node: string; text: string }[]; cut: boolean }];
@@ -215,6 +220,34 @@ export interface Draft {
   text: string;
   /** Whether `\xNN` stands for one byte. Otherwise the text is the value. */
   escaped: boolean;
+}
+
+export const MESSAGE_STATES = ['waiting', 'delayed', 'running', 'dead'] as const;
+export type MessageState = (typeof MESSAGE_STATES)[number];
+
+export interface QueueCounts extends Record<MessageState, number> {
+  name: string;
+  /** Whether the numbers are lower bounds. */
+  capped: boolean;
+  lagMs: number;
+}
+
+export interface Schedule {
+  name: string;
+  cron: string;
+  timeZone: string;
+  queue: string;
+  nextAtMs?: number | undefined;
+}
+
+export interface Message {
+  id: string;
+  group?: string | undefined;
+  data: Shown;
+  attempts: number;
+  enqueuedAtMs: number;
+  dueAtMs: number;
+  error?: string | undefined;
 }
 
 export interface HotKey {

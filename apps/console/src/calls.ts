@@ -1,7 +1,7 @@
 import { channelTls, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog, SynodError, systemClock } from '@synod/runtime';
 import * as z from 'zod';
-import { type CallName, JOB_FILTERS, NODE_ACTIONS, type RequestOf, type ResultOf } from './api';
+import { type CallName, JOB_FILTERS, MESSAGE_STATES, NODE_ACTIONS, type RequestOf, type ResultOf } from './api';
 import { HOUR_MS, SLOT_MS } from './cluster/history';
 import { Observer } from './cluster/observer';
 import type { Target } from './connection';
@@ -10,6 +10,7 @@ import type { LocalCluster } from './local-cluster';
 import { Sessions } from './sessions';
 import { keyHistory, listKeys, listLeases, listLocks, listWatches } from './views/coordination';
 import { listJobs, readJob, readJobLogs } from './views/jobs';
+import { handleDeadLetters, listMessages, listQueues, listSchedules } from './views/queues';
 import { deleteRow, listRows, readActivity, readRow, saveRow } from './views/store';
 
 const SWEEP_MS = 10_000;
@@ -40,6 +41,10 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   saveRow: versioned.extend({ text, escaped: z.boolean() }),
   deleteRow: versioned,
   activity: nothing,
+  queues: nothing,
+  schedules: nothing,
+  messages: z.object({ queue: text, state: z.enum(MESSAGE_STATES) }),
+  deadLetters: z.object({ queue: text, action: z.enum(['retry', 'purge']), id: text.min(1).optional() }),
   jobs: z.object({ filter: z.enum(JOB_FILTERS), skip: z.number().int().min(0) }),
   job: z.object({ id: text }),
   jobLogs: z.object({ id: text }),
@@ -109,6 +114,7 @@ export class Calls {
   private createHandlers(): Handlers {
     const client = (token: string) => this.observer(token).connection.client();
     const etcd = async (token: string) => (await client(token)).etcd;
+    const queues = async (token: string) => (await client(token)).queues;
     const jobs = async (token: string) => (await client(token)).masters;
     return {
       hello: () => ({ token: this.sessions.ownToken }),
@@ -141,6 +147,10 @@ export class Calls {
       saveRow: async (request, token) => saveRow(await client(token), request),
       deleteRow: async (request, token) => deleteRow(await client(token), request),
       activity: (_, token) => readActivity(this.observer(token)),
+      queues: async (_, token) => listQueues(await queues(token)),
+      schedules: async (_, token) => listSchedules(await queues(token)),
+      messages: async (request, token) => listMessages(await queues(token), request),
+      deadLetters: async (request, token) => handleDeadLetters(await queues(token), request),
       jobs: async (request, token) => listJobs(await jobs(token), request),
       job: async ({ id }, token) => readJob(await jobs(token), id),
       jobLogs: async ({ id }, token) => readJobLogs(await jobs(token), id),

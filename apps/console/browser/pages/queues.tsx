@@ -1,0 +1,191 @@
+import { useState } from 'preact/hooks';
+import {
+  type Failure,
+  type Message,
+  MESSAGE_STATES,
+  type MessageState,
+  PAGE_ROWS,
+  type QueueCounts,
+  type RequestOf,
+} from '../../src/api';
+import { type PageProps, useWords } from '../context';
+import { durationText, numberText, timeText } from '../format';
+import { Choices } from '../parts/browse';
+import { Confirmed } from '../parts/confirmed';
+import { Loaded, Notice, Panel } from '../parts/panel';
+import { type Column, Table, Value } from '../parts/table';
+import { linkTo, type Place } from '../place';
+import { call, useLive } from '../server';
+
+const EVERY_MS = 2_000;
+
+export function Queues({ query }: PageProps) {
+  const words = useWords().queues;
+  const [writes, setWrites] = useState(0);
+  const { queue } = query;
+  const countOf = (state: MessageState): Column<QueueCounts> => [
+    words.states[state],
+    ({ name, capped, [state]: count }) =>
+      count === 0 && !capped ? (
+        <span class="faint">0</span>
+      ) : (
+        <a class={`line ${state}`} href={linkTo('queues', { queue: name, state })}>
+          {capped && '≥\u00a0'}
+          {numberText(count)}
+        </a>
+      ),
+    state === 'waiting' || state === 'dead' ? 'number' : 'number wide',
+  ];
+  return (
+    <div class="grid halves">
+      <div>
+        <Panel name="queue-list" title={words.list}>
+          <Loaded live={useLive('queues', {}, { everyMs: EVERY_MS, version: writes })}>
+            {(queues) => (
+              <Table
+                rows={queues}
+                nameOf={({ name }) => name}
+                chosen={queue}
+                empty={words.none}
+                columns={[
+                  [words.queue, ({ name }) => <QueueLink name={name} />, 'fill'],
+                  ...MESSAGE_STATES.map(countOf),
+                  [words.lag, ({ lagMs }) => (lagMs > 0 ? durationText(lagMs) : '–'), 'number wide'],
+                ]}
+              />
+            )}
+          </Loaded>
+        </Panel>
+        <Schedules />
+      </div>
+      <div>
+        {queue !== undefined && (
+          <Messages key={queue} {...{ queue, query, writes }} written={() => setWrites((old) => old + 1)} />
+        )}
+      </div>
+    </div>
+  );
+}
+
+function QueueLink({ name }: { name: string }) {
+  return (
+    <a class="line" href={linkTo('queues', { queue: name })}>
+      <code>{name}</code>
+    </a>
+  );
+}
+
+function Schedules() {
+  const words = useWords().queues;
+  return (
+    <Panel name="schedules" title={words.schedules}>
+      <Loaded live={useLive('schedules', {}, { everyMs: EVERY_MS })}>
+        {(schedules) => (
+          <Table
+            rows={schedules}
+            nameOf={({ name }) => name}
+            empty={words.noSchedules}
+            columns={[
+              [words.name, ({ name }) => <code class="line">{name}</code>, 'half'],
+              [
+                words.times,
+                ({ cron, timeZone }) => (
+                  <>
+                    <code class="line">{cron}</code>
+                    <span class="faint">{timeZone}</span>
+                  </>
+                ),
+                'wide',
+              ],
+              [words.queue, ({ queue }) => <QueueLink name={queue} />, 'half'],
+              [words.next, ({ nextAtMs }) => (nextAtMs === undefined ? '–' : timeText(nextAtMs)), 'number'],
+            ]}
+          />
+        )}
+      </Loaded>
+    </Panel>
+  );
+}
+
+interface MessagesProps {
+  readonly queue: string;
+  readonly query: Place['query'];
+  /** Number whose change reads the messages again at once. */
+  readonly writes: number;
+  readonly written: () => void;
+}
+
+function Messages({ queue, query, writes, written }: MessagesProps) {
+  const all = useWords();
+  const words = all.queues;
+  const state = MESSAGE_STATES.find((each) => each === query['state']) ?? 'waiting';
+  const [failure, setFailure] = useState<Failure>();
+  const act = async (action: RequestOf<'deadLetters'>['action'], id?: string): Promise<void> => {
+    const answer = await call('deadLetters', { queue, action, id });
+    setFailure('failure' in answer ? answer.failure : undefined);
+    written();
+  };
+  return (
+    <Panel name="messages" title={words.messages} chosen={queue} aside={<a href={linkTo('queues')}>{all.close}</a>}>
+      <code class="subject">{queue}</code>
+      <Choices page="queues" query={query} name="state" choices={words.states} />
+      {failure && (
+        <Notice failure={failure} sentence={failure.kind === 'unavailable' ? words.interrupted : undefined} />
+      )}
+      <Loaded live={useLive('messages', { queue, state }, { everyMs: EVERY_MS, version: writes })}>
+        {(messages) => (
+          <>
+            {messages.length === 0 && <p class="empty">{words.noMessages}</p>}
+            {messages.length === PAGE_ROWS && <p class="hint">{words.firstOnly(PAGE_ROWS)}</p>}
+            {state === 'dead' && messages.length > 1 && (
+              <p class="buttons">
+                <Confirmed label={words.retryAll} confirmation={words.reallyRetryAll} action={() => act('retry')} />
+                <Confirmed label={words.deleteAll} confirmation={words.reallyDeleteAll} action={() => act('purge')} />
+              </p>
+            )}
+            {messages.map((message) => (
+              <div key={`${message.id} ${message.enqueuedAtMs}`} class="record">
+                <Details message={message} state={state} />
+                {state === 'dead' && (
+                  <p class="buttons">
+                    <button onClick={() => void act('retry', message.id)}>{words.retry}</button>
+                    <Confirmed
+                      label={words.delete}
+                      confirmation={words.reallyDelete}
+                      action={() => act('purge', message.id)}
+                    />
+                  </p>
+                )}
+              </div>
+            ))}
+          </>
+        )}
+      </Loaded>
+    </Panel>
+  );
+}
+
+function Details({ message, state }: { message: Message; state: MessageState }) {
+  const all = useWords();
+  const words = all.queues;
+  const { id, group, data, attempts, enqueuedAtMs, dueAtMs, error } = message;
+  const facts = [
+    words.enqueued(timeText(enqueuedAtMs)),
+    state === 'delayed' && words.due(timeText(dueAtMs)),
+    state === 'dead' && words.failed(timeText(dueAtMs)),
+    attempts > 0 && all.job.attempts(attempts),
+    group !== undefined && words.group(group),
+  ];
+  return (
+    <>
+      <code class="line">{id}</code>
+      <p class="hint">{facts.filter(Boolean).join(' · ')}</p>
+      <Value of={data} />
+      {error !== undefined && (
+        <pre class="error" tabIndex={0}>
+          {error}
+        </pre>
+      )}
+    </>
+  );
+}
