@@ -438,7 +438,7 @@ describe('a thin client', () => {
     expect(await cluster.time.until(thin.get(Permit.OPEN, name, key))).toBeUndefined();
     thin.put(Permit.OPEN, name, key, Buffer.from('v'));
     thin.put(Permit.OPEN, name, Buffer.from(secondKey), Buffer.from('w'));
-    expect(String(await cluster.time.until(thin.get(Permit.OPEN, name, key)))).toBe('v');
+    expect(String((await cluster.time.until(thin.get(Permit.OPEN, name, key)))?.value)).toBe('v');
     const commit = await cluster.time.until(thin.commit(Permit.OPEN, name));
     expect(commit.txn?.anchor).toBe(first);
     expect(await cluster.time.until(thin.commit(Permit.OPEN, name))).toEqual(commit);

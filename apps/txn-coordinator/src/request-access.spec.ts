@@ -50,7 +50,7 @@ it('a thin transaction does not exist for another user', async () => {
   expect(() => thin.put(bob, name, key, value)).toThrow('is not open here');
   expect(() => thin.commit(bob, name)).toThrow('is not open here');
   thin.rollback(bob, name);
-  expect(await until(thin.get(ada, name, key))).toEqual(value);
+  expect(await until(thin.get(ada, name, key))).toMatchObject({ value });
 });
 
 it('a thin commit needs the rights of the present', async () => {
