@@ -2,17 +2,21 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, syml
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
+  BrowserTab,
   eventually,
   finished,
   freePortBase,
   freePorts,
   IN_CAMPAIGN,
+  installedChromium,
   LoggedProcess,
   type RunOptions,
+  whereInstalled,
   WORKSPACE,
 } from '@synod/harness';
-import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
+import { DEFAULT_SHAPE, fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
 import { OtlpReceiver, pathsBelow } from '@synod/tracing/testing';
+import { type Browser, chromium } from 'playwright-core';
 import { frozen } from '../surface/frozen';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
@@ -393,7 +397,11 @@ describe('the examples', () => {
   const started: LoggedProcess[] = [];
   beforeAll(async () => {
     cpSync(source, path.join(folder, 'examples'), { recursive: true });
-    await typeCheck('examples/http-api/server.ts', 'examples/scheduled-task/task.ts');
+    const shop = readdirSync(path.join(source, 'ticket-shop'))
+      .filter((name) => name.endsWith('.ts'))
+      .map((name) => `examples/ticket-shop/${name}`);
+    await typeCheck(...shop, 'examples/scheduled-task/task.ts');
+    await run(path.join(folder, 'node_modules/.bin/esbuild'), [...shop, '--outdir=examples/ticket-shop']);
   });
   afterAll(() => Promise.all(started.map((each) => each.end('SIGTERM'))));
 
@@ -408,15 +416,81 @@ describe('the examples', () => {
     return each;
   }
 
-  it('http-api moves money between two accounts', async () => {
-    const [port = 0] = await freePorts(1);
-    await (await start('examples/http-api/server.ts', { PORT: String(port) })).logged('listening');
-    const url = `http://127.0.0.1:${port}`;
-    const transfer = (amount: number): Promise<Response> =>
-      fetch(`${url}/transfer`, { method: 'POST', body: JSON.stringify({ from: 'ada', to: 'bea', amount }) });
-    expect(await (await transfer(30)).json()).toEqual({ done: true });
-    expect((await transfer(1_000)).status).toBe(400);
-    expect(await (await fetch(`${url}/accounts/bea`)).json()).toEqual({ account: 'bea', balance: 130 });
+  it('ticket-shop passes its own tests', async () => {
+    const output = await run(process.execPath, ['--test', '--test-reporter=tap', 'examples/ticket-shop/shop.test.js']);
+    expect(output).toMatch(/^# pass 7\n# fail 0$/m);
+  });
+
+  whereInstalled('chromium', 'ticket-shop in a browser', () => {
+    let replicated: LoggedProcess;
+    let server: LoggedProcess;
+    let browser: Browser;
+
+    afterAll(async () => {
+      await Promise.all([browser?.close(), server?.end('SIGTERM')]);
+      await replicated?.end('SIGTERM');
+    });
+
+    it('sells 100 seats to 100 buyers while a storage node is killed, and its page shows that', async () => {
+      const portBase = await freePortBase((base) =>
+        planCluster(DEFAULT_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
+      );
+      const shape = ['--consensus', '1', '--coordinators', '1', '--masters', '1', '--workers', '1'];
+      replicated = new LoggedProcess('synod up', {
+        program: path.join(folder, 'node_modules/synod/bin/synod.cjs'),
+        flags: ['up', '--json', '--data', 'shop-data', '--port-base', String(portBase), ...shape],
+        env: { SYNOD_PARENT_PID: String(process.pid) },
+        folder,
+      });
+      const ready = JSON.parse(await replicated.logged('"ready":true')) as {
+        consensus: string[];
+        processes: { id: string; pid: number }[];
+      };
+      const env = { SYNOD_ENDPOINTS: ready.consensus.join() };
+      const [port = 0] = await freePorts(1);
+      const url = `http://127.0.0.1:${port}/`;
+      server = await start('examples/ticket-shop/server.ts', { ...env, PORT: String(port) });
+      await server.logged('listening');
+      browser = await chromium.launch(installedChromium());
+      const tab = new BrowserTab(await browser.newPage(), url);
+      await tab.page.goto(url);
+      await tab.page.getByText('100 free, 0 held, 0 sold').waitFor();
+
+      const status = await run(path.join(folder, 'node_modules/.bin/synod'), ['status'], { env });
+      const leader = /(storage-shard-\d).*leads [1-9]/.exec(status)?.[1];
+      const { pid } = ready.processes.find(({ id }) => id === leader) as { pid: number };
+      // No request is repeated, so each must succeed.
+      const post = async (route: string, customer = '', body = {}) => {
+        const headers = { authorization: `Bearer ${customer}` };
+        const response = await fetch(url + route, { method: 'POST', headers, body: JSON.stringify(body) });
+        const answer = (await response.json()) as { customer: string };
+        expect({ route, status: response.status, answer }).toMatchObject({ status: 200 });
+        return answer;
+      };
+      let held = 0;
+      const buy = async (seat: number): Promise<void> => {
+        const { customer } = await post('customers', '', { email: `buyer${seat}@example.org` });
+        await post(`seats/${seat}/hold`, customer);
+        if (++held === 30) process.kill(pid, 'SIGKILL');
+        await post(`seats/${seat}/buy`, customer);
+      };
+      const buyInBrowser = async (): Promise<void> => {
+        await tab.page.getByLabel('E-mail').fill('buyer100@example.org');
+        await tab.button('Register').click();
+        await tab.page.getByText('Choose a seat.').waitFor();
+        for (const name of ['Seat 100, free', 'Buy seat 100']) await tab.button(name).click();
+        await tab.page.locator('#orders li', { hasText: 'Seat 100' }).waitFor();
+      };
+      await Promise.all([buyInBrowser(), ...Array.from({ length: 99 }, (_, index) => buy(index + 1))]);
+
+      await tab.page.getByText('0 free, 0 held, 100 sold').waitFor();
+      expect(await tab.page.locator('#seats .sold').count()).toBe(100);
+      expect([tab.complaints, await tab.inaccessible()]).toEqual([[], []]);
+      for (let seat = 1; seat <= 100; seat++)
+        await server.logged(`mail to buyer${seat}@example.org: Seat ${seat} is yours.`);
+      expect(await server.end('SIGTERM')).toBe(0);
+      expect(await run(path.join(folder, 'node_modules/.bin/synod'), ['kv', 'get', 'mails/sent'], { env })).toBe('100');
+    });
   });
 
   it('scheduled-task runs in one process, and moves to another one', async () => {
