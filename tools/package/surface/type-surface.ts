@@ -157,6 +157,17 @@ export class TypeSurface {
     return this.isOwn(symbol) ? undefined : symbol.name;
   }
 
+  /** Returns the element type of an interface that extends a list, such as `Entries<T>`. */
+  private inheritedElementsOf(type: ts.Type): ts.Type[] {
+    const declared = (type as Partial<ts.TypeReference>).target ?? type;
+    if (!declared.isClassOrInterface()) return [];
+    return this.checker.getBaseTypes(declared).flatMap((base) => {
+      const element = this.elementOf(base);
+      const index = declared.typeParameters?.indexOf(element as ts.TypeParameter) ?? -1;
+      return (index < 0 ? element : this.checker.getTypeArguments(type as ts.TypeReference)[index]) ?? [];
+    });
+  }
+
   private elementOf(type: ts.Type): ts.Type | undefined {
     const isList = /^(Readonly)?Array$|^(Async)?(Iterable(Iterator)?|Generator)$/.test(type.getSymbol()?.name ?? '');
     return isList ? this.checker.getTypeArguments(type as ts.TypeReference)[0] : undefined;
@@ -169,6 +180,7 @@ export class TypeSurface {
     const parameters = (signature: ts.Signature, prefix: string): [string, ts.Type][] =>
       signature.parameters.map((each, index) => [`${prefix}(${index})`, checker.getTypeOfSymbol(each)]);
     return [
+      ...this.inheritedElementsOf(type).map((each): [string, ts.Type] => ['[]', each]),
       ...type
         .getProperties()
         .filter((member) => this.isOwn(member) && isVisible(member))
