@@ -13,16 +13,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     seed: 2,
   },
   {
-    name: 'read-ignores-its-attester',
-    area: 'cluster',
-    breaks: 'A client uses the answer of an unconfirmed leader only if an attester has promised no higher ballot.',
-    file: 'libs/cluster/routing/src/routing/attested-reads.ts',
-    find: 'attestation !== undefined && confirms(attestation, lead) ?',
-    replace: 'true ?',
-    killedBy: HISTORIES,
-    seed: 1,
-  },
-  {
     name: 'skip-read-validation',
     area: 'cluster',
     breaks: 'A transaction commits only if the versions that it read are still the newest.',

@@ -8,11 +8,13 @@ import {
   type RegisterInput,
   type RegisterOutput,
 } from '@synod/simulation';
-import { type ClientHost, inBurst, recordFailure, type Workload, type WorkloadContext } from './workload';
+import { type ClientHost, endOfFailure, inBurst, recordFailure, type Workload, type WorkloadContext } from './workload';
 
 const KEYS = ['kv/a', 'kv/b', 'kv/c'];
 const OPERATIONS_PER_GENERATION = 90;
 const TIMEOUT_US = 25_000_000;
+/** Keys that half of the reads fetch too. Reads of several nodes are confirmed by attesters, and gets travel together from eight on. */
+const COMPANIONS = Array.from({ length: 7 }, (_, index) => Buffer.from(`companion/${index}`));
 
 /** Result of an operation: the value read and the operation's timestamp. */
 interface Answer {
@@ -63,9 +65,10 @@ export class KeyValueRegisters implements Workload {
       // Deletions use transactions, which can always find out their outcome. The checker cannot place a deletion of unknown outcome.
       const direct = input.f !== 'delete' && random.below(3) > 0;
       const otherKey = this.transactions === 'two-keys' ? `anchor/${number}` : undefined;
+      const companions = input.f === 'read' && number % 2 === 0 ? COMPANIONS : [];
       const { value, ts } = await (direct
-        ? this.directly(client, input, callWithin(clock, TIMEOUT_US))
-        : inTransaction(client, input, otherKey));
+        ? this.directly(client, input, companions, callWithin(clock, TIMEOUT_US))
+        : inTransaction(client, input, companions, otherKey));
       pending.ok(value === undefined ? {} : { value: value.toString() }, ts);
       if (ts > this.finishedTs) this.finishedTs = ts;
       this.context.tally.acknowledged++;
@@ -74,7 +77,12 @@ export class KeyValueRegisters implements Workload {
     }
   }
 
-  private async directly({ store: { direct } }: Client, input: RegisterInput, call: Call): Promise<Answer> {
+  private async directly(
+    { store: { direct } }: Client,
+    input: RegisterInput,
+    companions: readonly Buffer[],
+    call: Call,
+  ): Promise<Answer> {
     const key = Buffer.from(input.key);
     if (input.f === 'write') {
       const { ts } = await direct.mutate({ kind: 'put', key, value: Buffer.from(input.value) }, call);
@@ -82,14 +90,20 @@ export class KeyValueRegisters implements Workload {
     }
     // A get has no timestamp of its own. It must be valid at the earliest one that follows both its value and all finished operations.
     const { finishedTs } = this;
+    for (const companion of companions) direct.get(companion, call).catch(endOfFailure);
     const { value, version } = await direct.get(key, call);
     return { value, ts: version > finishedTs ? version : finishedTs };
   }
 }
 
-function inTransaction(client: Client, input: RegisterInput, otherKey: string | undefined): Promise<Answer> {
+function inTransaction(
+  client: Client,
+  input: RegisterInput,
+  companions: readonly Buffer[],
+  otherKey: string | undefined,
+): Promise<Answer> {
   return client.store.transactions.run(async (transaction) => {
-    if (input.f === 'read') return transaction.get(input.key);
+    if (input.f === 'read') return (await transaction.getMany([input.key, ...companions]))[0];
     if (otherKey !== undefined) transaction.put(otherKey, '');
     if (input.f === 'write') transaction.put(input.key, input.value);
     else transaction.delete(input.key);
