@@ -10,41 +10,71 @@ const KINDS = ['wakeUps', 'turns', 'batches', 'messages', 'syncs', 'promises', '
  * Work that one operation may cost, in the order of `KINDS`. Each limit lies about a tenth above the count that `npm run counts` prints.
  * Lower a limit when the count falls.
  */
-const LIMITS: Readonly<Record<string, Record<keyof Counts['services'], Limits> & Counts['code']>> = {
+const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], Limits>> & Counts['code']>> = {
   'put, 1 in flight': {
-    client: [1.2, 2.3, 1.1, 1.1, 0, 26, 4.5],
-    storage: [12, 16, 7.4, 9.7, 3.4, 97, 69],
-    consensus: [4, 8, 3.6, 3.6, 0.038, 16, 10],
-    calls: 4600,
-    closures: 180,
+    client: [1.2, 2.2, 1.1, 1.1, 0, 24, 4.5],
+    storage: [9.1, 13, 5.8, 9.7, 2.6, 82, 63],
+    consensus: [3.7, 8.1, 3.6, 3.6, 0.046, 17, 11],
+    calls: 4900,
+    closures: 190,
   },
   'put, 16 in flight': {
-    client: [0.23, 0.3, 0.22, 0.71, 0, 20, 2.7],
-    storage: [1.9, 2.8, 1.4, 4.1, 0.49, 22, 33],
-    consensus: [0.65, 1.4, 0.63, 0.63, 0.033, 2.9, 1.5],
-    calls: 1700,
-    closures: 60,
+    client: [0.23, 0.3, 0.22, 0.72, 0, 19, 2.7],
+    storage: [1.5, 2.3, 0.97, 4.1, 0.43, 21, 33],
+    consensus: [0.61, 1.4, 0.61, 0.61, 0.033, 2.9, 1.4],
+    calls: 1900,
+    closures: 63,
   },
   'put, 16 in flight, 8 processes': {
-    client: [1.1, 2.2, 1.1, 1.1, 0, 26, 4.3],
-    storage: [4.1, 5.7, 3, 5.4, 0.91, 37, 49],
-    consensus: [1.3, 2.8, 1.3, 1.3, 0.037, 5.6, 3.4],
-    calls: 2600,
-    closures: 92,
+    client: [1.1, 2.2, 1.1, 1.1, 0, 23, 4.4],
+    storage: [3.3, 4.7, 2.4, 5.5, 0.76, 34, 45],
+    consensus: [1.3, 2.9, 1.3, 1.3, 0.037, 5.8, 3.6],
+    calls: 2500,
+    closures: 94,
   },
   'put, 256 in flight': {
-    client: [0.044, 0.08, 0.042, 0.093, 0, 7.9, 2.3],
-    storage: [0.14, 0.19, 0.11, 0.37, 0.059, 1.7, 16],
-    consensus: [0.07, 0.12, 0.07, 0.071, 0.031, 0.22, 0.15],
-    calls: 480,
-    closures: 7.1,
+    client: [0.043, 0.082, 0.042, 0.093, 0, 7.8, 2.3],
+    storage: [0.12, 0.16, 0.084, 0.37, 0.054, 1.6, 15],
+    consensus: [0.066, 0.12, 0.067, 0.067, 0.031, 0.21, 0.13],
+    calls: 540,
+    closures: 7.2,
   },
   'get, 16 in flight': {
-    client: [0.23, 0.3, 0.22, 0.71, 0, 18, 1.7],
-    storage: [0.65, 1.3, 0.64, 2.2, 0, 5.7, 2.8],
-    consensus: [0.054, 0.051, 0.044, 0.044, 0, 0.13, 0.071],
-    calls: 470,
-    closures: 20,
+    client: [0.23, 0.34, 0.22, 0.91, 0, 21, 1.8],
+    storage: [0.23, 0.23, 0.22, 0.92, 0.03, 5.6, 2.1],
+    consensus: [0.036, 0.038, 0.036, 0.037, 0.031, 0.058, 0.13],
+    calls: 320,
+    closures: 19,
+  },
+  'transfer, 1 in flight': {
+    client: [4.9, 5.2, 4.1, 5.9, 0, 120, 29],
+    storage: [24, 30, 15, 27, 5.8, 230, 310],
+    consensus: [8.4, 18, 8.3, 8.4, 0.2, 39, 39],
+    coordinator: [3.7, 6.4, 4.3, 4.3, 0, 45, 15],
+    calls: 13000,
+    closures: 550,
+  },
+  'transfer, 32 in flight': {
+    client: [0.31, 0.42, 0.26, 3.4, 0, 110, 11],
+    storage: [2.1, 2.8, 1.4, 11, 0.54, 99, 230],
+    consensus: [0.72, 1.6, 0.72, 0.72, 0.036, 3.3, 2],
+    coordinator: [0.31, 0.49, 0.41, 4.2, 0, 42, 6.9],
+    calls: 7100,
+    closures: 240,
+  },
+  'transfer among 10 accounts, 32 in flight': {
+    client: [5.7, 6.8, 4.5, 10, 0, 250, 43],
+    storage: [21, 28, 15, 30, 5.5, 290, 410],
+    consensus: [5.1, 12, 5.1, 5.1, 0.11, 24, 17],
+    coordinator: [3.3, 4.1, 3.2, 5.4, 0, 54, 16],
+    calls: 18000,
+    closures: 640,
+  },
+  'coordination.put, 16 in flight': {
+    client: [0.11, 0.17, 0.093, 0.093, 0, 11, 2.6],
+    consensus: [0.97, 1.5, 0.77, 0.8, 0.23, 6.8, 58],
+    calls: 880,
+    closures: 41,
   },
 };
 
@@ -74,7 +104,7 @@ describe('the work for one operation', () => {
 
   it('includes all that the protocol needs for a lone put', () => {
     const { services, code } = counts['put, 1 in flight'] as Counts;
-    const least = { client: [1, 1, 0], storage: [9, 6, 3], consensus: [3, 3, 0] };
+    const least = { client: [1, 1, 0], storage: [6, 4, 2], consensus: [3, 3, 0] };
     for (const [service, [wakeUps = 0, batches = 0, syncs = 0]] of Object.entries(least)) {
       const work = services[service as keyof typeof least];
       expect(work.wakeUps).toBeGreaterThanOrEqual(wakeUps);

@@ -27,13 +27,26 @@ interface Load {
   readonly periodUs: number;
 }
 
-const SERVICES = ['client', 'storage', 'consensus'] as const;
+const SERVICES = ['client', 'storage', 'consensus', 'coordinator'] as const;
 const CLIENTS = 8;
 const KEYS = 100_000;
 const FILES_SHOWN = 30;
 const VALUE = 'x'.repeat(100);
 const put: Load['operation'] = ({ client }, key) => client.kv.put(key, VALUE);
 const get: Load['operation'] = ({ client }, key) => client.kv.get(key);
+const coordinationPut: Load['operation'] = ({ client }, key) => client.coordination.put(key, VALUE);
+
+/** Returns a transfer between two of `accounts` accounts. */
+function transferAmong(accounts: number): Load['operation'] {
+  return ({ client, random }) => {
+    const from = random.below(accounts);
+    const keys = [from, (from + 1 + random.below(accounts - 1)) % accounts].map((account) => `account/${account}`);
+    return client.transaction(async (tx) => {
+      const balances = await Promise.all(keys.map((key) => tx.get(key)));
+      keys.forEach((key, index) => tx.put(key, String(Number(balances[index] ?? 0) + (index === 0 ? -1 : 1))));
+    });
+  };
+}
 
 const LOADS: Readonly<Record<string, Load>> = {
   'put, 1 in flight': { operation: put, clients: 1, inflight: 1, periodUs: 1_000_000 },
@@ -41,19 +54,29 @@ const LOADS: Readonly<Record<string, Load>> = {
   'put, 16 in flight, 8 processes': { operation: put, clients: CLIENTS, inflight: 2, periodUs: 500_000 },
   'put, 256 in flight': { operation: put, clients: 1, inflight: 256, periodUs: 100_000 },
   'get, 16 in flight': { operation: get, clients: 1, inflight: 16, periodUs: 200_000 },
+  'transfer, 1 in flight': { operation: transferAmong(KEYS), clients: 1, inflight: 1, periodUs: 1_000_000 },
+  'transfer, 32 in flight': { operation: transferAmong(KEYS), clients: 1, inflight: 32, periodUs: 500_000 },
+  'transfer among 10 accounts, 32 in flight': {
+    operation: transferAmong(10),
+    clients: 1,
+    inflight: 32,
+    periodUs: 300_000,
+  },
+  'coordination.put, 16 in flight': { operation: coordinationPut, clients: 1, inflight: 16, periodUs: 200_000 },
 };
 
 /**
- * Prints, as JSON, the work for one put or get in a simulated default cluster. The counts include background work, and do not depend on
+ * Prints, as JSON, the work for one operation in a simulated default cluster. The counts include background work, and do not depend on
  * the machine. They leave out HTTP/2 and the metrics, which the simulator does not run.
+ * @param only pattern that selects loads by name
  */
-async function main(): Promise<void> {
+async function main(only: RegExp): Promise<void> {
   const code = new CodeCounts(__filename);
   const world = new CountingWorld({ seed: 1, shape: calmBut({ codec: true }), traceLines: 0 });
   world.countAllocations();
   const cluster = await startCluster(world);
   const counts: Record<string, Counts> = {};
-  for (const [name, load] of Object.entries(LOADS)) {
+  for (const [name, load] of Object.entries(LOADS).filter(([each]) => only.test(each))) {
     // The warm-up opens connections and sessions.
     await run(cluster, { ...load, periodUs: load.periodUs / 2 });
     world.reset();
@@ -65,7 +88,7 @@ async function main(): Promise<void> {
 }
 
 async function startCluster(world: CountingWorld): Promise<SimulatedCluster> {
-  const shape = { consensus: 3, storage: 3, coordinators: 0, clients: CLIENTS, shards: 16 };
+  const shape = { consensus: 3, storage: 3, coordinators: 1, clients: CLIENTS, shards: 16 };
   const cluster = new SimulatedCluster(world, { ...shape, sessionRetentionMs: 600_000, logLimits: DEFAULT_LOG_LIMITS });
   // Other simulations choose tiny tables.
   cluster.createStorage = async (options) => {
@@ -118,4 +141,4 @@ function countsOf(world: CountingWorld, byFile: ReadonlyMap<string, CodeWork>, o
   };
 }
 
-void main();
+void main(new RegExp(process.argv[2] ?? ''));
