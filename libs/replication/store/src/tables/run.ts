@@ -1,4 +1,4 @@
-import { ALL_KEYS, compareKey, countBelow, type Cursor, NONE, recordOffsets, type Span } from './record';
+import { ALL_KEYS, compareKey, countBelow, type Cursor, NONE, recordEnd, recordOffsets, type Span } from './record';
 import type { Blocks, Table } from './table';
 
 /** Largest amount that a cursor reads at a time. It begins with one block, and reads four times as much each time. */
@@ -33,7 +33,8 @@ export class Run {
 
   cursor(span: Span): Cursor {
     const clipped = this.clip(span);
-    return new RunCursor(this.chunks(clipped), clipped);
+    const chunks = this.chunks(clipped);
+    return clipped.reverse === true ? new BackwardCursor(chunks, clipped) : new ForwardCursor(chunks, clipped);
   }
 
   /** Returns the size of the records in a span, to the precision of a block. */
@@ -93,42 +94,70 @@ export function firstBlocks(table: Table, among: Blocks & { readonly bytesMax: n
   return take(count);
 }
 
-class RunCursor implements Cursor {
+/** Cursor that touches only the records up to its position. A list opens many cursors, and takes few records from each. */
+class ForwardCursor implements Cursor {
   bytes: Buffer = NO_BYTES;
   at = NONE;
-  /** Offsets of the records in `bytes`. */
-  private offsets: readonly number[] = [];
-  private position = 0;
-  /** Number of records in `bytes` that belong to the span and are not visited yet. */
-  private left = 0;
-  private readonly step: number;
 
   constructor(
     private readonly chunks: Iterator<Buffer, undefined>,
     private readonly span: Span,
   ) {
-    this.step = span.reverse === true ? -1 : 1;
+    this.moveTo(0);
+    while (this.at !== NONE && compareKey(this.bytes, this.at, span.start) < 0)
+      this.moveTo(recordEnd(this.bytes, this.at));
+    this.checkEnd();
+  }
+
+  next(): void {
+    if (this.at === NONE) return;
+    this.moveTo(recordEnd(this.bytes, this.at));
+    this.checkEnd();
+  }
+
+  private moveTo(at: number): void {
+    if (at < this.bytes.length) return void (this.at = at);
+    const { value: bytes } = this.chunks.next();
+    this.at = bytes === undefined ? NONE : 0;
+    this.bytes = bytes ?? this.bytes;
+  }
+
+  private checkEnd(): void {
+    const { end } = this.span;
+    if (end !== undefined && this.at !== NONE && compareKey(this.bytes, this.at, end) >= 0) this.at = NONE;
+  }
+}
+
+class BackwardCursor implements Cursor {
+  bytes: Buffer = NO_BYTES;
+  at = NONE;
+  /** Offsets of the records in `bytes`. */
+  private offsets: readonly number[] = [];
+  /** Records of `bytes` that belong to the span and are not visited yet: from `low` up to, but excluding, `high`. */
+  private low = 0;
+  private high = 0;
+
+  constructor(
+    private readonly chunks: Iterator<Buffer, undefined>,
+    private readonly span: Span,
+  ) {
     this.next();
   }
 
   next(): void {
-    while (this.left <= 0) {
+    while (this.high <= this.low) {
       const { value: bytes } = this.chunks.next();
       if (bytes === undefined) return void (this.at = NONE);
       this.enter(bytes);
     }
-    this.at = this.offsets[this.position] as number;
-    this.position += this.step;
-    this.left--;
+    this.at = this.offsets[--this.high] as number;
   }
 
   private enter(bytes: Buffer): void {
-    const { start, end, reverse } = this.span;
+    const { start, end } = this.span;
     this.bytes = bytes;
     this.offsets = recordOffsets(bytes, 0, bytes.length);
-    const low = countBelow(bytes, this.offsets, start);
-    const high = end === undefined ? this.offsets.length : countBelow(bytes, this.offsets, end);
-    this.position = reverse === true ? high - 1 : low;
-    this.left = high - low;
+    this.low = countBelow(bytes, this.offsets, start);
+    this.high = end === undefined ? this.offsets.length : countBelow(bytes, this.offsets, end);
   }
 }
