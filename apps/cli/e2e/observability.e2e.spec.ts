@@ -93,7 +93,7 @@ describe('traces', () => {
     await application.trace(
       read,
       `kv.get > ${call('storage-shard', 'Storage/get')} > paxos.read-barrier`,
-      `kv.entries > ${call('storage-shard', 'Storage/scan')}`,
+      `kv.entries > ${call('storage-shard', 'Storage/list')}`,
     );
   });
 
