@@ -8,7 +8,7 @@ import { loadProgram } from './job-request';
 import { resultsOf } from './job-results';
 import { lastOf, type Masters } from './masters';
 
-const TEXT_OPTIONS = ['input', 'output', 'pattern', 'words', 'requestId'];
+const TEXT_OPTIONS = ['output', 'pattern', 'words', 'requestId'];
 const OBJECT_OPTIONS = ['inputs', 'params', 'sideFiles'];
 const NUMBER_OPTIONS = ['reducers', 'splitBytes'];
 
@@ -82,11 +82,12 @@ export async function checkJob(program: string, options: JobOptions): Promise<vo
 
 function checkJobOptions(options: unknown): void {
   checkObject(options, 'options');
-  checkSpelling(options, [...TEXT_OPTIONS, ...NUMBER_OPTIONS, ...OBJECT_OPTIONS]);
+  checkSpelling(options, ['input', ...TEXT_OPTIONS, ...NUMBER_OPTIONS, ...OBJECT_OPTIONS]);
   for (const name of OBJECT_OPTIONS) if (options[name] !== undefined) checkObject(options[name], name);
   for (const [name, file] of Object.entries(options['sideFiles'] ?? {})) checkText(file, `sideFiles.${name}`);
   for (const [name, place] of Object.entries(options['inputs'] ?? {}))
     for (const each of [place].flat()) checkText(each, `inputs.${name}`);
+  if (options['input'] !== undefined) for (const each of [options['input']].flat()) checkText(each, 'input');
   for (const name of TEXT_OPTIONS) if (options[name] !== undefined) checkText(options[name], name);
   for (const name of NUMBER_OPTIONS) if (options[name] !== undefined) checkInteger(options[name], name, 0);
   const { words = 'unicode' } = options;
