@@ -6,7 +6,7 @@ import { table } from '../measure';
 import { startSynod } from '../store/synod-cluster';
 import { Peers } from './peers';
 import { runRace } from './race';
-import { jobRows, S3_ROW } from './rows';
+import { jobRows, S3_ROWS } from './rows';
 import { S3Input } from './s3-input';
 import { SynodJobs } from './synod-jobs';
 
@@ -15,7 +15,7 @@ const CLUSTER = { shape: { ...DEFAULT_SHAPE, 'mapreduce-worker': 4 }, environmen
 /** Compares jobs with other systems, and measures the cost of small tasks, of faults and of input from the store. */
 export async function jobsArea(say: (text: string) => void, args: string[]): Promise<string> {
   const { wanted, bytes, rounds } = parseOptions(args);
-  const s3 = wanted.test(S3_ROW) ? await S3Input.start() : undefined;
+  const s3 = S3_ROWS.some((row) => wanted.test(row)) ? await S3Input.start(say) : undefined;
   const environment = { ...CLUSTER.environment, ...s3?.environment };
   const cluster = await startSynod(say, 'plain', { ...CLUSTER, environment }).catch(async (error: unknown) => {
     await s3?.remove();
@@ -29,10 +29,6 @@ export async function jobsArea(say: (text: string) => void, args: string[]): Pro
     const lines = [['', 'seconds', 'against', 'seconds', 'ratio']];
     for (const [row, prepare] of Object.entries(rows)) {
       if (!wanted.test(row)) continue;
-      if (row === S3_ROW && s3 === undefined) {
-        say(`not run: ${row} (needs weed)`);
-        continue;
-      }
       say(row);
       const [own, ...peers] = await runRace(await prepare(), { rounds, output: path.join(folder, 'output'), say });
       if (own === undefined) continue;

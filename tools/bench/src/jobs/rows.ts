@@ -9,7 +9,7 @@ import type { Race } from './race';
 import type { S3Input } from './s3-input';
 import type { SynodJobs } from './synod-jobs';
 
-export const S3_ROW = 'input from S3, processor';
+export const S3_ROWS = ['text from S3, processor', 'CSV from S3, processor'];
 const TINY_BYTES = 1_000;
 const USER_WORD_COUNT = path.join(PROGRAMS, 'wordcount-job.mjs');
 const USER_REVENUE = path.join(PROGRAMS, 'revenue-job.mjs');
@@ -18,7 +18,7 @@ interface Setup {
   readonly synod: Synod;
   readonly jobs: SynodJobs;
   readonly peers: Peers;
-  /** S3 server, if its row is wanted and can run. */
+  /** S3 server, if its rows are wanted and can run. */
   readonly s3: S3Input | undefined;
   /** Folder for the generated inputs. */
   readonly folder: string;
@@ -52,6 +52,12 @@ export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Recor
     const request = { ...wordCount(await text()), splitBytes: Math.ceil(bytes / FILES) };
     return { runners: [jobs.killing(request, chooseVictim), jobs.runner(request, 'no fault')] };
   };
+  const fromS3 = async (input: string, jobOver: typeof wordCount): Promise<Race> => {
+    if (s3 === undefined) return { runners: [] };
+    return {
+      runners: [jobs.processorRunner(jobOver(await s3.upload(input))), jobs.processorRunner(jobOver(input), 'files')],
+    };
+  };
   const stored = new Set<string>();
   const fromStore = async (valueBytes: number, jobOver = wordCount): Promise<Race> => {
     const [input, prefix] = [await text(), `text-${valueBytes}/`];
@@ -83,10 +89,10 @@ export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Recor
     '1,000 tiny tasks': () => tiny(1_000, 1),
     'worker killed': () => killing(({ workers }) => workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId),
     'master killed': () => killing(({ master }) => master),
-    [S3_ROW]: async () => {
-      const input = await text();
-      const url = await s3!.upload(input);
-      return { runners: [jobs.processorRunner(wordCount(url)), jobs.processorRunner(wordCount(input), 'files')] };
+    'text from S3, processor': async () => fromS3(await text(), wordCount),
+    'CSV from S3, processor': async () => {
+      const program = await prepareProgram(USER_REVENUE);
+      return fromS3(await orders(), (input) => ({ program, input }));
     },
     // These rows come last, because the store keeps compacting after a load.
     'store, 64 KB values': () => fromStore(64_000),
