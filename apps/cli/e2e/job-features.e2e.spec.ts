@@ -113,11 +113,24 @@ describe('named inputs', () => {
 
   it('keep their sources and formats in every split', async () => {
     saved('day=1/a.csv', `n|text\n${'1|a,b\n'.repeat(500)}`);
+    saved('day=2/a.csv', 'text|n\nc|20\n');
     await Promise.all([1, 2, 3].map((n) => synod.kv.putJson(`right/${n}`, { n })));
-    expect(await cli(program(), '--input', 'left=day=1', '--output', 'named', '--split-size', '512')).toMatchObject({
+    expect(
+      await cli(
+        program(),
+        '--input',
+        'left=day=1',
+        '--input',
+        'left=day=2',
+        '--output',
+        'named',
+        '--split-size',
+        '1kB',
+      ),
+    ).toMatchObject({
       code: 0,
     });
-    expect(linesOf('named').sort()).toEqual(['left\t500', 'right\t6']);
+    expect(linesOf('named').sort()).toEqual(['left\t520', 'right\t6']);
   });
 
   it.each([

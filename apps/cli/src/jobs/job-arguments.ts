@@ -71,7 +71,7 @@ export async function requestOf(name: string, flags: JobFlags): Promise<JobReque
     ...(encoding !== undefined && { encoding }),
     ...(invalidUtf8 && { invalidUtf8 }),
   };
-  const input = named ? { inputs: byName('--input', flags.input) } : { input: flags.input };
+  const input = named ? { inputs: placesByName(flags.input) } : { input: flags.input };
   const choices = { params: byName('--param', flags.param), sideFiles: byName('--side-file', flags.sideFile) };
   return { program, ...input, ...choices, output, reducers, splitBytes: splitSize, settings };
 }
@@ -88,6 +88,14 @@ function byName(flag: string, texts: readonly string[] = []): Record<string, str
     values.set(name, value);
   }
   return Object.fromEntries(values);
+}
+
+/** Parses the values of `--input` for a job with named inputs. An input that is named again gets a further path. */
+function placesByName(texts: readonly string[] = []): Record<string, string[]> {
+  const places = new Map<string, string[]>();
+  for (const [name, place] of texts.map((text) => splitAtName('--input', text)))
+    places.set(name, [...(places.get(name) ?? []), place]);
+  return Object.fromEntries(places);
 }
 
 function splitAtName(flag: string, text: string): [name: string, value: string] {
