@@ -22,8 +22,14 @@ const ENTRIES = {
   index: {
     file: 'index.cjs',
     source: 'libs/cluster/client/src/sdk.ts',
-    names: ['connect', 'SynodError'],
-    types: ['libs/runtime/src/errors.ts', 'libs/cluster/client/src/api', 'libs/cluster/client/src/connect.ts'],
+    names: ['connect', 'SynodError', 'LockBusyError', 'timeOf'],
+    types: [
+      'libs/runtime/src/errors.ts',
+      'libs/cluster/client/src/api',
+      'libs/cluster/client/src/connect.ts',
+      'libs/cluster/client/src/coordination/lock-busy-error.ts',
+      'libs/cluster/client/src/store/time.ts',
+    ],
   },
   jobs: {
     file: 'jobs.cjs',

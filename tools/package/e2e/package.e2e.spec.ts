@@ -180,6 +180,14 @@ it('synod play serves the playground', async () => {
   }
 });
 
+it.each(['synod', 'synod/jobs', 'synod/testing'])(
+  'an ES module gets the same names from %s as CommonJS',
+  async (name) => {
+    const script = `import('${name}').then((names) => console.log(Object.keys(require('${name}')).filter((each) => !(each in names))));`;
+    expect(await run(process.execPath, ['-e', script])).toBe('[]\n');
+  },
+);
+
 it('a CommonJS program can use the package', async () => {
   const source = `import { connect, SynodError } from 'synod';
     import { startCluster } from 'synod/testing';
