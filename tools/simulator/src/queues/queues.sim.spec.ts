@@ -276,7 +276,10 @@ describe('a handler', () => {
     bench.machines[0]!.resume();
     await bench.pass(3_000);
     expect(await bench.settle(other.kv.entries('by/').toArray())).toMatchObject([{ key: 'by/other', value: '1' }]);
-    expect(errors).toMatchObject([{ message: containing('the lease of the message is lost') }]);
+    expect(errors).toMatchObject([
+      { message: containing('did not renew') },
+      { message: containing('the lease of the message is lost') },
+    ]);
   });
 
   it('that does not await its transaction fails with it, and a second transaction is refused', async () => {

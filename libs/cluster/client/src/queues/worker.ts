@@ -219,7 +219,9 @@ export class QueueWorker implements Worker {
         (await tx.getEntry(key))?.version === version && (await fail(tx, this.keys, key, row, failure), true),
       { signal: this.closing.signal },
     );
-    if (hasEnded) this.count(row, failure);
+    if (!hasEnded) return;
+    this.report(new Error(error), row);
+    this.count(row, failure);
   }
 
   /** Moves a row that is no message to the dead letters, unchanged. */
