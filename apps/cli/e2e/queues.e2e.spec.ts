@@ -56,6 +56,7 @@ it('a message that kills every process becomes a dead letter, and the others tak
     outfile: program,
     bundle: true,
     platform: 'node',
+    target: 'node20',
     packages: 'external',
     logLevel: 'error',
   });
@@ -64,8 +65,11 @@ it('a message that kills every process becomes a dead letter, and the others tak
   });
   const codes: (number | null)[] = [];
   const options = { env: { ...env, NODE_PATH: path.join(WORKSPACE, 'node_modules') } };
-  while (codes.at(-1) !== 0 && codes.length < 6)
-    codes.push((await finished(process.execPath, [program], options)).code);
+  while (codes.at(-1) !== 0 && codes.length < 6) {
+    const { code, output } = await finished(process.execPath, [program], options);
+    expect(output).toBe('');
+    codes.push(code);
+  }
   expect(codes).toEqual([null, null, null, 0]);
   expect((await synod.kv.entries('done/').toArray()).map(({ value }) => value)).toEqual(Array(19).fill('1'));
   expect(await synod.queues.peek('deadly')).toMatchObject([{ state: 'dead', data: 'poison', attempts: 3 }]);
@@ -131,14 +135,18 @@ it('a schedule that two connections declare starts one job for each due time', a
   const program = path.join(folder, 'lines.ts');
   writeFileSync(
     program,
-    "export default { map({ value, emit }) { emit(value, 1); }, reduce(key, _, emit) { emit(key, 'seen'); } };",
+    "import { defineJob } from 'synod/jobs'; export default defineJob({ map({ value, emit }) { emit(value, 1); }, reduce(key, _, emit) { emit(key, 'seen'); } });",
   );
   await synod.kv.put('notes/1', 'word');
   await using other = await connect(cluster);
   const options = { cron: '*/2 * * * * *', job: { program, input: 'store:notes/', output: 'store:reports/{time}/' } };
   await Promise.all([synod, other].map(({ queues }) => queues.schedule('report', options)));
   expect((await cli('queue schedules')).output).toMatch(/^report +\*\/2 \* \* \* \* \* +UTC +job:report +20/m);
-  await eventually('two reports', async () => (await synod.kv.entries('reports/').toArray()).length >= 2);
+  await eventually('two reports', async () => {
+    expect((await synod.queues.peek('job:report')).flatMap(({ error }) => error ?? [])).toEqual([]);
+    expect((await synod.jobs.list()).flatMap(({ latest }) => latest.reason || [])).toEqual([]);
+    return (await synod.kv.entries('reports/').toArray()).length >= 2;
+  });
   await synod.queues.unschedule('report');
   const outputs = (await synod.jobs.list()).map(({ output }) => output);
   expect(new Set(outputs).size).toBe(outputs.length);
