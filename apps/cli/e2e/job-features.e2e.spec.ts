@@ -14,7 +14,7 @@ let service: Server;
 
 const pathOf = (name: string): string => path.join(place.folder, name);
 
-function saved(name: string, text: string): string {
+function saved(name: string, text: string | Buffer): string {
   mkdirSync(path.dirname(pathOf(name)), { recursive: true });
   writeFileSync(pathOf(name), text);
   return pathOf(name);
@@ -99,6 +99,39 @@ it('a retry keeps the parameters and the side files of its job', async () => {
   saved('repaired', '');
   await (await first.retry()).done();
   expect(linesOf('retried')).toEqual(['EUR\t{"id":9223372036854775809,"tags":["a"],"code":"EUR","rate":"2"}']);
+});
+
+describe('files as people have them', () => {
+  const program = (): string => job('cities', `map: ({ data, emit }) => emit(data.city, 1), reduce: 'count'`);
+  const sample = (name: string): Buffer =>
+    readFileSync(path.join(__dirname, '../../../libs/jobs/engine/testdata', name));
+
+  it('give each record once, from several paths and in small splits', async () => {
+    saved('people/excel.csv', Buffer.from('\ufeffsep=;\r\nid;city\r\n1;北京\r\n', 'utf16le'));
+    saved('people/mac.csv', `Cities\rid, city\r${'1, "Oslo, NO"\r'.repeat(100)}`);
+    saved('people/.ipynb_checkpoints/mac.csv', 'id,city\n1,twice\n');
+    saved('people/groups.parquet', sample('groups.parquet'));
+    saved('people/rows.csv.zst', sample('rows.csv.zst'));
+    saved('more [1].json', '[\n  { "city": 9007199254740993 }\n]\n');
+    const flags = ['--input', 'people', '--input', 'more [1].json', '--split-size', '300B', '--output', 'cities'];
+    expect(await cli(program(), ...flags)).toMatchObject({ code: 0 });
+    const cities = ['city 0\t11667', 'city 1\t11667', 'city 2\t11666'];
+    expect(linesOf('cities').sort()).toEqual(['9007199254740993\t1', 'Oslo, NO\t100', ...cities, '北京\t1']);
+  });
+
+  it('are refused at the submission if they are ambiguous', async () => {
+    const options = { input: saved('bare.csv', '1,Oslo\n2,Rome\n'), output: pathOf('bare') };
+    await expect(synod.jobs.run(program(), options)).rejects.toThrow('set input.header');
+  });
+
+  it('are never changed by a guess about their encoding', async () => {
+    const script = saved('gbk.txt', Buffer.from('put "\xb1\xb1\xbe\xa9" "1"\n', 'latin1'));
+    expect((await place.synod(['txn', script])).err).toContain('is not valid UTF-8 in line 1');
+    expect(await cli('wordcount', '--input', script, '--output', 'gbk', '--encoding', 'gbk')).toMatchObject({
+      code: 0,
+    });
+    expect(linesOf('gbk')).toContain('北京\t1');
+  });
 });
 
 describe('named inputs', () => {
