@@ -93,6 +93,7 @@ export class QueueWorker implements Worker {
     if (timeoutMs !== Infinity) checkInteger(timeoutMs, 'timeoutMs', 0);
     this.closing.abort();
     this.alarm.set(Infinity);
+    this.mirror.setPace('eager');
     const abandon = (): void => {
       this.abandoning.abort();
       for (const attempt of this.attempts.values()) attempt.stop();
@@ -126,6 +127,7 @@ export class QueueWorker implements Worker {
     }
     if (rows.length - index < PAGE_ROWS / 2) this.mirror.extend();
     this.alarm.set(ready.length < free ? wakeMs : Infinity);
+    this.mirror.setPace(ready.length < free ? 'eager' : 'relaxed');
     const first = ready.length > free ? this.shared.ports.random.below(ready.length - free + 1) : 0;
     const chosen = ready.slice(first, first + free);
     const started = chosen.filter((due) => !this.mustWait(due) && (this.start(due), true));
