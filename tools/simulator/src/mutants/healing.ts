@@ -177,9 +177,8 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     area: 'healing',
     breaks: 'A damaged replica gives the right answer or none, and "absent" is an answer too.',
     file: 'libs/replication/store/src/tables/table.ts',
-    find: 'const bytes = this.read({ low: block, high: block + 1 }, scratch);',
-    replace:
-      'let bytes; try { bytes = this.read({ low: block, high: block + 1 }, scratch); } catch { return undefined; }',
+    find: 'const bytes = this.readBlock(block, reader);',
+    replace: 'let bytes; try { bytes = this.readBlock(block, reader); } catch { return undefined; }',
     killedBy: ['blocks-are-checked', 'key-value-linearizable', 'key-value-in-timestamp-order', 'strictly-serializable'],
     seed: 7,
   },
