@@ -21,7 +21,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'return below(held, throughTs);',
     replace: 'return throughTs;',
     killedBy: COPIES,
-    seed: 1,
+    seed: 4,
   },
   {
     name: 'mark-passes-a-latch',
@@ -51,7 +51,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'if (id.ts > completeTs) break;',
     replace: 'if (id.ts > completeTs || bytes >= this.limits.answerBytes) break;',
     killedBy: COPIES,
-    seed: 1,
+    seed: 10,
   },
   {
     name: 'feed-hides-its-cut',
@@ -61,7 +61,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'this.afterTs = last.ts;',
     replace: '',
     killedBy: COPIES,
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'history-passes-an-intent',
@@ -71,7 +71,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'below(this.intentsIn(bounds, this.highestTs), this.highestTs)',
     replace: 'this.highestTs',
     killedBy: COPIES,
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'watch-ignores-the-floor',
@@ -81,7 +81,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'host.rangeRead(start, bounds.end, afterTs)',
     replace: 'host.rangeRead(start, bounds.end, 1n << 62n)',
     killedBy: COPIES,
-    seed: 2,
+    seed: 10,
   },
   {
     name: 'watch-stays-unsubscribed',
@@ -91,6 +91,6 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'if (this.broken.has(address)) return undefined;',
     replace: 'if (this.broken.has(address) || (known === undefined && this.reconnect.delayUs > 0)) return undefined;',
     killedBy: ['watches-catch-up'],
-    seed: 1,
+    seed: 4,
   },
 ];
