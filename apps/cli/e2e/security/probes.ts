@@ -260,6 +260,7 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
           ...only(['coordinator'], batch({ resolve: { shard, txn, outcome: aborted } })),
           ...only(['coordinator', 'storage'], batch({ status: { shard, txn } })),
           ...only(['storage'], batch({ readIndex: {} })),
+          ...only([...USERS, 'userPosingAsNode', 'jobOfAnn', 'coordinator', 'storage'], batch({ attest: {} })),
           ...only(
             [...STORE_USERS, 'coordinator'],
             batch({ claim: { shard, priority: readTs, attempt: 1, leaseMs: 1 } }),
