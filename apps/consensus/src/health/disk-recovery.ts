@@ -2,7 +2,7 @@ import { invariant } from '@synod/invariant';
 import type { NodeId } from '@synod/groups';
 import { type Disk, type Log, type Random, SynodError, type Timers, type Transport } from '@synod/runtime';
 import { replay } from '@synod/wal';
-import { type CorruptFolder, notRepaired } from '@synod/membership';
+import { awaitRoom, type CorruptFolder, notRepaired } from '@synod/membership';
 import { WAL_FOLDER } from '../data-format';
 import { Bootstrap, type InitialMember } from '../membership/bootstrap';
 import { BootstrapStore } from '../membership/bootstrap-store';
@@ -67,7 +67,7 @@ export async function checkRepairable(initialMembers: readonly InitialMember[], 
 export async function recoverDisk(corruption: SynodError, options: DiskRecoveryOptions): Promise<void> {
   const { nodeId, initialMembers, token, folder, peerTransport, ports } = options;
   const { clusterId } = folder;
-  await checkRepairable(initialMembers, folder).catch((reason: unknown) => {
+  await awaitRoom(() => checkRepairable(initialMembers, folder), ports).catch((reason: unknown) => {
     throw notRepaired(corruption, reason);
   });
   invariant(clusterId !== undefined, 'taken-back-first', () => `${nodeId} has no cluster to rejoin`);

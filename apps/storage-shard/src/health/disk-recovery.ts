@@ -1,5 +1,5 @@
 import { type ClientPorts, Routing, ShardRouter } from '@synod/routing';
-import { type CorruptFolder, notRepaired } from '@synod/membership';
+import { awaitRoom, type CorruptFolder, notRepaired } from '@synod/membership';
 import { type Coordination, isSameFolder, type NodeFolder } from '@synod/metadata';
 import { type Disk, SynodError } from '@synod/runtime';
 import { replay } from '@synod/wal';
@@ -39,7 +39,7 @@ export async function recoverDisk(corruption: SynodError, options: DiskRecoveryO
   const routing = new Routing(ports);
   const router = new ShardRouter(ports, routing);
   try {
-    await folder.checkQuarantineRoom();
+    await awaitRoom(() => folder.checkQuarantineRoom(), ports);
     await waitForMajorities(routing, router, options);
   } catch (reason) {
     throw reason instanceof SynodError ? notRepaired(corruption, reason) : reason;

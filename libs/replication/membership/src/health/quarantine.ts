@@ -9,7 +9,7 @@ export interface CorruptFolder {
   readonly clusterId: string | undefined;
   /**
    * Checks that another quarantine folder may be created.
-   * @throws {SynodError} if the limit has been reached
+   * @throws {SynodError} `no-space` if the disk lacks room for a second copy; another kind if the limit has been reached
    */
   checkQuarantineRoom(): Promise<void>;
   /**
@@ -45,7 +45,7 @@ export function corruptFolder(
       // With less space, the new replica would fill the disk, and its whole group would reject puts.
       if (free >= needed) return;
       throw new SynodError(
-        'failed-precondition',
+        'no-space',
         `${data.folder} has ${free} bytes free, but a second copy of the state needs ${needed} with --disk-reserve-bytes`,
       );
     },

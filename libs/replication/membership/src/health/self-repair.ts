@@ -1,5 +1,6 @@
 import { invariant } from '@synod/invariant';
 import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
+import { awaitRoom } from './await-room';
 
 /** Polling interval while waiting until the cluster can run without this member. */
 const CHECK_US = 1_000_000;
@@ -61,8 +62,11 @@ export class SelfRepair {
     this.firstCorruption = corruption;
     const { checkRepairable, ports } = this.options;
     ports.log.error('the data folder is corrupt', { corruption: corruption.message });
+    const timers: Timers = {
+      after: (us, run) => (this.stopped ? this.cancel : (this.cancel = ports.timers.after(us, run))),
+    };
     try {
-      await checkRepairable();
+      await awaitRoom(checkRepairable, { log: ports.log, timers });
     } catch (reason) {
       ports.log.error('not repaired from peers; continuing with the corrupt data folder', {
         reason: (reason as Error).message,
