@@ -20,7 +20,7 @@ export interface QuotaLimits {
 }
 
 /** Intervals between two measurements. While nothing is written, only other programs can use up the disk. */
-const MEASURE_PERIODS = { busyUs: 500_000, idleUs: 4_000_000 };
+const MEASURE_PERIODS = { busyUs: 500_000, idleUs: 1_000_000 };
 /** Estimated log and store overhead per request, in bytes. */
 const OVERHEAD_BYTES = 512;
 /** Threshold for clearing a NOSPACE alarm, as a fraction of the quota. The margin keeps the alarm from flapping. */
