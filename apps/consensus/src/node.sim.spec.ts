@@ -556,8 +556,9 @@ it('a follower forwards a renewal and a release although puts have filled its li
   const [renewed, revoked] = await cluster.settle(
     Promise.all([host.leases.grant(0n, 60n), host.leases.grant(0n, 60n)]),
   );
+  // Plain puts would share one request.
   const puts = Array.from({ length: 4_200 }, () =>
-    host.put(put('k', 'v'), 'client').catch((error: EtcdError) => error.code),
+    host.put({ ...put('k', 'v'), previous: true }, 'client').catch((error: EtcdError) => error.code),
   );
   // The first rejected put shows that the link is full.
   const vital = puts

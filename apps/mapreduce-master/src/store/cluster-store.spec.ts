@@ -11,7 +11,8 @@ async function bench({ finalized = true, keys = KEYS } = {}) {
   const cluster = new MemoryCluster();
   const { time } = cluster;
   const client = cluster.client();
-  jest.spyOn(client.routing.store, 'supports').mockReturnValue(finalized);
+  // The doubles of the shards answer scans, but no lists.
+  jest.spyOn(client.routing.store, 'supports').mockImplementation((feature) => finalized && feature !== 'lists');
   await time.until(Promise.all(keys.map((key) => client.kv.put(key, 'text'))));
   const rows = { prefix: Buffer.from('in/'), readTs: cluster.nextTs(), token: undefined };
   const keysOf = ({ split }: SizedSplit) =>
