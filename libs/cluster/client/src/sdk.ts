@@ -1,7 +1,7 @@
 // The npm package `synod` exports these names.
 export { connect } from './connect';
 export { SynodError, type ErrorKind } from '@synod/runtime';
-export type { Bytes, CallOptions } from './api/options';
+export type { Bytes, CallOptions, MessageOptions } from './api/options';
 export type { ClientMetrics, ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
 export type {
   DeleteRangeOptions,
@@ -34,7 +34,6 @@ export type {
   Enqueued,
   Handler,
   Message,
-  MessageOptions,
   MessageState,
   QueueCounts,
   QueueMetrics,

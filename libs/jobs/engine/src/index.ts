@@ -8,13 +8,14 @@ export { PASSED_VARIABLES, passedVariables } from './settings/variables';
 export { paramTexts } from './settings/params';
 // Input files and output folders.
 export { findFiles, type InputFile, type InputFiles, type PathCheck, totalBytes } from './files/glob-walk';
-export { jobOutput, type JobOutput, resolveOutput } from './files/job-output';
+export { jobOutput, resolveOutput } from './files/job-output';
+export type { JobOutput } from './files/output';
 export { stagingFolderOf } from './files/output-folder';
 export { resultFiles } from './files/result-files';
 export { needsScan, splitStarts, startOfIndivisible } from './files/file-cuts';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor } from './tasks/executor';
-export type { ExecutorPorts } from './tasks/context';
+export type { ExecutorPorts } from './tasks/ports';
 export type * from './tasks/orders';
 export { AttemptError, badRecord, type BadRecord, type Failure, type Place } from './tasks/failure';
 export { describeThrown, userSource } from './user/errors';

@@ -14,3 +14,18 @@ export interface CallOptions {
    */
   readonly timeoutMs?: number;
 }
+
+/** Options of one message. */
+export interface MessageOptions {
+  /** Time before the message may start, in milliseconds of the cluster's clock. In a transaction it counts from `timestamp`. */
+  readonly delayMs?: number | undefined;
+  /** Id against duplicates, of at most 200 bytes. While the queue remembers an id, it drops further messages with that id. */
+  readonly id?: string | undefined;
+  /** Time for which the queue remembers `id` after the delay, whatever becomes of the message; one day by default. */
+  readonly idTtlMs?: number | undefined;
+  /**
+   * Group key, of at most 200 bytes. The messages of a group run one at a time, in the order of their commits. A message that is delayed or
+   * waits for a retry holds up its group; a dead letter does not.
+   */
+  readonly group?: string | undefined;
+}

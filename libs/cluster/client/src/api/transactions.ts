@@ -1,6 +1,5 @@
 import type { Entries, Entry, Key, KeyRange, KeyValue, ListOptions } from './key-values';
-import type { Bytes, CallOptions } from './options';
-import type { MessageOptions } from './queues';
+import type { Bytes, CallOptions, MessageOptions } from './options';
 
 /** Read-only view of the store at one moment. After the transaction has ended, all calls fail with `failed-precondition`. */
 export interface Snapshot {

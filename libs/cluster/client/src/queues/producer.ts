@@ -1,7 +1,7 @@
 import { VALUE_BYTES_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { CallOptions } from '../api/options';
-import type { Enqueued, MessageOptions } from '../api/queues';
+import type { CallOptions, MessageOptions } from '../api/options';
+import type { Enqueued } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
 import { checkFunction, checkInteger, checkSpelling, invalid } from '../arguments';
 import { checkOptions } from '../calls';

@@ -1,10 +1,9 @@
 import type { Jobs } from '../api/jobs';
-import type { CallOptions } from '../api/options';
+import type { CallOptions, MessageOptions } from '../api/options';
 import type {
   CountOptions,
   Enqueued,
   Handler,
-  MessageOptions,
   QueueCounts,
   QueueMetrics,
   Queues,
@@ -28,7 +27,8 @@ import { Scheduler } from './scheduler';
 import { definitionOf, deleteSchedule, listSchedules, saveSchedule, type ScheduledJob } from './schedules';
 import { Warnings } from './warnings';
 import { settingsOf, type WorkSettings } from './work-options';
-import { type Counters, QueueWorker, type Shared } from './worker';
+import type { Shared } from './shared';
+import { type Counters, QueueWorker } from './worker';
 
 const COUNT_MAX = 10_000;
 const PEEK_LIMIT = 20;

@@ -8,7 +8,7 @@ import { parseRecord, type QueueKeys } from './layout';
 import { Mirror } from './mirror';
 import { add, withDataStored } from './moves';
 import type { StoreTransaction } from './ports';
-import type { Shared } from './worker';
+import type { Shared } from './shared';
 
 /** Maximum number of messages that one transaction enqueues for a schedule. */
 const BATCH_MAX = 100;

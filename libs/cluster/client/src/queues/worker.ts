@@ -5,13 +5,12 @@ import type { Handler, QueueMetrics, Worker, WorkOptions } from '../api/queues';
 import { checkInteger } from '../arguments';
 import { timeOf } from '../store/time';
 import { Attempt, type AttemptParts, type Ending, leaseLost } from './attempt';
-import { Alarm, type ClusterClock } from './cluster-clock';
+import { Alarm } from './cluster-clock';
 import { decodeRow, type QueueKeys, type Row, timeIn } from './layout';
 import { Mirror, type Mirrored, PAGE_ROWS } from './mirror';
 import { fail, type Failure } from './moves';
-import type { QueuePorts, Store } from './ports';
-import type { Producer } from './producer';
 import { Scheduler } from './scheduler';
+import type { Shared } from './shared';
 import { describe, Warnings } from './warnings';
 import type { WorkSettings } from './work-options';
 
@@ -20,14 +19,6 @@ const BACKOFF_MS_MAX = 3_600_000;
 /** Steps by which `spread` follows lost and won races. It settles where one race in seventeen is lost. */
 const SPREAD_UP = 4;
 const SPREAD_DOWN = 0.25;
-
-/** Parts that the workers and schedulers of one client share. */
-export interface Shared {
-  readonly store: Store;
-  readonly ports: QueuePorts;
-  readonly clock: ClusterClock;
-  readonly producer: Producer;
-}
 
 export type Counters = { -readonly [Name in keyof QueueMetrics]: number };
 

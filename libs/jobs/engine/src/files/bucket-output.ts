@@ -1,7 +1,7 @@
 import { inParallel, readWhole, S3Error, type S3Files } from '@synod/files';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import type { JobOutput } from './job-output';
+import type { JobOutput } from './output';
 import { stagingFolderOf } from './output-folder';
 import { COMMIT_MARKER, encodeManifest, isPartName, MANIFEST, readManifest } from './output-manifest';
 

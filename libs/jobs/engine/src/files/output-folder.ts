@@ -3,7 +3,7 @@ import path from 'node:path';
 import { isSystemError, syncFolder } from '@synod/files';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import type { JobOutput } from './job-output';
+import type { JobOutput } from './output';
 
 /** Maximum number of characters that the staging folder's name copies from the output's name. Keeps the name within 255 bytes. */
 const NAME_LENGTH_MAX = 40;

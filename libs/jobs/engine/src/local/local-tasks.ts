@@ -6,7 +6,7 @@ import type { Program } from '../programs/program';
 import type { JobSettings } from '../settings/settings';
 import { settingsFor } from '../settings/sources';
 import type { ShuffleClient } from '../shuffle/shuffle-client';
-import type { ExecutorPorts } from '../tasks/context';
+import type { ExecutorPorts } from '../tasks/ports';
 import { runAttempt } from '../tasks/executor';
 import type { Finished, MapOrder, Order, OutputOrder, ShuffleOrder, SplitOrder } from '../tasks/orders';
 

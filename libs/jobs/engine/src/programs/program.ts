@@ -1,7 +1,7 @@
 import type { Fold } from '@synod/kernel';
 import type { Separators } from '@synod/mapreduce';
 import type { JobContext } from '../api/context';
-import type { ExecutorPorts } from '../tasks/context';
+import type { ExecutorPorts } from '../tasks/ports';
 import type { Order } from '../tasks/orders';
 import type { Input } from '../input/block';
 import type { Results } from '../output/results';

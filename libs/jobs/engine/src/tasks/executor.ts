@@ -10,7 +10,7 @@ import { FetchFailedError } from '../shuffle/fetch-outputs';
 import { loadBundle, userProgram } from '../user/user-program';
 import { Attempt } from './attempt';
 import { reportingProgress } from './attempt-files';
-import type { ExecutorPorts } from './context';
+import type { ExecutorPorts } from './ports';
 import { AttemptError, type Failure } from './failure';
 import type { ExecutorReport, Finished, Order } from './orders';
 import { runMap } from './run-map';

@@ -9,7 +9,7 @@ import { writeFiles } from '../local/local-input';
 import { paramValues } from '../settings/params';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { Attempt } from '../tasks/attempt';
-import type { ExecutorPorts } from '../tasks/context';
+import type { ExecutorPorts } from '../tasks/ports';
 import { AttemptError, badInput } from '../tasks/failure';
 import type { Order } from '../tasks/orders';
 import { asText } from './encoding';

@@ -1,0 +1,11 @@
+import type { ClusterClock } from './cluster-clock';
+import type { QueuePorts, Store } from './ports';
+import type { Producer } from './producer';
+
+/** Parts that the workers and schedulers of one client share. */
+export interface Shared {
+  readonly store: Store;
+  readonly ports: QueuePorts;
+  readonly clock: ClusterClock;
+  readonly producer: Producer;
+}
