@@ -107,9 +107,14 @@ export class PaxosStage implements Stage {
 
   private async startReplica(name: string, ports: NodePorts): Promise<Group<undefined>> {
     const { world } = this;
+    const preferred = world.nowMs < 0 && this.proposers.includes(name);
     const host = await ReplicaHost.open({
       identity: { clusterId: 'playground', nodeId: name, incarnation: name },
-      ports: { ...ports, transport: this.recordingProposals(ports.transport) },
+      ports: {
+        ...ports,
+        ...(preferred && this.proposers.length > 1 && this.inStep(ports)),
+        transport: this.recordingProposals(ports.transport),
+      },
       store: ports.pointStore,
       peerProtocol: peerProtocol(),
       walFolder: 'wal',
@@ -122,11 +127,23 @@ export class PaxosStage implements Stage {
       bootstrap: { group: 'log', members },
       stateMachine: NO_STATE,
       prefix: Buffer.of(1),
-      preferred: world.nowMs < 0 && this.proposers.includes(name),
+      preferred,
       leadershipChanged: (leads) => world.note({ topic: leads ? 'leads' : 'steps-down', args: { node: name } }),
     });
     host.start();
     return group;
+  }
+
+  /** Returns ports with which all proposers tick at the same moments. Their own clocks and random phases would let one of them win unopposed. */
+  private inStep({ clock, random }: NodePorts): Pick<NodePorts, 'clock' | 'random'> {
+    const { world } = this;
+    return {
+      clock: { wallMs: () => clock.wallMs(), monotonicUs: () => world.now },
+      random: {
+        bytes: (length) => random.bytes(length),
+        below: (bound) => (world.nowMs < 0 ? 0 : random.below(bound)),
+      },
+    };
   }
 
   /** Wraps a transport so that the value of each outgoing accept message is kept in `proposals`. */
