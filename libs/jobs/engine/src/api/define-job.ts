@@ -1,5 +1,13 @@
 import type { Params } from './context';
-import type { JobDefinition, NamedInputsDefinition } from './job';
+import type { Combine, JobBatch, JobDefinition, JobRecord, NamedInputsDefinition, Reduce, ReducerName } from './job';
+
+/** Functions of a job as a unit test calls them: with a record alone, without parameters, side files or a store. */
+interface DirectCalls<Data> {
+  readonly map?: (record: JobRecord<Data>) => unknown;
+  readonly mapBatch?: (batch: JobBatch) => void;
+  readonly combine?: Combine;
+  readonly reduce?: ReducerName | Reduce;
+}
 
 /**
  * Defines a job with several inputs. `Sources` gives the type of the records for the name of each input.
@@ -27,7 +35,9 @@ export function defineJob<Sources = Record<string, unknown>, P = Params>(
  * });
  * ```
  */
-export function defineJob<Data = unknown, P = Params>(job: JobDefinition<Data, P>): JobDefinition<Data, P>;
+export function defineJob<Data = unknown, P = Params>(
+  job: JobDefinition<Data, P>,
+): JobDefinition<Data, P> & DirectCalls<Data>;
 export function defineJob(job: object): object {
   return { ...job, [Symbol.for('synod.job')]: true };
 }
