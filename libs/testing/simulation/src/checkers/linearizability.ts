@@ -11,6 +11,10 @@ export interface Model<I, O> {
   step(state: string, input: I, output: O | undefined): string | undefined;
   /** Reports whether the operation never changes the state. */
   readOnly(input: I, output: O | undefined): boolean;
+  /** Reports whether the operation is possible in every state, and leads to the same state from each. */
+  overwrites?(input: I): boolean;
+  /** Reports whether the operation overwrites the state with one that no operation of the history needs. */
+  isUnseen?(input: I): boolean;
 }
 
 /** Step limit for one linearizability search, about one second of work. */
@@ -76,6 +80,8 @@ class Search<I, O> {
   private readonly open: (Operation<I, O> | undefined)[] = [];
   /** Bit mask of the pending operations whose outcome is unknown. */
   private unknown = 0n;
+  /** Bit mask of the pending operations that will return, and whose effect nobody has seen. */
+  private unseen = 0n;
   private readonly sameAs = new Map<string, number[]>();
   private steps = 0;
 
@@ -90,6 +96,7 @@ class Search<I, O> {
     const free = this.open.indexOf(undefined);
     const slot = free === -1 ? this.open.length : free;
     this.open[slot] = operation;
+    if (operation.outcome.type === 'ok' && this.model.isUnseen?.(operation.input) === true) this.unseen |= bitOf(slot);
     if (operation.outcome.type !== 'info') return;
     this.unknown |= bitOf(slot);
     const input = JSON.stringify(operation.input);
@@ -120,6 +127,7 @@ class Search<I, O> {
       level = withMoreUnknown;
     }
     this.open[slot] = undefined;
+    this.unseen &= ~bitOf(slot);
     this.configurations = kept.all();
     return this.configurations.length > 0;
   }
@@ -145,7 +153,9 @@ class Search<I, O> {
       this.steps++;
       const after = this.model.step(state, input, output);
       if (after === undefined) continue;
-      const way = { state: after, taken: taken | bitOf(slot) };
+      // Unseen operations leave no trace directly before an overwrite, so no other place for them is better.
+      const hidden = this.model.overwrites?.(input) === true ? this.unseen : 0n;
+      const way = { state: after, taken: taken | hidden | bitOf(slot) };
       if (this.model.readOnly(input, output)) return [way];
       ways.push(way);
     }

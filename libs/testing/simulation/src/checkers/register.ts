@@ -60,7 +60,23 @@ export function checkRegisters(operations: readonly RegisterOperation[], stepsMa
     if (list === undefined) keys.set(key, [operation]);
     else list.push(operation);
   }
-  return worstOf([...keys.values()].map((list) => checkLinearizable(pruned(list), registerModel, stepsMax)));
+  return worstOf([...keys.values()].map((list) => checkLinearizable(pruned(list), modelFor(list), stepsMax)));
+}
+
+/** Returns the model of a register that also knows which writes of a history no operation can have observed. */
+function modelFor(operations: readonly RegisterOperation[]): Model<RegisterInput, RegisterOutput> {
+  const seen = new Set<string | undefined>();
+  for (const { input, outcome } of operations) {
+    const output = outcome.type === 'ok' ? outcome.output : undefined;
+    // A failed compare-and-set may have seen any value.
+    if (input.f === 'cas' && output?.swapped === false) return registerModel;
+    seen.add(observed(input, output));
+  }
+  return {
+    ...registerModel,
+    overwrites: ({ f }) => f === 'write' || f === 'delete',
+    isUnseen: (input) => input.f === 'write' && !seen.has(input.value),
+  };
 }
 
 /**
