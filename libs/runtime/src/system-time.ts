@@ -9,12 +9,13 @@ const COMMON_PERIOD_MS = 60_000;
 /**
  * Value of the monotonic clock at the start of the process. It follows the wall clock, so that the tickers of different processes fire
  * together. Their messages then share wake-ups and rounds to a majority. Nothing but the cost depends on this.
+ * The first reading sets it, because the playground loads this module in a browser.
  */
-const ORIGIN_MS = performance.timeOrigin % COMMON_PERIOD_MS;
+let originMs: number | undefined;
 
 /** Clock of the machine on which the process runs. */
 export const systemClock: Clock = {
-  monotonicUs: () => Math.floor((ORIGIN_MS + performance.now()) * 1_000),
+  monotonicUs: () => Math.floor(((originMs ??= performance.timeOrigin % COMMON_PERIOD_MS) + performance.now()) * 1_000),
   wallMs: () => RealDate.now(),
 };
 
