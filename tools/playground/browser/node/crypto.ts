@@ -23,3 +23,8 @@ class Hash {
 export function createHash(algorithm: 'sha1' | 'sha256'): Hash {
   return new Hash(algorithm);
 }
+
+/** Returns a random name. The browser's own function is missing on pages without HTTPS. */
+export function randomUUID(): string {
+  return globalThis.crypto.getRandomValues(new Uint32Array(4)).join('-');
+}
