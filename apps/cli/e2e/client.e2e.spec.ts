@@ -192,7 +192,17 @@ whereInstalled('script', 'synod on a terminal', () => {
 
   it.concurrent('shows the progress of a job as a bar', async () => {
     const output = path.join(place.folder, 'bar');
-    const { code, text } = await terminal(['mr', 'run', 'wordcount', '--input', input(), '--output', output]);
+    const { code, text } = await terminal([
+      'mr',
+      'run',
+      'wordcount',
+      '--input',
+      input(),
+      '--output',
+      output,
+      '--words',
+      'whitespace',
+    ]);
     expect(code).toBe(0);
     expect(text).toContain('█ 100% succeeded: maps 1/1, reduces 1/1');
     expect(text).toMatch(/1 part in .*bar\n$/);
