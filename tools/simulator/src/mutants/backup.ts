@@ -9,7 +9,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'deadline > ts',
     replace: 'false',
     killedBy: ['keys-live-until-their-deadline'],
-    seed: 3,
+    seed: 6,
   },
   {
     name: 'backup-reads-each-shard-anew',
@@ -19,7 +19,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'shard.id, readTs)',
     replace: 'shard.id, await client.timestamps.next())',
     killedBy: ['backup-shows-one-moment', 'bank-total-constant'],
-    seed: 8,
+    seed: 1,
   },
   {
     name: 'restore-skips-an-unfinished-part',

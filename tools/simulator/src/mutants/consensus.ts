@@ -19,7 +19,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'if (lastBatch === undefined) return Math.max(newestSegment, oldestSegment);',
     replace: 'return Math.max(newestSegment + Number(lastBatch?.segment === newestSegment), oldestSegment);',
     killedBy: ['acked-is-durable', 'only-corruption-is-quarantined'],
-    seed: 43,
+    seed: 1,
   },
   {
     name: 'last-batch-cut-off-first',
@@ -50,7 +50,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'this.found.carried.get(this.next) ?? NO_OP',
     replace: 'NO_OP',
     killedBy: ['one-command-per-instance', ...HISTORIES],
-    seed: 3,
+    seed: 7,
   },
   {
     name: 'minority-is-a-quorum',
@@ -60,7 +60,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'return count >= this.majority;',
     replace: 'return count >= Math.min(2, this.majority);',
     killedBy: ['one-command-per-instance', ...HISTORIES],
-    seed: 7,
+    seed: 15,
   },
   {
     name: 'coordination-read-without-confirmation',
@@ -111,7 +111,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.options.store.flush();\n    if (this.stopped) return;',
     replace: 'await Promise.resolve();\n    if (this.stopped) return;',
     killedBy: ['truncated-is-applied', 'applied-is-logged'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'state-outside-the-log',
@@ -133,7 +133,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.waits.until(() => this.group.status().appliedThrough >= applied);',
     replace: 'await this.waits.until(() => this.group.status().appliedThrough >= applied - 1);',
     killedBy: HISTORIES,
-    seed: 72,
+    seed: 23,
   },
   {
     name: 'entry-applied-one-instance-late',
@@ -168,7 +168,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
       'replicas-agree',
       ...HISTORIES,
     ],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'configuration-not-stored',
@@ -216,7 +216,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'for (const { resolve } of group) resolve();',
     replace: 'for (const { resolve } of [...group, ...this.waiting.splice(0)]) resolve();',
     killedBy: HISTORIES,
-    seed: 79,
+    seed: 140,
   },
   {
     name: 'lease-not-checked-after-pause',
@@ -248,7 +248,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'for (const watcher of this.watchers) if (watcher.next <= this.now) this.lagging.add(watcher);',
     replace: '',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 4,
   },
   {
     name: 'oracle-trusts-a-lease',
@@ -279,7 +279,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'return ballot !== undefined && compareBallots(ballot, term) < 0;',
     replace: 'return ballot !== undefined && compareBallots(ballot, term) < 0 && term.round < 0;',
     killedBy: ['deposed-values-change-nothing', ...HISTORIES],
-    seed: 81,
+    seed: 12,
   },
   {
     name: 'deposed-leader-expires-leases',
@@ -291,7 +291,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     replace:
       "      { applied: (effects) => lessor.applied(effects), lead: () => lessor.lead(), resign: () => void Object.assign(leaseCommands, { revoke: (id: bigint) => proposals.propose({ kind: 'lease-revoke', id }, 'service').catch(() => undefined) }) },\n      digests,\n",
     killedBy: HISTORIES,
-    seed: 7,
+    seed: 12,
   },
   {
     name: 'lock-granted-by-the-next-ahead',
@@ -301,7 +301,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: '      seen = await this.requireOwn(place);\n',
     replace: '      seen = await this.requireOwn(place);\n      break;\n',
     killedBy: HISTORIES,
-    seed: 4,
+    seed: 17,
   },
   {
     name: 'metadata-among-the-keys-of-clients',
@@ -321,7 +321,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'if (version.place.revision > meta.compacted) break;',
     replace: '',
     killedBy: HISTORIES,
-    seed: 3,
+    seed: 2,
   },
   {
     name: 'compacted-is-served',
@@ -331,7 +331,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: "return request.revision > 0n && request.revision < compacted ? 'compacted' : undefined;",
     replace: 'return compacted < 0n ? undefined : undefined;',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'failed-disk-goes-unnoticed',
@@ -341,7 +341,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: '    this.snapshotInstalls.stop();\n    this.options.failed(error);',
     replace: '    this.snapshotInstalls.stop();\n    void error;',
     killedBy: ['failed-log-ends-the-process'],
-    seed: 1,
+    seed: 18,
   },
   {
     name: 'alarm-outlives-its-member',
@@ -361,6 +361,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'this.free = await this.gauge.freeBytes();',
     replace: 'await this.gauge.freeBytes();',
     killedBy: HISTORIES,
-    seed: 3,
+    seed: 2,
   },
 ];

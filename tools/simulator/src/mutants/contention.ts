@@ -60,7 +60,7 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     replace:
       'run = footprint.writes.some(({ by }) => by) ? { ...run, footprint: { ...footprint, reads: [], ranges: [] } } : undefined;',
     killedBy: ['ledger-in-timestamp-order'],
-    seed: 1,
+    seed: 4,
   },
   {
     name: 'reverse-page-locks-the-wrong-part',
@@ -81,7 +81,7 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     find: 'await atEach((read) => read.catchUp());',
     replace: 'await reads.get(shard).catchUp();',
     killedBy: ['ledger-in-timestamp-order'],
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'list-forgets-a-skipped-shard',
@@ -91,7 +91,7 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     find: 'if (skippedShards.length === 0) return;',
     replace: 'return;',
     killedBy: ['ledger-in-timestamp-order'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'intent-loses-its-ttl',

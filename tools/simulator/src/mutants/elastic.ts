@@ -51,7 +51,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     find: 'host.retire();',
     replace: '',
     killedBy: ['no-read-after-removal'],
-    seed: 33,
+    seed: 86,
   },
   {
     name: 'applied-index-not-atomic',

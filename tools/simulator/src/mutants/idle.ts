@@ -9,7 +9,7 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     find: 'if (leftUs <= 0) this.check(address, member, LOOKS_MAX - 1);',
     replace: 'if (leftUs <= 0) this.checkLater(address, member);',
     killedBy: ['idle-watch-fails-over'],
-    seed: 1,
+    seed: 4,
   },
   {
     name: 'waiting-replica-sleeps',

@@ -40,7 +40,7 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     find: 'this.members.isQuorum(this.promises)',
     replace: 'this.members.after.hasMajority(this.promises)',
     killedBy: ['elected-by-a-quorum'],
-    seed: 5,
+    seed: 7,
   },
   {
     name: 'joint-reads-with-one-majority',

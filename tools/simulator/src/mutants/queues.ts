@@ -16,7 +16,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
       'group-runs-in-order',
       'one-message-per-due-time',
     ],
-    seed: 1,
+    seed: 4,
   },
   {
     name: 'effect-commits-before-acknowledgement',

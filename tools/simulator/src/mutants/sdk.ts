@@ -22,7 +22,7 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     find: 'checkedController(() => lease.check())',
     replace: 'new AbortController()',
     killedBy: ['one-holder'],
-    seed: 3,
+    seed: 26,
   },
   {
     name: 'left-loop-drops-changes',

@@ -39,7 +39,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: ', ...scanned]',
     replace: ']',
     killedBy: ['no-phantoms'],
-    seed: 3,
+    seed: 9,
   },
   {
     name: 'refusal-not-recorded',
@@ -49,7 +49,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (!vote.final) return this.abort(cause);',
     replace: '',
     killedBy: ['decision-never-changes', 'one-attempt-commits', ...HISTORIES],
-    seed: 3,
+    seed: 59,
   },
   {
     name: 'read-only-shard-left-out',
@@ -69,7 +69,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'names.some((name) => latched.has(name))',
     replace: 'false',
     killedBy: HISTORIES,
-    seed: 10,
+    seed: 1,
   },
   {
     name: 'age-counted-from-the-answer',
@@ -79,7 +79,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'answer.instance, askedUs }',
     replace: 'answer.instance, askedUs: this.ports.clock.monotonicUs() }',
     killedBy: ['age-within-the-bound'],
-    seed: 160,
+    seed: 24,
   },
   {
     name: 'read-index-not-reached',
@@ -163,7 +163,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'leadership.assertStill(term);',
     replace: '',
     killedBy: HISTORIES,
-    seed: 26,
+    seed: 4,
   },
   {
     name: 'low-timestamp-accepted',
@@ -173,7 +173,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (firstTs <= this.highest) return false;',
     replace: 'if (firstTs <= this.highest) return true;',
     killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 67,
+    seed: 55,
   },
   {
     name: 'put-ignores-a-shared-lock',
@@ -234,7 +234,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: "return 'superseded';",
     replace: "return this.remove(known), 'new';",
     killedBy: HISTORIES,
-    seed: 17,
+    seed: 5,
   },
   {
     name: 'refusal-not-stored',
