@@ -1,12 +1,13 @@
 import { copyFile, mkdir, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { isHiddenName } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import type { Document } from './sequential-reference';
 
 const TEXT = /\.(md|markdown)$|^(licen[cs]e|copying|notice)/i;
 
 /**
- * Copies text files from one folder to another.
+ * Copies text files from one folder to another. Leaves out hidden files and folders, as a job does.
  * @param everything whether to copy all files, not only Markdown and licence files
  * @returns relative paths of the copied files, in byte order
  * @throws {SynodError} `not-found` if `from` is missing or has no such files
@@ -21,6 +22,7 @@ export async function collectCorpus(from: string, into: string, everything: bool
   const names = entries
     .filter((entry) => entry.isFile() && (everything || TEXT.test(entry.name)))
     .map((entry) => path.relative(from, path.join(entry.parentPath, entry.name)))
+    .filter((name) => !name.split(path.sep).some(isHiddenName))
     .sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
   if (names.length === 0) throw new SynodError('not-found', `the input folder ${from} holds no text files`);
   for (const name of names) {
