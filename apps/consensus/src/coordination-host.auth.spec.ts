@@ -6,7 +6,7 @@ import type { TokenProvider } from './auth/token-provider';
 import { EtcdError } from './state/errors';
 import type { AuthCommand } from './state/auth/auth-commands';
 import type { Authorities } from './state/auth/authority';
-import { LocalCoordination } from './requests/local-coordination';
+import { LocalCoordination } from './cluster/local-coordination';
 import { ClusterBench } from './testing/cluster-bench';
 import { get, put, txn } from './testing/state-bench';
 

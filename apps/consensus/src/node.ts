@@ -8,7 +8,7 @@ import {
   peerProtocol,
   ReplicaHost,
 } from '@synod/groups';
-import { TimestampGuard } from './auth/timestamp-guard';
+import { TimestampGuard } from './cluster/timestamp-guard';
 import { BackgroundTasks } from './background-task';
 import { CoordinationHost } from './coordination-host';
 import { STORE_PREFIX, WAL_FOLDER } from './data-format';
@@ -21,8 +21,8 @@ import { Membership } from './membership/membership';
 import { Rejoin } from './membership/rejoin';
 import type { ConsensusNodeOptions } from './node-options';
 import { LeaderLinks } from './requests/leader-link';
-import { LocalCoordination } from './requests/local-coordination';
-import { TimestampService } from './requests/timestamp-service';
+import { LocalCoordination } from './cluster/local-coordination';
+import { TimestampService } from './cluster/timestamp-service';
 import type { ApplyResult } from './state/results';
 import { EtcdStateMachine } from './state/state-machine';
 

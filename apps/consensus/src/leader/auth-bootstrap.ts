@@ -1,7 +1,7 @@
 import type { Cancel, Log, StoreReader, Timers } from '@synod/runtime';
 import type { AuditLog } from '../auth/security';
 import type { BackgroundTask } from '../background-task';
-import type { MemberCommands } from '../requests/member-commands';
+import type { MemberCommands } from '../commands/member-commands';
 import { ROOT, type AuthCommand } from '../state/auth/auth-commands';
 import type { AuthSpace } from '../state/auth/auth-space';
 import type { Applied } from '../state/state-machine';

@@ -1,6 +1,6 @@
 import type { StoreReader, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
-import type { MemberCommands } from '../requests/member-commands';
+import type { MemberCommands } from '../commands/member-commands';
 import { compactionPending } from '../state/compaction';
 import type { KeySpace } from '../state/key-space';
 

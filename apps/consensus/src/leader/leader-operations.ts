@@ -4,7 +4,7 @@ import type { Lessor } from './lessor';
 import type { MemberOperation } from '../membership/member-changes';
 import type { Membership } from '../membership/membership';
 import { EtcdError } from '../state/errors';
-import { failure } from './failure';
+import { failure } from '../commands/failure';
 import type { LeaderRequest, LeaderResponse } from './leader-requests';
 import type { Separation } from './separation';
 import type { StateDigests } from './state-digests';

@@ -1,6 +1,6 @@
 import type { Log, Probes } from '@synod/runtime';
-import type { Alarms } from '../health/alarms';
-import type { MemberCommands } from '../requests/member-commands';
+import type { Alarms } from '../alarms/alarms';
+import type { MemberCommands } from '../commands/member-commands';
 import type { LeaseId, LeaseRemaining } from '../state/requests';
 import type { LeaseLog } from './lessor';
 

@@ -1,6 +1,6 @@
 import { RangeMirror } from '@synod/metadata';
 import { silentLog } from '@synod/runtime';
-import { LocalCoordination } from '../requests/local-coordination';
+import { LocalCoordination } from '../cluster/local-coordination';
 import { ClusterBench } from '../testing/cluster-bench';
 import { put, remove, under } from '../testing/state-bench';
 import { spanOf } from '../state/span';

@@ -1,7 +1,7 @@
 import type { Cancel, Log, StoreReader, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { Membership } from '../membership/membership';
-import type { MemberCommands } from '../requests/member-commands';
+import type { MemberCommands } from '../commands/member-commands';
 import type { KeySpaces } from '../state/key-spaces';
 
 /** First peer protocol version that supports the `separate` command, which moves internal keys to their own key space. */

@@ -2,7 +2,7 @@ import type { Group, NodeId, Position } from '@synod/groups';
 import type { Cancel, Log, Timers } from '@synod/runtime';
 import { compareDigests } from '@synod/membership';
 import type { BackgroundTask } from '../background-task';
-import type { CorruptionAlarm } from '../health/corruption-alarm';
+import type { CorruptionAlarm } from '../alarms/corruption-alarm';
 import type { Membership } from '../membership/membership';
 import { encodeCommand } from '../state/command-codec';
 import type { ApplyResult } from '../state/results';

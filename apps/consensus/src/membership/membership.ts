@@ -1,7 +1,7 @@
 import type { GroupConfiguration, GroupMember, NodeId, ReconfigurableGroup, ReplicaHost } from '@synod/groups';
 import { leaderView } from '@synod/membership';
 import { afterJoint, hasQuorum, isJoint } from '@synod/paxos';
-import { failure } from '../leader/failure';
+import { failure } from '../commands/failure';
 import { EtcdError } from '../state/errors';
 import type { InitialMember } from './bootstrap';
 import type { MemberOperation } from './member-changes';

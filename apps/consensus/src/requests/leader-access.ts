@@ -1,6 +1,6 @@
 import { type Group, type NodeId, type ProposeResult, VALUE_BYTES_MAX } from '@synod/groups';
 import { type Clock, mayResend, type Random, SynodError, type Timers, type Traced, type Tracer } from '@synod/runtime';
-import { failure } from '../leader/failure';
+import { failure } from '../commands/failure';
 import type { LeaderOperations } from '../leader/leader-operations';
 import { isDisplaced, LinkBroken, type LeaderLink } from './leader-link';
 import type { LeaderRequest, LeaderResponse } from '../leader/leader-requests';

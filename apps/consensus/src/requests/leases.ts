@@ -5,7 +5,7 @@ import { RateLimit } from '../auth/rate-limit';
 import type { LeaderAccess } from './leader-access';
 import type { Proposals } from './proposals';
 import type { ReadGate } from './read-gate';
-import { resultOf } from './result-of';
+import { resultOf } from '../commands/result-of';
 import { EtcdError } from '../state/errors';
 import type { KeySpaces } from '../state/key-spaces';
 import type { LeaseId, Revision } from '../state/requests';

@@ -1,6 +1,6 @@
 import { permissionOf } from '@synod/access';
 import type { ServiceHandlers } from '@synod/rpc';
-import { resolveUser } from '../auth/resolve-user';
+import { resolveUser } from '../cluster/resolve-user';
 import type { ServedMember } from './member';
 
 /**

@@ -6,7 +6,7 @@ import { Passwords } from '../auth/passwords';
 import { AuditLog, type Security } from '../auth/security';
 import type { TokenProvider } from '../auth/token-provider';
 import type { ConsensusNode } from '../node';
-import { LocalCoordination } from '../requests/local-coordination';
+import { LocalCoordination } from '../cluster/local-coordination';
 import { addEtcdServices } from '../services/etcd-services';
 import { ClusterBench } from './cluster-bench';
 

@@ -1,4 +1,4 @@
-import type { StorageGauge } from '../../../../apps/consensus/src/health/quota';
+import type { StorageGauge } from '../../../../apps/consensus/src/alarms/quota';
 
 /** Free space on the simulated file system of one machine. */
 export class SimGauge implements StorageGauge {

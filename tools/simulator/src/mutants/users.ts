@@ -15,7 +15,7 @@ export const USERS_MUTANTS: readonly Mutant[] = [
     name: 'rights-resolved-from-stale-state',
     area: 'users',
     breaks: 'A member catches up before it tells another service the rights of a user.',
-    file: 'apps/consensus/src/auth/resolve-user.ts',
+    file: 'apps/consensus/src/cluster/resolve-user.ts',
     find: 'await host.readBarrier();',
     replace: '',
     killedBy: ['resolved-rights-are-current'],

@@ -19,7 +19,7 @@ import {
 } from '@synod/metadata';
 import { systemRandom } from '@synod/runtime';
 import { JwtTokens } from '../../auth/jwt-tokens';
-import { TimestampGuard } from '../../auth/timestamp-guard';
+import { TimestampGuard } from '../../cluster/timestamp-guard';
 import { AS_ROOT, SecureBench, type TestCaller } from '../../testing/secure-bench';
 
 const KV = serviceDefinition('etcdserverpb.KV');

@@ -2,7 +2,7 @@ import type { etcdserverpb } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
 import type { RemoteCaller } from '../../auth/caller';
 import type { Waiter } from '../../requests/leader-access';
-import { resultOf } from '../../requests/result-of';
+import { resultOf } from '../../commands/result-of';
 import type { ApplyResult } from '../../state/results';
 import { callerOf } from '../guards/caller-of';
 import { decodePut } from '../wire/decode';

@@ -13,7 +13,7 @@ import {
   type Tracer,
   type Transport,
 } from '@synod/runtime';
-import type { TimestampGuard } from '../auth/timestamp-guard';
+import type { TimestampGuard } from './timestamp-guard';
 import type { BackgroundTask } from '../background-task';
 import type { LocalCoordination } from './local-coordination';
 

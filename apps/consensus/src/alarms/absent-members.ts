@@ -1,7 +1,7 @@
 import { type Clock, type Log, type Probes, Ticker, type Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { Membership } from '../membership/membership';
-import type { MemberCommands } from '../requests/member-commands';
+import type { MemberCommands } from '../commands/member-commands';
 import type { Alarm, AlarmChange } from '../state/requests';
 import { type Alarms, isSuspended, suspended } from './alarms';
 

@@ -2,9 +2,9 @@ import { type Audience, type Credential, identifyWith, Rights, SecureGuard, type
 import { type Caller, type Clock, type Identify, SynodError } from '@synod/runtime';
 import type { CoordinationHost } from '../coordination-host';
 import { EtcdError } from '../state/errors';
-import { RateLimit } from './rate-limit';
+import { RateLimit } from '../auth/rate-limit';
 import { resolveUser } from './resolve-user';
-import type { Security } from './security';
+import type { Security } from '../auth/security';
 
 /** Kinds of caller that may request timestamps. MapReduce workers are not listed: their jobs request timestamps with job tokens. */
 export const TIMESTAMP_CALLERS = [

@@ -1,7 +1,7 @@
 import type { StoreReader } from '@synod/runtime';
 import type { Caller } from '../auth/caller';
 import type { BackgroundTask } from '../background-task';
-import { resultOf } from '../requests/result-of';
+import { resultOf } from '../commands/result-of';
 import { isRaised } from '../state/alarm';
 import type { KeySpace } from '../state/key-space';
 import type { Alarm, AlarmChange, Revision } from '../state/requests';
