@@ -11,17 +11,31 @@ interface Watched {
   readonly fail: (error: EtcdError) => void;
 }
 
-/** Ends the streams that require a leader, once this member has known none for several election timeouts. Source: etcd, `monitorLeader`. */
+/**
+ * Refuses and ends the streams that require a leader, once this member has known none for a while. Source: etcd, `monitorLeader`.
+ *
+ * A follower of etcd believes in a dead leader for an election timeout, and accepts the streams that move over from it. A member of Synod
+ * notices the death at once. It accepts streams for the same time, because etcd's client gives up all watches of a refused stream.
+ */
 export class LeaderWatch implements BackgroundTask {
   private readonly watched = new Set<Watched>();
   private readonly ticker: Ticker;
+  private hadLeader = false;
+  /** Time at which this member started, or last lost its leader. */
+  private lostAtUs: number;
 
   constructor(
-    ports: { readonly clock: Clock; readonly timers: Timers },
-    electionTimeoutUs: number,
+    private readonly ports: { readonly clock: Clock; readonly timers: Timers },
+    private readonly electionTimeoutUs: number,
     private readonly hasLeader: () => boolean,
   ) {
+    this.lostAtUs = ports.clock.monotonicUs();
     this.ticker = new Ticker(ports, { busyUs: electionTimeoutUs }, () => this.look());
+  }
+
+  /** Reports whether a new stream may begin: this member knows a leader, or has lacked one for less than an election timeout. */
+  admits(): boolean {
+    return this.noteLeader() || this.ports.clock.monotonicUs() - this.lostAtUs < this.electionTimeoutUs;
   }
 
   /** Waits for `work` and returns its result. Rejects with `no-leader` if the leader is missing for too long. */
@@ -35,11 +49,19 @@ export class LeaderWatch implements BackgroundTask {
   }
 
   leaderChanged(): void {
-    if (!this.hasLeader()) this.ticker.wake();
+    if (!this.noteLeader()) this.ticker.wake();
   }
 
   stop(): void {
     this.ticker.stop();
+  }
+
+  /** Reports whether this member knows a leader, and records the time of a loss. */
+  private noteLeader(): boolean {
+    const hasLeader = this.hasLeader();
+    if (this.hadLeader && !hasLeader) this.lostAtUs = this.ports.clock.monotonicUs();
+    this.hadLeader = hasLeader;
+    return hasLeader;
   }
 
   private look(): boolean {

@@ -1,7 +1,7 @@
 import type { etcdserverpb } from '@synod/messages';
 import type { CallContext, ResponseWriter, ServiceHandlers } from '@synod/rpc';
 import { callerOf } from './guards/caller-of';
-import { wantsLeader, type ServedMember } from './member';
+import type { ServedMember } from './member';
 
 /** Maximum number of renewals in progress on one stream. Concurrent renewals share the leader's round trip to a majority. */
 const RENEWALS_MAX = 256;
@@ -17,10 +17,7 @@ export function leaseService(member: ServedMember): ServiceHandlers<'etcdserverp
     LeaseRevoke: ({ ID }, context) =>
       member.answer(context, async () => ({ header: header(await host.leases.revoke(BigInt(ID), callerOf(context))) })),
     LeaseKeepAlive: (requests, responses, context) =>
-      member.answer(context, async () => {
-        const serving = renewAll(member, requests, responses, context);
-        await (wantsLeader(context) ? member.host.leaderWatch.whileLed(serving) : serving);
-      }),
+      member.stream(context, () => renewAll(member, requests, responses, context)),
     LeaseTimeToLive: ({ ID, keys }, context) =>
       member.answer(context, async () => {
         const lease = await host.leases.timeToLive(BigInt(ID), keys, callerOf(context));

@@ -71,6 +71,22 @@ export class ServedMember {
       return rejectAsStatus(error);
     }
   }
+
+  /**
+   * Handles a long-lived stream like `answer`. A stream that requires a leader outlasts an election: see `LeaderWatch`.
+   * @param ended receives the error that ends the stream, before the client does
+   */
+  async stream<T>(context: CallContext, work: () => Promise<T>, ended?: (error: EtcdError) => void): Promise<T> {
+    if (!wantsLeader(context)) return work().catch(rejectAsStatus);
+    const { leaderWatch } = this.host;
+    try {
+      if (!leaderWatch.admits()) throw new EtcdError('no-leader');
+      return await leaderWatch.whileLed(work());
+    } catch (error) {
+      if (error instanceof EtcdError) ended?.(error);
+      throw asStatus(error);
+    }
+  }
 }
 
 function rejectAsStatus(error: unknown): Promise<never> {

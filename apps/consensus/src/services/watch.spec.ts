@@ -5,7 +5,7 @@ import type { ServedMember } from './member';
 import { watchService } from './watch';
 
 const member = {
-  answer: (_: unknown, work: () => unknown) => work(),
+  stream: (_: unknown, work: () => unknown) => work(),
   header: () => ({}),
   node: { ports: {} },
   host: { watches: { revision: 1n }, limits: {}, gatekeeper: { whenChanged: () => () => undefined } },

@@ -9,7 +9,7 @@ import { watchedKey, WatchStream, type WatchStreamRequest } from '../watch/watch
 import { callerOf } from './guards/caller-of';
 import { decodeWatch } from './wire/decode';
 import { encodeWatch } from './wire/encode';
-import { statusText, wantsLeader, type ServedMember } from './member';
+import { statusText, type ServedMember } from './member';
 import { Pulses } from './pulses';
 import { endWithCredential, refuseExcess } from './guards/secure-watch';
 
@@ -18,20 +18,16 @@ type Create = Extract<WatchStreamRequest, { readonly kind: 'create' }>;
 export function watchService(member: ServedMember): ServiceHandlers<'etcdserverpb.Watch'> {
   const pulses = new Pulses(member.node.ports);
   return {
-    Watch: (requests, responses, context) =>
-      member.answer(context, async () => {
-        const stream = openStream(member, responses);
-        // An aborted call refuses every response. An open stream would retry in a loop that blocks the whole process.
-        context.signal.addEventListener('abort', () => stream.close(), { once: true });
-        const serving = serve(member, stream, requests, context).finally(pulses.add(responses, context));
-        if (!wantsLeader(context)) return serving;
-        try {
-          await member.host.leaderWatch.whileLed(serving);
-        } catch (error) {
-          if (error instanceof EtcdError) stream.cancelAll(error.message);
-          throw error;
-        }
-      }),
+    Watch: (requests, responses, context) => {
+      const stream = openStream(member, responses);
+      // An aborted call refuses every response. An open stream would retry in a loop that blocks the whole process.
+      context.signal.addEventListener('abort', () => stream.close(), { once: true });
+      return member.stream(
+        context,
+        () => serve(member, stream, requests, context).finally(pulses.add(responses, context)),
+        (error) => stream.cancelAll(error.message),
+      );
+    },
   };
 }
 

@@ -69,7 +69,7 @@ async function* observe(
 ): AsyncGenerator<LeaderResponse> {
   const leaders = candidates.holders(context.signal);
   for (;;) {
-    const { value: leader } = await member.answer(context, () => leaders.next());
+    const { value: leader } = await member.stream(context, () => leaders.next());
     if (leader === undefined) return;
     yield { header: member.header(leader.revision), kv: encodeEntry(leader.entry) };
   }
