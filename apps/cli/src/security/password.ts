@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
+import { checkNewPassword } from '@synod/access';
 import { decodeText } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 
@@ -25,6 +26,8 @@ export async function readNewPassword(user: string): Promise<string> {
     : decodeText(await buffer(process.stdin), 'the password');
   const [password = ''] = input.split('\n');
   if (password === '') throw new UsageError('the password is empty; type a password, or send one to standard input');
+  // Members of an earlier release accept any length.
+  checkNewPassword(password);
   if (isTTY && (await askPassword('Repeat the password')) !== password) {
     throw new UsageError('the two passwords differ; nothing was changed');
   }

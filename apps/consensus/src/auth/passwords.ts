@@ -1,5 +1,6 @@
 import { scrypt, timingSafeEqual } from 'node:crypto';
 import type * as Bcrypt from 'bcrypt';
+import { checkNewPassword } from '@synod/access';
 import { loadNative } from '@synod/runtime';
 import { FairQueue } from './fair-queue';
 
@@ -31,8 +32,10 @@ export class Passwords {
    * Hashes a new password.
    * @param peer address of the caller
    * @throws {EtcdError} `too-many-requests`
+   * @throws {SynodError} `invalid-argument` if the password is too long
    */
-  hash(password: string, peer = 'unknown'): Promise<string> {
+  async hash(password: string, peer = 'unknown'): Promise<string> {
+    checkNewPassword(password);
     return this.queue.run(peer, () => this.bcrypt.hash(password, this.costLog2));
   }
 

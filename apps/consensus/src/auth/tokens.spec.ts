@@ -2,6 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import bcrypt from 'bcrypt';
 import { ManualTime } from '@synod/metadata/testing';
 import type { Clock } from '@synod/runtime';
 import { JwtTokens } from './jwt-tokens';
@@ -143,6 +144,20 @@ describe('passwords', () => {
     const passwords = new Passwords(10);
     expect(await passwords.matches(password, hash)).toBe(true);
     expect(await passwords.matches('other', hash)).toBe(false);
+  });
+
+  it('have at most 72 bytes when they are new, and all of them count', async () => {
+    const passwords = new Passwords(4);
+    const longest = `${'é'.repeat(35)}ab`;
+    const hash = await passwords.hash(longest);
+    expect(await passwords.matches(longest, hash)).toBe(true);
+    expect(await passwords.matches(longest.replace('b', 'c'), hash)).toBe(false);
+    await expect(passwords.hash(`${longest}c`)).rejects.toMatchObject({ kind: 'invalid-argument' });
+  });
+
+  it('above 72 bytes stay valid if they are stored already', async () => {
+    const long = 'x'.repeat(100);
+    expect(await new Passwords(4).matches(long, await bcrypt.hash(long, 4))).toBe(true);
   });
 
   it('are checked two at a time; too many waiting checks are rejected', async () => {

@@ -2,6 +2,7 @@
 export { permissionOf, rightOf, Rights, type EtcdPermission, type KeyUse, type Right } from './rights';
 export type { Audience, Principal, User } from './principal';
 export { ownedTxnId, ownerIdOf } from './ownership';
+export { checkNewPassword } from './password';
 
 // Admission of requests.
 export { identifyWith, openGuard, SecureGuard, type Guard, type GuardPorts } from './guard';

@@ -103,6 +103,14 @@ it('a grant without a permission is rejected', async () => {
   );
 });
 
+it('a password above 72 bytes neither adds a user nor replaces a password', async () => {
+  const bench = await Bench.led();
+  const request = { name: 'ann', password: 'x'.repeat(73) };
+  expect(await bench.ending(AUTH.UserAdd, request)).toContain('at most 72 bytes');
+  expect(await bench.ending(AUTH.UserAdd, { name: 'ann', options: { noPassword: true } })).toBe('OK');
+  expect(await bench.ending(AUTH.UserChangePassword, request)).toContain('at most 72 bytes');
+});
+
 it('a leadership transfer that takes too long is reported', async () => {
   const bench = await Bench.led();
   const targetID = bench.member.numberOf({ replicaId: 2 }).toString();
