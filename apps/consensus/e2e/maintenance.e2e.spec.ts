@@ -7,6 +7,7 @@ import { serviceDefinition } from '@synod/messages';
 import { eventually, freePorts, whereInstalled } from '@synod/harness';
 import { GrpcChannels } from '@synod/rpc';
 import { openStore } from '@synod/store';
+import { spaceOf } from '@synod/runtime';
 import { restoreSnapshot } from '../src/snapshot/snapshot-restore';
 import { snapshotStatus } from '../src/snapshot/snapshot-status';
 import { callerOver, DEADLINE_MS, outcomeOf } from './caller';
@@ -364,8 +365,7 @@ function fill(folder: string, size: number): void {
 }
 
 function roomIn(folder: string): number {
-  const { bavail, bsize } = statfsSync(folder);
-  return bavail * bsize;
+  return spaceOf(statfsSync(folder)).freeBytes;
 }
 
 /** Free bytes that the test leaves on the disk for other programs. */

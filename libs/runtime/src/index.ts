@@ -65,6 +65,7 @@ export { compareBytes, prefixEnd, successor } from './byte-order';
 export { crc32 } from './crc32';
 export { decodeText, markedEncoding } from './text';
 export { ByteReader, ByteWriter } from './record-bytes';
+export { spaceOf } from './disk-space';
 export { diskFolderParts, diskNameParts } from './disk-name';
 
 // Client and server for requests and responses over a `Transport`.

@@ -1,5 +1,6 @@
 import { statfsSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
+import { spaceOf } from '@synod/runtime';
 
 /** Free space below which a disk counts as full. */
 const FULL_BYTES = 1024 * 1024;
@@ -20,8 +21,7 @@ export async function commitFailure(cause: Error, folder: string, freeBytes = fr
 
 function freeBytesOf(folder: string): number | undefined {
   try {
-    const { bavail, bsize } = statfsSync(folder);
-    return bavail * bsize;
+    return spaceOf(statfsSync(folder)).freeBytes;
   } catch {
     return undefined; // The disk is broken, or the folder is gone.
   }

@@ -1,5 +1,5 @@
 import { statfs } from 'node:fs/promises';
-import { type Disk, type DiskFile, systemClock } from '@synod/runtime';
+import { type Disk, type DiskFile, spaceOf, systemClock } from '@synod/runtime';
 import type { MetricSet } from './metric-set';
 
 interface Histogram {
@@ -11,14 +11,14 @@ const SYNC_BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25
 
 /** Exports the size and the free space of the file system that holds a data folder. */
 export function exposeSpace(metrics: MetricSet, folder: string): void {
-  const gauge = (name: string, help: string, blocks: 'bavail' | 'blocks'): void =>
+  const gauge = (name: string, help: string, figure: 'freeBytes' | 'totalBytes'): void =>
     metrics.gauge(name, help, [], async () => {
       // A failing disk must not hide the other metrics.
       const system = await statfs(folder).catch(() => undefined);
-      return system === undefined ? [] : [{ labels: {}, value: system[blocks] * system.bsize }];
+      return system === undefined ? [] : [{ labels: {}, value: spaceOf(system)[figure] }];
     });
-  gauge('synod_filesystem_free_bytes', "Free bytes on the data folder's file system.", 'bavail');
-  gauge('synod_filesystem_size_bytes', "Size of the data folder's file system.", 'blocks');
+  gauge('synod_filesystem_free_bytes', "Free bytes on the data folder's file system.", 'freeBytes');
+  gauge('synod_filesystem_size_bytes', "Size of the data folder's file system.", 'totalBytes');
 }
 
 /**

@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import type { nodeV1 } from '@synod/messages';
-import { type Cancel, type Clock, systemClock, systemTimers, type Timers } from '@synod/runtime';
+import { type Cancel, type Clock, spaceOf, systemClock, systemTimers, type Timers } from '@synod/runtime';
 import { LoopDelay } from './loop-delay';
 
 /** Length of the period that one sample covers. */
@@ -53,12 +53,12 @@ export class Vitals {
 
   /** Returns the current readings, and the samples after the given time. */
   async report(afterMs: number): Promise<nodeV1.GetVitalsResponse> {
-    const disk = await statfs(this.dataDir).catch(() => undefined);
+    const disk = await statfs(this.dataDir).then(spaceOf, () => undefined);
     return {
       nowMs: Math.round(this.time.clock.wallMs()),
       startedMs: this.startedMs,
       memoryBytes: process.memoryUsage.rss(),
-      ...(disk && { diskFreeBytes: disk.bavail * disk.bsize, diskTotalBytes: disk.blocks * disk.bsize }),
+      ...(disk && { diskFreeBytes: disk.freeBytes, diskTotalBytes: disk.totalBytes }),
       samples: this.samples.filter(({ timeMs }) => timeMs > afterMs),
     };
   }

@@ -1,5 +1,6 @@
 import { appendFile, mkdir, rm, statfs } from 'node:fs/promises';
 import path from 'node:path';
+import { spaceOf } from '@synod/runtime';
 import { command } from './command';
 
 const MIB = 1024 * 1024;
@@ -22,8 +23,7 @@ export class Disk {
   }
 
   async freeBytes(): Promise<number> {
-    const { bavail, bsize } = await statfs(this.folder);
-    return bavail * bsize;
+    return spaceOf(await statfs(this.folder)).freeBytes;
   }
 
   /** Reduces the free space to half of the disk reserve. Shrinking the file system is much cheaper than writing hundreds of megabytes. */

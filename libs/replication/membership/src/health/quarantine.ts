@@ -1,6 +1,6 @@
 import { readdir, stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import { type Log, SynodError } from '@synod/runtime';
+import { type Log, spaceOf, SynodError } from '@synod/runtime';
 import type { DataFolder, Metrics } from '@synod/service-kit';
 
 /** Data folder that contains corrupt files. */
@@ -76,7 +76,7 @@ export async function reportQuarantine(data: DataFolder, metrics: Metrics, log: 
 /** Returns the lowest free space on the file systems of some folders, in bytes. Space reserved for root does not count. */
 export async function freeBytesOf(folders: readonly string[]): Promise<number> {
   const found = await Promise.all(folders.map((folder) => statfs(folder)));
-  return Math.min(...found.map(({ bavail, bsize }) => bavail * bsize));
+  return Math.min(...found.map((system) => spaceOf(system).freeBytes));
 }
 
 /** Returns the total size of the files in a folder. Missing files count as empty. */
