@@ -165,6 +165,12 @@ describe('traces', () => {
     expect(span?.attributes).toMatchObject({ 'error.type': 'failed-precondition' });
   });
 
+  it('the spans of calls name the address and the port of their server apart', () => {
+    const calls = application.spans.filter(({ attributes }) => 'server.address' in attributes);
+    expect(new Set(calls.map(({ attributes }) => attributes['server.address']))).toEqual(new Set(['127.0.0.1']));
+    expect(calls.filter(({ attributes }) => !(Number(attributes['server.port']) > 0))).toEqual([]);
+  });
+
   it('nodes record only the sampled traces of clients, and no span contains a key or a value', async () => {
     const unsampled = { traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), traceFlags: TraceFlags.NONE };
     await context.with(trace.setSpanContext(context.active(), unsampled), () => synod.kv.put('unsampled', 'v'));

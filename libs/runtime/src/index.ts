@@ -24,7 +24,15 @@ export { silentLog, type Log, type LogFields } from './log';
 export { RefusalLog } from './refusal-log';
 export { NODE_ROLES, type CertifiedNode, type NodeRole } from './certified-node';
 export { noProbes, type Probes } from './probes';
-export { failureName, type Span, type SpanAttributes, type SpanKind, type Traced, type Tracer } from './tracer';
+export {
+  failureName,
+  serverAttributes,
+  type Span,
+  type SpanAttributes,
+  type SpanKind,
+  type Traced,
+  type Tracer,
+} from './tracer';
 export { NodeRemoved, SynodError, type ErrorKind } from './errors';
 export { failureOfRead, mayResend } from './retry';
 export { Ticker, untilNextTick } from './ticker';

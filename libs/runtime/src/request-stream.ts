@@ -3,7 +3,7 @@ import type { Caller, Identify, TokenSource } from './caller';
 import type { Cancel, Clock, Timers } from './clock';
 import { SynodError, type ErrorKind } from './errors';
 import type { Random } from './random';
-import type { Span, SpanAttributes, Tracer } from './tracer';
+import { serverAttributes, type Span, type SpanAttributes, type Tracer } from './tracer';
 import type { Connection, ConnectionHandler, Protocol, Transport } from './transport';
 
 /** Request or response tagged with a correlation id. Ids are unique per connection. */
@@ -153,7 +153,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   }
 
   private sendTraced(body: Req, options: RequestOptions, parent: Span): Promise<Exclude<Res, ErrorResponse>> {
-    const attributes = { ...spanAttributes(body), 'server.address': this.address };
+    const attributes = { ...spanAttributes(body), ...serverAttributes(this.address) };
     const span = parent.child(requestName(this.protocol.name, kindOf(body)), attributes, 'client');
     return span.during(() => this.send(body, options, span.traceparent));
   }

@@ -48,6 +48,13 @@ export interface Traced {
   readonly span: Span | undefined;
 }
 
+/** Returns the attributes that name the server of a call. OpenTelemetry wants the port apart, and an IPv6 address without brackets. */
+export function serverAttributes(address: string): SpanAttributes {
+  const [, ipv6, host, port] = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(address) ?? [];
+  if (port === undefined) return { 'server.address': address };
+  return { 'server.address': ipv6 ?? host, 'server.port': Number(port) };
+}
+
 /**
  * Returns the kind of a `SynodError`, or the name of another error. The message stays out of traces, because it may quote a key. The
  * function avoids `instanceof`, because the tracer runs in a bundle of its own.

@@ -11,6 +11,7 @@ import {
   waitFor,
   orWithin,
   type Random,
+  serverAttributes,
   SynodError,
   type Target,
   type Timers,
@@ -178,7 +179,7 @@ export class EtcdCoordination implements Coordination {
       });
       const span = parent?.child(
         spanNameOf(request.body),
-        { 'rpc.system': 'grpc', 'server.address': address },
+        { 'rpc.system': 'grpc', ...serverAttributes(address) },
         'client',
       );
       const ask = (sent: KvRequest): Promise<KvResponse> =>

@@ -15,6 +15,7 @@ import {
   type ClientStream,
   type NodeRole,
   onAbort,
+  serverAttributes,
   type Span,
   type StreamHandler,
   SynodError,
@@ -87,7 +88,7 @@ export class GrpcChannels implements Channels {
     options: CallOptions & { readonly deadlineMs: number },
     parent: Span,
   ): Promise<Response> {
-    const span = parent.child(method.path.slice(1), { 'rpc.system': 'grpc', 'server.address': address }, 'client');
+    const span = parent.child(method.path.slice(1), { 'rpc.system': 'grpc', ...serverAttributes(address) }, 'client');
     const metadata = { ...options.metadata, [TRACEPARENT_KEY]: span.traceparent };
     return span.during(() => this.sendUnary(address, method, request, { ...options, metadata }));
   }
