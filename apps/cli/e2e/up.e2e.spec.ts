@@ -111,7 +111,7 @@ describe('synod up that cannot start', () => {
     const holder = await holdPort(port);
     expect(await refusal(TINY)).toContain(`port ${port} (of storage-shard-2) is in use by another program`);
     await new Promise((resolve) => holder.close(resolve));
-    expect(readdirSync(small.data)).toEqual([]);
+    expect(readdirSync(small.folder)).toEqual([]);
   });
 
   it('does not restart a dead process with --no-restart', async () => {

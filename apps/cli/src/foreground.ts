@@ -1,7 +1,16 @@
 import path from 'node:path';
 import { isatty } from 'node:tty';
 import type { Service } from '@synod/metadata';
-import { type Supervisor, type SupervisorEvent, watchNpm, watchParent } from '@synod/launcher';
+import {
+  checkPortsAreFree,
+  type ClusterPlan,
+  loadPlan,
+  type Supervisor,
+  type SupervisorEvent,
+  watchNpm,
+  watchParent,
+} from '@synod/launcher';
+import { FolderInUse, lockHolder } from '@synod/runtime';
 import { endOfOutput } from './failure';
 
 /** Folder with the bundled programs of all services. */
@@ -13,6 +22,20 @@ export const DEFAULT_FOLDER = '.synod';
 /** Returns the name of a service's lock file. The lock stops two commands from running the service in the same data folder. */
 export function serviceLock(service: Service): string {
   return `${service}.lock`;
+}
+
+/**
+ * Checks that the ports of some services are free, without creating or changing the cluster's folder.
+ * @param fresh plan for a folder that has none yet
+ * @throws {SynodError} `failed-precondition` if a port is in use, or if another command runs one of the services in the folder
+ */
+export async function checkPorts(folder: string, services: readonly Service[], fresh: ClusterPlan): Promise<void> {
+  for (const service of services) {
+    const holder = await lockHolder(folder, serviceLock(service));
+    if (holder !== undefined) throw new FolderInUse(folder, holder);
+  }
+  const { processes } = (await loadPlan(folder)) ?? fresh;
+  await checkPortsAreFree(processes.filter(({ service }) => services.includes(service)));
 }
 
 /** Cluster that a command starts and stops. Its nodes run either in separate processes or in one shared process. */

@@ -33,7 +33,7 @@ export interface TestClusterOptions {
 const PORT_BASES = { first: 10_000, end: 31_000 };
 /** Number of attempts to find free ports. Another program may take a port while the cluster starts. */
 const ATTEMPTS_MAX = 10;
-const PORT_TAKEN = /EADDRINUSE|is in use by another program/;
+const PORT_TAKEN = /\bport \d+ .*is in use/;
 /** Time limit for a clean stop. After this time, the process is killed. */
 const STOP_MS = 5_000;
 

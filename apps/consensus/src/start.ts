@@ -1,11 +1,10 @@
-import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { reportQuarantine, Scrubber, SelfRepair } from '@synod/membership';
+import { formatUrl } from '@synod/rpc';
+import { type Disk, type Log, openDisk, type SynodError } from '@synod/runtime';
 import {
-  countedRefusals,
-  DataFolder,
-  exposeSpace,
-  Metrics,
-  nodeTracing,
-  notifySystemd,
+  type NodeOptions,
+  openNode,
+  type OpenNode,
   RestartRequested,
   type Running,
   type ServiceContext,
@@ -13,10 +12,9 @@ import {
   timedDisk,
 } from '@synod/service-kit';
 import type { LmdbStore } from '@synod/store';
-import { reportQuarantine, Scrubber, SelfRepair } from '@synod/membership';
 import { AuditLog } from './auth/security';
 import { BackgroundTasks } from './background-task';
-import { readConfig } from './config/config';
+import { type ConsensusConfig, readConfig } from './config/config';
 import { openLogOutputs } from './config/log-outputs';
 import { nodeSettings } from './config/node-settings';
 import { createCertificate } from './config/own-certificate';
@@ -34,130 +32,124 @@ import { ConsensusNode } from './node';
 /** Starts one member of the coordination service. The service is a Paxos group that serves the etcd v3 API. */
 export async function startConsensus(context: ServiceContext): Promise<Running> {
   const config = readConfig(context);
-  const { end } = context;
-  const identity = { service: DATA_FOLDER.service, node: config.nodeId };
   const outputs = openLogOutputs(config.log.outputs, context.output);
-  const log = new ServiceLog(identity, config.log.level, outputs, config.log.format);
-  for (const warning of config.warnings) log.warn(warning);
-  const metrics = new Metrics(identity);
-  const tracer = nodeTracing(identity, log, metrics);
-  const refusals = countedRefusals(log, metrics);
-  const data = await DataFolder.open({ folder: config.dataDir, nodeId: config.nodeId, ...DATA_FOLDER });
-  const latencies = diskLatencies(metrics);
-  const disk = timedDisk(openDisk(data.folder), metrics, latencies.log, firstSyncHistogram(metrics));
-  exposeSpace(metrics, data.folder);
-  const ports = {
-    clock: systemClock,
-    timers: systemTimers,
-    random: systemRandom,
-    disk,
-    log,
-    probes: noProbes,
-    tracer,
-    requests: metrics.requests,
+  return openNode(context, nodeOptions(config, outputs), async (node) => {
+    const { data, log, metrics, readiness } = node;
+    const latencies = diskLatencies(metrics);
+    const disk = timedDisk(openDisk(data.folder), metrics, latencies.log, firstSyncHistogram(metrics));
+    const ports = { ...node.ports, disk };
+    const servers = new MemberServers(config, node);
+    readiness.follow(() => 'waiting for all initial members');
+    await servers.listen();
+
+    const storage = new NodeStorage(data, config);
+    await checkFolder(node, storage, disk, servers);
+    const store = await storage.openStore((seconds) => latencies.store.observe(seconds));
+    const repair = new SelfRepair({
+      checkRepairable: () => storage.checkRepairable(),
+      record: (found) => data.recordCorruption(found),
+      restart: () => node.end(new RestartRequested('the data folder is corrupt')),
+      ports,
+    });
+    node.onStop('storage', () => closeStore(store, repair, log));
+
+    const { quotaBytes, diskReserveBytes: reserveBytes, retention, stateCheckUs: periodUs } = config;
+    const gauge = { usage: () => store.usage(), freeBytes: () => storage.freeBytes() };
+    const security =
+      config.certsDir === undefined ? undefined : { audit: auditLog(config, outputs), refusals: node.refusals };
+    const member = await ConsensusNode.start({
+      ...nodeSettings(config),
+      ...storage.identity,
+      ...servers.transports,
+      ports,
+      store,
+      security,
+      maintenance: { storage: { gauge, limits: { quotaBytes, reserveBytes } }, retention, digestPeriodUs: periodUs },
+      stateDiffers: () => void repair.handleCorruption(storage.differentState),
+      failed: node.end,
+    });
+    node.onStop('work', () => member.stop());
+    const { host, coordination, cluster } = member;
+    const hasEarlierState = storage.identity.joined;
+    await data.join(cluster.clusterId);
+    const hashes = servers.exchangeHashes(member);
+    if (config.initialCorruptCheck && hasEarlierState) {
+      readiness.follow(() => 'comparing the keys with those of the other members');
+      await checkInitialState(hashes, ports);
+    }
+
+    repair.membership = member.membership;
+    const leaderChanges = new LeaderChanges(
+      () => host.group.status().leader,
+      (previous) => servers.leaderChanged(member, previous),
+    );
+    member.tasks.add(
+      new ClusterPlanner({ ...ports, ...security, coordination }, { ...config, clusterId: cluster.clusterId }),
+      leaderChanges,
+    );
+    exposeNode(metrics, member, repair);
+    exposeAsEtcd(metrics, member, servers.clients, leaderChanges);
+    await servers.serveClients(member);
+
+    const found = (corruption: SynodError): void => {
+      host.machine.hasCorruptPage = true;
+      void repair.handleCorruption(corruption);
+    };
+    const tasks = new BackgroundTasks();
+    tasks.add(repair, probeQuorum(node, member, config), new Scrubber({ store, periodUs, found, ports }));
+    node.onStop('resign', () => tasks.stop());
+  });
+}
+
+function nodeOptions(config: ConsensusConfig, outputs: readonly NodeJS.WritableStream[]): NodeOptions {
+  const { clients, peers, http } = config;
+  const createCertificates = async (): Promise<void> => {
+    for (const served of [clients, peers]) await createCertificate(served);
   };
-  for (const served of [config.clients, config.peers]) await createCertificate(served);
-  const servers = new MemberServers(config, { log, metrics, refusals, tracer, fault: end });
-  await servers.listen();
-
-  const storage = new NodeStorage(data, config);
-  await storage.claimLog();
-  const corruption = await storage.findCorruption(ports.disk);
-  if (corruption !== undefined) {
-    servers.obstacle = () => 'the data folder is corrupt; waiting for the other members to take this one back';
-    await storage.recover(corruption, ports, servers.transports.peerTransport);
-    servers.obstacle = () => 'waiting for the other members';
-  }
-  await reportQuarantine(data, metrics, log);
-  const store = await storage.openStore((seconds) => latencies.store.observe(seconds));
-
-  const repair = new SelfRepair({
-    checkRepairable: () => storage.checkRepairable(),
-    record: (found) => data.recordCorruption(found),
-    restart: () => end(new RestartRequested('the data folder is corrupt')),
-    ports,
-  });
-  const { quotaBytes, diskReserveBytes: reserveBytes, retention, stateCheckUs: checkPeriodUs } = config;
-  const gauge = { usage: () => store.usage(), freeBytes: () => storage.freeBytes() };
-  // Audit entries are written whatever the log level is.
-  const audit = new AuditLog(new ServiceLog(identity, 'info', outputs, config.log.format), config.nodeId);
-  const security = config.certsDir === undefined ? undefined : { audit, refusals };
-  const node = await ConsensusNode.start({
-    ...nodeSettings(config),
-    ...storage.identity,
-    ...servers.transports,
-    ports,
-    store,
-    security,
-    maintenance: { storage: { gauge, limits: { quotaBytes, reserveBytes } }, retention, digestPeriodUs: checkPeriodUs },
-    stateDiffers: () => void repair.handleCorruption(storage.differentState),
-    failed: end,
-  });
-  const { host, coordination, cluster } = node;
-  const hasEarlierState = storage.identity.joined;
-  await data.join(cluster.clusterId);
-  const hashes = servers.exchangeHashes(node);
-  if (config.initialCorruptCheck && hasEarlierState) {
-    servers.obstacle = () => 'comparing the keys with those of the other members';
-    await checkInitialState(hashes, ports);
-  }
-  repair.membership = node.membership;
-  node.tasks.add(
-    new ClusterPlanner({ ...ports, ...security, coordination }, { ...config, clusterId: cluster.clusterId }),
-  );
-  const leaderChanges = new LeaderChanges(
-    () => host.group.status().leader,
-    (previous) => servers.leaderChanged(node, previous),
-  );
-  node.tasks.add(leaderChanges);
-  exposeNode(metrics, node, repair);
-  exposeAsEtcd(metrics, node, servers.clients, leaderChanges);
-  await servers.serveClients(node);
-
-  let wasReady = false;
-  const probe = new QuorumProbe(
-    ports,
-    {
-      barrier: () => host.serviceBarrier(),
-      hearsQuorum: () => node.membership.hearsQuorum(host.group.status().leader),
-    },
-    (ready) => {
-      servers.setReady(ready, cluster.clusterId);
-      if (!ready || wasReady) return;
-      wasReady = true;
-      notifySystemd('READY=1', { env: context.env, log });
-    },
-    config.times.electionTimeoutUs,
-  );
-  servers.obstacle = () => (probe.ready ? undefined : 'no majority of members answers');
-  const scrubber = new Scrubber({
-    store,
-    periodUs: checkPeriodUs,
-    found: (found) => {
-      node.host.machine.hasCorruptPage = true;
-      void repair.handleCorruption(found);
-    },
-    ports,
-  });
-  const tasks = new BackgroundTasks();
-  tasks.add(repair, probe, scrubber);
-
   return {
-    stop: async () => {
-      notifySystemd('STOPPING=1', { env: context.env, log });
-      tasks.stop();
-      // Keep this order: first accept no more requests, then send no more messages, then close the log.
-      await servers.stopClients();
-      await node.stop();
-      await servers.close();
-      await closeStore(store, repair, log);
-      await data.release();
-      await tracer?.close();
-    },
+    ...DATA_FOLDER,
+    config,
+    log: { ...config.log, outputs, addresses: 'url' },
+    listeners: { clients: clients.listeners, peers: peers.listeners, http },
+    tls: { clients: clients.tls, peers: peers.tls },
+    createCertificates: clients.createsCertificate || peers.createsCertificate ? createCertificates : undefined,
   };
 }
 
-async function closeStore(store: LmdbStore, repair: SelfRepair, log: ServiceLog): Promise<void> {
+/** Checks the files of the data folder. If they are corrupt, waits until the other members take this one back with an empty folder. */
+async function checkFolder(node: OpenNode, storage: NodeStorage, disk: Disk, servers: MemberServers): Promise<void> {
+  await storage.claimLog();
+  const corruption = await storage.findCorruption(disk);
+  if (corruption !== undefined) {
+    node.readiness.follow(() => 'the data folder is corrupt; waiting for the other members to take this one back');
+    await storage.recover(corruption, node.ports, servers.transports.peerTransport);
+    node.readiness.follow(() => 'waiting for the other members');
+  }
+  await reportQuarantine(node.data, node.metrics, node.log);
+}
+
+/** Returns the audit log, which writes its entries whatever the log level is. */
+function auditLog({ nodeId, log }: ConsensusConfig, outputs: readonly NodeJS.WritableStream[]): AuditLog {
+  const identity = { service: DATA_FOLDER.service, node: nodeId };
+  return new AuditLog(new ServiceLog(identity, 'info', outputs, log.format), nodeId);
+}
+
+/** Starts the probe that decides whether the member is ready. A member is ready if it can serve linearizable requests. */
+function probeQuorum({ ports, readiness }: OpenNode, member: ConsensusNode, config: ConsensusConfig): QuorumProbe {
+  const { host, membership, cluster } = member;
+  const evidence = {
+    barrier: () => host.serviceBarrier(),
+    hearsQuorum: () => membership.hearsQuorum(host.group.status().leader),
+  };
+  const probe = new QuorumProbe(ports, evidence, () => readiness.check(), config.times.electionTimeoutUs);
+  readiness.follow(
+    () => (probe.ready ? undefined : 'no majority of members answers'),
+    () => ({ cluster: cluster.clusterId, clients: config.clients.advertised.map(formatUrl).join() }),
+  );
+  return probe;
+}
+
+async function closeStore(store: LmdbStore, repair: SelfRepair, log: Log): Promise<void> {
   for (const step of [() => store.flush(), () => store.close()]) {
     await step().catch((error: unknown) => {
       // Ignore the error if the store is corrupt: its files go to quarantine as they are.

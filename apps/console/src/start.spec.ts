@@ -97,7 +97,7 @@ describe('the server of the console', () => {
   it('listens on loopback only without TLS, and names a port that is taken', async () => {
     await expect(startConsole({ ...OPTIONS, listen: { host: '0.0.0.0', port: 0 } })).rejects.toThrow('has no TLS');
     const listen = { host: '127.0.0.1', port: Number(new URL(running.url).port) };
-    await expect(startConsole({ ...OPTIONS, listen })).rejects.toThrow(/EADDRINUSE.*--listen/);
+    await expect(startConsole({ ...OPTIONS, listen })).rejects.toThrow(`port ${listen.port} is in use`);
   });
 
   it('answers over TLS only to the hosts in its certificate', async () => {

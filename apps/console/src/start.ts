@@ -1,7 +1,5 @@
-import { once } from 'node:events';
-import { createServer, type Server } from 'node:http';
+import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { CertsFolder, CONSOLE } from '@synod/certificates';
 import { addressesOf, consolePortOf, LOCAL_HOSTS } from '@synod/launcher';
@@ -11,6 +9,7 @@ import {
   formatAddress,
   guardServer,
   isLoopback,
+  listenAt,
   type TlsFiles,
   TlsMaterial,
 } from '@synod/rpc';
@@ -64,27 +63,34 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     answer: (...call) => (calls ??= new Calls({ endpoints, tls }, local)).answer(...call),
   });
   const material = identity && new TlsMaterial({ identity }, log);
-  const server: Server = material
-    ? guardServer(createSecureServer(material.serverOptions, listener), material)
-    : createServer(listener);
-  Object.assign(server, { maxConnections: CONNECTIONS_MAX, requestTimeout: REQUEST_MS, headersTimeout: REQUEST_MS });
-  await once(server.listen(listen.port, listen.host), 'listening').catch((cause: NodeJS.ErrnoException) => {
-    material?.close();
-    const message = `cannot listen on ${formatAddress(listen)} (${cause.code}); choose another address with --listen`;
-    throw new SynodError('unavailable', message, { cause });
-  });
-  const { port } = server.address() as AddressInfo;
+  const { address, servers } = await listenAt(formatAddress(listen), () => httpServer(listener, material)).catch(
+    (error: unknown) => {
+      material?.close();
+      throw error;
+    },
+  );
   return {
-    url: `${material ? 'https' : 'http'}://${formatAddress({ host: listen.host, port })}/`,
+    url: `${material ? 'https' : 'http'}://${formatAddress(address)}/`,
     stop: async () => {
-      const closed = new Promise((resolve) => server.close(resolve));
-      server.closeAllConnections();
+      const closed = Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+      for (const server of servers) server.closeAllConnections();
       local?.close();
       material?.close();
       calls?.close();
       await closed;
     },
   };
+}
+
+function httpServer(listener: RequestListener, material: TlsMaterial | undefined): Server {
+  const server = material
+    ? guardServer(createSecureServer(material.serverOptions, listener), material)
+    : createServer(listener);
+  return Object.assign(server, {
+    maxConnections: CONNECTIONS_MAX,
+    requestTimeout: REQUEST_MS,
+    headersTimeout: REQUEST_MS,
+  });
 }
 
 /** Starts the console of a development cluster. If the default port is in use, falls back to a free port instead of failing. */

@@ -1,14 +1,6 @@
 import { StoreClient } from '@synod/routing';
 import { serviceDefinition } from '@synod/messages';
-import {
-  EtcdCoordination,
-  type EtcdCredentials,
-  type LeaderRecord,
-  nodeCodec,
-  nodeKey,
-  type NodeRegistration,
-  Registration,
-} from '@synod/metadata';
+import { type EtcdCoordination, type LeaderRecord, nodeCodec, nodeKey } from '@synod/metadata';
 import type { GrpcChannels } from '@synod/rpc';
 import type { Transport } from '@synod/runtime';
 import { Election } from './leadership/election';
@@ -22,20 +14,17 @@ interface ClusterPorts extends Ports {
   readonly channels: GrpcChannels;
 }
 
-/** Connects a master to a cluster, so that workers and clients can find the master, and jobs can read from the store. */
+/** Connects a master to a cluster, so that it can become the leader, and jobs can read from the store. */
 export class ClusterMembership {
   readonly store: JobStore;
-  readonly coordination: EtcdCoordination;
   private readonly client: StoreClient;
-  private registration: Registration | undefined;
   private election: Election | undefined;
 
   constructor(
     private readonly ports: ClusterPorts,
+    private readonly coordination: EtcdCoordination,
     consensus: readonly string[],
-    credentials?: EtcdCredentials,
   ) {
-    this.coordination = new EtcdCoordination(ports, { endpoints: consensus, identity: 'service', credentials });
     this.client = new StoreClient(this.coordination, () => consensus, ports);
     this.store = clusterStore(this.client, (token) => {
       const tokens = { token, renewToken: () => Promise.resolve(token) };
@@ -43,11 +32,8 @@ export class ClusterMembership {
     });
   }
 
-  /** Registers this master, and waits until the cluster is created. @returns the cluster id */
-  async join(self: Omit<NodeRegistration, 'service'>): Promise<string> {
-    const ports = { ...this.ports, coordination: this.coordination };
-    this.registration = new Registration(ports, { service: 'mapreduce-master', ...self });
-    this.registration.start();
+  /** Waits until the cluster is created, and returns its id. */
+  async clusterId(): Promise<string> {
     return (await this.client.routing.ready()).clusterId;
   }
 
@@ -65,9 +51,12 @@ export class ClusterMembership {
     return entry && nodeCodec.decode(entry).address;
   }
 
-  async leave(): Promise<void> {
-    await Promise.all([this.election?.stop(), this.registration?.stop()]);
+  /** Leaves the election, and ends this master's term. */
+  async resign(): Promise<void> {
+    await this.election?.stop();
+  }
+
+  close(): void {
     this.client.close();
-    this.coordination.close();
   }
 }

@@ -9,7 +9,6 @@ import {
   fixedPorts,
   planCluster,
   loadOrCreatePlan,
-  checkPortsAreFree,
   Supervisor,
   watchParent,
 } from '@synod/launcher';
@@ -17,7 +16,15 @@ import { SERVICES } from '@synod/metadata';
 import { lockFolder } from '@synod/runtime';
 import { followPlan } from '../store/local-nodes';
 import { rebuildOnChange } from '../rebuild';
-import { DEFAULT_FOLDER, PROGRAMS, reportEvent, runInForeground, serviceLock, stopRequested } from '../foreground';
+import {
+  checkPorts,
+  DEFAULT_FOLDER,
+  PROGRAMS,
+  reportEvent,
+  runInForeground,
+  serviceLock,
+  stopRequested,
+} from '../foreground';
 
 interface ServeOptions {
   readonly data: string;
@@ -39,11 +46,11 @@ async function serve(name: string, options: ServeOptions): Promise<void> {
   const service = SERVICES.find((known) => known === name);
   if (service === undefined) throw new UsageError(`unknown service ${name}; one of ${SERVICES.join(', ')}`);
   const folder = path.resolve(options.data);
+  await checkPorts(folder, [service], defaultPlan());
   const lock = await lockFolder(folder, serviceLock(service));
   try {
     const plan = await sharedPlan(folder);
     const processes = plan.processes.filter((process) => process.service === service);
-    await checkPortsAreFree(processes);
     const ids = processes.map(({ id }) => id);
     const supervisor = new Supervisor({ plan, folder, programs: PROGRAMS, restart: true, report: reportEvent });
     if (service === 'storage-shard') void followPlan(folder, supervisor);
@@ -71,7 +78,11 @@ async function serveConsole(folder: string): Promise<void> {
 
 /** Loads or creates the cluster plan, which the `serve` commands of all services share. */
 function sharedPlan(folder: string): Promise<ClusterPlan> {
-  return loadOrCreatePlan(folder, () => Promise.resolve(planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE))));
+  return loadOrCreatePlan(folder, () => Promise.resolve(defaultPlan()));
+}
+
+function defaultPlan(): ClusterPlan {
+  return planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE));
 }
 
 /** Resolves when Nx stops this task with a signal. A killed Nx sends no signal, so the end of the parent process counts too. */

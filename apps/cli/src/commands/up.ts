@@ -13,7 +13,6 @@ import {
   fixedPorts,
   planCluster,
   loadOrCreatePlan,
-  checkPortsAreFree,
   savePlan,
   securePlan,
   SINGLE_SHAPE,
@@ -21,6 +20,7 @@ import {
 } from '@synod/launcher';
 import { lineOf } from '../failure';
 import {
+  checkPorts,
   DEFAULT_FOLDER,
   type ForegroundCluster,
   PROGRAMS,
@@ -84,17 +84,13 @@ export function upCommand(): Command {
 async function up(options: UpOptions, command: Command): Promise<void> {
   const folder = path.resolve(options.data);
   for (const each of options.jobFolders ?? []) resolvePlace(each); // Refuses an unknown URL before anything starts.
+  const fresh = freshPlan(options);
+  await checkPorts(folder, SERVICES, fresh);
   const locks = await lockCluster(folder, options);
   try {
-    const fresh = freshPlan(options);
-    let plan = await loadOrCreatePlan(folder, async () => {
-      // Check the ports before writing anything. If a port is in use, the user can try another --port-base with the same folder.
-      await checkPortsAreFree(fresh.processes);
-      return fresh;
-    });
+    let plan = await loadOrCreatePlan(folder, () => Promise.resolve(fresh));
     if (options.single === true) checkSingle(folder, plan);
     warnOfIgnoredFlags(folder, plan, fresh, command);
-    await checkPortsAreFree(plan.processes);
     plan = await withSecurity(plan, folder, options);
     const { single = false, json = false } = options;
     if (isSingle(plan)) process.stderr.write(unreplicated(folder));

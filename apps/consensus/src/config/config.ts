@@ -68,6 +68,7 @@ export function readConfig(given: ConfigSources) {
     nodeId: values.nodeId,
     dataDir: dataDirOf(read),
     walDir: values.walDir,
+    host: values.host,
     log: {
       level: values.debug ? ('debug' as const) : values.logLevel,
       format: values.logger,

@@ -31,26 +31,27 @@ async function start() {
     end,
     ports: { clock: systemClock, timers, log },
   });
-  return { data: storage.data, store, found, withdrawal, watch, ended };
+  const close = (): Promise<void> => watch.close().then(() => storage.data.release());
+  return { data: storage.data, store, found, withdrawal, watch, ended, close };
 }
 
 async function expectBlankAfter(finding: RegExp): Promise<void> {
-  const { data, store, found, watch } = await start();
+  const { data, store, found, close } = await start();
   expect(found).toMatch(finding);
   expect(store.get(KEY)).toBeUndefined();
   expect(data.version.returnsTo).toBe('c1');
   expect(data.version.incarnation).not.toBe(firstIncarnation);
-  await watch.close();
+  await close();
 }
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'synod-disk-'));
-  const { data, store, watch } = await start();
+  const { data, store, close } = await start();
   firstIncarnation = data.version.incarnation;
   await writeBootstrapLog(openDisk(folder), 'wal', { group: 'shard-0', members: [] }, 0);
   await data.join('c1');
   store.transaction((transaction) => transaction.put(KEY, Buffer.from('value')));
-  await watch.close();
+  await close();
 });
 
 afterEach(() => rmSync(folder, { recursive: true }));
@@ -59,19 +60,19 @@ it('a node with a damaged block withdraws, and restarts with the old files in qu
   const name = readdirSync(join(folder, 'tables')).find((file) => file.endsWith('.table')) ?? '';
   const table = join(folder, 'tables', name);
   writeFileSync(table, readFileSync(table, 'latin1').replace('value', 'valve'), 'latin1');
-  const { watch, withdrawal, ended } = await start();
+  const { close, withdrawal, ended } = await start();
   expect(await ended).toBeInstanceOf(RestartRequested);
   expect(withdrawal.begin).toHaveBeenCalled();
-  await watch.close();
+  await close();
   await expectBlankAfter(/offset 0 of \d+\.table has a wrong checksum/);
   expect(readdirSync(join(folder, 'harmed-1', 'tables'))).toContain(name);
 });
 
 it.each(['.', 'VERSION', 'wal', 'tables'])('a running node notices the deletion of %s', async (name) => {
-  const { watch, ended } = await start();
+  const { close, ended } = await start();
   rmSync(join(folder, name), { recursive: true });
   expect(await ended).toBeInstanceOf(RestartRequested);
-  await watch.close();
+  await close();
   await expectBlankAfter(/was deleted while the node was running/);
 });
 
@@ -81,10 +82,10 @@ it.each(['wal', 'tables'])('a node that starts without %s gives up its incarnati
 });
 
 it('a device error ends the process and leaves the folder as it is', async () => {
-  const { data, watch, ended } = await start();
+  const { data, watch, ended, close } = await start();
   const error = new Error('EIO');
   await watch.failed(error);
   expect(await ended).toBe(error);
-  await watch.close();
+  await close();
   expect(data.version.harm).toBeUndefined();
 });

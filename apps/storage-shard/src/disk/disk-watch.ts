@@ -17,8 +17,6 @@ export interface WatchedFolder {
   recordCorruption(description: string): Promise<void>;
   /** Returns an error if a part of the folder was deleted. */
   findLoss(): Promise<SynodError | undefined>;
-  /** Unlocks the folder. */
-  release(): Promise<void>;
 }
 
 export interface DiskWatchOptions {
@@ -83,7 +81,7 @@ export class DiskWatch {
     else this.restart(damage);
   }
 
-  /** Stops watching, closes the store and unlocks the folder. */
+  /** Stops watching, and closes the store. */
   async close(): Promise<void> {
     const { store, folder, ports } = this.options;
     this.stopped = true;
@@ -95,7 +93,6 @@ export class DiskWatch {
       ports.log.warn('the damaged store cannot be written', { error: String(error) });
     });
     if (this.fatal !== undefined) await folder.recordCorruption(this.fatal.message);
-    await folder.release();
   }
 
   private restart(damage: SynodError): void {

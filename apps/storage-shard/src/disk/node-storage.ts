@@ -9,9 +9,14 @@ import { convertFolder } from '../older-formats/convert-store';
 import type { WatchedFolder } from './disk-watch';
 import { TABLES_FOLDER, tablesIn } from './tables-folder';
 
+/** Owner and formats of a storage node's data folder. */
+export const DATA_FOLDER = {
+  service: 'storage-shard',
+  format: FORMATS.storageFolder,
+  oldestFormat: OLDEST_FORMATS.storageFolder,
+} as const;
+
 export interface NodeStorageOptions {
-  readonly folder: string;
-  readonly nodeId: string;
   /** Number of bytes to keep free on the file system. */
   readonly reserveBytes: number;
   readonly log: Log;
@@ -21,22 +26,14 @@ export interface NodeStorageOptions {
 export class NodeStorage implements WatchedFolder {
   onCorruption: (corruption: SynodError) => void = () => undefined;
 
-  private constructor(
+  constructor(
     readonly data: DataFolder,
     private readonly options: NodeStorageOptions,
   ) {}
 
-  /** Opens and locks the data folder. Throws the same errors as `DataFolder.open`. */
-  static async open(options: NodeStorageOptions): Promise<NodeStorage> {
-    const { folder, nodeId } = options;
-    const data = await DataFolder.open({
-      folder,
-      service: 'storage-shard',
-      nodeId,
-      format: FORMATS.storageFolder,
-      oldestFormat: OLDEST_FORMATS.storageFolder,
-    });
-    return new NodeStorage(data, options);
+  /** Opens and locks the data folder of a node that does not run. Throws the same errors as `DataFolder.open`. */
+  static async open(options: NodeStorageOptions & { folder: string; nodeId: string }): Promise<NodeStorage> {
+    return new NodeStorage(await DataFolder.open({ ...options, ...DATA_FOLDER }), options);
   }
 
   get reserveBytes(): number {
@@ -61,10 +58,6 @@ export class NodeStorage implements WatchedFolder {
     // A deleted folder gets the record too. Files that the deletion has missed then go to quarantine.
     await createFolder(this.data.folder);
     await this.data.recordCorruption(description);
-  }
-
-  release(): Promise<void> {
-    return this.data.release();
   }
 
   freeBytes(): Promise<number> {

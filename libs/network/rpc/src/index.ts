@@ -4,6 +4,7 @@ export type { Undecodable } from './server/served-method';
 export type { Handler, ResponseWriter, ServiceHandlers } from './server/handlers';
 export type { CallContext } from './server/call-context';
 export type { Health } from './server/health';
+export { listenAt } from './server/listen';
 export { Http1Exchange } from './http/http-exchange';
 export type { HttpAccess } from './http/http-access';
 export { Pages, type PageAnswer, type PageHandler, type PageRequest } from './http/pages';

@@ -78,7 +78,8 @@ export async function loadPlan(folder: string): Promise<ClusterPlan | undefined>
   try {
     text = await readFile(file, 'utf8');
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
     throw error;
   }
   const parsed = clusterFile.safeParse(jsonOf(text));

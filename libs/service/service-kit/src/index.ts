@@ -23,9 +23,14 @@ export {
 export { checkPlaintext, conflictWithCertsDir, consensusTlsSettings, readSecurity } from './security-settings';
 export { UsageError } from './usage-error';
 export { readableText } from './readable-text';
+// Start and stop of a node.
+export { runService, RestartRequested, type Running, type ServiceContext } from './run-service';
+export { commonOptions, type NodeOptions } from './node/node-options';
+export { openNode } from './node/open-node';
+export type { OpenNode } from './node/node';
+export { ClusterLink } from './node/cluster-link';
 // Parts of a running service.
 export { countedRefusals, openTls, type NodeTls } from './node-tls';
-export { nodeTracing } from './node-tracing';
 export {
   createFolder,
   DataFolder,
@@ -43,5 +48,3 @@ export { nodeService } from './node-service';
 export { Vitals } from './vitals';
 export { readStaticFiles, type StaticFiles } from './static-files';
 export { StatusServer } from './status-server';
-export { notifySystemd } from './systemd';
-export { runService, RestartRequested, type Running, type ServiceContext } from './run-service';

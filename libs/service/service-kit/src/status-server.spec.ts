@@ -87,7 +87,8 @@ describe('StatusServer', () => {
       silentLog,
     );
     const pages = { '/health': () => ({ status: 503, body: '{"health":"false"}' }) };
-    const server = new StatusServer(new Metrics({ service: 'test', node: 'n1' }), () => undefined, tls, pages);
+    const server = new StatusServer(new Metrics({ service: 'test', node: 'n1' }), () => undefined, tls);
+    server.addPages(pages);
     try {
       const [plain, secure] = [await server.listen('127.0.0.1:0'), await server.listen('127.0.0.1:0', tls)];
       const expected = { status: 503, text: '{"health":"false"}' };
@@ -142,7 +143,7 @@ describe('StatusServer', () => {
         const second = new StatusServer(new Metrics({ service: 'test', node: 'n2' }), () => undefined, undefined);
         await expect(second.listen(address)).rejects.toMatchObject({
           kind: 'unavailable',
-          message: expect.stringContaining(`cannot serve HTTP on ${address}: `) as string,
+          message: expect.stringContaining(`cannot listen on ${address}: port `) as string,
         });
       },
     );

@@ -1,18 +1,18 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import {
   type Address,
   guardServer,
   Http1Exchange,
+  listenAt,
   type PageHandler,
   type PageRequest,
   Pages,
-  parseAddress,
   type TlsMaterial,
 } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
 import type { Metrics } from './metrics';
+
+const OWN_PATHS = ['/metrics', '/healthz', '/readyz'];
 
 /**
  * HTTP server of a service. Serves `/metrics` (for Prometheus), `/healthz` (whether the process runs), `/readyz` (whether the service can
@@ -20,6 +20,7 @@ import type { Metrics } from './metrics';
  */
 export class StatusServer {
   private readonly servers: Server[] = [];
+  private readonly pages = new Map<string, PageHandler>();
   /** Request handler for the status pages. It is exposed so that other servers, such as the gRPC server, can also serve them. */
   readonly answer: PageHandler;
   private readonly listener: RequestListener;
@@ -28,23 +29,19 @@ export class StatusServer {
    * Creates the HTTP server for metrics and health checks.
    * @param ready returns the reason why the service is not ready, or undefined if it is ready
    * @param tls certificates of the node; in a secure cluster, `/metrics` requires a client certificate
-   * @param pages additional handlers by URL path; each handler must check the HTTP method itself
    */
-  constructor(
-    metrics: Metrics,
-    ready: () => string | undefined,
-    tls: TlsMaterial | undefined,
-    pages: Readonly<Record<string, PageHandler>> = {},
-  ) {
+  constructor(metrics: Metrics, ready: () => string | undefined, tls: TlsMaterial | undefined) {
     metrics.gauge('synod_ready', 'Whether /readyz answers with 200.', [], () => [
       { labels: {}, value: Number(ready() === undefined) },
     ]);
-    const paths = ['/metrics', '/healthz', '/readyz', ...Object.keys(pages)];
     this.answer = async (request) => {
       const { method, path, peer } = request;
-      const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
+      const page = this.pages.get(path);
       if (page !== undefined) return page(request);
-      if (!paths.includes(path)) return { status: 404, body: `one of ${paths.join(', ')}\n` };
+      if (!OWN_PATHS.includes(path)) {
+        const paths = new Set([...OWN_PATHS, ...this.pages.keys()]);
+        return { status: 404, body: `one of ${[...paths].join(', ')}\n` };
+      }
       if (method !== 'GET' && method !== 'HEAD')
         return { status: 405, headers: { allow: 'GET, HEAD' }, body: 'Method Not Allowed\n' };
       switch (path) {
@@ -66,6 +63,11 @@ export class StatusServer {
     this.listener = (request, response) => void served.serve(new Http1Exchange(request, response));
   }
 
+  /** Adds handlers by URL path. Each handler must check the HTTP method itself. */
+  addPages(pages: Readonly<Record<string, PageHandler>>): void {
+    for (const [path, page] of Object.entries(pages)) this.pages.set(path, page);
+  }
+
   /**
    * Starts to serve on an address. Can be called for several addresses.
    * @param tls certificate of the server; absent for plain HTTP
@@ -73,16 +75,11 @@ export class StatusServer {
    * @throws {SynodError} `unavailable` if the address cannot be used; the message contains the address
    */
   async listen(address: string, tls?: TlsMaterial): Promise<Address> {
-    const { host, port } = parseAddress(address);
-    const server = tls === undefined ? createServer(this.listener) : secureServer(tls, this.listener);
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', (cause) => {
-        reject(new SynodError('unavailable', `cannot serve HTTP on ${address}: ${cause.message}`, { cause }));
-      });
-      server.listen(port, host, resolve);
-    });
-    this.servers.push(server);
-    return { host, port: (server.address() as AddressInfo).port };
+    const listening = await listenAt(address, () =>
+      tls === undefined ? createServer(this.listener) : secureServer(tls, this.listener),
+    );
+    this.servers.push(...listening.servers);
+    return listening.address;
   }
 
   async stop(): Promise<void> {

@@ -95,7 +95,6 @@ export class AilingDisks {
       checkQuarantineRoom: () => Promise.resolve(),
       recordCorruption: (finding) => Promise.resolve(void this.recorded.set(name, finding)),
       findLoss: () => Promise.resolve(undefined),
-      release: () => Promise.resolve(),
     };
   }
 

@@ -22,6 +22,12 @@ export class Health {
     this.wake();
   }
 
+  /** Sets the health of the whole server, and of each service that it has. */
+  setAll(serving: boolean): void {
+    for (const service of this.serving.keys()) this.serving.set(service, serving);
+    this.wake();
+  }
+
   isServing(service = WHOLE_SERVER): boolean {
     return this.statusOf(service) === 'SERVING';
   }

@@ -1,10 +1,10 @@
-import { lookup } from 'node:dns/promises';
-import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
-import { SynodError, type Traffic } from '@synod/runtime';
-import { formatAddress, parseAddress, type Address } from '../address';
+import type { Traffic } from '@synod/runtime';
+import type { Address } from '../address';
 import type { ServeHttp } from '../http/http-exchange';
 import { Http1Connections } from '../http/http1-connections';
+import { listenAt } from './listen';
 import type { ServerEngine } from './server-engine';
 import type { TlsMaterial } from '../tls/tls-material';
 import { guardServer } from '../tls/tls-server';
@@ -36,24 +36,9 @@ export class Http2Listener {
    * @throws {SynodError} `unavailable` if the server cannot listen at the address
    */
   async listen(address: string, tls: TlsMaterial | undefined): Promise<Address> {
-    const { host, port: wanted } = parseAddress(address);
-    let port: number | undefined;
-    let failure: unknown;
-    try {
-      for (const each of await lookup(host, { all: true })) {
-        try {
-          port = await this.bind(each.address, port ?? wanted, tls);
-        } catch (error) {
-          // Ignore an address that this machine does not support. For `localhost`, this is usually the IPv6 address.
-          if (!isAbsent(error)) throw error;
-          failure = error;
-        }
-      }
-      if (port === undefined) throw failure;
-      return { host, port };
-    } catch (error) {
-      throw listenError({ host, port: wanted }, error as NodeJS.ErrnoException);
-    }
+    const listening = await listenAt(address, () => (tls === undefined ? this.inTheClear() : this.secured(tls)));
+    for (const server of listening.servers) this.servers.add(server);
+    return listening.address;
   }
 
   /** Total bytes sent and received on all connections since the start. */
@@ -72,19 +57,6 @@ export class Http2Listener {
   /** Closes all open connections immediately. */
   destroy(): void {
     for (const socket of this.sockets) socket.destroy();
-  }
-
-  private async bind(host: string, port: number, tls: TlsMaterial | undefined): Promise<number> {
-    const server = tls === undefined ? this.inTheClear() : this.secured(tls);
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen({ host, port }, () => {
-        server.off('error', reject);
-        resolve();
-      });
-    });
-    this.servers.add(server);
-    return (server.address() as AddressInfo).port;
   }
 
   private inTheClear(): Server {
@@ -132,22 +104,4 @@ export class Http2Listener {
 
 function withSocket({ receivedBytes, sentBytes }: Traffic, { bytesRead, bytesWritten }: Socket): Traffic {
   return { receivedBytes: receivedBytes + bytesRead, sentBytes: sentBytes + bytesWritten };
-}
-
-/** Reports whether the error means that the address is not available on this machine. */
-function isAbsent(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException;
-  return code === 'EADDRNOTAVAIL' || code === 'EAFNOSUPPORT';
-}
-
-function listenError({ host, port }: Address, cause: NodeJS.ErrnoException): SynodError {
-  const reason =
-    cause.code === 'EADDRINUSE'
-      ? `port ${port} is in use; stop what uses it or listen on another`
-      : isAbsent(cause) || cause.code === 'ENOTFOUND'
-        ? `${host} is not an address of this machine`
-        : cause.code === 'EACCES'
-          ? `this user may not use port ${port}`
-          : cause.message;
-  return new SynodError('unavailable', `cannot listen on ${formatAddress({ host, port })}: ${reason}`, { cause });
 }

@@ -1,0 +1,71 @@
+import type { Service } from '@synod/metadata';
+import type { LogFormat } from '../log-format';
+import type { NodeTlsFiles } from '../node-tls';
+
+/** Address at which a node accepts connections. */
+export interface Listener {
+  readonly address: string;
+  readonly tls: boolean;
+}
+
+/** Addresses of a node's servers: for clients, for the other nodes of its service, and for metrics and probes. */
+export type Listeners = Readonly<Record<'clients' | 'peers' | 'http', readonly Listener[]>>;
+
+/** Settings that every service has. */
+export interface NodeConfig {
+  readonly nodeId: string;
+  readonly dataDir: string;
+  /** Value of `--host`. */
+  readonly host?: string | undefined;
+  /** Warnings about the settings, for the log. */
+  readonly warnings: readonly string[];
+}
+
+/** Description of a node, for `openNode`. */
+export interface NodeOptions {
+  readonly service: Service;
+  /** Format of the data folder. */
+  readonly format: number;
+  /** Oldest format that the service can migrate from. By default, only `format` is accepted. */
+  readonly oldestFormat?: number;
+  /** All settings of the service. The gRPC service `Node` shows them. */
+  readonly config: NodeConfig;
+  readonly log: {
+    readonly level: string;
+    readonly format?: LogFormat;
+    /** Streams for log lines. Defaults to the output of the service's context. */
+    readonly outputs?: readonly NodeJS.WritableStream[];
+    /** Form of the addresses in the line `listening`. Defaults to `host:port`. */
+    readonly addresses?: 'host:port' | 'url';
+  };
+  readonly listeners: Listeners;
+  readonly tls: NodeTlsFiles;
+  /** Writes certificate files of `tls` into the locked data folder. Only for a node that signs its own certificates. */
+  readonly createCertificates?: (() => Promise<void>) | undefined;
+}
+
+/** Settings from `commonSettings` and `readSecurity`. */
+interface CommonConfig extends NodeConfig {
+  readonly logLevel: string;
+  readonly listen: string;
+  readonly peerListen?: string;
+  readonly httpListen?: string | undefined;
+  readonly tls: NodeTlsFiles;
+}
+
+/** Returns the options of a node that has the common settings. */
+export function commonOptions(config: CommonConfig): Pick<NodeOptions, 'config' | 'log' | 'listeners' | 'tls'> {
+  const { tls } = config;
+  const at = (address: string | undefined, files: object | undefined): Listener[] =>
+    address === undefined ? [] : [{ address, tls: files !== undefined }];
+  return {
+    config,
+    tls,
+    log: { level: config.logLevel },
+    listeners: {
+      clients: at(config.listen, tls.clients),
+      peers: at(config.peerListen, tls.peers),
+      http: at(config.httpListen, tls.clients),
+    },
+  };
+}

@@ -1,0 +1,205 @@
+import {
+  type Address,
+  channelTls,
+  type ChannelTls,
+  formatAddress,
+  formatUrl,
+  GrpcChannels,
+  type GrpcEngine,
+  GrpcServer,
+  type GrpcServerOptions,
+  grpcTransport,
+  type TlsMaterial,
+} from '@synod/rpc';
+import {
+  type Clock,
+  noProbes,
+  type Probes,
+  type Random,
+  type RefusalLog,
+  type RequestObserver,
+  systemClock,
+  systemRandom,
+  systemTimers,
+  type Timers,
+  type Tracer,
+  type Transport,
+} from '@synod/runtime';
+import type { DataFolder } from '../data-folder';
+import { exposeSpace } from '../disk-metrics';
+import type { Metrics } from '../metrics';
+import { type NodeParts, nodeService } from '../node-service';
+import type { NodeTls } from '../node-tls';
+import type { ServiceContext } from '../run-service';
+import type { ServiceLog } from '../service-log';
+import { StatusServer } from '../status-server';
+import { notifySystemd } from '../systemd';
+import { Vitals } from '../vitals';
+import type { Listener, Listeners, NodeOptions } from './node-options';
+import { Readiness } from './readiness';
+import type { Shutdown, Stage, StopStep } from './shutdown';
+
+/** Default time for calls in progress to finish when a node stops. */
+const DRAIN_MS = 1_000;
+
+/** Real implementations of the ports that hosts use. */
+export interface NodePorts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly log: ServiceLog;
+  readonly probes: Probes;
+  readonly tracer: Tracer | undefined;
+  readonly requests: RequestObserver;
+}
+
+/** Parts that a node has before it has data. */
+export interface Telemetry {
+  readonly log: ServiceLog;
+  readonly metrics: Metrics;
+  readonly tracer: Tracer | undefined;
+  readonly refusals: RefusalLog;
+}
+
+type ServerOptions = Partial<Omit<GrpcServerOptions, 'log' | 'fault' | 'tracer'>>;
+
+/** Node with its data folder locked, to which a service adds its parts. The node closes every server and channel that it creates. */
+export class OpenNode {
+  readonly log: ServiceLog;
+  readonly metrics: Metrics;
+  readonly refusals: RefusalLog;
+  readonly tls: NodeTls;
+  readonly data: DataFolder;
+  readonly ports: NodePorts;
+  readonly vitals: Vitals;
+  readonly readiness: Readiness;
+  readonly status: StatusServer;
+  /** Stops the service because of a fatal error. */
+  readonly end: (error: unknown) => void;
+  /** Addresses at which the node listens so far, with the chosen ports. */
+  private readonly bound: Record<keyof Listeners, Listener[]> = { clients: [], peers: [], http: [] };
+
+  constructor(
+    context: ServiceContext,
+    readonly options: NodeOptions,
+    parts: Telemetry & { readonly tls: NodeTls; readonly data: DataFolder },
+    private readonly shutdown: Shutdown,
+  ) {
+    const { log, metrics, tracer } = parts;
+    this.log = log;
+    this.metrics = metrics;
+    this.refusals = parts.refusals;
+    this.tls = parts.tls;
+    this.data = parts.data;
+    // An error of a stopping node is a consequence. After a failed start, it would be reported instead of the cause.
+    this.end = (error) => void (shutdown.hasBegun || context.end(error));
+    const system = { clock: systemClock, timers: systemTimers, random: systemRandom };
+    this.ports = { ...system, log, probes: noProbes, tracer, requests: metrics.requests };
+    this.readiness = new Readiness(log, () => shutdown.hasBegun);
+    this.status = new StatusServer(metrics, () => this.readiness.check(), this.tls.clients);
+    this.vitals = new Vitals(this.data.folder);
+    this.vitals.loop.onSample(metrics.loopDelayed);
+    // Use the timer of the vitals, so that an idle node does not wake more often.
+    this.vitals.loop.onSample(() => this.readiness.check());
+    exposeSpace(metrics, this.data.folder);
+    let wasReady = false;
+    this.readiness.watch((ready) => {
+      if (ready && !wasReady) notifySystemd('READY=1', { env: context.env, log });
+      wasReady ||= ready;
+    });
+    this.onStop('connections', () => this.vitals.stop());
+    this.onStop('connections', () => this.status.stop());
+  }
+
+  get isStopping(): boolean {
+    return this.shutdown.hasBegun;
+  }
+
+  /** Addresses of the first client listener and the first HTTP listener, with the chosen ports; undefined before they listen. */
+  get addresses(): Readonly<Record<'clients' | 'http', string | undefined>> {
+    return { clients: this.bound.clients[0]?.address, http: this.bound.http[0]?.address };
+  }
+
+  /** Adds a step to a stage of the node's stop. The step also runs if the start fails later. */
+  onStop(stage: Stage, step: StopStep): void {
+    this.shutdown.add(stage, step);
+  }
+
+  /** Creates connections to other services. @param engine HTTP/2 implementation for streams */
+  channels(engine?: GrpcEngine): GrpcChannels {
+    return this.connections(channelTls(this.tls.calls), engine);
+  }
+
+  /** Creates connections to the other nodes of this service. @param material certificates for all calls; undefined for no encryption */
+  peerChannels(material: TlsMaterial | undefined): GrpcChannels {
+    return this.connections(material && { material });
+  }
+
+  /** Creates the server for clients. When the node stops, calls in progress have `drainMs` to finish. */
+  clientServer({ drainMs = DRAIN_MS, ...options }: ServerOptions & { readonly drainMs?: number } = {}): GrpcServer {
+    const server = this.server(options);
+    this.onStop('clients', () => server.stop({ drainMs }));
+    return server;
+  }
+
+  /** Creates the server for the other nodes of this service. It serves until the node's own work has stopped. */
+  peerServer(options: ServerOptions = {}): GrpcServer {
+    const server = this.server(options);
+    this.onStop('connections', () => server.stop({ drainMs: 0 }));
+    return server;
+  }
+
+  /** Creates a transport. Without a server, the transport can only dial. */
+  transport(channels: GrpcChannels, server?: GrpcServer): Transport {
+    const { log, end: fault, metrics } = this;
+    return grpcTransport({ channels, ...(server && { server }), log, fault, observer: metrics.rpc });
+  }
+
+  /** Returns the handlers of the gRPC service `Node`. They check no rights. */
+  nodeService(leadership?: NodeParts['leadership']): ReturnType<typeof nodeService> {
+    const { log, vitals, options } = this;
+    const obstacle = (): string | undefined => this.readiness.check();
+    return nodeService({ log, vitals, config: options.config, obstacle, ...(leadership && { leadership }) });
+  }
+
+  /** Opens the HTTP ports. `openNode` does so before the service opens its data, which may take long. */
+  listenForProbes(): Promise<void> {
+    return this.listen('http', this.status, this.tls.clients);
+  }
+
+  listenForPeers(server: GrpcServer): Promise<void> {
+    return this.listen('peers', server, this.tls.peers);
+  }
+
+  /** Opens the client ports, and logs all addresses. The server must have all its services; their health follows the node's readiness. */
+  async listenForClients(server: GrpcServer): Promise<void> {
+    this.readiness.watch((ready) => server.health.setAll(ready));
+    await this.listen('clients', server, this.tls.clients);
+    const shown = ({ address, tls }: Listener): string =>
+      this.options.log.addresses === 'url' ? formatUrl({ scheme: tls ? 'https' : 'http', address }) : address;
+    const used = Object.entries(this.bound).filter(([, listeners]) => listeners.length > 0);
+    this.log.info('listening', Object.fromEntries(used.map(([kind, each]) => [kind, each.map(shown).join()])));
+  }
+
+  private connections(tls: ChannelTls | undefined, engine?: GrpcEngine): GrpcChannels {
+    const channels = new GrpcChannels({}, tls, engine, this.ports.tracer);
+    this.onStop('connections', () => channels.close());
+    return channels;
+  }
+
+  private server(options: ServerOptions): GrpcServer {
+    const { log, end: fault, metrics, ports } = this;
+    return new GrpcServer({ log, fault, observer: metrics.rpc, tracer: ports.tracer, ...options });
+  }
+
+  private async listen(
+    kind: keyof Listeners,
+    server: { listen(address: string, tls?: TlsMaterial): Promise<Address> },
+    material: TlsMaterial | undefined,
+  ): Promise<void> {
+    for (const { address, tls } of this.options.listeners[kind]) {
+      const chosen = await server.listen(address, tls ? material : undefined);
+      this.bound[kind].push({ address: formatAddress(chosen), tls });
+    }
+  }
+}
