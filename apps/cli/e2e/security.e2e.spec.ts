@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { CertsFolder, DAY_MS } from '@synod/certificates';
 import { connect, NodeClient } from '@synod/client';
-import { descendantsOf, eventually, succeeds } from '@synod/harness';
+import { eventually, succeeds } from '@synod/harness';
 import {
   jobRowKey,
   fileDescriptors,
@@ -312,9 +312,7 @@ describe('a secure cluster', () => {
     const places = {
       logs: cluster.logs() + cluster.up.stdout + cluster.up.stderr,
       metrics: pages.map(({ text }) => text).join(''),
-      processes: [cluster.up, ...descendantsOf(cluster.up.pid)]
-        .flatMap(({ pid }) => ['cmdline', 'environ'].map((file) => readFileSync(`/proc/${pid}/${file}`, 'utf8')))
-        .join(''),
+      processes: cluster.processesOfJob,
       errors: cluster.errorTexts.join('\n'),
     };
     expect(places.logs).toContain('refused a caller');

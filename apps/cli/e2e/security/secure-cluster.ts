@@ -4,7 +4,7 @@ import path from 'node:path';
 import { permissionOf, type Right } from '@synod/access';
 import { type CertificateFiles, CertsFolder } from '@synod/certificates';
 import { shardOf } from '@synod/consistent-hashing';
-import { eventually } from '@synod/harness';
+import { descendantsOf, eventually } from '@synod/harness';
 import { fixedPorts, type Ports } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
 import { clusterKey, type ClusterRecord, placementPrefix, prefixRange, type Service } from '@synod/metadata';
@@ -73,6 +73,8 @@ export class SecureCluster {
   readonly secrets = [PASSWORD, SECRET_VALUE];
   /** Error messages that the test's requests have received. */
   readonly errorTexts: string[] = [];
+  /** Command lines and environments of all processes, from a time at which an executor certainly ran. */
+  processesOfJob = '';
   readonly callers = {} as Record<CallerName, RawCaller>;
   private readonly opened: RawCaller[] = [];
 
@@ -165,8 +167,9 @@ export class SecureCluster {
     return token;
   }
 
-  /** Lets the running job of the user `ann` finish. */
+  /** Lets the running job of the user `ann` finish. Fills `processesOfJob` first. */
   releaseJob(): void {
+    this.processesOfJob = [this.up, ...descendantsOf(this.up.pid)].map(({ pid }) => publicTextOf(pid)).join('');
     writeFileSync(this.file('release'), '');
   }
 
@@ -256,5 +259,15 @@ export class SecureCluster {
     );
     this.callers.jobOfAnn = this.caller(undefined, { token });
     return { jobId, mapAttempt, output, bundleSha256: createHash('sha256').update(bundle).digest() };
+  }
+}
+
+/** Returns the command line and the environment of a process; nothing if the process has ended. */
+function publicTextOf(pid: number): string {
+  try {
+    return ['cmdline', 'environ'].map((file) => readFileSync(`/proc/${pid}/${file}`, 'utf8')).join('');
+  } catch (error) {
+    if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return '';
+    throw error;
   }
 }
