@@ -35,17 +35,16 @@ function flip(file: string, offset: number): void {
 }
 
 /**
- * Corrupts one byte in the middle of the largest log segment.
+ * Corrupts one byte in the middle of the batches of the fullest log segment.
  * @returns the name of the corrupted file
  */
 function corruptLog({ folder }: TestMember): string {
   const wal = path.join(folder, 'wal');
-  const [largest = ''] = readdirSync(wal).sort(
-    (a, b) => statSync(path.join(wal, b)).size - statSync(path.join(wal, a)).size,
-  );
-  const file = path.join(wal, largest);
-  flip(file, Math.floor(statSync(file).size / 2));
-  return `wal/${largest}`;
+  // The last segment ends with zeros.
+  const usedBytes = (name: string): number => readFileSync(path.join(wal, name)).findLastIndex((byte) => byte !== 0);
+  const [fullest = ''] = readdirSync(wal).sort((a, b) => usedBytes(b) - usedBytes(a));
+  flip(path.join(wal, fullest), Math.floor(usedBytes(fullest) / 2));
+  return `wal/${fullest}`;
 }
 
 const storeOf = ({ folder }: TestMember): string => path.join(folder, 'store', 'data.mdb');

@@ -87,9 +87,9 @@ describe('membership changes', () => {
       await cluster.world.run(cluster.world.now + 200_000);
       return received.flatMap((message) => (message.kind === 'group' ? [message.message.kind] : []));
     };
-    const logged = (): number[] =>
+    const logged = (): string[] =>
       [...(returned.disk.folders.folder(['wal'])?.seen.values() ?? [])].map((file) =>
-        file instanceof SimFile ? file.size : 0,
+        file instanceof SimFile ? file.read(0, file.size).toString('latin1').replace(/\0+$/, '') : '',
       );
     await cluster.world.run(cluster.world.now + 100_000);
     const speaker = { clusterId: 'test', nodeId: sender, incarnation: `${sender}-disk`, speaks: 1, understands: 1 };

@@ -317,9 +317,11 @@ describe('With any one byte changed', () => {
     const [name = ''] = disk.names();
     const bytes = disk.contents(name);
     const lastBatch = bytes.lastIndexOf('SBt1');
+    const zeros = bytes.findLastIndex((byte) => byte !== 0) + 1;
+    expect(zeros).toBeLessThan(bytes.length);
     for (let at = 0; at < bytes.length; at += 1) {
       const found = await withByteChanged(disk, name, at, 0xff);
-      expect(found).toEqual(at < lastBatch ? 'corrupt' : appends.slice(0, -1).flat());
+      expect(found).toEqual(at < lastBatch ? 'corrupt' : appends.slice(0, at < zeros ? -1 : undefined).flat());
     }
   });
 });

@@ -55,6 +55,32 @@ describe('A log', () => {
     expect(replayed.slice(0, 20)).toEqual(texts.map((text) => `1 shard-7 ${text}`));
   });
 
+  it('writes small batches over zeros, and leaves no zeros in a full or closed segment', async () => {
+    const disk = new FaultyDisk();
+    const { wal } = await reopen(disk, { segmentBytes: 4_000 });
+    const sizes = new Set<number>();
+    for (let i = 0; wal.currentSegment === 1; i++) {
+      sizes.add(disk.contents(SEGMENT).length);
+      await wal.append([record(`record ${i}`)]);
+    }
+    expect(sizes.size).toBeLessThanOrEqual(5);
+    expect(
+      disk
+        .afterPowerCut(() => false)
+        .contents(SEGMENT)
+        .at(-1),
+    ).not.toBe(0);
+    await wal.close();
+    expect(disk.contents('wal/000000000002.wal').length).toBeLessThan(200);
+  });
+
+  it('writes no zeros behind a large batch', async () => {
+    const disk = new FaultyDisk();
+    const { wal } = await reopen(disk);
+    await wal.append([record('x'.repeat(64 << 10))]);
+    expect(disk.contents(SEGMENT).at(-1)).not.toBe(0);
+  });
+
   it('reuses an empty segment, so that a crash loop does not create many files', async () => {
     const disk = await logOf('a');
     const names: string[][] = [];
@@ -405,7 +431,7 @@ describe('A torn tail', () => {
     const disk = new FaultyDisk();
     const { wal } = await reopen(disk);
     await wal.append([record('kept')]);
-    const before = disk.contents(SEGMENT).length;
+    const before = disk.contents(SEGMENT).indexOf('kept') + 'kept'.length;
     await wal.append([{ kind: 1, group: 'g', payload: inner }]);
     const torn = disk.contents(SEGMENT);
     torn.writeUInt8(torn.readUInt8(before + 4) ^ 1, before + 4);

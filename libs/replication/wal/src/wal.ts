@@ -12,6 +12,7 @@ import {
   segmentNumbers,
   type SegmentHeader,
 } from './segment';
+import { SegmentWriter } from './segment-writer';
 import { rewriteLastBatch } from './last-batch';
 
 export interface WalOptions {
@@ -52,8 +53,8 @@ export class Wal {
   private sequence: number;
   /** Sequence number of the last synced batch. */
   private syncedSequence = 0;
-  /** Offset in the current segment at which the next batch will be written. Everything before this offset is synced. */
-  private offset = SEGMENT_HEADER_BYTES;
+  private readonly segmentBytes: number;
+  private writer: SegmentWriter;
 
   /** Oldest segment still needed for replay. Its number is recorded in the next segment's header. */
   private oldest: number;
@@ -75,10 +76,12 @@ export class Wal {
 
   private constructor(
     private readonly options: WalOptions,
-    private file: DiskFile,
+    file: DiskFile,
     private segment: number,
     { nextSequence, oldestSegment }: ReplayEnd,
   ) {
+    this.segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
+    this.writer = new SegmentWriter(file, this.segmentBytes);
     this.sequence = nextSequence;
     this.oldest = this.deletedBefore = oldestSegment;
   }
@@ -191,16 +194,13 @@ export class Wal {
   }
 
   private async write(batch: BatchBuilder): Promise<void> {
-    const isFull = this.offset + batch.size > (this.options.segmentBytes ?? SEGMENT_BYTES);
-    if (isFull && this.offset > SEGMENT_HEADER_BYTES) await this.beginSegment();
+    const isFull = this.writer.offset + batch.size > this.segmentBytes;
+    if (isFull && this.writer.offset > SEGMENT_HEADER_BYTES) await this.beginSegment();
+    const { segment, sequence, writer } = this;
+    const { offset } = writer;
     // The log writes only one batch at a time, so everything before this offset is synced.
-    const bytes = batch.seal(
-      { segment: this.segment, offset: this.offset },
-      { sequence: this.sequence, syncedOffset: this.offset },
-    );
-    const { sequence } = this;
-    await this.file.write(this.offset, bytes).then(() => (this.syncedSequence = sequence));
-    this.offset += bytes.length;
+    const bytes = batch.seal({ segment, offset }, { sequence, syncedOffset: offset });
+    await writer.append(bytes).then(() => (this.syncedSequence = sequence));
     this.sequence += 1;
   }
 
@@ -208,11 +208,11 @@ export class Wal {
     const { disk, folder } = this.options;
     const { oldest, sequence: firstSequence } = this;
     const header = headerFor(this.options, { oldest, number: this.segment + 1, firstSequence });
+    await this.writer.trim();
     const file = await createSegment(disk, folder, header);
-    await this.file.close();
-    this.file = file;
+    await this.writer.close();
+    this.writer = new SegmentWriter(file, this.segmentBytes);
     this.segment += 1;
-    this.offset = SEGMENT_HEADER_BYTES;
     this.deleteBefore(oldest);
   }
 
@@ -236,7 +236,7 @@ export class Wal {
    */
   private fail(cause: unknown): void {
     if (this.failure !== undefined) return;
-    const where = `${segmentName(this.options.folder, this.segment)} at offset ${this.offset}`;
+    const where = `${segmentName(this.options.folder, this.segment)} at offset ${this.writer.offset}`;
     const why = cause instanceof Error ? cause.message : String(cause);
     this.failure = new SynodError('outcome-unknown', `write-ahead log: cannot write ${where}: ${why}`, { cause });
     this.writing.durable.reject(this.failure);
@@ -249,10 +249,10 @@ export class Wal {
     try {
       // Write an empty batch at the end. It shows that all batches before it were synced. A later replay therefore reports any damage in
       // them as corruption, not as an incomplete batch.
-      if (this.failure === undefined) await this.write(new BatchBuilder());
+      if (this.failure === undefined) await this.write(new BatchBuilder()).then(() => this.writer.trim());
     } finally {
       await this.deleting;
-      await this.file.close();
+      await this.writer.close();
     }
   }
 }
