@@ -1,9 +1,15 @@
+/** Length up to which a loop compares faster than a call of `Buffer.compare`, which leaves JavaScript. */
+const LOOP_BYTES_MAX = 64;
+
 /**
  * Compares two keys in unsigned byte order, Synod's standard key order. A prefix sorts before any longer key that starts with it.
  * @returns a negative number, 0 or a positive number, as for `Array.sort`
  */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  return Buffer.compare(a, b);
+  const common = Math.min(a.length, b.length);
+  if (common > LOOP_BYTES_MAX) return Buffer.compare(a, b);
+  for (let i = 0; i < common; i++) if (a[i] !== b[i]) return (a[i] as number) < (b[i] as number) ? -1 : 1;
+  return Math.sign(a.length - b.length);
 }
 
 /** Returns the immediate successor of `key` in byte order. */

@@ -12,6 +12,7 @@ const TINY: TableSizes = {
   blockBytes: 512,
   stepBytes: 4 << 10,
   residentBytes: 2 << 10,
+  cacheBytes: 16 << 10,
 };
 
 /** Production engine of one process of a storage node, on the simulated disk. */

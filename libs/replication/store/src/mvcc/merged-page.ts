@@ -12,7 +12,7 @@ export interface MergedPageOptions extends PageOptions {
 interface Head {
   readonly versions: Versions;
   readonly rows: AsyncIterator<Entry> | Iterator<Entry>;
-  readonly row: Entry;
+  readonly row: Buffer;
   readonly key: Buffer;
 }
 
@@ -34,24 +34,27 @@ export function mergedPage(
   const direction = reverse ? -1 : 1;
   /** Heads of the sources that have rows left. The next key stands last. */
   const heads: Head[] = [];
-  const advance = async (versions: Versions, rows: Head['rows']): Promise<void> => {
-    const next = await rows.next();
+  const place = (versions: Versions, rows: Head['rows'], next: IteratorResult<Entry>): void => {
     if (next.done === true) return;
     const key = versions.keyOf(next.value);
-    const place = heads.findLastIndex((head) => direction * compareBytes(head.key, key) > 0) + 1;
-    heads.splice(place, 0, { versions, rows, row: next.value, key });
+    let at = heads.length;
+    for (; at > 0 && direction * compareBytes((heads[at - 1] as Head).key, key) < 0; at--)
+      heads[at] = heads[at - 1] as Head;
+    heads[at] = { versions, rows, row: next.value.value, key };
   };
   return withSnapshot(store, async (snapshot) => {
-    for (const versions of sources)
-      await advance(versions, iteratorOf(versions.newestRows(snapshot, start, end, reverse)));
+    for (const versions of sources) {
+      const rows = iteratorOf(versions.newestRows(snapshot, start, end, reverse));
+      place(versions, rows, await rows.next());
+    }
     const entries: ScanEntry[] = [];
     let [bytes, visits] = [0, 0];
     for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
-      const { versions, rows, row, key } = head;
+      const { versions, rows, key } = head;
       if (visits >= VISITS_MAX) return { entries, resume: key };
       // A full page still looks for the next live key, so that the last page of a range is known to be the last.
       const isFull = entries.length >= limit || bytes >= bytesMax;
-      const version = versions.versionAt(snapshot, keysOnly || isFull ? NO_VALUES : snapshot, row, timestamp);
+      const version = versions.versionAt(snapshot, keysOnly || isFull ? NO_VALUES : snapshot, head, timestamp);
       visits += version instanceof Promise ? HISTORY_VISITS : 1;
       const found = version instanceof Promise ? await version : version;
       if (found?.value !== undefined) {
@@ -60,7 +63,7 @@ export function mergedPage(
         entries.push({ key, value, version: found.version, deadline: found.deadline });
         bytes += key.length + value.length;
       }
-      await advance(versions, rows);
+      place(versions, rows, await rows.next());
     }
     return { entries, resume: undefined };
   });

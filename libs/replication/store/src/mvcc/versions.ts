@@ -235,7 +235,7 @@ export class Versions {
     });
   }
 
-  /** Returns the rows of the newest versions in a range, in order. `keyOf` and `versionAt` read such a row. */
+  /** Returns the rows of the newest versions in a range, in order. `keyOf` and `versionAt` read such an entry. */
   newestRows(
     snapshot: PointSnapshot,
     start: Uint8Array,
@@ -250,17 +250,17 @@ export class Versions {
   }
 
   /**
-   * Returns the version that a key had at `timestamp`. Returns a promise only if the key has changed since.
+   * Returns the version that a key had at `timestamp`, given its newest row. Returns a promise only if the key has changed since.
    * @param values source of the values that are stored apart from their rows
    */
   versionAt(
     snapshot: PointSnapshot,
     values: PointReader,
-    newest: Entry,
+    { key, row }: { readonly key: Buffer; readonly row: Buffer },
     timestamp: bigint,
   ): Version | Promise<Version | undefined> {
-    const key = this.keyOf(newest);
-    if (newest.value.readBigInt64BE() <= timestamp) return this.decode(values, key, newest.value);
+    const version = row.readBigInt64BE();
+    if (version <= timestamp) return this.decode(values, key, row, version);
     return this.readHistory(snapshot, key, timestamp, values);
   }
 

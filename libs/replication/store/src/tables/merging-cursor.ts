@@ -6,9 +6,11 @@ interface Source {
   readonly age: number;
 }
 
+const NO_BYTES = Buffer.alloc(0);
+
 /** Cursor over several cursors. Of the records with the same key, it shows only the newest, which may be a removal. */
 export class MergingCursor implements Cursor {
-  bytes: Buffer = Buffer.alloc(0);
+  bytes: Buffer = NO_BYTES;
   at = NONE;
   /**
    * Sources that are not at their end, each at a different key. The one with the current key stands last. A sorted list beats a heap here,

@@ -1,3 +1,4 @@
+import { compareBytes } from '@synod/runtime';
 import { ALL_KEYS, compareKey, countBelow, type Cursor, NONE, recordEnd, recordOffsets, type Span } from './record';
 import type { Blocks, Table } from './table';
 
@@ -23,7 +24,7 @@ export class Run {
 
   /** Returns the only table that may have a key. */
   tableWith(key: Uint8Array): Table | undefined {
-    return this.from.length > 0 && Buffer.compare(key, this.from) < 0 ? undefined : this.tables[this.countBelow(key)];
+    return this.from.length > 0 && compareBytes(key, this.from) < 0 ? undefined : this.tables[this.countBelow(key)];
   }
 
   /** Returns the run without its keys below `from`. */
@@ -33,7 +34,7 @@ export class Run {
 
   cursor(span: Span): Cursor {
     const clipped = this.clip(span);
-    const chunks = this.chunks(clipped);
+    const chunks = new Chunks(this.tablesIn(clipped), clipped);
     return clipped.reverse === true ? new BackwardCursor(chunks, clipped) : new ForwardCursor(chunks, clipped);
   }
 
@@ -47,29 +48,11 @@ export class Run {
   }
 
   private clip(span: Span): Span {
-    return this.from.length > 0 && Buffer.compare(span.start, this.from) < 0 ? { ...span, start: this.from } : span;
+    return this.from.length > 0 && compareBytes(span.start, this.from) < 0 ? { ...span, start: this.from } : span;
   }
 
-  private *tablesIn({ start, end, reverse }: Span): Generator<Table> {
-    const { tables } = this;
-    const low = this.countBelow(start);
-    const high = end === undefined ? tables.length : Math.min(tables.length, this.countBelow(end) + 1);
-    for (let i = 0; i < high - low; i++) yield tables[reverse === true ? high - 1 - i : low + i] as Table;
-  }
-
-  /** Reads the blocks of a span, in the span's direction. */
-  private *chunks(span: Span): Generator<Buffer, undefined> {
-    let bytesMax = 0;
-    for (const table of this.tablesIn(span)) {
-      for (let { low, high } = table.blocksOf(span); low < high;) {
-        const blocks = firstBlocks(table, { low, high, bytesMax }, span);
-        if (span.reverse === true) high = blocks.low;
-        else low = blocks.high;
-        const bytes = table.read(blocks);
-        bytesMax = Math.min(READ_BYTES_MAX, 4 * bytes.length);
-        yield bytes;
-      }
-    }
+  private tablesIn({ start, end }: Span): Table[] {
+    return this.tables.slice(this.countBelow(start), end === undefined ? undefined : this.countBelow(end) + 1);
   }
 
   /** Returns the number of tables that end below a key. */
@@ -94,13 +77,45 @@ export function firstBlocks(table: Table, among: Blocks & { readonly bytesMax: n
   return take(count);
 }
 
+/** Reader of the blocks of a span, in the span's direction. */
+class Chunks {
+  private table: Table | undefined;
+  /** Blocks of `table` that are not read yet: from `low` up to, but excluding, `high`. */
+  private low = 0;
+  private high = 0;
+  private bytesMax = 0;
+
+  /** @param tables tables of the span, in key order. The reader empties the list. */
+  constructor(
+    private readonly tables: Table[],
+    private readonly span: Span,
+  ) {}
+
+  /** Returns the next blocks; undefined at the end. */
+  next(): Buffer | undefined {
+    const { span } = this;
+    while (this.table === undefined || this.low >= this.high) {
+      this.table = span.reverse === true ? this.tables.pop() : this.tables.shift();
+      if (this.table === undefined) return undefined;
+      ({ low: this.low, high: this.high } = this.table.blocksOf(span));
+    }
+    const { table, low, high, bytesMax } = this;
+    const blocks = firstBlocks(table, { low, high, bytesMax }, span);
+    if (span.reverse === true) this.high = blocks.low;
+    else this.low = blocks.high;
+    const bytes = bytesMax === 0 ? table.readCached(blocks.low) : table.read(blocks);
+    this.bytesMax = Math.min(READ_BYTES_MAX, 4 * bytes.length);
+    return bytes;
+  }
+}
+
 /** Cursor that touches only the records up to its position. A list opens many cursors, and takes few records from each. */
 class ForwardCursor implements Cursor {
   bytes: Buffer = NO_BYTES;
   at = NONE;
 
   constructor(
-    private readonly chunks: Iterator<Buffer, undefined>,
+    private readonly chunks: Chunks,
     private readonly span: Span,
   ) {
     this.moveTo(0);
@@ -117,7 +132,7 @@ class ForwardCursor implements Cursor {
 
   private moveTo(at: number): void {
     if (at < this.bytes.length) return void (this.at = at);
-    const { value: bytes } = this.chunks.next();
+    const bytes = this.chunks.next();
     this.at = bytes === undefined ? NONE : 0;
     this.bytes = bytes ?? this.bytes;
   }
@@ -138,7 +153,7 @@ class BackwardCursor implements Cursor {
   private high = 0;
 
   constructor(
-    private readonly chunks: Iterator<Buffer, undefined>,
+    private readonly chunks: Chunks,
     private readonly span: Span,
   ) {
     this.next();
@@ -146,7 +161,7 @@ class BackwardCursor implements Cursor {
 
   next(): void {
     while (this.high <= this.low) {
-      const { value: bytes } = this.chunks.next();
+      const bytes = this.chunks.next();
       if (bytes === undefined) return void (this.at = NONE);
       this.enter(bytes);
     }

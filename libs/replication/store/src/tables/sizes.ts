@@ -8,6 +8,8 @@ export interface TableSizes {
   readonly blockBytes: number;
   /** Total size of the newest tables that stay in memory after they are written. Most reads of a busy key then need no system call. */
   readonly residentBytes: number;
+  /** Size of the cache for the first blocks of range reads. */
+  readonly cacheBytes: number;
   /** Amount that a flush, a compaction or a scrub handles before it lets other work run. */
   readonly stepBytes: number;
 }
@@ -17,5 +19,6 @@ export const DEFAULT_SIZES: TableSizes = {
   tableBytes: 4 << 20,
   blockBytes: 4 << 10,
   residentBytes: 48 << 20,
+  cacheBytes: 24 << 20,
   stepBytes: 1 << 20,
 };

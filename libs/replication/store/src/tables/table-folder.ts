@@ -1,7 +1,9 @@
 import type { Disk, DiskFile } from '@synod/runtime';
+import { BlockCache } from './block-cache';
 import { type Faults, isMissing } from './faults';
 import { decodeManifest, encodeManifest, MANIFEST, type RunEntry } from './manifest';
 import { Run } from './run';
+import type { TableSizes } from './sizes';
 import { Table, type TableEntry, tableName } from './table';
 import type { TableImage } from './table-format';
 
@@ -30,13 +32,16 @@ export class TableFolder {
   private readonly removals = new Set<Promise<void>>();
   private committed: Promise<void> = Promise.resolve();
   private lastNumber = 0;
+  private readonly cache: BlockCache;
 
   constructor(
     private readonly disk: Disk,
     private readonly folder: string,
     readonly faults: Faults,
-    private readonly residentBytes: number,
-  ) {}
+    private readonly sizes: Pick<TableSizes, 'residentBytes' | 'cacheBytes'>,
+  ) {
+    this.cache = new BlockCache(sizes.cacheBytes);
+  }
 
   /** Present runs, newest first. A reader that outlasts the event-loop turn must `hold` them instead. */
   get runs(): readonly Run[] {
@@ -89,7 +94,7 @@ export class TableFolder {
   async write({ data, summary, seal }: TableImage): Promise<Table> {
     const entry = { ...seal, number: ++this.lastNumber };
     const file = await this.disk.open(this.pathOf(tableName(entry.number)), { create: true });
-    const table = new Table(entry, summary, file, this.faults);
+    const table = new Table(entry, summary, file, this.faults, this.cache);
     table.resident = data;
     this.uses.set(table, 0);
     await file.write(0, data);
@@ -143,7 +148,13 @@ export class TableFolder {
     const file = await this.openFile(tableName(entry.number));
     if (file === undefined) throw this.faults.corrupt(`${tableName(entry.number)} is missing`);
     try {
-      const table = new Table(entry, await file.read(entry.dataBytes, entry.summaryBytes), file, this.faults);
+      const table = new Table(
+        entry,
+        await file.read(entry.dataBytes, entry.summaryBytes),
+        file,
+        this.faults,
+        this.cache,
+      );
       this.uses.set(table, 0);
       return table;
     } catch (error) {
@@ -180,7 +191,7 @@ export class TableFolder {
     const present = tablesOf(this.runs);
     let bytes = 0;
     const kept = new Set(
-      present.filter(({ resident }) => resident && (bytes += resident.length) <= this.residentBytes),
+      present.filter(({ resident }) => resident && (bytes += resident.length) <= this.sizes.residentBytes),
     );
     for (const table of [...tablesOf(replaced), ...present]) if (!kept.has(table)) table.resident = undefined;
   }

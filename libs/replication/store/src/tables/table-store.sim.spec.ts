@@ -9,6 +9,7 @@ const SIZES = {
   blockBytes: 256,
   stepBytes: 1 << 10,
   residentBytes: 2 << 10,
+  cacheBytes: 16 << 10,
 };
 const KEYS = 150;
 const NUMBER = Buffer.from('number');

@@ -8,7 +8,14 @@ import { type Engine, ModelRun } from '../testing/model-run';
 import { Table } from './table';
 import { TableStore, type TableStoreOptions } from './table-store';
 
-const SMALL = { memtableBytes: 64 << 10, tableBytes: 16 << 10, blockBytes: 512, stepBytes: 8 << 10, residentBytes: 0 };
+const SMALL = {
+  memtableBytes: 64 << 10,
+  tableBytes: 16 << 10,
+  blockBytes: 512,
+  stepBytes: 8 << 10,
+  residentBytes: 0,
+  cacheBytes: 0,
+};
 const bytes = (text: string) => Buffer.from(text);
 const ALL = { start: bytes(''), end: bytes('~') };
 const onCorruption = jest.fn();
@@ -81,7 +88,7 @@ describe('against a model', () => {
     await store.close();
     const sizes = { keys: 1_500, writes: 10_000, batch: 100, flips: 4 };
     const run = new ModelRun({
-      open: async () => wrap(await open({ sizes: { ...SMALL, residentBytes: 48 << 10 } })),
+      open: async () => wrap(await open({ sizes: { ...SMALL, residentBytes: 48 << 10, cacheBytes: 32 << 10 } })),
       folder: join(root, 't'),
       seed,
       ...sizes,

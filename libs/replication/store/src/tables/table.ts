@@ -1,4 +1,5 @@
-import { crc32, type DiskFile } from '@synod/runtime';
+import { compareBytes, crc32, type DiskFile } from '@synod/runtime';
+import type { BlockCache } from './block-cache';
 import { mayContain } from './bloom-filter';
 import type { Faults } from './faults';
 import { compareKey, copyValue, countBelow, keyView, recordEnd, recordOffsets, type Span, valueStart } from './record';
@@ -59,6 +60,7 @@ export class Table {
     summary: Buffer,
     readonly file: DiskFile,
     private readonly faults: Faults,
+    private readonly cache: BlockCache,
   ) {
     this.verifySummary(summary);
     this.summary = decodeSummary(summary);
@@ -108,7 +110,7 @@ export class Table {
     if (end === undefined) return { low, high: this.blockCount };
     const edge = countBelow(index, this.entries, end);
     // The index names the key of a block with one record. So a large value behind the span is not read.
-    const isOutside = edge === this.blockCount || this.countOf(edge) === 1 || firstKey.compare(end) >= 0;
+    const isOutside = edge === this.blockCount || this.countOf(edge) === 1 || compareBytes(firstKey, end) >= 0;
     return { low, high: Math.max(low, isOutside ? edge : edge + 1) };
   }
 
@@ -143,6 +145,19 @@ export class Table {
     }
     this.verifyBlocks(blocks, filled === size ? target : target.subarray(0, filled));
     return target;
+  }
+
+  /** Returns one block like `read`, but through the cache. */
+  readCached(block: number): Buffer {
+    const blocks = { low: block, high: block + 1 };
+    if (this.resident !== undefined) return this.read(blocks);
+    const cached = this.cache.get(this.entry.number, block);
+    if (cached !== undefined) return cached;
+    const size = this.bytesOf(blocks);
+    if (!this.cache.takes(size)) return this.read(blocks);
+    const bytes = this.read(blocks, Buffer.allocUnsafeSlow(size));
+    this.cache.add(this.entry.number, block, bytes);
+    return bytes;
   }
 
   /** @throws {SynodError} `corrupt` unless `bytes` are the contents of the blocks */
