@@ -4,4 +4,5 @@ export { mergeRuns } from './merge';
 export { Groups } from './groups';
 export { formatLines, type Layout, type Lines } from './lines';
 export { csvMarks } from './marks';
+export { Xxh64 } from './checksum';
 export { MemoryLimitError } from './instance';

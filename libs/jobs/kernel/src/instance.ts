@@ -22,6 +22,7 @@ interface Exports {
   drainBlock(partition: number): number;
 
   listMarks(delimiter: number, base: number): void;
+  hashStripes(): void;
 
   startMerge(runs: number): void;
   mergeBlock(): 0 | 1;
@@ -99,6 +100,15 @@ export class Instance {
     if (next.done !== true) this.write(next.value);
     return next.done !== true;
   }
+}
+
+let scratch: Instance | undefined;
+
+/** Returns an empty instance for work that keeps no state in the kernel. The instance is valid until the next call. */
+export function scratchInstance(): Instance {
+  scratch ??= new Instance();
+  scratch.call.resetMemory();
+  return scratch;
 }
 
 /** Pool of idle kernel instances. A task that reuses an instance allocates nothing and causes no page faults. */

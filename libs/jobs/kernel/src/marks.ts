@@ -1,16 +1,13 @@
-import { Instance } from './instance';
+import { scratchInstance } from './instance';
 
 /** Size of the input of one call. The bound keeps the kernel's memory small, which never shrinks. */
 const STEP_BYTES = 256 * 1024;
 
-let kernel: Instance | undefined;
-
 /** Returns the positions of all delimiters, quotes, LFs and CRs, in ascending order. */
 export function csvMarks(bytes: Uint8Array, delimiter: number): Int32Array {
-  kernel ??= new Instance();
   const steps: Buffer[] = [];
   for (let at = 0; at < bytes.length; at += STEP_BYTES) {
-    kernel.call.resetMemory();
+    const kernel = scratchInstance();
     kernel.write(bytes.subarray(at, at + STEP_BYTES));
     kernel.call.listMarks(delimiter, at);
     steps.push(Buffer.from(kernel.read()));

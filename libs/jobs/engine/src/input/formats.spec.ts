@@ -186,6 +186,15 @@ describe('first bytes', () => {
     );
   });
 
+  it('zstd is verified by the checksum of each frame', async () => {
+    // The program zstd wrote this frame. Its one block is not compressed, so a changed byte still decodes.
+    const frame = Buffer.from('28b52ffd0458590000746f74616c20313233340a055e7093', 'hex');
+    const skippable = bytes('\x5a\x2a\x4d\x18\x01\0\0\0x');
+    expect(await builtIn('sort', {}, Buffer.concat([frame, skippable, frame]))).toBe('total 1234\ntotal 1234\n');
+    const changed = bytes(frame.toString('latin1').replace('1234', '1235'));
+    await expect(builtIn('sort', {}, Buffer.concat([frame, changed]))).rejects.toThrow('the checksum is wrong');
+  });
+
   it('gzip is read whatever the name', async () => {
     expect(await builtIn('sort', {}, gzipSync('b\na\n'), { splitBytes: 4 })).toBe('a\nb\n');
   });
@@ -193,6 +202,7 @@ describe('first bytes', () => {
   it.each([
     ['cannot read f as zstd', zstd.subarray(0, -9)],
     ['f has a zstd window above 32 MiB', Buffer.concat([bytes('\x28\xb5\x2f\xfd\x04\x88'), zstd])],
+    ['f has a zstd window above 32 MiB', Buffer.concat([zstd, bytes('\x28\xb5\x2f\xfd\x04\x88')])],
     ['f is a ZIP archive or an Excel workbook', bytes('PK\x03\x04\x14\0')],
     ['f is compressed with bzip2', bytes('BZh91AY&SY')],
     ['f is compressed with xz', bytes('\xfd7zXZ\0')],
