@@ -1,7 +1,7 @@
 // The planner's view of an input file: whether it can be read, and where tasks may start.
 import { LINE_SEPARATORS, RecordTooLongError } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import { CsvScanner } from '../input/csv';
+import { certainRowEnd, CsvScanner } from '../input/csv';
 import type { Layout } from '../input/layout';
 import { OpenedFile } from '../input/opened-file';
 import { ParquetFile } from '../input/parquet';
@@ -9,9 +9,12 @@ import { namedFormat, type Reading } from '../settings/reading';
 import { AttemptError, PATH_ERRORS } from '../tasks/failure';
 import type { InputFile, InputFiles } from './glob-walk';
 
+/** Size of the window in which the planner looks for a row, and the smallest part of a scan that is worth this extra read. */
+const SHORTCUT = { windowBytes: 64 * 1024, gainBytesMin: 256 * 1024 } as const;
+
 /**
- * Reports whether a file may have to be scanned before it can be split. In CSV, only a scan from the start can tell which newlines are
- * inside quotes.
+ * Reports whether a file may have to be scanned before it can be split. In CSV without a closing quote near the cut, only a scan from the
+ * start can tell which newlines are inside quotes.
  */
 export function needsScan({ document, size }: InputFile, reading: Reading, splitBytes: number): boolean {
   return size > splitBytes && ['csv', 'tsv'].includes(namedFormat(document.toString(), reading));
@@ -78,20 +81,33 @@ async function withFile<T>(
 /** Returns offsets of rows that are at least `splitBytes` apart. */
 async function rowStarts(file: OpenedFile, layout: Layout, splitBytes: number, signal: AbortSignal): Promise<number[]> {
   const { size } = file.source;
+  const { dialect } = layout.document.table!;
   const starts = [0];
-  let due = splitBytes;
-  for await (const { offset, bytes } of file.chunks(layout, { start: 0, end: size }, LINE_SEPARATORS)) {
-    signal.throwIfAborted();
-    // Local reads are synchronous, and the master must keep answering.
-    if (offset % 2 ** 23 < bytes.length) await new Promise(setImmediate);
-    if (offset + bytes.length <= due) continue;
-    const scanner = new CsvScanner(Buffer.from(bytes), layout.document.table!.dialect);
-    for (let at = 0; at < bytes.length; at = scanner.nextRow(scanner.rowEnd(at))) {
-      if (offset + at < due) continue;
-      starts.push(offset + at);
-      due = offset + at + splitBytes;
+  const due = (): number => starts.at(-1)! + splitBytes;
+  /** Offset of the last row that is known. */
+  let known = layout.start;
+  /** Returns the offset of a row shortly before the next split, if the bytes there show one. */
+  const shortcut = async (): Promise<number | undefined> => {
+    const from = due() - SHORTCUT.windowBytes;
+    if (from < known + SHORTCUT.gainBytesMin) return undefined;
+    const end = certainRowEnd(await file.source.slice(from, due()), dialect);
+    return end && from + end;
+  };
+  for (let start = await shortcut(); known < size && due() < size;) {
+    const range = { start: start ?? known, end: size };
+    start = undefined;
+    for await (const { offset, bytes } of file.chunks(layout, range, LINE_SEPARATORS)) {
+      signal.throwIfAborted();
+      // Local reads are synchronous, and the master must keep answering.
+      if (offset === range.start || offset % 2 ** 23 < bytes.length) await new Promise(setImmediate);
+      known = offset + bytes.length;
+      if (known <= due()) continue;
+      const scanner = new CsvScanner(Buffer.from(bytes), dialect);
+      for (let at = 0; at < bytes.length; at = scanner.nextRow(scanner.rowEnd(at))) {
+        if (offset + at >= due()) starts.push(offset + at);
+      }
+      if (due() >= size || (start = await shortcut()) !== undefined) break;
     }
-    if (due >= size) break;
   }
   return starts;
 }

@@ -91,13 +91,40 @@ export class CsvScanner {
 
 /** Returns the position after the last complete row, or 0. The bytes must begin with a row. */
 export function lastRowEnd(bytes: Buffer, dialect: Dialect): number {
+  return certainRowEnd(bytes, dialect) ?? scanToLastRowEnd(bytes, dialect);
+}
+
+/**
+ * Returns the position after the last complete row of bytes that begin anywhere in a table, or undefined if they do not show it.
+ *
+ * A single quote after an ordinary character either closes a field or is plain text. Either way the next byte lies outside quotes, whatever
+ * came before, so a scan can start there.
+ */
+export function certainRowEnd(bytes: Buffer, dialect: Dialect): number | undefined {
+  const special = [QUOTE, NEWLINE, RETURN, SPACE, BACKSLASH, dialect.delimiter.charCodeAt(0)];
+  // The quote must lie before a line end. The last byte may be the first half of a CRLF.
+  const lineEnd = bytes.subarray(0, -1).findLastIndex(isLineEnd);
+  for (let at = lineEnd; at > 0 && (at = bytes.lastIndexOf(QUOTE, at - 1)) > 0;) {
+    if (special.includes(bytes[at - 1]!) || bytes[at + 1] === QUOTE) continue;
+    // From the ordinary character on, the scanner takes the quote for plain text.
+    const end = scanToLastRowEnd(bytes.subarray(at - 1), dialect);
+    return end === 0 ? undefined : at - 1 + end;
+  }
+  return undefined;
+}
+
+function scanToLastRowEnd(bytes: Buffer, dialect: Dialect): number {
   // An LF may follow in the next bytes.
   const known = bytes.at(-1) === RETURN ? bytes.subarray(0, -1) : bytes;
-  if (!known.includes(QUOTE)) return known.findLastIndex((byte) => byte === NEWLINE || byte === RETURN) + 1;
+  if (!known.includes(QUOTE)) return known.findLastIndex(isLineEnd) + 1;
   const scanner = new CsvScanner(known, dialect);
   let start = 0;
   for (let end; (end = scanner.rowEnd(start)) < known.length;) start = scanner.nextRow(end);
   return start;
+}
+
+function isLineEnd(byte: number): boolean {
+  return byte === NEWLINE || byte === RETURN;
 }
 
 /**

@@ -3,12 +3,15 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { localFiles } from '@synod/files';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
+import type { Source } from '@synod/files';
 import { defineJob } from '../api/define-job';
+import { splitStarts } from '../files/file-cuts';
+import { describeJob } from '../settings/definition';
 import { inTemporaryFolder } from '../local/local-tasks';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { runJob } from '../testing/local-engine';
 import { BLOCK_BYTES } from './block';
-import { csvFields, lastRowEnd } from './csv';
+import { certainRowEnd, csvFields, CsvScanner, lastRowEnd } from './csv';
 import { FileInput } from './file-input';
 import { streamRecords } from './stream-records';
 
@@ -126,6 +129,63 @@ describe('CSV input', () => {
         expect(csvFields(row, dialect)).toEqual(fields);
       }),
     );
+  });
+
+  it('has the same row ends from any offset as from the start, even if its quotes are malformed', () => {
+    const texts = fc.string({ unit: fc.constantFrom(...'aa"",\n\r \\'), maxLength: 40, size: 'max' });
+    const dialects = fc.record({
+      delimiter: fc.constant(','),
+      quotes: fc.constantFrom('doubled', 'backslash', 'none'),
+      trim: fc.boolean(),
+    });
+    let found = 0;
+    fc.assert(
+      fc.property(texts, dialects, (text, dialect) => {
+        const bytes = Buffer.from(text);
+        const scanner = new CsvScanner(Buffer.from(text.replace(/\r$/, '')), dialect);
+        let last = 0;
+        for (let end; (end = scanner.rowEnd(last)) < scanner.bytes.length;) last = scanner.nextRow(end);
+        expect(lastRowEnd(bytes, dialect)).toBe(last);
+        for (let from = 0; from < bytes.length; from += 3) {
+          const end = certainRowEnd(bytes.subarray(from), dialect);
+          if (end === undefined) continue;
+          found++;
+          expect(from + end).toBe(last);
+        }
+      }),
+      { numRuns: 2_000 },
+    );
+    expect(found).toBeGreaterThan(500);
+  });
+
+  it.each([
+    ['with closing quotes', '1,"x\n2,y"\r\n', 0.5],
+    ['whose quotes could open or close a field', '1,"\n2,\n"\n', 1.1],
+    ['without quotes', '1,xy\n', 1.1],
+  ])('is cut at the first row of each split in a file %s', async (_name, row, shareRead) => {
+    const [header, splitBytes] = ['a,b\n', 2 ** 20];
+    const bytes = Buffer.from(header + row.repeat((3.9 * splitBytes) / row.length));
+    let bytesRead = 0;
+    const part = (start: number, end: number): Buffer<ArrayBuffer> => {
+      const copy = Buffer.from(bytes.subarray(start, end));
+      bytesRead += copy.length;
+      return copy;
+    };
+    const source: Source = {
+      size: bytes.length,
+      read: async (offset, into) => part(offset, offset + into.length).copy(into),
+      slice: async (start, end) => part(start, end),
+      state: () => 'intact',
+      close() {},
+    };
+    const file = { document: Buffer.from('f.csv'), size: bytes.length, stamp: '' };
+    const input = { folder: Buffer.alloc(0), files: [file], open: async () => source };
+    const reading = { ...describeJob(parsed).settings, header: true };
+    const starts = await splitStarts(input, file, reading, splitBytes, new AbortController().signal);
+    const rowFrom = (offset: number): number =>
+      header.length + row.length * Math.ceil((offset - header.length) / row.length);
+    expect(starts).toEqual([0, ...[0, 1, 2].map((at) => rowFrom(starts[at]! + splitBytes))]);
+    expect(bytesRead).toBeLessThan(shareRead * bytes.length);
   });
 
   it.each([

@@ -94,7 +94,11 @@ export class OpenedFile {
     } else if (table !== undefined) {
       const start = Math.max(range.start, layout.start);
       if (start > layout.start) await this.checkRowStart(start);
-      yield* streamRecords(this.pieces(start, range.end), start, lastRecordEnd);
+      yield* streamRecords(
+        this.pieces(start, range.end, Buffer.allocUnsafe(Math.min(BLOCK_BYTES, this.source.size))),
+        start,
+        lastRecordEnd,
+      );
     } else {
       const read = async (offset: number, into: Uint8Array): Promise<number> => {
         const count = await this.read(offset, into, range.end);
@@ -133,9 +137,11 @@ export class OpenedFile {
     json?.end();
   }
 
-  private async *pieces(start: number, end: number): AsyncGenerator<Buffer> {
+  /** @param reused buffer for all pieces; by default, each piece is a new buffer */
+  private async *pieces(start: number, end: number, reused?: Buffer): AsyncGenerator<Buffer> {
     for (let at = start; at < end;) {
-      const piece = Buffer.allocUnsafe(Math.min(at < this.head.length ? this.head.length - at : BLOCK_BYTES, end - at));
+      const size = Math.min(at < this.head.length ? this.head.length - at : BLOCK_BYTES, end - at);
+      const piece = reused?.subarray(0, size) ?? Buffer.allocUnsafe(size);
       const count = await this.read(at, piece, end);
       at += count;
       yield piece.subarray(0, count);
