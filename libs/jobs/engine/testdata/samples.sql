@@ -21,3 +21,8 @@ COPY (FROM rows LIMIT 50) TO 'lz4.parquet' (COMPRESSION lz4);
 COPY (FROM rows LIMIT 50) TO 'uncompressed.parquet' (COMPRESSION uncompressed);
 COPY (FROM rows LIMIT 0) TO 'empty.parquet';
 COPY (SELECT range % 100 AS id, 'city ' || range % 3 AS city FROM range(30000)) TO 'rows.csv.zst';
+COPY (
+  SELECT nullif(range % 300, 7) AS n, 'city ' || nullif(range // 50 % 9, 3) AS city, DATE '2026-01-01' + (range % 5)::INT AS day,
+    nullif(range, 9) / 4 AS quarter, NULL::INT AS nothing, 'one' AS same
+  FROM range(2500)
+) TO 'pages.parquet' (COMPRESSION gzip);

@@ -39,9 +39,24 @@ export function columnConverter(file: string, tree: SchemaTree): (column: Column
 }
 
 /** Converts 64-bit integers without creating bigints. Returns undefined if one of them is not safe. */
-function smallIntegers(column: BigInt64Array): Float64Array | undefined {
+function smallIntegers(column: BigInt64Array): Int32Array | Float64Array | undefined {
   const halves = new Int32Array(column.buffer, column.byteOffset, 2 * column.length);
-  const numbers = new Float64Array(column.length);
+  return lowHalves(halves) ?? safeIntegers(halves);
+}
+
+/** Returns the integers if all fit into 32 bits. V8 stores such a number in a row without allocating. */
+function lowHalves(halves: Int32Array): Int32Array | undefined {
+  const numbers = new Int32Array(halves.length / 2);
+  for (let at = 0; at < numbers.length; at++) {
+    const low = halves[2 * at]!;
+    if (halves[2 * at + 1] !== low >> 31) return undefined;
+    numbers[at] = low;
+  }
+  return numbers;
+}
+
+function safeIntegers(halves: Int32Array): Float64Array | undefined {
+  const numbers = new Float64Array(halves.length / 2);
   for (let at = 0; at < numbers.length; at++) {
     const number = halves[2 * at + 1]! * 2 ** 32 + (halves[2 * at]! >>> 0);
     if (Math.abs(number) > Number.MAX_SAFE_INTEGER) return undefined;
@@ -91,6 +106,12 @@ function elementConverter(file: string, { element, children, path }: SchemaTree)
   const fields = children.map((child) => [child.element.name, converterOf(file, child)] as const);
   return (struct: Record<string, unknown>) =>
     Object.fromEntries(fields.map(([name, convert]) => [name, orNull(convert, struct[name])]));
+}
+
+/** Reports whether a column of bytes holds strings, and nothing else. */
+export function isText({ converted_type, logical_type }: SchemaElement): boolean {
+  const kinds = [converted_type, logical_type?.type].filter((kind) => kind !== undefined);
+  return kinds.length > 0 && kinds.every((kind) => kind === 'UTF8' || kind === 'STRING' || kind === 'ENUM');
 }
 
 function isJson({ converted_type, logical_type }: SchemaElement): boolean {

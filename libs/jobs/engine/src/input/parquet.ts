@@ -6,6 +6,7 @@ import type { Reading } from '../settings/reading';
 import { badInput } from '../tasks/failure';
 import { type Block, Document } from './block';
 import { checkColumns, type RowMaker, rowMaker } from './table';
+import { decodeChunk, isUsual } from './parquet-pages';
 import { type Column, columnConverter, rawSchema } from './parquet-types';
 
 /** Row group of a Parquet file, the unit in which tasks divide the file. */
@@ -20,12 +21,17 @@ export interface RowGroup {
   readonly rows: number;
 }
 
+interface WantedColumn {
+  readonly name: string;
+  readonly tree: Hyparquet.SchemaTree;
+  readonly convert: (column: Column) => Column;
+}
+
 /** Parquet file whose footer has been read. Source: the Apache Parquet format, `parquet.thrift` and `LogicalTypes.md`. */
 export class ParquetFile {
   readonly groups: RowGroup[] = [];
   private readonly document: Document;
-  private readonly columns: readonly string[];
-  private readonly converters: readonly ((column: Column) => Column)[];
+  private readonly columns: readonly WantedColumn[];
   private readonly make: RowMaker<readonly Column[]>;
   private readonly schema: Hyparquet.SchemaElement[];
 
@@ -50,11 +56,14 @@ export class ParquetFile {
     const { name } = this.document;
     const { children } = library.parquetSchema(metadata);
     const present = children.map(({ element }) => element.name);
-    const columns = (this.columns = reading.columns ?? present);
+    const columns = reading.columns ?? present;
     checkColumns(name, present, columns);
     const repeated = columns.find((column) => present.indexOf(column) !== present.lastIndexOf(column));
     if (repeated !== undefined) throw badInput(`in ${name}, the column ${JSON.stringify(repeated)} occurs twice`);
-    this.converters = columns.map((column) => columnConverter(name, children[present.indexOf(column)]!));
+    this.columns = columns.map((column) => {
+      const tree = children[present.indexOf(column)]!;
+      return { name: column, tree, convert: columnConverter(name, tree) };
+    });
     this.make = rowMaker(columns.map((column, at) => [column, `values[${at}][at]`]));
     this.schema = rawSchema(metadata.schema);
     let firstRow = 0;
@@ -75,20 +84,59 @@ export class ParquetFile {
   async read({ index, firstRow, rows }: RowGroup): Promise<Block> {
     const { document, make } = this;
     const group = this.metadata.row_groups[index]!;
-    const metadata = { ...this.metadata, schema: this.schema, row_groups: [group], num_rows: group.num_rows };
-    const compressors = await codecs();
-    const parsers = { stringFromBytes: (bytes: Uint8Array) => this.text(bytes) };
-    const values = await decoding(this.source, document.name, async (file) => {
-      const options = { file, metadata, columns: [...this.columns], compressors, parsers, utf8: false };
-      const scan = await this.library.parquetScan({ ...options, useOffsetIndex: false });
-      const decoded = this.columns.map((column) => scan.readColumn({ column, rowStart: 0, rowEnd: rows }));
-      return (await Promise.all(decoded)).map((column, at) => {
-        if (column.length !== rows) throw new Error(`a column has ${column.length} values for ${rows} rows`);
-        return this.converters[at]!(column);
-      });
-    });
+    const values = await decoding(this.source, document.name, (file) =>
+      Promise.all(
+        this.columns.map(
+          async (column) => (await this.readUsual(file, group, column)) ?? this.readAny(file, group, column),
+        ),
+      ),
+    );
     const at = (row: number): object => make(values, row - firstRow);
     return { document, offset: firstRow, bytes: NO_BYTES, rows: { count: rows, at } };
+  }
+
+  /** Decodes a column of a usual type and encoding. Returns undefined for any other column. */
+  private async readUsual(
+    file: Hyparquet.AsyncBuffer,
+    group: Hyparquet.RowGroup,
+    { name, tree, convert }: WantedColumn,
+  ): Promise<Column | undefined> {
+    const chunk = group.columns.find(({ meta_data }) => meta_data?.path_in_schema[0] === name);
+    const meta = chunk?.file_path ? undefined : chunk?.meta_data;
+    if (meta === undefined || !isUsual(tree, meta)) return undefined;
+    const { parquetHeader } = await import('hyparquet/src/column.js');
+    const { decompressPage } = await import('hyparquet/src/datapage.js');
+    const compressors = await codecs();
+    // Some writers give 0 as the offset of a dictionary that does not exist.
+    const start = Number(meta.dictionary_page_offset ?? 0) || Number(meta.data_page_offset);
+    const bytes = Buffer.from(await file.slice(start, start + Number(meta.total_compressed_size)));
+    return decodeChunk(bytes, tree, Number(group.num_rows), {
+      header: parquetHeader,
+      decompress: (page, size) =>
+        decompressPage(new Uint8Array(page.buffer, page.byteOffset, page.length), size, meta.codec, compressors),
+      text: (text) => this.text(text),
+      convert,
+    });
+  }
+
+  private async readAny(
+    file: Hyparquet.AsyncBuffer,
+    group: Hyparquet.RowGroup,
+    { name, convert }: WantedColumn,
+  ): Promise<Column> {
+    const rows = Number(group.num_rows);
+    const scan = await this.library.parquetScan({
+      file,
+      metadata: { ...this.metadata, schema: this.schema, row_groups: [group], num_rows: group.num_rows },
+      columns: [name],
+      compressors: await codecs(),
+      parsers: { stringFromBytes: (bytes: Uint8Array) => this.text(bytes) },
+      utf8: false,
+      useOffsetIndex: false,
+    });
+    const column = await scan.readColumn({ column: name, rowStart: 0, rowEnd: rows });
+    if (column.length !== rows) throw new Error(`a column has ${column.length} values for ${rows} rows`);
+    return convert(column);
   }
 
   private text(bytes: Uint8Array): string {

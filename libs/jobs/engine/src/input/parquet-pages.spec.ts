@@ -1,0 +1,85 @@
+import fc from 'fast-check';
+import { type ParquetWriter, parquetWriteBuffer } from 'hyparquet-writer';
+import { readRecords, sample } from '../testing/read-records';
+import { ParquetFile } from './parquet';
+
+type SchemaElement = ParquetWriter['schema'][number];
+
+const small = fc.integer().map(BigInt);
+const long = fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n);
+const TYPES: [Omit<SchemaElement, 'name'>, fc.Arbitrary<unknown>][] = [
+  [{ type: 'INT32' }, fc.integer()],
+  [{ type: 'INT64' }, small],
+  [{ type: 'INT64' }, fc.oneof(small, fc.maxSafeInteger().map(BigInt))],
+  [{ type: 'INT64' }, fc.oneof(small, long)],
+  [{ type: 'FLOAT' }, fc.float()],
+  [{ type: 'DOUBLE' }, fc.double()],
+  [{ type: 'INT32', converted_type: 'DATE' }, fc.integer({ min: -1e5, max: 1e5 })],
+  [{ type: 'INT64', converted_type: 'TIMESTAMP_MICROS' }, small],
+  [{ type: 'INT64', converted_type: 'DECIMAL', precision: 18, scale: 2 }, fc.integer()],
+  [{ type: 'BYTE_ARRAY', converted_type: 'UTF8' }, fc.string()],
+  [{ type: 'BYTE_ARRAY', converted_type: 'UTF8' }, fc.string({ unit: 'grapheme' })],
+];
+
+/** File of one column, whose values come in runs, so that packed bits and run lengths alternate. */
+const files = fc.constantFrom(...TYPES).chain(([element, value]) =>
+  fc
+    .record({
+      runs: fc.array(fc.tuple(fc.option(value), fc.constantFrom(1, 1, 1, 2, 20)), {
+        minLength: 1,
+        maxLength: 300,
+        size: 'max',
+      }),
+      nulls: fc.constantFrom('forbidden', 'absent', 'present'),
+      encoding: fc.constantFrom('PLAIN', 'RLE_DICTIONARY'),
+      codec: fc.constantFrom('SNAPPY', 'UNCOMPRESSED'),
+      pageSize: fc.constantFrom(50, 2 ** 20),
+      rowGroupSize: fc.constantFrom(200, 10_000),
+    })
+    .map(({ runs, nulls, encoding, ...options }) => {
+      const all = runs.flatMap(([it, length]) => Array.from({ length }, () => it));
+      const data = all.filter((it) => it !== null || nulls === 'present');
+      const repetition_type = nulls === 'forbidden' ? 'REQUIRED' : 'OPTIONAL';
+      const schema: SchemaElement[] = [
+        { name: 'root', num_children: 1 },
+        { ...element, name: 'x', repetition_type },
+      ];
+      return Buffer.from(parquetWriteBuffer({ ...options, schema, columnData: [{ name: 'x', data, encoding }] }));
+    }),
+);
+
+/** Reads a file with and without the decoder, and checks that the decoder has taken part. */
+async function expectSameAsLibrary(file: Buffer): Promise<void> {
+  const reader = ParquetFile.prototype as unknown as { readUsual(): Promise<unknown> };
+  const spy = jest.spyOn(reader, 'readUsual');
+  try {
+    const records = await readRecords('f', file);
+    const decoded = await Promise.all(spy.mock.results.map(({ value }) => value as Promise<unknown>));
+    expect(decoded.some((column) => column !== undefined)).toBe(records.length > 0);
+    spy.mockResolvedValue(undefined);
+    expect(records).toEqual(await readRecords('f', file));
+  } finally {
+    spy.mockRestore();
+  }
+}
+
+describe('the decoder of usual columns', () => {
+  it('agrees with hyparquet on random files', async () => {
+    await fc.assert(fc.asyncProperty(files, expectSameAsLibrary), { numRuns: 150 });
+  });
+
+  it.each(['types', 'groups', 'pages', 'snappy', 'gzip', 'lz4'])(
+    "agrees with hyparquet on DuckDB's %s.parquet",
+    (name) => expectSameAsLibrary(sample(`${name}.parquet`)),
+  );
+
+  it.each([
+    ['an index lies outside its dictionary', 'RLE_DICTIONARY', '\x02\x03\x24\x00', '\x02\x03\x27\x00'],
+    ['a page ends early', 'PLAIN', '\x01\0\0\0c', '\x02\0\0\0c'],
+    ['not valid UTF-8', 'PLAIN', '\x01\0\0\0c', '\x01\0\0\0\xff'],
+  ] as const)('refuses a file in which %s', async (message, encoding, right, wrong) => {
+    const columnData = [{ name: 'x', data: ['a', 'b', 'c'], encoding }];
+    const file = Buffer.from(parquetWriteBuffer({ columnData, codec: 'UNCOMPRESSED' })).toString('latin1');
+    await expect(readRecords('f', Buffer.from(file.replace(right, wrong), 'latin1'))).rejects.toThrow(message);
+  });
+});
