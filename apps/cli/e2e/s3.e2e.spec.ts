@@ -92,6 +92,18 @@ whereInstalled('weed', 'jobs on S3', () => {
     expect((await job.results())[0]?.size).toBeGreaterThan(8 * 2 ** 20);
   });
 
+  it('writes Parquet, and reads it in the next job', async () => {
+    const table = program(
+      'table.ts',
+      `{ map: ({ value, emit }) => emit('', { word: value.split(' ')[0], n: Number(value.split(' ')[2]) }),
+         output: { folder: 's3://shop/parquet', format: 'parquet', columns: { word: 'string', n: 'integer' } } }`,
+    );
+    await (await synod.jobs.run(table, { input: 's3://shop/text', splitBytes: 200_000 })).done();
+    const rows = program('rows.ts', `{ map: ({ data, emit }) => emit(data.word, data.n) }`);
+    const job = await synod.jobs.run(rows, { input: 's3://shop/parquet', output: 's3://shop/rows' });
+    expect(await linesOf(job)).toEqual(lines.map((line) => line.replace(/ .* /, '\t')));
+  });
+
   it('reads objects of two buckets in one job', async () => {
     await Promise.all([server.put('shop/pair [1].txt', 'b\n'), server.put('second/pair', 'a\n')]);
     const input = ['s3://shop/pair [1].txt', 's3://second/pair'];

@@ -1,4 +1,4 @@
-import { ByteWriter, ParquetWriter } from 'hyparquet-writer';
+import type * as Library from 'hyparquet-writer' with { 'resolution-mode': 'import' };
 import type { Sink } from '@synod/files';
 import type { ColumnType } from '../api/table';
 import type { Column } from '../settings/table';
@@ -10,7 +10,7 @@ const GROUP = { rowsMax: 100_000, bytesMax: 16 * 2 ** 20 } as const;
 const CELL_OVERHEAD_BYTES = 16;
 const DAY_MS = 86_400_000;
 
-type SchemaElement = ParquetWriter['schema'][number];
+type SchemaElement = Library.ParquetWriter['schema'][number];
 type Stored = string | number | boolean;
 
 /** Parquet type of each kind of column, and the conversion of a cell from the form that `rowEncoder` gives it. */
@@ -40,8 +40,8 @@ export class ParquetFile implements ResultSink {
   readonly resumed = undefined;
   readonly due = false;
   readonly format = 'parquet';
-  private readonly bytes = new ByteWriter();
-  private readonly writer: ParquetWriter;
+  private readonly bytes: Library.ByteWriter;
+  private readonly writer: Library.ParquetWriter;
   private readonly columns: {
     readonly name: string;
     from: ((cell: Stored) => unknown) | undefined;
@@ -51,6 +51,7 @@ export class ParquetFile implements ResultSink {
   private heldBytes = 0;
 
   constructor(
+    { ByteWriter, ParquetWriter }: typeof Library,
     private readonly sink: Sink,
     columns: readonly Column[],
   ) {
@@ -60,6 +61,7 @@ export class ParquetFile implements ResultSink {
       schema.push({ ...element, name, repetition_type: 'OPTIONAL' });
       this.columns.push({ name, from, data: [] });
     }
+    this.bytes = new ByteWriter();
     this.writer = new ParquetWriter({ writer: this.bytes, schema });
   }
 

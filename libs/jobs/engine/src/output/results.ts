@@ -94,9 +94,11 @@ export class Results {
   }
 }
 
-function fileSink(file: Sink, settings: JobSettings): ResultSink {
-  const { outputFormat, outputTable } = settings;
-  return outputFormat === 'parquet' ? new ParquetFile(file, outputTable?.columns ?? []) : new PartFile(file, settings);
+async function fileSink(create: () => Sink, settings: JobSettings): Promise<ResultSink> {
+  if (settings.outputFormat !== 'parquet') return new PartFile(create(), settings);
+  // The library loads on first use, because every executor and every user of the SDK would pay for it at the start.
+  const library = await import('hyparquet-writer');
+  return new ParquetFile(library, create(), settings.outputTable?.columns ?? []);
 }
 
 /** Opens an attempt's output, lets `produce` fill it, and makes it durable. Skips `produce` if an earlier attempt saved all results. */
@@ -112,7 +114,7 @@ export async function writeResults(
 ): Promise<void> {
   const sink: ResultSink =
     output.kind === 'file'
-      ? fileSink(createPart(fileSystem, output.path, order.scratchPrefix), order.settings)
+      ? await fileSink(() => createPart(fileSystem, output.path, order.scratchPrefix), order.settings)
       : await attempt.progress.during(store.openSink(order, output));
   try {
     if (sink.resumed !== undefined) attempt.resume(sink.resumed);
