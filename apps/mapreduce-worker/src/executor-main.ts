@@ -22,7 +22,8 @@ import { clusterStore } from './store/cluster-store';
 function main(): void {
   let bundle: string | undefined;
   containUserCode(send, () => bundle);
-  new Worker(path.join(__dirname, 'watchdog-main.js'), { execArgv: [] });
+  const pulse = new Int32Array(new SharedArrayBuffer(4));
+  new Worker(path.join(__dirname, 'watchdog-main.js'), { execArgv: [], workerData: pulse });
   const tracer = new TraceRelay();
   let grant: S3Grant['s3'];
   const fileSystem = grantedFiles(() => grant);
@@ -31,14 +32,19 @@ function main(): void {
     grant = s3;
     if (order.program.kind === 'user') bundle = order.program.path;
     tracer.follow(order.traceparent);
-    executor ??= createExecutor(order.token, tracer, fileSystem);
+    executor ??= createExecutor(order.token, tracer, fileSystem, pulse);
     void executor.run(order);
   });
   send({ kind: 'ready' });
 }
 
 /** @param token secret of the job in a secure cluster. Never passed on the command line, which any local user can read. */
-function createExecutor(token: string | undefined, tracer: TraceRelay, fileSystem: FileSystem): Executor {
+function createExecutor(
+  token: string | undefined,
+  tracer: TraceRelay,
+  fileSystem: FileSystem,
+  pulse: Int32Array,
+): Executor {
   const [consensus = '', credentialsFile = '', certsDir = ''] = process.argv.slice(2);
   const endpoints = consensus.split(',').filter((address) => address !== '');
   const password = credentialsFile === '' ? undefined : readCredentials(credentialsFile);
@@ -49,7 +55,7 @@ function createExecutor(token: string | undefined, tracer: TraceRelay, fileSyste
     return new StoreClient(link.etcd, () => link.endpoints, link.ports);
   });
   const channels = new GrpcChannels({}, channelTls(tls && new TlsMaterial(tls, silentLog)));
-  return new Executor({ report, shuffle: grpcShuffle(channels, token), store, fileSystem });
+  return new Executor({ report, shuffle: grpcShuffle(channels, token), store, fileSystem, pulse });
 }
 
 function report(message: ExecutorReport): void {

@@ -1,6 +1,7 @@
 import { Session } from 'node:inspector/promises';
 import { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
+import { workerData } from 'node:worker_threads';
 import { type ProbeAnswers, type ProbeName, SOURCE_FUNCTION, WATCHDOG_FD } from './executor/channels';
 import { FAMILY_VARIABLE, ProcessFamily } from './executor/process-family';
 
@@ -20,6 +21,8 @@ function main(): void {
   };
   createInterface({ input: worker })
     .on('line', (name: ProbeName) => {
+      // The worker probes at each check of its limits, so the main thread reports its progress once for each check.
+      Atomics.add(workerData as Int32Array, 0, 1);
       if (name === 'memoryBytes') answer(name, process.memoryUsage.rss());
       else void mainThreadSource().then((source) => answer(name, source));
     })

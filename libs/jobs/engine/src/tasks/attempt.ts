@@ -1,11 +1,11 @@
 import type { Counters } from '@synod/mapreduce';
 import type { JobContext } from '../api/context';
 import { Lookups } from '../user/lookups';
-import type { StorePort } from './store-port';
+import type { ExecutorPorts } from './ports';
 import type { Checkpoint } from '../output/result-sink';
 import type { JobSettings } from '../settings/settings';
 import { AttemptError, type BadRecord } from './failure';
-import type { ExecutorReport, Finished, Order } from './orders';
+import type { Finished, Order } from './orders';
 import { PlaceFile } from './place-file';
 import { Progress } from './progress';
 
@@ -45,12 +45,12 @@ export class Attempt {
 
   constructor(
     order: Order,
-    { report, store }: { readonly report: (report: ExecutorReport) => void; readonly store: StorePort },
+    { report, store, pulse }: Pick<ExecutorPorts, 'report' | 'store' | 'pulse'>,
     readonly context: JobContext = { params: {}, sideFiles: {} },
   ) {
     this.settings = order.settings;
     this.scratchPrefix = order.scratchPrefix;
-    this.progress = new Progress(report);
+    this.progress = new Progress(report, pulse);
     const { source = '', lookupTs } = order.kind === 'map' ? order : {};
     this.source = source;
     this.lookups = new Lookups(store, lookupTs, this.progress);

@@ -9,6 +9,8 @@ export interface ExecutorPorts {
   readonly shuffle: ShuffleClient;
   readonly store: StorePort;
   readonly fileSystem: FileSystem;
+  /** Counter in shared memory that rises whenever a progress report is due. A read of the clock would cost as much as a small record. */
+  readonly pulse?: Int32Array | undefined;
   /** Size at which a table of pairs spills to disk.  */
   readonly memoryBytes?: number | undefined;
 }

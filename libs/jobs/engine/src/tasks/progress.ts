@@ -1,6 +1,6 @@
 import type { ExecutorReport } from './orders';
 
-/** Minimum time between two progress reports. */
+/** Time between two progress reports. A pulse may ask for them more often. */
 export const PROGRESS_MS = 200;
 
 /**
@@ -15,7 +15,15 @@ export class Progress {
   private silent = false;
   private reportedMs = Date.now();
 
-  constructor(private readonly send: (report: ExecutorReport) => void) {}
+  private reportedBeat: number;
+
+  /** @param pulse counter that another thread raises when it wants a report. Without a pulse, each step reads the clock. */
+  constructor(
+    private readonly send: (report: ExecutorReport) => void,
+    private readonly pulse?: Int32Array,
+  ) {
+    this.reportedBeat = pulse?.[0] ?? 0;
+  }
 
   /**
    * Waits for a call to the store, and keeps sending progress reports meanwhile. Otherwise a slow store would look like hanging user code.
@@ -47,10 +55,19 @@ export class Progress {
   report(position = this.position): void {
     this.position = position;
     this.steps++;
+    if (this.isDue() && !this.silent) this.sendReport();
+  }
+
+  private isDue(): boolean {
+    if (this.pulse !== undefined) return this.pulse[0] !== this.reportedBeat;
     // The wall clock is cheaper than the monotonic clock, but may jump backwards.
-    const nowMs = Date.now();
-    if (Math.abs(nowMs - this.reportedMs) < PROGRESS_MS || this.silent) return;
-    this.reportedMs = nowMs;
-    this.send({ kind: 'progress', records: this.steps, done: this.total > 0 ? Math.min(1, position / this.total) : 0 });
+    return Math.abs(Date.now() - this.reportedMs) >= PROGRESS_MS;
+  }
+
+  private sendReport(): void {
+    const { position, total } = this;
+    this.reportedMs = Date.now();
+    this.reportedBeat = this.pulse?.[0] ?? 0;
+    this.send({ kind: 'progress', records: this.steps, done: total > 0 ? Math.min(1, position / total) : 0 });
   }
 }
