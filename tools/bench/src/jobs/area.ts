@@ -6,7 +6,7 @@ import { table } from '../measure';
 import { startSynod } from '../store/synod-cluster';
 import { Peers } from './peers';
 import { runRace } from './race';
-import { jobRows, S3_ROWS } from './rows';
+import { jobRows, memoryRows, S3_ROWS } from './rows';
 import { S3Input } from './s3-input';
 import { SynodJobs } from './synod-jobs';
 
@@ -25,9 +25,9 @@ export async function jobsArea(say: (text: string) => void, args: string[]): Pro
   try {
     const { synod, folder, supervisor } = cluster;
     const jobs = new SynodJobs(supervisor, channels, say);
-    const rows = jobRows({ synod, jobs, peers: new Peers(say), folder, bytes, s3 });
+    const setup = { synod, jobs, peers: new Peers(say), folder, bytes, s3 };
     const lines = [['', 'seconds', 'against', 'seconds', 'ratio']];
-    for (const [row, prepare] of Object.entries(rows)) {
+    for (const [row, prepare] of Object.entries(jobRows(setup))) {
       if (!wanted.test(row)) continue;
       say(row);
       const [own, ...peers] = await runRace(await prepare(), { rounds, output: path.join(folder, 'output'), say });
@@ -38,7 +38,17 @@ export async function jobsArea(say: (text: string) => void, args: string[]): Pro
       for (const { name, seconds } of peers)
         lines.push([...start, name, seconds.toFixed(3), (ownSeconds / seconds).toFixed(2)]);
     }
-    return table(lines);
+    const peaks = [['', 'MB']];
+    for (const [row, measure] of Object.entries(memoryRows(setup))) {
+      if (!wanted.test(row)) continue;
+      say(row);
+      const peakBytes = await measure();
+      if (peakBytes !== undefined) peaks.push([row, (peakBytes / 1e6).toFixed(0)]);
+    }
+    return [lines, peaks]
+      .filter((rows) => rows.length > 1)
+      .map(table)
+      .join('\n\n');
   } finally {
     channels.close();
     await cluster.remove();

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { link, mkdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { JobProgress, JobRequest } from '@synod/client';
 import { prepareProgram } from '@synod/engine';
@@ -13,6 +14,7 @@ export const S3_ROWS = ['text from S3, processor', 'CSV from S3, processor'];
 const TINY_BYTES = 1_000;
 const USER_WORD_COUNT = path.join(PROGRAMS, 'wordcount-job.mjs');
 const USER_REVENUE = path.join(PROGRAMS, 'revenue-job.mjs');
+const REVENUE_COLUMNS = { columns: ['city', 'cents'] };
 
 interface Setup {
   readonly synod: Synod;
@@ -28,20 +30,20 @@ interface Setup {
 
 /** Returns one function for each row of the benchmark table, by row name. Each function generates the input for its row. */
 export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Record<string, () => Promise<Race>> {
-  const generated = async (name: string, write: (input: string) => Promise<void>): Promise<string> => {
-    const input = path.join(folder, name);
-    if (!existsSync(input)) await write(input);
-    return input;
-  };
+  const { generated, orders, parquetOrders } = inputsOf({ peers, folder, bytes });
   const text = (): Promise<string> => generated('text', (input) => writeText(input, bytes));
 
   const againstDuckDb = async (program: 'wordcount' | 'index'): Promise<Race> => {
     const input = await text();
     return { runners: [jobs.runner({ ...wordCount(input), program }), ...peers.duckDb(program, input)] };
   };
-  const orders = (): Promise<string> => generated('orders.csv', (input) => writeOrders(input, bytes));
-  const revenue = async (input: string, settings: JobRequest['settings'] = {}): Promise<Race> => {
-    const program = await prepareProgram(USER_REVENUE);
+  const revenue = async (
+    input: string | undefined,
+    settings: JobRequest['settings'] = {},
+    file = USER_REVENUE,
+  ): Promise<Race> => {
+    if (input === undefined) return { runners: [] };
+    const program = await prepareProgram(file);
     return { runners: [jobs.processorRunner({ program, input, settings }), ...peers.duckDbRevenue(input)] };
   };
   const tiny = async (tasks: number, repeats: number): Promise<Race> => {
@@ -80,11 +82,8 @@ export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Recor
     },
     'inverted index': () => againstDuckDb('index'),
     'sum of CSV, processor': async () => revenue(await orders()),
-    'sum of Parquet, processor': async () => {
-      const input = path.join(folder, 'orders.parquet');
-      const written = await peers.writeParquet(await orders(), input);
-      return written ? revenue(input, { columns: ['city', 'cents'] }) : { runners: [] };
-    },
+    'sum of CSV, named columns, processor': async () => revenue(await orders(), REVENUE_COLUMNS),
+    'sum of Parquet, named columns, processor': async () => revenue(await parquetOrders(), REVENUE_COLUMNS),
     'tiny job': () => tiny(1, 20),
     '1,000 tiny tasks': () => tiny(1_000, 1),
     'worker killed': () => killing(({ workers }) => workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId),
@@ -102,6 +101,41 @@ export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Recor
       return fromStore(1_000, (input) => ({ program, input }));
     },
   };
+}
+
+/** Returns the peak memory of an executor in bytes, by row name. Each job sums ten copies of the input of the rows `sum of …`. */
+export function memoryRows({ jobs, peers, folder, bytes }: Setup): Record<string, () => Promise<number | undefined>> {
+  const { orders, parquetOrders } = inputsOf({ peers, folder, bytes });
+  const tenfold = async (file: string | undefined): Promise<number | undefined> => {
+    if (file === undefined) return undefined;
+    const [input, output] = [`${file}-copies`, `${file}-sums`];
+    await mkdir(input);
+    for (let copy = 0; copy < 10; copy++) await link(file, path.join(input, `${copy}-${path.basename(file)}`));
+    const program = await prepareProgram(USER_REVENUE);
+    const peak = await jobs.executorMemory({ program, input, output, settings: REVENUE_COLUMNS });
+    await rm(output, { recursive: true });
+    return peak;
+  };
+  return {
+    'executor memory, CSV ten times': async () => tenfold(await orders()),
+    'executor memory, Parquet ten times': async () => tenfold(await parquetOrders()),
+  };
+}
+
+/** Returns functions that write an input on first use, and return its path. */
+function inputsOf({ peers, folder, bytes }: Pick<Setup, 'peers' | 'folder' | 'bytes'>) {
+  const generated = async (name: string, write: (input: string) => Promise<void>): Promise<string> => {
+    const input = path.join(folder, name);
+    if (!existsSync(input)) await write(input);
+    return input;
+  };
+  const orders = (): Promise<string> => generated('orders.csv', (input) => writeOrders(input, bytes));
+  /** Returns undefined if DuckDB is not installed. */
+  const parquetOrders = async (): Promise<string | undefined> => {
+    const input = path.join(folder, 'orders.parquet');
+    return existsSync(input) || (await peers.writeParquet(await orders(), input)) ? input : undefined;
+  };
+  return { generated, orders, parquetOrders };
 }
 
 function wordCount(input: string): JobRequest {

@@ -3,11 +3,13 @@ import { type JobProgress, type JobRequest, MapReduceClient } from '@synod/clien
 import { addressesOf, type Supervisor } from '@synod/launcher';
 import type { GrpcChannels } from '@synod/rpc';
 import { READY_MS } from '../store/synod-cluster';
-import { familyCpuUs, usageOf } from '../store/system';
+import { familyCpuUs, familyOf, peakMemoryBytes, usageOf } from '../store/system';
 import { type Runner, secondsOf } from './race';
 
 /** Time to wait after a restart, so that the startup of the executors does not slow down the next measurement. */
 const SETTLE_MS = 2_000;
+/** Interval between two looks at the executors' memory. An executor ends with its job, and its peak is then lost. */
+const MEMORY_SAMPLE_MS = 50;
 /** Limits for waiting until the cluster is idle: the disk write rate below which it counts as idle, and the maximum waiting time. */
 const IDLE = { bytesPerSecond: 2e6, secondsMax: 300 } as const;
 
@@ -38,6 +40,18 @@ export class SynodJobs {
       return (used() - before) / 1e6;
     };
     return { name, run };
+  }
+
+  /** Runs a job, and returns the peak resident memory of its largest executor, in bytes. */
+  async executorMemory(request: JobRequest): Promise<number> {
+    const workers = this.supervisor.running().filter(({ service }) => service === 'mapreduce-worker');
+    let peak = 0;
+    const sample = (): void => {
+      peak = Math.max(peak, ...workers.flatMap(({ pid }) => familyOf(pid).slice(1)).map(peakMemoryBytes));
+    };
+    const timer = setInterval(sample, MEMORY_SAMPLE_MS);
+    await this.client.run(request).finally(() => clearInterval(timer));
+    return peak;
   }
 
   /** Returns a runner that first waits for the store's compactions to end. Compactions would distort the comparison of store and file input. */

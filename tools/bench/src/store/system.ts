@@ -47,6 +47,11 @@ export function familyCpuUs(pid: number): number {
   );
 }
 
+/** Returns the most resident memory that a process has had, in bytes. */
+export function peakMemoryBytes(pid: number): number {
+  return 1024 * Number(/^VmHWM:\s*(\d+)/m.exec(readProc(`${pid}/status`))?.[1] ?? 0);
+}
+
 /** Returns the fields of /proc/PID/stat that follow the program name. */
 function statOf(pid: number): number[] {
   return readProc(`${pid}/stat`).split(') ')[1]?.split(' ').map(Number) ?? [];
