@@ -33,6 +33,16 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     seed: 127,
   },
   {
+    name: 'zeros-left-in-a-full-segment',
+    area: 'consensus',
+    breaks: 'A segment loses its zeros before the next one begins.',
+    file: 'libs/replication/wal/src/wal.ts',
+    find: 'await this.writer.trim();\n    const file',
+    replace: 'const file',
+    killedBy: ['only-corruption-is-quarantined'],
+    seed: 1,
+  },
+  {
     name: 'forget-a-promise',
     area: 'consensus',
     breaks: 'After a restart, an acceptor still knows its promises.',
