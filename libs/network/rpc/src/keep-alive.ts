@@ -13,7 +13,7 @@ interface Pinged {
 }
 
 /**
- * Pings a connection on which nothing has arrived between two checks. Closes the connection if no answer arrives in time.
+ * Pings a connection on which nothing has arrived for `keepaliveTimeMs`. Closes the connection if no answer arrives in time.
  * @returns function that stops the checks
  */
 export function keepAlive(
@@ -22,21 +22,19 @@ export function keepAlive(
 ): () => void {
   // Count the checks without an answer, not the elapsed time. After a long pause of this process, an answer may have arrived but is still
   // unread.
-  const patience = Math.ceil(keepaliveTimeoutMs / keepaliveTimeMs);
+  const checkMs = Math.min(keepaliveTimeMs, keepaliveTimeoutMs);
+  const pingAt = Math.ceil(keepaliveTimeMs / checkMs);
+  const closeAt = pingAt + Math.ceil(keepaliveTimeoutMs / checkMs);
   let unanswered = 0;
   const look = (): boolean => {
     if (session.destroyed || session.connecting === true) return true;
-    if (unanswered > patience) session.destroy();
+    if (unanswered >= closeAt) session.destroy();
     else if (unanswered === 0) session.listen(() => (unanswered = 0));
-    else if (unanswered === 1) session.ping();
+    else if (unanswered === pingAt) session.ping();
     unanswered++;
     return true;
   };
-  const ticker = new Ticker(
-    { clock: systemClock, timers: backgroundTimers },
-    { busyUs: keepaliveTimeMs * 1_000 },
-    look,
-  );
+  const ticker = new Ticker({ clock: systemClock, timers: backgroundTimers }, { busyUs: checkMs * 1_000 }, look);
   ticker.wake();
   return () => ticker.stop();
 }

@@ -32,7 +32,7 @@ export interface RpcLimits {
   readonly queueBytesMax: number;
   /** Maximum size of a batch, in bytes. Longer batches are split. */
   readonly batchBytesMax: number;
-  /** Interval at which quiet connections are checked with a ping. */
+  /** Interval at which quiet connections are checked with a ping. With Infinity, the built-in engine sends no pings. */
   readonly keepaliveTimeMs: number;
   /** Ping timeout, after which the connection is closed. */
   readonly keepaliveTimeoutMs: number;

@@ -95,6 +95,18 @@ it('pings a silent connection, and not one on which data arrive', async () => {
   expect(socket.destroyed).toBe(true);
 });
 
+it('keeps to a timeout that is shorter than the interval between pings', async () => {
+  const socket = slowConnection(() => 0);
+  const limits = { ...DEFAULT_RPC_LIMITS, keepaliveTimeMs: 60_000, keepaliveTimeoutMs: 2_000 };
+  const ping = jest.spyOn(new Http2Socket(socket, () => undefined, limits).connection, 'ping');
+  await pass(60_000);
+  expect(ping).not.toHaveBeenCalled();
+  await pass(2_000);
+  expect([ping.mock.calls.length, socket.destroyed]).toEqual([1, false]);
+  await pass(2_000);
+  expect(socket.destroyed).toBe(true);
+});
+
 it('closes a connection whose client reads nothing while ever more headers wait for it', async () => {
   const socket = slowConnection(() => 2 ** 30);
   const headers = headerBlock({ ':status': 200, long: 'x'.repeat(60_000) });

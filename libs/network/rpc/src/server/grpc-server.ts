@@ -53,6 +53,8 @@ export interface GrpcServerOptions {
   readonly tracer?: Tracer | undefined;
   /** Answers HTTP requests that are not gRPC calls, on the same ports. If this function is missing, the server rejects such requests. */
   readonly pages?: PageHandler;
+  /** Whether pages and the JSON gateway are served only at the addresses of `listenForPages`. */
+  readonly pagesApart?: boolean;
   /** Access restrictions for non-gRPC HTTP requests. Unrestricted by default. */
   readonly access?: HttpAccess;
   /** HTTP/2 implementation; defaults to the built-in one. With `grpc-js`, non-gRPC endpoints support only HTTP/1.1. */
@@ -91,6 +93,8 @@ export class GrpcServer {
   /** Health of each service. By default, a service is healthy. */
   readonly health = new Health();
   private readonly listener: Http2Listener;
+  /** Listener that serves only pages and the JSON gateway. */
+  private readonly pagesListener: Http2Listener;
   private readonly gate: CallGate;
   private readonly engine: ServerEngine;
   private readonly limits: RpcLimits;
@@ -106,11 +110,13 @@ export class GrpcServer {
     const serveHttp =
       pages &&
       restricted((exchange) => void (this.gateway.serve(exchange) || pages.serve(exchange)), options.access ?? {});
+    const besideCalls = options.pagesApart === true ? undefined : serveHttp;
     this.engine =
       options.engine === 'grpc-js'
         ? new GrpcJsEngine(this.limits)
-        : new Http2Engine(this.limits, this.services, serveHttp);
-    this.listener = new Http2Listener(this.engine, serveHttp);
+        : new Http2Engine(this.limits, this.services, besideCalls);
+    this.listener = new Http2Listener(this.engine, besideCalls);
+    this.pagesListener = new Http2Listener(new Http2Engine(this.limits, new Set(), serveHttp), serveHttp);
     this.addService('grpc.health.v1.Health', this.health.handlers(), PROBES);
     // Create the reflection service at the first request, because it is rarely used and would make the start slower.
     let reflection: Reflection | undefined;
@@ -186,6 +192,11 @@ export class GrpcServer {
     return this.listener.listen(address, tls);
   }
 
+  /** Starts to listen as `listen` does, but only for pages and the JSON gateway. gRPC calls get UNIMPLEMENTED there. */
+  listenForPages(address: string, tls?: TlsMaterial): Promise<Address> {
+    return this.pagesListener.listen(address, tls);
+  }
+
   /** Number of bytes sent to and received from all clients since the server started. */
   get traffic(): Traffic {
     return this.listener.traffic;
@@ -199,8 +210,9 @@ export class GrpcServer {
     this.health.end();
     await within(drainMs, this.gate.drain());
     this.gate.endStreams();
-    await within(FAREWELL_MS, this.listener.close());
-    this.listener.destroy();
+    const listeners = [this.listener, this.pagesListener];
+    await within(FAREWELL_MS, Promise.all(listeners.map((each) => each.close())));
+    for (const each of listeners) each.destroy();
   }
 
   private addMethod(definition: AnyDefinition[string], handler: AnyHandler, options: ServiceOptions): void {
@@ -236,7 +248,7 @@ export class GrpcServer {
 }
 
 /** Waits until a promise settles, at most `ms` milliseconds. */
-async function within(ms: number, promise: Promise<void>): Promise<void> {
+async function within(ms: number, promise: Promise<unknown>): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const time = new Promise<void>((resolve) => {
     timer = setTimeout(resolve, ms);

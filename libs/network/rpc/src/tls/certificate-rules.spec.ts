@@ -92,6 +92,8 @@ describe('rules for certificates', () => {
     const rules = [
       { kind: 'common-name', name: 'hosted' },
       { kind: 'host', name: 'db.example' },
+      { kind: 'common-name', name: 'other', alternatives: ['hosted'] },
+      { kind: 'host', name: 'other.example', alternatives: ['db.example'] },
     ] as const;
     for (const requiredName of rules) {
       const address = await serve(opened({ ...filesOf(server, ca), requiredName }));
@@ -108,6 +110,15 @@ describe('rules for certificates', () => {
     const address = await serve(opened({ ...filesOf(server, ca), ciphers: allowed }));
     expect(await call(address, opened(filesOf(client, ca)))).toEqual(SERVING);
     await expect(call(address, opened({ ...filesOf(client, ca), ciphers: other }))).rejects.toMatchObject(rejection);
+  });
+
+  it('leave TLS 1.3 off with cipher suites, unless it is the newest version', async () => {
+    const ciphers = 'ECDHE-ECDSA-AES128-GCM-SHA256';
+    const modern = opened({ ...filesOf(client, ca), minVersion: 'TLSv1.3' });
+    const old = await serve(opened({ ...filesOf(server, ca), ciphers }));
+    await expect(call(old, modern)).rejects.toMatchObject(rejection);
+    const both = await serve(opened({ ...filesOf(server, ca), ciphers, maxVersion: 'TLSv1.3' }));
+    expect(await call(both, modern)).toEqual(SERVING);
   });
 
   it('allow a client to accept every certificate', async () => {

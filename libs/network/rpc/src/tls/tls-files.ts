@@ -24,9 +24,18 @@ export interface TlsFiles {
   /** Certificate revocation list file, in PEM or DER format. Both clients and servers reject the listed certificates. */
   readonly revoked?: NamedFile;
   /** Required name in the peer's certificate. It may match the common name, a host name or an IP address. */
-  readonly requiredName?: { readonly kind: 'common-name' | 'host'; readonly name: string };
-  /** Allowed TLS 1.2 cipher suites, in OpenSSL notation. Setting this option disables TLS 1.3. */
+  readonly requiredName?: {
+    readonly kind: 'common-name' | 'host';
+    readonly name: string;
+    /** Other names that are accepted too. */
+    readonly alternatives?: readonly string[];
+  };
+  /** Allowed cipher suites, in OpenSSL notation. */
   readonly ciphers?: string;
+  /** Oldest version of TLS to accept. The default is 1.2. */
+  readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
+  /** Newest version of TLS to accept. The default is 1.3, or 1.2 if `ciphers` is set. */
+  readonly maxVersion?: 'TLSv1.2' | 'TLSv1.3';
   /** Whether the client skips certificate verification. Connections are still encrypted, but the server is not authenticated. */
   readonly acceptsAnyServer?: boolean;
   /**
@@ -60,7 +69,7 @@ const ONE_HANDSHAKE = constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TI
  * Reads and checks the files.
  * @throws {SynodError} `invalid-argument` if the files cannot be used; the message names the setting
  */
-export function load({ identity, ca, revoked, ciphers, cluster }: TlsFiles): Loaded {
+export function load({ identity, ca, revoked, ciphers, minVersion, maxVersion, cluster }: TlsFiles): Loaded {
   const options: SecureContextOptions = cluster === undefined ? {} : { secureOptions: ONE_HANDSHAKE };
   const authorities = ca === undefined ? [] : certificatesIn(ca, (options.ca = read(ca)));
   let own: X509Certificate[] = [];
@@ -77,6 +86,8 @@ export function load({ identity, ca, revoked, ciphers, cluster }: TlsFiles): Loa
     own = [...chain, ...authorities.filter((authority) => leadsTo([authority], chain))];
   }
   if (ciphers !== undefined) Object.assign(options, { ciphers, maxVersion: 'TLSv1.2' });
+  if (minVersion !== undefined) options.minVersion = minVersion;
+  if (maxVersion !== undefined) options.maxVersion = maxVersion;
   const serials = revoked === undefined ? new Set<string>() : serialsIn(revoked);
   try {
     const context = createSecureContext(options);

@@ -188,8 +188,12 @@ export class TlsMaterial {
     role: NodeRole | undefined,
   ): string | undefined {
     const { requiredName } = this.files;
-    if (requiredName !== undefined && !hasName(certificate, requiredName)) {
-      return `the certificate is not for ${requiredName.name}`;
+    if (requiredName !== undefined) {
+      const { kind, name: first, alternatives = [] } = requiredName;
+      const names = [first, ...alternatives];
+      if (!names.some((name) => hasName(certificate, { kind, name }))) {
+        return `the certificate is not for ${names.join(' or ')}`;
+      }
     }
     const holder = identityIn(certificate);
     if (role !== undefined && holder.node?.role !== role) {
