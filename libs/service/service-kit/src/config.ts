@@ -48,7 +48,7 @@ export interface ReadSettings<S extends Settings> {
  * - default of the schema
  *
  * An alias of a setting has the same precedence as the setting's own name. A flag without a value means `true`. If a flag is given several
- * times, the last value is used.
+ * times, the last value is used, unless the setting `addsUp`.
  * @throws {UsageError} if a setting is wrong; the message is one line with the setting, its source and the accepted values
  * @throws {InfoRequested} for `--help` and `--version`
  */
@@ -127,7 +127,9 @@ function readFlags(argv: readonly string[], table: readonly SettingNames[]): Map
     if (before !== undefined && before.source !== flag) throw new UsageError(twice(before.source, flag, 'given'));
     const next = argv[index + 1];
     const takesNext = inline === undefined && !QUESTIONS.includes(name) && next !== undefined && !isFlag(next);
-    flags.set(name, { value: inline ?? (takesNext ? next : true), source: flag });
+    const value = inline ?? (takesNext ? next : true);
+    const addsUp = before !== undefined && table.some((each) => each.setting === name && each.addsUp);
+    flags.set(name, { value: addsUp ? [before.value, value].join() : value, source: flag });
     if (takesNext) index++;
   }
   return flags;

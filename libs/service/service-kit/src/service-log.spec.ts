@@ -38,6 +38,13 @@ it('the format zap has the fields of etcd', () => {
   expect(ts).toMatch(TIME);
 });
 
+it('the format console has five columns, as with etcd', () => {
+  const [time, ...columns] = (lines('console')[0] ?? '').split('\t');
+  expect(time).toMatch(TIME);
+  const fields = '{"node":"n1","why":"no majority","revision":"1152921504606846976"}\n';
+  expect(columns).toEqual(['warn', 'consensus', 'not ready', fields]);
+});
+
 it('the format capnslog is text, as with etcd', () => {
   expect(lines('capnslog')[0]).toMatch(
     /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6} W \| consensus: not ready why=no majority revision=1152921504606846976\n$/,

@@ -12,6 +12,8 @@ export interface Alias {
 export interface AliasedSetting<S extends z.ZodType = z.ZodType> {
   readonly schema: S;
   readonly aliases: readonly Alias[];
+  /** Whether the values of a repeated flag are joined with commas. By default, the last value is used. */
+  readonly addsUp?: boolean;
   /** Derives defaults for other settings from this setting's value. `given` looks up the value supplied for another setting. */
   readonly implies?: (value: string, given: (setting: string) => unknown) => Readonly<Record<string, string>>;
 }
@@ -31,6 +33,7 @@ export interface SettingNames {
   readonly schema: z.ZodType;
   readonly aliases: readonly Alias[];
   readonly implies: AliasedSetting['implies'];
+  readonly addsUp: boolean;
   readonly keys: readonly string[];
   readonly flags: readonly string[];
   readonly variables: readonly string[];
@@ -40,13 +43,19 @@ const OWN_PREFIX = 'SYNOD_';
 
 export function namesOf(settings: Settings): SettingNames[] {
   return Object.entries(settings).map(([setting, given]) => {
-    const { schema, aliases, implies }: AliasedSetting = 'aliases' in given ? given : { schema: given, aliases: [] };
+    const {
+      schema,
+      aliases,
+      implies,
+      addsUp = false,
+    }: AliasedSetting = 'aliases' in given ? given : { schema: given, aliases: [] };
     const names = [{ name: setting, variablePrefix: OWN_PREFIX }, ...aliases];
     return {
       setting,
       schema,
       aliases,
       implies,
+      addsUp,
       keys: distinct(names.map(({ name }) => name)),
       flags: distinct(names.map(({ name }) => flagOf(name))),
       variables: names.map(({ name, variablePrefix }) => variableOf(name, variablePrefix)),

@@ -31,7 +31,7 @@ export class StatusServer {
    * @param tls certificates of the node; in a secure cluster, `/metrics` requires a client certificate
    */
   constructor(metrics: Metrics, ready: () => string | undefined, tls: TlsMaterial | undefined) {
-    metrics.gauge('synod_ready', 'Whether /readyz answers with 200.', [], () => [
+    metrics.gauge('synod_ready', 'Whether the node can work. If not, /readyz names the reason.', [], () => [
       { labels: {}, value: Number(ready() === undefined) },
     ]);
     this.answer = async (request) => {

@@ -11,6 +11,8 @@ import {
 
 export type IssuedFiles = CertificateFiles;
 
+const BOTH_ENDS: Profile['usages'] = ['serverAuth', 'clientAuth'];
+
 /**
  * Certificate authority for one test. It issues certificates like those in a typical etcd deployment: they contain no Synod role, and are
  * valid for both servers and clients.
@@ -37,9 +39,9 @@ export class TestAuthority {
   async issue(
     folder: string,
     name: string,
-    { hosts = ['localhost', '127.0.0.1'], validForMs = DAY_MS } = {},
+    { hosts = ['localhost', '127.0.0.1'], validForMs = DAY_MS, usages = BOTH_ENDS } = {},
   ): Promise<IssuedFiles> {
-    const profile: Profile = { commonName: name, hosts, uris: [], usages: ['serverAuth', 'clientAuth'] };
+    const profile: Profile = { commonName: name, hosts, uris: [], usages };
     const files = { cert: path.join(folder, `${name}.pem`), key: path.join(folder, `${name}.key`) };
     writeCertificate(files, await this.authority.issue(profile, validFor(validForMs)));
     return files;

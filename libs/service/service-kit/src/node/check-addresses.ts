@@ -26,7 +26,11 @@ export async function checkAddresses(
   const patienceMs = (env['KUBERNETES_SERVICE_HOST'] ?? '') === '' ? 0 : POD_NAME_MS;
   if (config.host !== undefined) await checkName(config.host, patienceMs, resolve);
   try {
-    await checkPorts([...listeners.clients, ...listeners.peers, ...listeners.http].map(({ address }) => address));
+    await checkPorts(
+      Object.values(listeners)
+        .flat()
+        .map(({ address }) => address),
+    );
   } catch (error) {
     // If the same node runs already, its process is the more useful cause.
     const folder = path.resolve(config.dataDir);

@@ -9,7 +9,10 @@ export interface Listener {
 }
 
 /** Addresses of a node's servers: for clients, for the other nodes of its service, and for metrics and probes. */
-export type Listeners = Readonly<Record<'clients' | 'peers' | 'http', readonly Listener[]>>;
+export type Listeners = Readonly<Record<'clients' | 'peers' | 'http', readonly Listener[]>> & {
+  /** Further addresses of the server for clients, at which it serves only HTTP requests. */
+  readonly pages?: readonly Listener[];
+};
 
 /** Settings that every service has. */
 export interface NodeConfig {

@@ -77,7 +77,7 @@ export class OpenNode {
   /** Stops the service because of a fatal error. */
   readonly end: (error: unknown) => void;
   /** Addresses at which the node listens so far, with the chosen ports. */
-  private readonly bound: Record<keyof Listeners, Listener[]> = { clients: [], peers: [], http: [] };
+  private readonly bound: Record<keyof Listeners, Listener[]> = { clients: [], peers: [], http: [], pages: [] };
 
   constructor(
     context: ServiceContext,
@@ -175,6 +175,7 @@ export class OpenNode {
   async listenForClients(server: GrpcServer): Promise<void> {
     this.readiness.watch((ready) => server.health.setAll(ready));
     await this.listen('clients', server, this.tls.clients);
+    await this.listen('pages', { listen: (...at) => server.listenForPages(...at) }, this.tls.clients);
     const shown = ({ address, tls }: Listener): string =>
       this.options.log.addresses === 'url' ? formatUrl({ scheme: tls ? 'https' : 'http', address }) : address;
     const used = Object.entries(this.bound).filter(([, listeners]) => listeners.length > 0);
@@ -197,7 +198,7 @@ export class OpenNode {
     server: { listen(address: string, tls?: TlsMaterial): Promise<Address> },
     material: TlsMaterial | undefined,
   ): Promise<void> {
-    for (const { address, tls } of this.options.listeners[kind]) {
+    for (const { address, tls } of this.options.listeners[kind] ?? []) {
       const chosen = await server.listen(address, tls ? material : undefined);
       this.bound[kind].push({ address: formatAddress(chosen), tls });
     }
