@@ -47,7 +47,11 @@ whereInstalled('etcd', 'consensus beside etcd, over HTTP', () => {
     const get =
       (query = '', method = 'GET') =>
       (address: string) =>
-        ask(address, `/health${query}`, { method });
+        // etcd 3.4 gives no reason. etcd-probes-twin compares the reasons with those of etcd 3.5.
+        ask(address, `/health${query}`, { method }).then((answer) => ({
+          ...answer,
+          body: answer.body.replace(/,"reason":".*"/, ''),
+        }));
     const steps = [
       get(),
       get('', 'HEAD'),

@@ -145,10 +145,10 @@ describe("three members started with etcd's flags alone", () => {
   it('serve health, version and metrics over HTTP', async () => {
     const [first, second] = cluster.members;
     for (const base of [`http://127.0.0.1:${metrics}`, `http://${second?.address}`]) {
-      expect(await get(`${base}/health`)).toEqual({ status: 200, body: '{"health":"true"}' });
+      expect(await get(`${base}/health`)).toEqual({ status: 200, body: '{"health":"true","reason":""}' });
       expect(await get(`${base}/version`)).toEqual({
         status: 200,
-        body: '{"etcdserver":"3.6.0","etcdcluster":"3.6.0"}',
+        body: '{"etcdserver":"3.6.0","etcdcluster":"3.6.0","storage":"3.6.0"}',
       });
       expect((await get(`${base}/metrics`)).body).toContain('synod_coordination_revision');
     }
@@ -275,6 +275,7 @@ describe("three members with etcd's flags for automatic TLS", () => {
       ...etcdFlags(member, listed).map((each) => each.replaceAll('http:', 'https:')),
       '--auto-tls',
       '--peer-auto-tls',
+      '--self-signed-cert-validity=3',
     ]);
   }
 
@@ -313,7 +314,9 @@ describe("three members with etcd's flags for automatic TLS", () => {
     copyFileSync(expired.cert, file);
     start(member);
     await member.ready();
-    expect(new X509Certificate(readFileSync(file)).subject).toBe('CN=synod');
+    const { subject, validTo } = new X509Certificate(readFileSync(file));
+    const years = Math.round((Date.parse(validTo) - Date.now()) / (365 * 24 * 3_600_000));
+    expect([subject, years]).toEqual(['CN=synod', 3]);
   });
 });
 

@@ -12,13 +12,13 @@ export class EtcdTwin {
     private readonly folder: string,
   ) {}
 
-  static start(extraFlags: readonly string[] = []): Promise<EtcdTwin> {
-    return EtcdTwin.run(extraFlags, () => Promise.resolve());
+  static start(extraFlags: readonly string[] = [], program = 'etcd'): Promise<EtcdTwin> {
+    return EtcdTwin.run(program, extraFlags, () => Promise.resolve());
   }
 
   /** Starts etcd with the content of a snapshot file. */
   static restored(file: string): Promise<EtcdTwin> {
-    return EtcdTwin.run([], async (flags) => {
+    return EtcdTwin.run('etcd', [], async (flags) => {
       const { code, output } = await finished('etcdctl', ['snapshot', 'restore', file, ...flags], {
         env: { ETCDCTL_API: '3' },
       });
@@ -27,6 +27,7 @@ export class EtcdTwin {
   }
 
   private static async run(
+    program: string,
     extraFlags: readonly string[],
     prepare: (memberFlags: readonly string[]) => Promise<void>,
   ): Promise<EtcdTwin> {
@@ -42,7 +43,7 @@ export class EtcdTwin {
       ['--listen-client-urls', urls.client, '--advertise-client-urls', urls.client],
       ['--listen-peer-urls', urls.peer, '--log-level', 'error'],
     ].flat();
-    const process = spawn('etcd', [...memberFlags, ...flags, ...extraFlags], { stdio: 'ignore' });
+    const process = spawn(program, [...memberFlags, ...flags, ...extraFlags], { stdio: 'ignore' });
     return new EtcdTwin(`127.0.0.1:${client}`, process, folder);
   }
 

@@ -8,7 +8,9 @@ import type { ConsensusNode } from './node';
 import { etcdPages } from './services/http/etcd-pages';
 import { Passwords } from './auth/passwords';
 import { addEtcdServices } from './services/etcd-services';
+import { checkedMember } from './services/http/health-checks';
 import { addJsonRoutes } from './services/http/json-routes';
+import { ServedMember } from './services/member';
 import { memberHashes, serveHashes } from './services/member-hashes';
 
 /** Maximum number of unsent bytes per client stream. The limit is low to bound memory use with thousands of watch streams. */
@@ -40,26 +42,37 @@ export class MemberServers {
   /** Circumstances of the latest change of leader. */
   private takeover: nodeV1.Leadership | undefined;
   /** Member that handles the servers' requests; undefined until it has started. */
-  private member: ConsensusNode | undefined;
+  private member: ServedMember | undefined;
 
   constructor(
     private readonly config: ConsensusConfig,
     private readonly node: OpenNode,
   ) {
-    const peerTls = config.peers.advertised[0]?.scheme === 'https' ? node.tls.peers : undefined;
+    const peerTls = config.peers.advertised[0]?.scheme === 'https' ? (node.tls.calls ?? node.tls.peers) : undefined;
     this.channels = node.peerChannels(peerTls);
     // Snapshots for lagging members use separate connections, so that they never delay a heartbeat.
     const bulkChannels = node.peerChannels(peerTls);
-    node.status.addPages(etcdPages(() => this.member?.host));
+    node.status.addPages(
+      etcdPages({
+        // The store of a stopping member may be closed already.
+        member: () => (this.member === undefined || node.isStopping ? undefined : checkedMember(this.member)),
+        obstacle: () => node.readiness.check(),
+      }),
+    );
     // Use explicit tracing: handlers get trace ids only through their context. Ambient tracing would slow down every promise of the
     // process.
     this.peers = node.peerServer({ tracing: 'explicit' });
     this.clients = node.clientServer({
       tracing: 'explicit',
       observer: withVitals(node.metrics.rpc, node.vitals),
-      limits: { queueBytesMax: CLIENT_QUEUE_BYTES_MAX, connectionStreamsMax: config.clientStreamsMax },
+      limits: {
+        queueBytesMax: CLIENT_QUEUE_BYTES_MAX,
+        connectionStreamsMax: config.clientStreamsMax,
+        ...config.clientKeepalive,
+      },
       countedApart: COUNTED_APART,
       pages: node.status.answer,
+      pagesApart: config.clientHttp.length > 0,
       access: config.httpAccess,
     });
     this.transports = {
@@ -82,7 +95,7 @@ export class MemberServers {
 
   /** Starts the client-facing server. */
   async serveClients(member: ConsensusNode): Promise<void> {
-    this.member = member;
+    this.member = new ServedMember(member);
     const inside = this.node.nodeService(() => (member.host.isLeader ? this.takeover : undefined));
     addEtcdServices(this.clients, member, new Passwords(this.config.passwordCostLog2), inside, (us) =>
       this.node.vitals.record('coordination', us),

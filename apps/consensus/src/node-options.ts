@@ -76,6 +76,8 @@ export interface ConsensusNodeOptions {
   /** Options for the leader lease. The lease lets the leader answer linearizable reads without contacting a majority. */
   readonly leases?: LeaseOptions;
   readonly limits?: RequestLimits;
+  /** Interval between the progress notifications of a quiet watch. The default is 10 minutes. */
+  readonly watchProgressUs?: number | undefined;
   /** Whether to reject membership changes that could leave the cluster without a quorum. The default is true. */
   readonly strictReconfigCheck?: boolean;
   readonly observer?: ReplicationObserver;

@@ -173,6 +173,10 @@ export class ConsensusNode {
     return this.replicas.peerTraffic(member);
   }
 
+  get watchProgressUs(): number | undefined {
+    return this.options.watchProgressUs;
+  }
+
   get peerScheme(): 'http' | 'https' {
     return this.options.peerScheme ?? 'http';
   }

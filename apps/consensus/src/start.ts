@@ -110,9 +110,9 @@ function nodeOptions(config: ConsensusConfig, outputs: readonly NodeJS.WritableS
     ...DATA_FOLDER,
     config,
     log: { ...config.log, outputs, addresses: 'url' },
-    listeners: { clients: clients.listeners, peers: peers.listeners, http },
-    tls: { clients: clients.tls, peers: peers.tls },
-    createCertificates: clients.createsCertificate || peers.createsCertificate ? createCertificates : undefined,
+    listeners: { clients: clients.listeners, peers: peers.listeners, http, pages: config.clientHttp },
+    tls: { clients: clients.tls, peers: peers.tls, calls: config.peerDialTls },
+    createCertificates: (clients.ownCertificateYears ?? peers.ownCertificateYears) ? createCertificates : undefined,
   };
 }
 

@@ -10,6 +10,8 @@ import { fetchPage } from './status-page';
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
 /** Time limit for each answer of a node. The limit is long, because people call the doctor when machines are overloaded. */
 export const DEADLINE_MS = 10_000;
+/** Readiness without two checks of a consensus member. Alarms have findings of their own, and a learner is no fault. */
+const READYZ = '/readyz?exclude=data_corruption&exclude=non_learner';
 
 export type Health = { readonly down: string } | { readonly down?: undefined; readonly serving: boolean };
 
@@ -43,7 +45,7 @@ export class Examiner {
     const health = await this.health(address, node.service);
     if (health.down !== undefined) return { ...node, down: health.down };
     const [ready, metrics, settings, log] = await Promise.all([
-      this.attempt(node, 'clock', () => this.page(node, '/readyz')),
+      this.attempt(node, 'clock', () => this.page(node, READYZ)),
       this.attempt(node, 'metrics', () => this.metrics(node)),
       this.attempt(node, 'settings', () => inside.settings({ ...node, address })),
       this.attempt(node, 'log', () => inside.log({ ...node, address })),
@@ -51,7 +53,7 @@ export class Examiner {
     const isReady = ready?.ok ?? health.serving;
     return {
       ...node,
-      notReady: isReady ? undefined : (ready?.text ?? 'its health check fails'),
+      notReady: isReady ? undefined : ready === undefined ? 'its health check fails' : reasonsIn(ready.text),
       clockAheadMs: ready?.clockAheadMs,
       ...settings,
       metrics,
@@ -81,6 +83,12 @@ export class Examiner {
     if (at === undefined) throw new Error('the node runs without --http-listen');
     return fetchPage(at, path, { tls, deadlineMs: DEADLINE_MS });
   }
+}
+
+/** Returns the reasons on a page `/readyz`. A consensus member lists all its checks there, as etcd does. */
+function reasonsIn(page: string): string {
+  const failed = [...page.matchAll(/^\[-\]\w+ failed: (.*)$/gm)].map(([, reason]) => reason);
+  return failed.length === 0 ? page : [...new Set(failed)].join('; ');
 }
 
 /** Errors of the network, in the words of an operator. */

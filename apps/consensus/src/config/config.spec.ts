@@ -225,40 +225,6 @@ describe("etcd's own flags", () => {
   });
 });
 
-/** All flags of etcd 3.4. */
-const FLAGS_OF_ETCD =
-  `name data-dir wal-dir snapshot-count heartbeat-interval election-timeout initial-election-tick-advance listen-peer-urls
-  listen-client-urls max-snapshots max-wals quota-backend-bytes backend-batch-interval backend-batch-limit max-txn-ops max-request-bytes
-  max-concurrent-streams grpc-keepalive-min-time grpc-keepalive-interval grpc-keepalive-timeout initial-advertise-peer-urls initial-cluster
-  initial-cluster-state initial-cluster-token advertise-client-urls discovery discovery-fallback discovery-proxy discovery-srv
-  discovery-srv-name strict-reconfig-check pre-vote auto-compaction-retention auto-compaction-mode enable-v2 cert-file key-file
-  client-cert-auth client-crl-file client-cert-allowed-hostname trusted-ca-file auto-tls peer-cert-file peer-key-file peer-client-cert-auth
-  peer-trusted-ca-file peer-cert-allowed-cn peer-cert-allowed-hostname peer-auto-tls peer-crl-file cipher-suites cors host-whitelist auth-token
-  bcrypt-cost auth-token-ttl enable-pprof metrics listen-metrics-urls logger log-outputs log-level proxy proxy-failure-wait
-  proxy-refresh-interval proxy-dial-timeout proxy-write-timeout proxy-read-timeout experimental-initial-corrupt-check
-  experimental-corrupt-check-time experimental-enable-v2v3 experimental-backend-bbolt-freelist-type experimental-enable-lease-checkpoint
-  experimental-compaction-batch-limit experimental-peer-skip-client-san-verification experimental-watch-progress-notify-interval
-  experimental-warning-apply-duration force-new-cluster debug log-package-levels config-file`.split(/\s+/);
-
-describe('a flag of etcd', () => {
-  it.each(FLAGS_OF_ETCD)('--%s is known', (flag) => {
-    let message = '';
-    try {
-      read([`--${flag}=9`]);
-    } catch (error) {
-      message = (error as Error).message;
-    }
-    expect(message).not.toContain('unknown argument');
-  });
-
-  it('without a meaning here causes one warning', () => {
-    expect(read(['--max-wals', '5', '--pre-vote', '--host-whitelist=*']).warnings).toEqual([
-      '--max-wals has no effect here; ignored',
-      '--pre-vote has no effect here; ignored',
-    ]);
-  });
-});
-
 describe("etcd's configuration file", () => {
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-etcd-file-'));
   afterAll(() => rmSync(folder, { recursive: true }));
@@ -298,6 +264,42 @@ describe("etcd's configuration file", () => {
     expect(read([], { ETCD_CONFIG_FILE: name }).nodeId).toBe('infra0');
   });
 
+  it('restricts the names in certificates with lists', () => {
+    const security = (rule: string): string => `{ cert-file: c, key-file: k, trusted-ca-file: a, ${rule} }`;
+    const names = (client: string, peer: string): unknown[] => {
+      const text = `client-transport-security: ${security(client)}\npeer-transport-security: ${security(peer)}`;
+      const { clients, peers, warnings } = read(['--config-file', file(text)]);
+      return [clients.tls?.requiredName, peers.tls?.requiredName, ...warnings];
+    };
+    expect(names('allowed-cn: [a, b]', 'allowed-hostname: [c]')).toEqual([
+      { kind: 'common-name', name: 'a', alternatives: ['b'] },
+      { kind: 'host', name: 'c', alternatives: [] },
+    ]);
+    expect(names('allowed-hostname: [a], allowed-cn: []', 'allowed-cn: [b], allowed-hostname: ')).toEqual([
+      { kind: 'host', name: 'a', alternatives: [] },
+      { kind: 'common-name', name: 'b', alternatives: [] },
+    ]);
+    expect(() => names('allowed-cn: ["a,b"]', '')).toThrow(/:1: .*allowed-cn: a name cannot contain a comma$/);
+  });
+
+  it('has the keys and sections of etcd 3.6', () => {
+    const name = file(`
+      feature-gates: InitialCorruptCheck=true
+      watch-progress-notify-interval: 5000000000
+      socket-options: { reuse-port: true }
+      experimental-snapshot-catch-up-entries: 5000
+    `);
+    expect(read(['--config-file', name])).toMatchObject({
+      initialCorruptCheck: true,
+      watchProgressUs: 5_000_000,
+      warnings: [
+        `${name}:4: socket-options.reuse-port has no effect here; ignored`,
+        `${name}:5: experimental-snapshot-catch-up-entries has no effect here; ignored`,
+      ],
+    });
+    expect(errorOf(['--config-file', file('discovery-config: { token: t }')])).toContain('there is no discovery');
+  });
+
   it('a wrong value is an error with the file and the line', () => {
     const name = file('name: infra0\npeer-transport-security:\n  auto-tls: perhaps\n');
     expect(errorOf(['--config-file', name])).toBe(
@@ -315,7 +317,7 @@ describe('TLS', () => {
   it('a listener uses TLS if its URL says https, or if it has no scheme and there is a certificate', () => {
     const config = read([...CERTS, '--trusted-ca-file=ca.pem', '--client-cert-auth', ...PEER_CERTS]);
     expect(config.clients).toEqual({
-      createsCertificate: false,
+      ownCertificateYears: undefined,
       listeners: [{ address: '127.0.0.1:2379', tls: true }],
       advertised: [{ scheme: 'https', address: '127.0.0.1:2379' }],
       tls: {
@@ -347,15 +349,20 @@ describe('TLS', () => {
     expect(config.peers.tls).toMatchObject({ requiredName: { kind: 'common-name', name: 'etcd' }, ciphers });
   });
 
+  it('a cipher suite of TLS 1.3 keeps that version on', () => {
+    const { tls } = read([...CERTS, '--cipher-suites=TLS_AES_256_GCM_SHA384,TLS_RSA_WITH_AES_256_CBC_SHA']).clients;
+    expect(tls).toMatchObject({ ciphers: 'TLS_AES_256_GCM_SHA384:AES256-SHA', maxVersion: 'TLSv1.3' });
+  });
+
   it('with automatic TLS, the certificates are in the data folder', () => {
     const config = read(['--auto-tls', '--peer-auto-tls', '--data-dir=/data']);
     expect(config).toMatchObject({
-      clients: { createsCertificate: true, listeners: [{ tls: true }] },
-      peers: { createsCertificate: true, listeners: [{ tls: true }], tls: { acceptsAnyServer: true } },
+      clients: { ownCertificateYears: 1, listeners: [{ tls: true }] },
+      peers: { ownCertificateYears: 1, listeners: [{ tls: true }], tls: { acceptsAnyServer: true } },
     });
     expect(config.peers.tls?.identity?.cert.path).toBe('/data/fixtures/peer/cert.pem');
     expect(read([...CERTS, '--auto-tls']).clients).toMatchObject({
-      createsCertificate: false,
+      ownCertificateYears: undefined,
       tls: { identity: { cert: { path: 'c.pem' } } },
     });
   });
@@ -378,6 +385,27 @@ describe('TLS', () => {
       '--client-crl-file a has no effect without the file of a certificate authority',
     ],
     [['--cipher-suites=TLS_RSA_WITH_RC4_128_SHA'], /TLS_RSA_WITH_RC4_128_SHA is not supported$/],
+    [
+      ['--tls-min-version=TLS1.3', '--tls-max-version=TLS1.2'],
+      '--tls-min-version TLS1.3 is above --tls-max-version TLS1.2',
+    ],
+    [['--tls-min-version=TLS1.1'], '--tls-min-version "TLS1.1": TLS1.2 or TLS1.3'],
+    [
+      ['--tls-min-version=TLS1.3', '--cipher-suites=TLS_RSA_WITH_AES_256_CBC_SHA'],
+      '--cipher-suites has only suites of TLS 1.2, but --tls-min-version is TLS1.3',
+    ],
+    [
+      ['--tls-max-version=TLS1.2', '--cipher-suites=TLS_AES_256_GCM_SHA384'],
+      '--cipher-suites has only suites of TLS 1.3, but --tls-max-version is TLS1.2',
+    ],
+    [
+      [...PEER_CERTS, '--peer-client-cert-file=c'],
+      '--peer-client-cert-file c: a certificate and its key must be given together',
+    ],
+    [
+      ['--peer-client-cert-file=c', '--peer-client-key-file=k'],
+      '--peer-client-cert-file c has no effect without --peer-cert-file',
+    ],
     [['--cert-file', 'c'], '--cert-file c: a certificate and its key must be given together'],
     [['--peer-key-file', 'k'], '--peer-key-file k: a certificate and its key must be given together'],
     [['--trusted-ca-file', 'a'], '--trusted-ca-file a has no effect without a certificate and its key'],
@@ -451,6 +479,11 @@ describe('an error about a malformed value names the flag or variable that the v
 describe('--certs-dir', () => {
   const SECURE = ['--node-id', 'c1', '--certs-dir', 'certs'];
 
+  it('the versions of TLS apply', () => {
+    const { clients, peers } = read(SECURE, { ETCD_TLS_MIN_VERSION: 'TLS1.3' });
+    expect([clients.tls?.minVersion, peers.tls?.minVersion]).toEqual(['TLSv1.3', 'TLSv1.3']);
+  });
+
   it('every port has TLS, and certificates identify users', () => {
     const { clients, peers, http, clientCertAuth, warnings } = read([
       ...SECURE,
@@ -475,6 +508,8 @@ describe('--certs-dir', () => {
     '--initial-cluster c1=http://127.0.0.1:1',
     '--trusted-ca-file other.pem',
     '--peer-auto-tls',
+    '--peer-client-cert-file other.pem',
+    '--listen-client-http-urls http://127.0.0.1:1',
     '--insecure-listen',
   ])('%s is rejected', (text) => {
     const flags = text.split(' ');

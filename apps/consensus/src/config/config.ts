@@ -1,39 +1,31 @@
 import { isShardCount } from '@synod/consistent-hashing';
 import { DEFAULT_LOG_LIMITS, DEFAULT_TIMES, type LogLimits, type ReplicationTimes } from '@synod/groups';
-import { type Endpoint, formatUrl, isWildcard, type TlsFiles } from '@synod/rpc';
 import {
   type ConfigSources,
   flagsOf,
   givenText,
+  type LogFormat,
   readSettings,
-  type ReadSettings,
   unknownVariables,
   UsageError,
 } from '@synod/service-kit';
 import { readTokenOptions, type TokenOptions } from '../auth/token-options';
-import type { InitialMember } from '../membership/bootstrap';
-import { readEtcdFile } from './etcd-file';
-import { listenersOf, type Listener } from './listeners';
 import { readRetention, type Retention } from '../leader/retention';
-import { SETTINGS, WITHOUT_EFFECT } from './settings';
-import { tlsFilesOf } from './tls-config';
+import { addressesOf } from './addresses';
+import { corruptionChecksOf } from './corruption-checks';
+import { readEtcdFile } from './etcd-file';
+import { type Read, SETTINGS } from './settings';
+import { GATES_WITHOUT_EFFECT } from './settings/feature-gates';
+import { WITHOUT_EFFECT } from './settings/foreign';
 
 /** Default storage quota, as in etcd. */
 const QUOTA_BYTES = 2 * 2 ** 30;
 /** Minimum number of heartbeats in an election timeout, as in etcd. With fewer, the loss of a single heartbeat could start an election. */
 const HEARTBEATS_PER_ELECTION = 5;
-
-type Read = ReadSettings<typeof SETTINGS>;
-
-/** Listen addresses and TLS certificate for either client or peer traffic. */
-export interface Served {
-  readonly listeners: readonly Listener[];
-  /** Advertised addresses, which clients or peers use to reach this member. */
-  readonly advertised: readonly Endpoint[];
-  readonly tls: TlsFiles | undefined;
-  /** Whether the member creates the certificate itself. */
-  readonly createsCertificate: boolean;
-}
+/** Shortest interval between progress notifications, as in etcd. */
+const PROGRESS_US_MIN = 100_000;
+/** Shortest keepalive interval, as in etcd, and shortest timeout. Each connection is checked at this rate. */
+const KEEPALIVE_MS_MIN = 1_000;
 
 export type ConsensusConfig = ReturnType<typeof readConfig>;
 
@@ -48,14 +40,12 @@ export function readConfig(given: ConfigSources) {
   const warnings = [
     ...unknownKeys.map((key) => `${key} is not a setting of consensus; ignored`),
     ...unknownVariables(SETTINGS, sources.env, 'ETCD_').map((name) => `${name} is not a setting of consensus; ignored`),
-    ...WITHOUT_EFFECT.flatMap((name) => read.sources[name] ?? []).map(
-      (source) => `${source} has no effect here; ignored`,
-    ),
+    ...withoutEffect(read),
   ];
   if (!isShardCount(values.shards)) throw new UsageError(`--shards ${values.shards}: must be a power of two`);
-  if (values.certsDir !== undefined) refusePlaintext(read);
-  const clients = readClients(read, warnings);
-  const { peers, initialMembers } = readPeers(read, warnings);
+  const dataDir = values.dataDir ?? `${values.nodeId}.etcd`;
+  const addresses = addressesOf(read, dataDir, warnings);
+  const { initialMembers } = addresses;
   const joins = values.initialClusterState === 'existing';
   if (!joins && initialMembers.length % 2 === 0) {
     const name = read.sources.initialCluster ?? '--initial-cluster';
@@ -66,18 +56,15 @@ export function readConfig(given: ConfigSources) {
   }
   return {
     nodeId: values.nodeId,
-    dataDir: dataDirOf(read),
+    dataDir,
     walDir: values.walDir,
     host: values.host,
     log: {
       level: values.debug ? ('debug' as const) : values.logLevel,
-      format: values.logger,
+      format: logFormatOf(read),
       outputs: values.logOutputs,
     },
-    clients,
-    peers,
-    http: readHttp(read, clients, warnings),
-    initialMembers,
+    ...addresses,
     /** Whether the node joins a running cluster. Ignored if the data folder already belongs to a member. */
     joins,
     initialClusterToken: values.initialClusterToken,
@@ -90,9 +77,7 @@ export function readConfig(given: ConfigSources) {
     leases: values.leaseReads ? { maxClockDriftPpm: values.maxClockDriftPpm } : undefined,
     quotaBytes: quotaOf(values.quotaBackendBytes),
     diskReserveBytes: values.diskReserveBytes,
-    /** Time between two corruption checks, which compare the members' states. */
-    stateCheckUs: values.experimentalCorruptCheckTime || values.stateCheckSeconds * 1_000_000,
-    initialCorruptCheck: values.initialCorruptCheck,
+    ...corruptionChecksOf(read),
     retention: retentionOf(read),
     authToken: tokensOf(read),
     jsonGateway: values.enableGrpcGateway,
@@ -106,6 +91,11 @@ export function readConfig(given: ConfigSources) {
     passwordCostLog2: values.bcryptCost,
     /** Maximum number of open streams on one connection of a client. */
     clientStreamsMax: values.maxConcurrentStreams || Infinity,
+    clientKeepalive: keepaliveOf(read),
+    /** Time between the progress notifications of a watch; undefined for the default. */
+    watchProgressUs: values.watchProgressNotifyInterval
+      ? Math.max(PROGRESS_US_MIN, values.watchProgressNotifyInterval)
+      : undefined,
     strictReconfigCheck: values.strictReconfigCheck,
     repairFromPeers: values.repairFromPeers,
     /** Whether to authenticate clients by the name in their TLS certificate. */
@@ -117,21 +107,6 @@ export function readConfig(given: ConfigSources) {
     /** Warnings about the settings. The caller must log them. */
     warnings,
   };
-}
-
-/** Throws a `UsageError` if a setting has an `http://` address. */
-function refusePlaintext({ values, sources }: Read): void {
-  for (const name of ['listen', 'advertise', 'peerListen', 'peerAdvertise', 'httpListen', 'initialCluster'] as const) {
-    const plain = values[name]?.find(({ scheme }) => scheme === 'http');
-    if (plain === undefined) continue;
-    throw new UsageError(
-      `${sources[name] ?? name} ${formatUrl(plain)}: with --certs-dir every port has TLS; write https://`,
-    );
-  }
-}
-
-function dataDirOf({ values }: Read): string {
-  return values.dataDir ?? `${values.nodeId}.etcd`;
 }
 
 /**
@@ -188,97 +163,28 @@ function timesOf({ values, sources }: Read): ReplicationTimes {
   };
 }
 
-function readClients(read: Read, warnings: string[]): Served {
-  const { values, sources } = read;
-  const tls = tlsFilesOf(read, 'client', dataDirOf(read));
-  const flag = sources.listen ?? '--listen';
-  const { listeners } = readListeners(read, values.listen, { flag, certFlag: '--cert-file', tls }, warnings);
-  const advertised = values.advertise ?? values.listen;
-  const wildcard = advertised.find(({ address }) => isWildcard(address));
-  if (wildcard !== undefined) {
-    throw new UsageError(
-      `${sources.advertise ?? flag} ${formatUrl(wildcard)} is no address that clients can connect to: set one with --advertise or --advertise-client-urls`,
-    );
-  }
+/** Converts etcd's keepalive settings to limits of the client port. */
+function keepaliveOf({ values }: Read): { readonly keepaliveTimeMs?: number; readonly keepaliveTimeoutMs?: number } {
+  const { grpcKeepaliveInterval: intervalUs, grpcKeepaliveTimeout: timeoutUs } = values;
+  if (intervalUs === 0 || timeoutUs === 0) return { keepaliveTimeMs: Infinity };
+  const ms = (us: number): number => Math.max(KEEPALIVE_MS_MIN, Math.round(us / 1_000));
   return {
-    listeners,
-    tls,
-    createsCertificate: values.autoTls && values.certFile === undefined,
-    advertised: withScheme(advertised, listeners),
+    ...(intervalUs === undefined ? {} : { keepaliveTimeMs: ms(intervalUs) }),
+    ...(timeoutUs === undefined ? {} : { keepaliveTimeoutMs: ms(timeoutUs) }),
   };
 }
 
-function readPeers(read: Read, warnings: string[]): { peers: Served; initialMembers: InitialMember[] } {
-  const { values, sources } = read;
-  const { nodeId, peerListen } = values;
-  const tls = tlsFilesOf(read, 'peer', dataDirOf(read));
-  const flag = sources.peerListen ?? '--peer-listen';
-  const { listeners } = readListeners(read, peerListen, { flag, certFlag: '--peer-cert-file', tls }, warnings);
-  const advertised = values.peerAdvertise?.[0];
-  if ((values.peerAdvertise?.length ?? 0) > 1) {
-    throw new UsageError(
-      `${sources.peerAdvertise ?? ''}: a member has one peer address; give the one that other members connect to`,
-    );
-  }
-  const own = advertised ?? peerListen[0];
-  const initialMembers = values.initialCluster ?? [{ nodeId, address: '', scheme: undefined, ...own }];
-  const listed = initialMembers.find((member) => member.nodeId === nodeId);
-  if (listed === undefined) {
-    throw new UsageError(`${sources.initialCluster ?? '--initial-cluster'} does not contain this node, ${nodeId}`);
-  }
-  // Use the scheme in the list of members, because the other members use it too. If the list has none, use https if a listener of this node
-  // has TLS.
-  const scheme = listed.scheme ?? (listeners.some((each) => each.tls) ? 'https' : 'http');
-  if (!listeners.some((each) => each.tls === (scheme === 'https'))) {
-    throw new UsageError(
-      `${sources.initialCluster ?? flag} has this node at ${scheme}://${listed.address}, but ${flag} serves no ${scheme}`,
-    );
-  }
-  if (advertised?.scheme !== undefined && advertised.scheme !== scheme) {
-    throw new UsageError(
-      `${sources.peerAdvertise ?? ''} ${formatUrl(advertised)}: --initial-cluster has this node with ${scheme}`,
-    );
-  }
-  const { address } = advertised ?? listed;
-  return {
-    peers: {
-      listeners,
-      tls,
-      createsCertificate: values.peerAutoTls && values.peerCertFile === undefined,
-      advertised: [{ scheme, address }],
-    },
-    initialMembers: initialMembers.map((member) => ({
-      nodeId: member.nodeId,
-      address: member === listed ? address : member.address,
-    })),
-  };
+function logFormatOf({ values: { logger, logFormat } }: Read): LogFormat {
+  if (logFormat === 'console') return logFormat;
+  return logFormat === 'json' && logger === 'capnslog' ? 'zap' : logger;
 }
 
-/** Returns the additional listeners for metrics and health. The client port serves the same pages. */
-function readHttp(read: Read, clients: Served, warnings: string[]): readonly Listener[] {
-  const { values, sources } = read;
-  const flag = sources.httpListen ?? '--http-listen';
-  // Outside a secure cluster, these listeners use plain HTTP unless the URL says https, because most health probes have no client certificate.
-  return (values.httpListen ?? []).flatMap((endpoint) => {
-    const tls = endpoint.scheme === 'https' || values.certsDir !== undefined ? clients.tls : undefined;
-    return readListeners(read, [endpoint], { flag, certFlag: '--cert-file', tls }, warnings).listeners;
-  });
-}
-
-function readListeners(
-  { values }: Read,
-  endpoints: readonly Endpoint[],
-  { flag, certFlag, tls }: { flag: string; certFlag: string; tls: TlsFiles | undefined },
-  warnings: string[],
-): { readonly listeners: readonly Listener[] } {
-  const { insecureListen } = values;
-  const found = listenersOf(endpoints, { flag, certFlag, hasCertificate: tls !== undefined, insecureListen });
-  warnings.push(...found.warnings);
-  return found;
-}
-
-/** Adds a scheme to endpoints that have none: https if any listener uses TLS, otherwise http. */
-function withScheme(endpoints: readonly Endpoint[], listeners: readonly Listener[]): Endpoint[] {
-  const tls = listeners.some((each) => each.tls);
-  return endpoints.map(({ scheme, address }) => ({ scheme: scheme ?? (tls ? 'https' : 'http'), address }));
+/** Returns one warning for each setting and feature gate that the member ignores. */
+function withoutEffect({ values, sources }: Read): string[] {
+  const sourceOf: Readonly<Partial<Record<string, string>>> = sources;
+  const gates = GATES_WITHOUT_EFFECT.filter((gate) => values.featureGates?.has(gate));
+  return [
+    ...WITHOUT_EFFECT.flatMap((name) => sourceOf[name] ?? []),
+    ...gates.map((gate) => `${sources.featureGates} ${gate}`),
+  ].map((source) => `${source} has no effect here; ignored`);
 }

@@ -21,6 +21,7 @@ export function nodeSettings(config: ConsensusConfig) {
     },
     times: config.times,
     limits: config.limits,
+    watchProgressUs: config.watchProgressUs,
     logLimits: config.logLimits,
     strictReconfigCheck: config.strictReconfigCheck,
     certificatesName: config.clientCertAuth,

@@ -36,7 +36,8 @@ function openStream(member: ServedMember, responses: ResponseWriter<etcdserverpb
     send: (response: Parameters<typeof encodeWatch>[0]) => responses.send(encodeWatch(response, member.header)),
     drained: () => responses.drained(),
   };
-  return new WatchStream(member.host.watches, writer, member.node.ports, member.host.limits.requestBytesMax);
+  const { host, node } = member;
+  return new WatchStream(host.watches, writer, node.ports, host.limits.requestBytesMax, node.watchProgressUs);
 }
 
 async function serve(

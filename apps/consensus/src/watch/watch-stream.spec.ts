@@ -166,7 +166,7 @@ it('progress notifications are sent at intervals, unless there were events', asy
   await bench.create('b');
   await bench.time.advance(600_000_000);
   bench.put('c', '1');
-  expect(bench.lines()).toEqual(['#0@1 created', '#1@1 created']);
+  expect(bench.lines()).toEqual(['#0@1 created', '#1@1 created', '#0@1']);
   await bench.time.advance(600_000_000);
   expect(bench.lines()).toEqual(['#0@2']);
   bench.put('a', '1');

@@ -48,8 +48,8 @@ export interface WatchStreamWriter {
 const NO_WATCH = -1n;
 /** Number of bytes by which a watch response fragment may exceed the maximum request size, as in etcd. */
 const FRAGMENT_ROOM_BYTES = 512 * 1024;
+/** Default interval between progress notifications, as in etcd. */
 const PROGRESS_US = 600_000_000;
-const PROGRESS_JITTER_US = 60_000_000;
 
 interface Open {
   readonly watch: Watch;
@@ -80,6 +80,7 @@ export class WatchStream {
     private readonly writer: WatchStreamWriter,
     private readonly ports: { readonly timers: Timers; readonly random: Random },
     private readonly requestBytesMax = DEFAULT_REQUEST_LIMITS.requestBytesMax,
+    private readonly progressUs = PROGRESS_US,
   ) {}
 
   /** Handles a request. Resolves when all responses are sent. */
@@ -153,7 +154,7 @@ export class WatchStream {
       },
     );
     this.send({ watchId, revision: watch.revision, created: true });
-    this.watches.set(watchId, { watch, key, rangeEnd, progressNotify: request.progressNotify, informed: true });
+    this.watches.set(watchId, { watch, key, rangeEnd, progressNotify: request.progressNotify, informed: false });
     if (request.progressNotify) this.notifyProgressLater();
   }
 
@@ -214,7 +215,8 @@ export class WatchStream {
   }
 
   private notifyProgressLater(): void {
-    const delayUs = PROGRESS_US + this.ports.random.below(PROGRESS_JITTER_US);
+    // Up to a tenth more, so that streams that began together are not notified together.
+    const delayUs = this.progressUs + this.ports.random.below(Math.ceil(this.progressUs / 10));
     this.cancelProgress ??= this.ports.timers.after(delayUs, () => {
       this.cancelProgress = undefined;
       const caughtUp = this.caughtUp();

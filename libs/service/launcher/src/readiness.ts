@@ -4,10 +4,13 @@ import https from 'node:https';
 import { CertsFolder } from '@synod/certificates';
 import type { ClusterPlan, ProcessPlan } from './cluster-plan';
 
+/** Readiness in spite of the alarm CORRUPT, because an operator needs a running cluster to clear the alarm. */
+const READYZ = '/readyz?exclude=data_corruption';
+
 /** Asks a process over its HTTP port whether it is ready. */
 export function isReady({ security }: ClusterPlan, { ports }: ProcessPlan): Promise<boolean> {
   return new Promise((resolve) => {
-    const target = { host: '127.0.0.1', port: ports.http, path: '/readyz', timeout: 2_000, agent: false };
+    const target = { host: '127.0.0.1', port: ports.http, path: READYZ, timeout: 2_000, agent: false };
     const request =
       security === undefined
         ? http.get(target)

@@ -1,59 +1,59 @@
-import type { PageAnswer, PageHandler, PageRequest } from '@synod/rpc';
-import type { CoordinationHost } from '../../coordination-host';
+import type { PageAnswer, PageHandler } from '@synod/rpc';
 import { ETCD_API_VERSION } from '../wire/api-version';
-import { ALARM_NAMES } from '../wire/encode';
+import { type Check, type Checked, healthFailure, livenessChecks, readinessChecks } from './health-checks';
 
 const TEXT = { 'content-type': 'text/plain; charset=utf-8' };
-const VERSION = JSON.stringify({ etcdserver: ETCD_API_VERSION, etcdcluster: ETCD_API_VERSION });
+const VERSION = JSON.stringify({
+  etcdserver: ETCD_API_VERSION,
+  etcdcluster: ETCD_API_VERSION,
+  storage: ETCD_API_VERSION,
+});
 
-/**
- * Time limit for the read in a health check.
- * Source: etcd, `checkHealth`.
- */
-const READ_MS = 1_000;
+type Pages = Readonly<Record<string, PageHandler>>;
 
-type HealthSource = Pick<CoordinationHost, 'hasLeader' | 'readBarrier'> & {
-  readonly alarms: Pick<CoordinationHost['alarms'], 'raised'>;
-};
-
-/**
- * Returns etcd 3.4-compatible HTTP handlers for `/health` and `/version`.
- * @param member returns the local member, or undefined during startup
- */
-export function etcdPages(member: () => HealthSource | undefined): Readonly<Record<string, PageHandler>> {
+/** Returns the handlers of etcd's `/health`, `/livez`, `/readyz` and `/version`, by path. */
+export function etcdPages(checked: Checked): Pages {
   return {
-    '/health': getOnly(async ({ query }) =>
-      (await isHealthy(member(), query.getAll('exclude')))
-        ? { status: 200, headers: TEXT, body: '{"health":"true"}' }
-        : { status: 503, headers: TEXT, body: '{"health":"false"}\n' },
-    ),
-    '/version': getOnly(() => ({ status: 200, headers: { 'content-type': 'application/json' }, body: VERSION })),
+    '/health': only(['GET'], async ({ query }) => {
+      const read = query.get('serializable') === 'true' ? 'serializable' : 'linearizable';
+      const reason = await healthFailure(checked, query.getAll('exclude'), read);
+      const body = JSON.stringify({ health: String(reason === undefined), reason: reason ?? '' });
+      return reason === undefined ? { status: 200, headers: TEXT, body } : failed(body);
+    }),
+    ...probePages('/livez', livenessChecks(checked)),
+    ...probePages('/readyz', readinessChecks(checked)),
+    '/version': only(['GET'], () => ({ status: 200, headers: { 'content-type': 'application/json' }, body: VERSION })),
   };
 }
 
-/**
- * Checks a member's health. Returns true if the member can serve linearizable requests and the cluster has no active alarm.
- * @param excluded types of alarms to ignore, such as `NOSPACE`
- */
-async function isHealthy(member: HealthSource | undefined, excluded: readonly string[]): Promise<boolean> {
-  if (member === undefined || !member.hasLeader) return false;
-  if (member.alarms.raised.some(({ type }) => !excluded.includes(ALARM_NAMES[type]))) return false;
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<boolean>((resolve) => {
-    timer = setTimeout(() => resolve(false), READ_MS);
-  });
-  const read = member.readBarrier().then(
-    () => true,
-    () => false,
-  );
-  const healthy = await Promise.race([read, late]);
-  clearTimeout(timer);
-  return healthy;
+/** Returns a page that runs all checks except those in `?exclude`, and below it a page for each check. */
+function probePages(root: string, checks: Readonly<Record<string, Check>>): Pages {
+  const all = Object.entries(checks);
+  const page = (select: (query: URLSearchParams) => typeof all): PageHandler =>
+    only(['GET', 'HEAD'], ({ query }) => runChecks(select(query), query));
+  return {
+    [root]: page((query) => all.filter(([name]) => !query.getAll('exclude').includes(name))),
+    ...Object.fromEntries(all.map((check) => [`${root}/${check[0]}`, page(() => [check])])),
+  };
 }
 
-function getOnly(answer: (request: PageRequest) => PageAnswer | Promise<PageAnswer>): PageHandler {
+/** Runs checks. The answer has a line for each check if one fails, or with `?verbose`. */
+async function runChecks(checks: readonly (readonly [string, Check])[], query: URLSearchParams): Promise<PageAnswer> {
+  const results = await Promise.all(checks.map(async ([name, check]) => ({ name, failure: await check() })));
+  const lines = results
+    .map(({ name, failure }) => (failure === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${failure}\n`))
+    .join('');
+  if (results.some(({ failure }) => failure !== undefined)) return failed(lines);
+  return { status: 200, headers: TEXT, body: `${query.has('verbose') ? lines : ''}ok\n` };
+}
+
+function failed(text: string): PageAnswer {
+  return { status: 503, headers: TEXT, body: `${text}\n` };
+}
+
+function only(methods: readonly string[], answer: PageHandler): PageHandler {
   return (request) =>
-    request.method === 'GET'
+    methods.includes(request.method)
       ? answer(request)
-      : { status: 405, headers: { ...TEXT, allow: 'GET' }, body: 'Method Not Allowed\n' };
+      : { status: 405, headers: { ...TEXT, allow: methods.join(', ') }, body: 'Method Not Allowed\n' };
 }
