@@ -2,7 +2,7 @@
 // Bundles a project into dist/<project>/: an app's `src/main.ts` and every `*-main.ts`, or a library's `src/index.ts`.
 // Packages are included, because one file loads faster than hundreds. A project with its own `build.mjs` is built by that file.
 //   node tools/build/build.mjs apps/consensus [tools/demo …]     `apps` stands for all apps
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
@@ -17,6 +17,9 @@ const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'fs-native-extensions',
 /** Module with the OpenTelemetry SDK. It is a bundle of its own, so that a program without tracing neither reads nor compiles it. */
 const TRACING = { source: 'libs/service/tracing/src/opentelemetry.ts', required: './opentelemetry' };
 let tracingBundle;
+
+/** Programs that serve with grpc-js, and so read the .proto files when they start. */
+const READS_PROTOS = ['apps/cli', 'apps/txn-coordinator', 'apps/mapreduce-master', 'apps/mapreduce-worker'];
 
 /** First line of each bundle. Node's global `Buffer` is a getter, which costs a call at each use. A variable of the bundle costs nothing. */
 export const BANNER = '"use strict"; var Buffer = globalThis.Buffer;';
@@ -56,6 +59,14 @@ export async function buildProject(project) {
   const options = bundleOptions({ entryPoints: entriesOf(project), outdir: path.join(WORKSPACE, 'dist', project) });
   await (project.startsWith('apps/') ? buildWithLoader(options) : build(options));
   await addTracing(options.outdir);
+  if (READS_PROTOS.includes(project)) addProtos(options.outdir);
+}
+
+/** Copies the .proto files into a folder, so that a built program keeps the protocols that it was built for. */
+function addProtos(folder) {
+  rmSync(path.join(folder, 'protos'), { recursive: true, force: true });
+  const filter = (source) => ['', '.proto'].includes(path.extname(path.relative(WORKSPACE, source)));
+  cpSync(path.join(WORKSPACE, 'protos'), path.join(folder, 'protos'), { recursive: true, filter });
 }
 
 /** Writes opentelemetry.js into a folder if one of the bundles there may load it. One process must always pass the same overrides. */

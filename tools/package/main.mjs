@@ -72,10 +72,10 @@ async function addEntry(name, { file, source, names, types }) {
   for (const extension of ['d.cts', 'd.mts']) writeFileSync(path.join(TARGET, `${name}.${extension}`), text);
 }
 
-/** Copies the bundles of the CLI and of all services. */
+/** Copies the bundles of the CLI and of all services. They share the folder `protos` at the root of the package. */
 function addPrograms() {
   const apps = path.join(WORKSPACE, 'dist/apps');
-  const filter = (source) => !/\.(map|cache)$/.test(source);
+  const filter = (source) => !/\.(map|cache)$/.test(source) && path.basename(source) !== 'protos';
   cpSync(apps, path.join(TARGET, 'programs'), { recursive: true, filter });
   mkdirSync(path.join(TARGET, 'bin'));
   for (const [name, file] of Object.entries(bin)) {

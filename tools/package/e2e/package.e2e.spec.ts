@@ -434,6 +434,22 @@ describe('the examples', () => {
     return each;
   }
 
+  it('plain-grpc calls all five services with the shipped protos, proto-loader and grpc-js', async () => {
+    // The package does not install the two libraries, so the example gets those of the workspace.
+    const modules = path.join(folder, 'examples/plain-grpc/node_modules');
+    mkdirSync(modules);
+    symlinkSync(path.join(WORKSPACE, 'node_modules/@grpc'), path.join(modules, '@grpc'));
+    const example = await compiled('examples/plain-grpc/five-services.ts');
+    expect((await run(process.execPath, [example, endpoints.split(':')[1] ?? ''])).split('\n')).toEqual([
+      'consensus: hello',
+      'txn-coordinator: committed',
+      'storage-shard: to be or not',
+      'mapreduce-master: be=2 not=1 or=1 to=2',
+      'mapreduce-worker: the output is missing',
+      '',
+    ]);
+  });
+
   it('ticket-shop passes its own tests', async () => {
     const output = await run(process.execPath, ['--test', '--test-reporter=tap', 'examples/ticket-shop/shop.test.js']);
     expect(output).toMatch(/^# pass 7\n# fail 0$/m);

@@ -2,7 +2,7 @@
 export type * from './gen/types';
 export type { BidiStream, ClientStream, MessageShape, MethodShape, ServerStream, Unary } from './method-types';
 // Encoding and decoding of messages.
-export { messageCodec, type MessageCodec } from './message-codec';
+export { CONVERSION, messageCodec, type MessageCodec } from './message-codec';
 // Messages in JSON.
 export { jsonCodecs, JsonError, type JsonCodec } from './json-codec';
 // Service definitions for gRPC.

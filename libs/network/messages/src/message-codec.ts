@@ -11,7 +11,7 @@ import { WireWriter } from './wire-writer';
  * - A missing scalar field has its default value. A missing nested message is null.
  * - For each oneof, an additional field contains the name of the field that was sent.
  */
-const CONVERSION = {
+export const CONVERSION = {
   longs: loaderOptions.longs === 'String' ? String : Number,
   enums: loaderOptions.enums === 'String' ? String : Number,
   defaults: loaderOptions.defaults,

@@ -1,11 +1,16 @@
 import type { Socket } from 'node:net';
-import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
+import { type sendUnaryData, Server, ServerCredentials } from '@grpc/grpc-js';
+import type { ServiceName } from '@synod/messages';
 import type { RpcLimits } from '../limits';
 import { quietGrpc } from '../quiet-grpc';
-import type { Route, ServerEngine } from '../server/server-engine';
-import { GrpcJsIncomingCall } from './incoming-call';
+import type { AnyMethod, AnyService, Route, ServerEngine } from '../server/server-engine';
+import { type GrpcJsCall, GrpcJsIncomingCall } from './incoming-call';
+import { loadedService } from './loaded-service';
 
-/** Pass-through serializer for grpc-js. Messages are encoded and decoded elsewhere. */
+/**
+ * Pass-through serializer for grpc-js. `ServedMethod` runs the codecs of a definition itself: it decodes a large request only after the
+ * caller is identified, and it limits queues in bytes.
+ */
 const untouched = (bytes: Buffer): Buffer => bytes;
 
 /**
@@ -14,7 +19,10 @@ const untouched = (bytes: Buffer): Buffer => bytes;
  */
 const SERVER_PING_PERIODS = 8;
 
-/** Serves gRPC calls with @grpc/grpc-js. */
+/** Handler of grpc-js for any kind of method. Only a method with a single response has the callback. */
+type Handler = (call: GrpcJsCall, callback?: sendUnaryData<Buffer>) => void;
+
+/** Serves gRPC calls with @grpc/grpc-js, by the definitions that @grpc/proto-loader reads from protos/. */
 export class GrpcJsEngine implements ServerEngine {
   private readonly server: Server;
   private readonly connections: ReturnType<Server['createConnectionInjector']>;
@@ -32,15 +40,23 @@ export class GrpcJsEngine implements ServerEngine {
     this.connections = this.server.createConnectionInjector(ServerCredentials.createInsecure());
   }
 
-  addRoute(path: string, { serve, messageBytesMax }: Route): void {
-    // On the wire, every kind of method is a bidirectional stream.
-    this.server.register<Buffer, Buffer>(
-      path,
-      (stream: ServerDuplexStream<Buffer, Buffer>) => serve(new GrpcJsIncomingCall(stream, messageBytesMax)),
-      untouched,
-      untouched,
-      'bidi',
-    );
+  definitionOf(name: ServiceName): AnyService {
+    return loadedService(name);
+  }
+
+  addService(routes: ReadonlyMap<AnyMethod, Route>): void {
+    const definition: Record<string, AnyMethod> = {};
+    const implementation: Record<string, Handler> = {};
+    for (const [method, route] of routes) {
+      definition[method.path] = { ...method, requestDeserialize: untouched, responseSerialize: untouched as AnyMethod['responseSerialize'] };
+      implementation[method.path] = handlerOf(route);
+    }
+    // grpc-js rejects a service without methods.
+    if (routes.size > 0) this.server.addService(definition, implementation);
+  }
+
+  addRoute(path: string, route: Route): void {
+    this.server.register<Buffer, Buffer>(path, handlerOf(route), untouched, untouched, 'bidi');
   }
 
   serve(socket: Socket): void {
@@ -52,4 +68,8 @@ export class GrpcJsEngine implements ServerEngine {
   close(): void {
     this.connections.destroy();
   }
+}
+
+function handlerOf({ serve, messageBytesMax }: Route): Handler {
+  return (call, callback) => serve(new GrpcJsIncomingCall(call, callback, messageBytesMax));
 }

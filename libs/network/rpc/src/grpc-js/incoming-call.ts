@@ -1,7 +1,16 @@
-import { Metadata, type ServerDuplexStream, status } from '@grpc/grpc-js';
+import { Metadata, type sendUnaryData, type ServerDuplexStream, type ServerReadableStream, type ServerUnaryCall, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { asBuffer } from '../as-buffer';
 import type { FinalStatus, IncomingCall, MessageSink } from '../server/incoming-call';
 import { type CertifiedIdentity, identityIn } from '../tls/certified-identity';
+
+type Duplex = ServerDuplexStream<Buffer, Buffer>;
+
+/** Call of grpc-js, of any of the four kinds of method. */
+export type GrpcJsCall =
+  | ServerUnaryCall<Buffer, Buffer>
+  | ServerReadableStream<Buffer, Buffer>
+  | ServerWritableStream<Buffer, Buffer>
+  | Duplex;
 
 /** Incoming gRPC call, implemented with @grpc/grpc-js. */
 export class GrpcJsIncomingCall implements IncomingCall {
@@ -9,16 +18,22 @@ export class GrpcJsIncomingCall implements IncomingCall {
   private closed = false;
   private identity: CertifiedIdentity | undefined;
   private sink: MessageSink | undefined;
+  /** Same object as `call`. A handler reads it only if the method has a stream of requests, and writes it only for a stream of responses. */
+  private readonly stream: Duplex;
 
   constructor(
-    private readonly stream: ServerDuplexStream<Buffer, Buffer>,
+    private readonly call: GrpcJsCall,
+    /** Callback that ends a call with a single response. */
+    private readonly callback: sendUnaryData<Buffer> | undefined,
     private readonly messageBytesMax: number,
   ) {
-    stream.once('close', () => (this.closed = true));
+    this.stream = call as Duplex;
+    // grpc-js emits `cancelled` at the end of every call, also after a success.
+    this.stream.once('cancelled', () => (this.closed = true));
   }
 
   get deadlineAtMs(): number {
-    return Number(this.stream.getDeadline());
+    return Number(this.call.getDeadline());
   }
 
   get cancelled(): boolean {
@@ -26,20 +41,20 @@ export class GrpcJsIncomingCall implements IncomingCall {
   }
 
   get peer(): string {
-    return this.stream.getPeer();
+    return this.call.getPeer();
   }
 
   get certified(): CertifiedIdentity {
-    return (this.identity ??= identityIn(this.stream.getAuthContext().sslPeerCertificate));
+    return (this.identity ??= identityIn(this.call.getAuthContext().sslPeerCertificate));
   }
 
   metadata(key: string): string | undefined {
-    return this.stream.metadata.get(key)[0]?.toString();
+    return this.call.metadata.get(key)[0]?.toString();
   }
 
   onClosed(listener: () => void): void {
     if (this.closed) listener();
-    else this.stream.once('close', listener);
+    else this.stream.once('cancelled', listener);
   }
 
   receive(sink: MessageSink): void {
@@ -52,15 +67,9 @@ export class GrpcJsIncomingCall implements IncomingCall {
   }
 
   receiveOne(run: (request: Buffer) => void): void {
-    this.receive({
-      message: (bytes) => {
-        this.sink = undefined; // A unary call has only one message.
-        run(bytes);
-      },
-      ended: () => {
-        this.finish({ code: status.UNIMPLEMENTED, details: 'the call has no request message', metadata: {} });
-      },
-    });
+    const { request } = this.call as ServerUnaryCall<Buffer, Buffer>;
+    if (request.length > this.messageBytesMax) this.refuse(request.length);
+    else run(request);
   }
 
   async *messages(): AsyncGenerator<Buffer, void, undefined> {
@@ -76,7 +85,7 @@ export class GrpcJsIncomingCall implements IncomingCall {
   }
 
   respond(): void {
-    if (!this.isOver) this.stream.sendMetadata(new Metadata());
+    if (!this.isOver) this.call.sendMetadata(new Metadata());
   }
 
   write(message: Uint8Array, left: () => void): void {
@@ -85,8 +94,8 @@ export class GrpcJsIncomingCall implements IncomingCall {
 
   answer(message: Uint8Array, metadata: FinalStatus['metadata']): void {
     if (this.isOver) return;
-    this.stream.write(asBuffer(message));
-    this.finish({ code: status.OK, details: '', metadata });
+    this.finished = true;
+    this.callback?.(null, asBuffer(message), trailersOf(metadata));
   }
 
   finish({ code, details, metadata }: FinalStatus): void {
@@ -94,9 +103,11 @@ export class GrpcJsIncomingCall implements IncomingCall {
     this.finished = true;
     this.sink = undefined;
     const trailers = trailersOf(metadata);
-    if (code === status.OK) this.stream.end(trailers);
+    if (code === status.OK) return void this.stream.end(trailers);
     // grpc-js throws an error for text that is not valid Unicode.
-    else this.stream.emit('error', { code, details: Buffer.from(details).toString(), metadata: trailers });
+    const error = { code, details: Buffer.from(details).toString(), metadata: trailers };
+    if (this.callback === undefined) this.stream.emit('error', error);
+    else this.callback(error);
   }
 
   private get isOver(): boolean {

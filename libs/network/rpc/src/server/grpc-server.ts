@@ -1,10 +1,4 @@
-import {
-  fileDescriptors,
-  type MessageShape,
-  type MethodDefinition,
-  serviceDefinition,
-  type ServiceName,
-} from '@synod/messages';
+import { fileDescriptors, type ServiceName } from '@synod/messages';
 import type { InvariantViolation } from '@synod/invariant';
 import type { Identify, Log, Tracer, Traffic } from '@synod/runtime';
 import type { Address } from '../address';
@@ -29,7 +23,7 @@ import { type HttpAccess, restricted } from '../http/http-access';
 import { Pages, type PageHandler } from '../http/pages';
 import { Reflection, REFLECTION_SERVICES } from './reflection';
 import { finish, refuseUndecodable, ServedMethod, type ServeCall, type Undecodable } from './served-method';
-import type { GrpcEngine, Route, ServerEngine } from './server-engine';
+import type { AnyMethod, GrpcEngine, Route, ServerEngine } from './server-engine';
 import type { TlsMaterial } from '../tls/tls-material';
 
 export interface GrpcServerOptions {
@@ -85,7 +79,6 @@ const FAREWELL_MS = 250;
  */
 const PROBES: ServiceOptions = { messageBytesMax: 64 * 1024 };
 
-type AnyDefinition = Readonly<Record<string, MethodDefinition<MessageShape, MessageShape>>>;
 type AnyHandler = AnyUnaryHandler & AnyClientStreamHandler & AnyServerStreamHandler & AnyBidiHandler;
 
 /** gRPC server. Also answers health checks and reflection requests. */
@@ -144,12 +137,14 @@ export class GrpcServer {
     options: ServiceOptions = {},
   ): void {
     this.announce(name);
-    const definition: AnyDefinition = serviceDefinition(name);
+    const definition = this.engine.definitionOf(name);
+    const routes = new Map<AnyMethod, Route>();
     for (const [method, handler] of Object.entries(handlers)) {
       const found = definition[method];
       if (found === undefined) throw new Error(`${name} has no method ${method}`);
-      this.addMethod(found, handler as AnyHandler, options);
+      routes.set(found, this.claim(found.path, this.routeOf(found, handler as AnyHandler, options)));
     }
+    this.engine.addService(routes);
   }
 
   /**
@@ -166,7 +161,7 @@ export class GrpcServer {
     const serveCall: ServeCall = (call) => {
       void this.gate.run(call, policy, (context) => serve(call, context)).then((outcome) => finish(outcome, call));
     };
-    this.register(path, { serve: serveCall, messageBytesMax });
+    this.engine.addRoute(path, this.claim(path, { serve: serveCall, messageBytesMax }));
   }
 
   /**
@@ -215,7 +210,7 @@ export class GrpcServer {
     for (const each of listeners) each.destroy();
   }
 
-  private addMethod(definition: AnyDefinition[string], handler: AnyHandler, options: ServiceOptions): void {
+  private routeOf(definition: AnyMethod, handler: AnyHandler, options: ServiceOptions): Route {
     const { deadlineMsMax, messageBytesMax = this.limits.messageBytesMax, undecodable = refuseUndecodable } = options;
     const { path, requestStream, responseStream } = definition;
     const stream = requestStream || responseStream;
@@ -227,17 +222,16 @@ export class GrpcServer {
       deadlineMsMax: stream ? Infinity : (deadlineMsMax ?? DEADLINE_MS_MAX),
     };
     const served = new ServedMethod(this.gate, policy, definition, this.limits, undecodable, options.identify);
-    const register = (serve: ServeCall): void => this.register(path, { serve, messageBytesMax });
-    if (requestStream && responseStream) register(served.bidi(handler));
-    else if (requestStream) register(served.clientStream(handler));
-    else if (responseStream) register(served.serverStream(handler));
-    else register(served.unary(handler));
+    if (requestStream && responseStream) return { serve: served.bidi(handler), messageBytesMax };
+    if (requestStream) return { serve: served.clientStream(handler), messageBytesMax };
+    return { serve: responseStream ? served.serverStream(handler) : served.unary(handler), messageBytesMax };
   }
 
-  private register(path: string, route: Route): void {
+  /** Records the only route of a method, and returns the route. */
+  private claim(path: string, route: Route): Route {
     if (this.routes.has(path)) throw new Error(`${path} is served twice`);
     this.routes.set(path, route);
-    this.engine.addRoute(path, route);
+    return route;
   }
 
   private announce(service: string): void {

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { status } from '@grpc/grpc-js';
+import { serviceDefinition, type ServiceName } from '@synod/messages';
 import { Http2Exchange, type ServeHttp } from '../http/http-exchange';
 import { headerBlock } from '../http2/frames';
 import { Http2Socket } from '../http2/socket';
@@ -7,7 +8,7 @@ import type { Http2Stream } from '../http2/stream';
 import { Http2IncomingCall, timeoutMs } from './incoming-call';
 import type { RpcLimits } from '../limits';
 import type { PartialBudget } from '../message-reader';
-import type { Route, ServerEngine } from './server-engine';
+import type { AnyMethod, AnyService, Route, ServerEngine } from './server-engine';
 
 /** Serves gRPC calls with the HTTP/2 layer in `http2/`. Also answers other HTTP requests. */
 export class Http2Engine implements ServerEngine {
@@ -21,6 +22,14 @@ export class Http2Engine implements ServerEngine {
     /** Handler for non-gRPC HTTP requests. Without a handler, such requests are rejected. */
     private readonly serveHttp: ServeHttp | undefined,
   ) {}
+
+  definitionOf(name: ServiceName): AnyService {
+    return serviceDefinition(name);
+  }
+
+  addService(routes: ReadonlyMap<AnyMethod, Route>): void {
+    for (const [{ path }, route] of routes) this.addRoute(path, route);
+  }
 
   addRoute(path: string, route: Route): void {
     this.routes.set(path, route);

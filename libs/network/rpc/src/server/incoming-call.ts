@@ -49,7 +49,7 @@ export interface IncomingCall {
   onClosed(listener: () => void): void;
   /** Starts to deliver messages to `sink` as they arrive. Must be called exactly once. */
   receive(sink: MessageSink): void;
-  /** Waits for the single message of a unary request and passes it to `run`. Does not wait for the end of the client's stream. */
+  /** Waits for the single message of a unary request and passes it to `run`. Only grpc-js also waits for the end of the client's stream. */
   receiveOne(run: (request: Buffer) => void): void;
   /** Yields the client's messages. Ends without an error even if the client disconnects. A slow consumer applies backpressure to the client. */
   messages(): AsyncGenerator<Buffer, void, undefined>;
