@@ -8,7 +8,7 @@ import { GrpcChannels } from '@synod/rpc';
 import { systemTimers } from '@synod/runtime';
 import { FileJournal } from '../src/journal/file-journal';
 
-const { GetJob } = serviceDefinition('synod.mapreduce.v1.MapReduce');
+const { GetJob, SubmitJob } = serviceDefinition('synod.mapreduce.v1.MapReduce');
 const JOB_ID = 'count-17f678634e';
 /** Folder in which the sample was written. The journal names the job's input and output by absolute paths. */
 const ORIGIN = '/tmp/synod-kept-job';
@@ -16,6 +16,7 @@ const ORIGIN = '/tmp/synod-kept-job';
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-kept-'));
 const channels = new GrpcChannels();
 const processes: LoggedProcess[] = [];
+let address: string;
 
 afterAll(async () => {
   await Promise.all(processes.map((each) => each.end('SIGTERM')));
@@ -38,11 +39,15 @@ async function unpack(): Promise<void> {
   await journal.flush();
 }
 
-it('a job that was running under an earlier release finishes with the right output', async () => {
+// The master runs without `--consensus`, and so has its journal in its data folder.
+beforeAll(async () => {
   await unpack();
-  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  address = `127.0.0.1:${(await freePorts(1))[0]}`;
   start('mapreduce-master', 'm1', ['--listen', address]);
   start('mapreduce-worker', 'w2', ['--listen', '127.0.0.1:0', '--masters', address, '--slots', '1']);
+});
+
+it('a job that was running under an earlier release finishes with the right output', async () => {
   const job = await eventually('the end of the job', async () => {
     const answer = await channels
       .callUnary(address, GetJob, { jobId: JOB_ID }, { deadlineMs: 30_000 })
@@ -56,4 +61,14 @@ it('a job that was running under an earlier release finishes with the right outp
   );
   // Each of the six input files has the line `all` 250 times, and its own word twice.
   expect(lines.sort()).toEqual(['all\t1500', ...[0, 1, 2, 3, 4, 5].map((index) => `word-${index}\t2`)]);
+});
+
+it('a master without a cluster refuses input from the store', async () => {
+  await processes[0]?.logged('"message":"ready"');
+  const spec = { builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', store: {}, output: path.join(folder, 'refused') } as const;
+  const submitted = channels.callUnary(address, SubmitJob, { requestId: 'refused', spec }, { deadlineMs: 30_000 });
+  await expect(submitted).rejects.toMatchObject({
+    kind: 'failed-precondition',
+    message: expect.stringContaining('without --consensus') as string,
+  });
 });

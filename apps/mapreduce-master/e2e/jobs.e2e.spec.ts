@@ -4,44 +4,54 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { prepareProgram } from '@synod/engine';
 import { builtProgram, eventually, freePorts, isAlive, LoggedProcess, seen } from '@synod/harness';
+import { addressesOf, addressOf, type ClusterPlan, DEFAULT_SHAPE, flagsOf, listedPorts, planCluster, portCount, type ProcessPlan } from '@synod/launcher';
 import { type mapreduceV1, required, serviceDefinition } from '@synod/messages';
+import { nodeKey, type Service } from '@synod/metadata';
 import { GrpcChannels } from '@synod/rpc';
 
-let folder: string;
-let master: LoggedProcess;
-let address: string;
 const { SubmitJob, GetJob, CancelJob, GetJobLogs } = serviceDefinition('synod.mapreduce.v1.MapReduce');
+const { Range } = serviceDefinition('etcdserverpb.KV');
 const CALL = { deadlineMs: 30_000 };
+/** Cluster as `synod up` plans it, with its two masters and three workers. These jobs need no coordinator, and no replicas. */
+const SHAPE = { ...DEFAULT_SHAPE, consensus: 1, 'storage-shard': 1, 'txn-coordinator': 0 };
+
+let folder: string;
+let plan: ClusterPlan;
+/** Address of a master, which leads or forwards to the leader. */
+let address: string;
 const channels = new GrpcChannels();
-const workers = new Map<string, LoggedProcess>();
+const nodes = new Map<string, LoggedProcess>();
 
 beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'synod-jobs-'));
   writeInput();
-  address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  master = started('mapreduce-master', 'm1', address);
-  await Promise.all(['w1', 'w2', 'w3'].map(startWorker));
+  plan = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
+  [address = ''] = addressesOf(plan, 'mapreduce-master');
+  await Promise.all(plan.processes.map(({ id }) => start(id)));
 });
 
 afterAll(async () => {
-  await Promise.all([master, ...workers.values()].map((process) => process.end('SIGTERM')));
+  await Promise.all([...nodes.values()].map((node) => node.end('SIGTERM')));
   channels.close();
   rmSync(folder, { recursive: true });
 });
 
-function started(app: string, name: string, clients: string, flags: readonly string[] = []): LoggedProcess {
-  const listen = ['--listen', clients, '--http-listen', '127.0.0.1:0'];
-  const own = ['--node-id', name, '--data-dir', path.join(folder, name), ...listen];
-  return new LoggedProcess(name, { program: builtProgram(app), flags: [...own, ...flags] });
+/** Starts a node with the flags that `synod up` gives it. */
+function launch(node: ProcessPlan): LoggedProcess {
+  const flags = flagsOf(plan, node, pathOf(node.id));
+  if (node.service === 'mapreduce-worker') flags.push('--slots', '1');
+  return new LoggedProcess(node.id, { program: builtProgram(node.service), flags });
 }
 
-/** Starts or restarts the worker with the given name. */
-async function startWorker(name: string): Promise<void> {
-  await workers.get(name)?.end('SIGKILL');
-  const worker = started('mapreduce-worker', name, '127.0.0.1:0', ['--masters', address, '--slots', '1']);
-  workers.set(name, worker);
-  await worker.logged('a session with a master began');
+/** Starts or restarts the node with the given id, and waits until it is ready. */
+async function start(id: string): Promise<void> {
+  await nodes.get(id)?.end('SIGKILL');
+  const node = launch(required(plan.processes.find((each) => each.id === id), id));
+  nodes.set(id, node);
+  await node.logged('"message":"ready"');
 }
+
+const nodesOf = (service: Service): [string, LoggedProcess][] => [...nodes].filter(([id]) => id.startsWith(service));
 
 /** Writes a few hundred documents of pseudo-random words. The documents are the same in every run, and some have unusual names or contents. */
 function writeInput(): void {
@@ -97,7 +107,7 @@ async function submit(name: string, change: mapreduceV1.JobSpec): Promise<string
 
 function until(jobId: string, holds: (job: Job) => boolean): Promise<Job> {
   return eventually(`${jobId} to fulfil ${String(holds)}`, async () => {
-    // The call fails while the master restarts.
+    // The call fails while the master is down, or no master leads.
     const answer = await channels.callUnary(address, GetJob, { jobId }, CALL).catch(() => undefined);
     const job = answer && required(answer.job, 'job');
     return job !== undefined && holds(job) && job;
@@ -107,7 +117,7 @@ function until(jobId: string, holds: (job: Job) => boolean): Promise<Job> {
 /** Waits until a job has ended, its staging folder is gone, and all running workers have removed its files. */
 async function ended(jobId: string): Promise<Job> {
   const job = await until(jobId, ({ state }) => /SUCCEEDED|FAILED|CANCELLED/.test(state));
-  const scratches = [...workers].flatMap(([name, { runs }]) => (runs ? pathOf(`${name}/scratch/${jobId}`) : []));
+  const scratches = nodesOf('mapreduce-worker').flatMap(([name, { runs }]) => (runs ? pathOf(`${name}/scratch/${jobId}`) : []));
   await eventually(
     'nothing left of the job',
     () => !scratches.some(existsSync) && !readdirSync(folder).some((name) => name.includes(jobId)),
@@ -182,13 +192,27 @@ describe('a job on three workers', () => {
     expect([readdirSync(output).length, outputOf(output)]).toEqual([5, ['word\t1']]);
   });
 
-  it('survives kill -9 of the master, and repeats no call', async () => {
+  it('survives kill -9 of the leading master under its standby, and repeats no call', async () => {
     const job = await halfWay('master');
-    await master.end('SIGKILL');
+    const standby = required(
+      plan.processes.find(({ service, id }) => service === 'mapreduce-master' && id !== job.master),
+      'standby',
+    );
+    await required(nodes.get(job.master), 'leader').end('SIGKILL');
     openGate('master');
-    master = started('mapreduce-master', 'm1', address);
-    await unharmed(job);
+    address = addressOf(standby);
+    expect(await unharmed(job)).toMatchObject({ master: standby.id, epoch: String(Number(job.epoch) + 1) });
     expect(linesOf('master.calls').sort()).toEqual(DIGITS);
+    await start(job.master);
+  });
+
+  it('survives kill -9 of all masters, and repeats no call', async () => {
+    const job = await halfWay('masters');
+    const masters = nodesOf('mapreduce-master');
+    await Promise.all(masters.map(([, master]) => master.end('SIGKILL')));
+    openGate('masters');
+    await Promise.all([...masters.map(([id]) => start(id)), unharmed(job)]);
+    expect(linesOf('masters.calls').sort()).toEqual(DIGITS);
   });
 
   it('survives kill -9 of an executor, and shows the cause', async () => {
@@ -200,24 +224,24 @@ describe('a job on three workers', () => {
 
   it('survives kill -9 of a worker that holds finished output', async () => {
     const job = await halfWay('worker');
-    await workers.get(holderOf(job))?.end('SIGKILL');
+    await nodes.get(holderOf(job))?.end('SIGKILL');
     openGate('worker');
     expect((await unharmed(job)).mapsRerun).toBeGreaterThan(0);
-    expect(master.log).not.toContain('it was silent');
-    await startWorker(holderOf(job));
+    for (const [, master] of nodesOf('mapreduce-master')) expect(master.log).not.toContain('it was silent');
+    await start(holderOf(job));
   });
 
   it('survives the shutdown of a worker, which removes its files', async () => {
     const job = await halfWay('shutdown');
-    await workers.get(holderOf(job))?.end('SIGTERM');
+    await nodes.get(holderOf(job))?.end('SIGTERM');
     openGate('shutdown');
     expect(existsSync(pathOf(`${holderOf(job)}/scratch`))).toBe(false);
-    await Promise.all([unharmed(job), startWorker(holderOf(job))]);
+    await Promise.all([unharmed(job), start(holderOf(job))]);
   });
 
   it('survives a worker that is paused beyond its session and then returns', async () => {
     const job = await halfWay('zombie');
-    const zombie = workers.get(holderOf(job));
+    const zombie = nodes.get(holderOf(job));
     zombie?.signal('SIGSTOP');
     // Usually the session times out. On a busy machine the master's ticks are late, and an unanswered ping breaks the connection first.
     await until(job.jobId, ({ mapsRerun }) => mapsRerun > 0).finally(() => zombie?.signal('SIGCONT'));
@@ -271,11 +295,11 @@ describe('a program that misbehaves', () => {
     );
     const familyOn = (worker: string) =>
       eventually(`an executor of ${worker} to loop`, () => {
-        const family = linesOf(`loop.${workers.get(worker)?.pid}`).flatMap((pid) => seen(Number(pid)) ?? []);
+        const family = linesOf(`loop.${nodes.get(worker)?.pid}`).flatMap((pid) => seen(Number(pid)) ?? []);
         return family.length === 2 && family;
       });
-    const [cancelled, orphans] = await Promise.all([familyOn('w1'), familyOn('w3')]);
-    await workers.get('w3')?.end('SIGKILL');
+    const [cancelled, orphans] = await Promise.all([familyOn('mapreduce-worker-1'), familyOn('mapreduce-worker-3')]);
+    await nodes.get('mapreduce-worker-3')?.end('SIGKILL');
     await eventually('the orphans to end', () => !orphans.some(isAlive));
     await channels.callUnary(address, CancelJob, { jobId }, CALL);
     await eventually('the cancelled processes to end', () => !cancelled.some(isAlive));
@@ -297,7 +321,6 @@ describe('the master refuses', () => {
       'not-found',
       /there is no folder .*nowhere\//,
     ],
-    ['store input without a cluster', () => ({ files: null, store: {} }), 'failed-precondition', /without --consensus/],
   ])('%s', async (_, change, kind, message) => {
     await expect(submit('refused', { builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', ...change() })).rejects.toMatchObject({
       kind,
@@ -305,3 +328,22 @@ describe('the master refuses', () => {
     });
   });
 });
+
+it.each(['mapreduce-master', 'mapreduce-worker'] as const)(
+  'a %s with the folder of another cluster ends, and never enters the registry',
+  async (service) => {
+    const id = `foreign-${service}`;
+    const [client = 0, http = 0] = await freePorts(2);
+    const version = JSON.parse(readFileSync(pathOf(`${service}-1/VERSION`), 'utf8')) as object;
+    mkdirSync(pathOf(id));
+    writeFileSync(pathOf(`${id}/VERSION`), JSON.stringify({ ...version, nodeId: id, clusterId: 'c0ffee' }));
+    const node = launch({ service, id, ports: { client, http } });
+    expect(await node.ended()).toBe(1);
+    expect(node.log).toContain('belongs to cluster c0ffee');
+    // A failed process revokes no lease, so an entry would still be there.
+    const [consensus = ''] = addressesOf(plan, 'consensus');
+    const registered = async (nodeId: string): Promise<number> =>
+      (await channels.callUnary(consensus, Range, { key: nodeKey(service, nodeId) }, CALL)).kvs.length;
+    expect([await registered(id), await registered(`${service}-1`)]).toEqual([0, 1]);
+  },
+);
