@@ -11,15 +11,13 @@ import {
   WORKSPACE,
 } from '@synod/harness';
 import { GrpcChannels } from '@synod/rpc';
-import { onTerminal, Place, SMALL, STARTS, type ReadyLine, type Up } from './test-cluster';
+import { onTerminal, Place, SMALL, STARTS, type ReadyLine } from './test-cluster';
 
 let place: Place;
-let up: Up;
 let ready: ReadyLine;
 beforeAll(async () => {
   place = await Place.find();
-  up = place.up(SMALL);
-  ready = await up.ready();
+  ready = await place.start(SMALL);
   writeInput();
 });
 // The tests share one cluster and run at the same time, so each test uses its own keys and files.
@@ -31,8 +29,6 @@ function writeInput(): void {
   writeFileSync(path.join(input(), 'skipped.md'), 'c');
 }
 afterAll(async () => {
-  up.kill('SIGTERM');
-  await up.ended();
   await place.remove();
 });
 
@@ -561,6 +557,6 @@ describe('a gRPC client', () => {
     expect(await statusOf(ready.storage[0], STORAGE.Get, { key })).toMatchObject({ code });
     expect(await statusOf(ready.coordinators[0], TXN.Get, { key })).toMatchObject({ code });
     await printed(['kv', 'put', 'after', 'that']);
-    expect(up.stderr).toBe('');
+    expect(place.cluster.stderr).toBe('');
   });
 });

@@ -5,10 +5,9 @@ import { eventually, processesNaming } from '@synod/harness';
 import { fixedPorts } from '@synod/launcher';
 import { readStoreState } from '@synod/metadata';
 import { SteadyLoad } from './elastic/steady-load';
-import { Place, type Up } from './test-cluster';
+import { Place, REPLICATED_STORE } from './test-cluster';
 
 let place: Place;
-let up: Up;
 let client: SynodClient;
 let load: SteadyLoad;
 
@@ -33,8 +32,7 @@ function metricBecomes(line: string): Promise<unknown> {
 
 beforeAll(async () => {
   place = await Place.find();
-  up = place.up(['--consensus', '1', '--coordinators', '1', '--workers', '1'], { env: { SYNOD_SHARDS: '4' } });
-  await up.ready();
+  await place.start(REPLICATED_STORE, { env: { SYNOD_SHARDS: '4' } });
   client = await connect({ endpoints: [place.endpoint] });
   load = new SteadyLoad(client);
   await load.progress();
@@ -43,8 +41,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await load.stop();
   client.close();
-  up.kill('SIGTERM');
-  await up.ended();
   await place.remove();
 });
 
@@ -84,5 +80,5 @@ it('a data folder that is deleted under load shows as under-replication, and is 
   expect(rebuilt.filter(({ incarnation }) => incarnation !== lost?.incarnation)).toHaveLength(4);
   await eventually('a healthy status', async () => (await place.synod(['status', '--check'])).code === 0);
   await load.verify();
-  expect(up.stderr).toBe('');
+  expect(place.cluster.stderr).toBe('');
 });

@@ -5,10 +5,9 @@ import path from 'node:path';
 import { eventually, finished, where } from '@synod/harness';
 import { connect, type Synod } from '@synod/sdk';
 import { TestAuthority } from '@synod/test-authority';
-import { Place, type Up } from './test-cluster';
+import { Place } from './test-cluster';
 
 let place: Place;
-let up: Up;
 let synod: Synod;
 let service: Server;
 
@@ -49,8 +48,7 @@ beforeAll(async () => {
     SECRET: 'hidden',
     API_KEY: 'shared',
   };
-  up = place.up(['--single'], { env: { ...env, SYNOD_PASS_ENV: 'default,API_KEY' } });
-  await up.ready();
+  await place.start(['--single'], { env: { ...env, SYNOD_PASS_ENV: 'default,API_KEY' } });
   synod = await connect({ endpoints: [place.endpoint] });
   saved('one.txt', 'EUR\n');
 });
@@ -58,8 +56,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await synod.close();
   service.close();
-  up.kill('SIGTERM');
-  await up.ended();
   await place.remove();
 });
 

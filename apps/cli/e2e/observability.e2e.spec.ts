@@ -8,7 +8,7 @@ import { alertQueries, panelQueries } from './observability/monitoring-files';
 import { scrape, type Series, seriesIn, unknownIn } from './observability/scraped-series';
 import { TracedApplication } from './observability/traced-application';
 import { countWords, getRefused, OBSERVED, transfer } from './observability/workload';
-import { Place, type ReadyLine, type Up } from './test-cluster';
+import { Place, type ReadyLine } from './test-cluster';
 
 const LOGGED = 'paxos.propose > wal.sync';
 const TIMESTAMPS = call('consensus', 'TimestampOracle/timestamps');
@@ -16,7 +16,6 @@ const MUTATE = call('storage-shard', 'Storage/mutate');
 const PUT = `coordination.put > ${call('consensus', 'etcdserverpb.KV/Put')}`;
 
 let place: Place;
-let up: Up;
 let cluster: ReadyLine;
 let certsDir: string;
 let receiver: OtlpReceiver;
@@ -59,10 +58,9 @@ beforeAll(async () => {
   receiver = await OtlpReceiver.listen();
   application = new TracedApplication(receiver);
   // The coordinator and the master use the second gRPC engine.
-  up = place.up(IN_CAMPAIGN ? OBSERVED : ['--secure', '--single'], {
+  cluster = await place.start(IN_CAMPAIGN ? OBSERVED : ['--secure', '--single'], {
     env: { ...receiver.env, SYNOD_GRPC_ENGINE: 'grpc-js' },
   });
-  cluster = await up.ready();
   certsDir = cluster.certsDir ?? '';
   synod = await connect({ endpoints: cluster.consensus, certsDir });
 });
@@ -70,10 +68,8 @@ beforeAll(async () => {
 afterAll(async () => {
   await synod.close();
   application.close();
-  up.kill('SIGTERM');
-  await up.ended();
-  await receiver.close();
   await place.remove();
+  await receiver.close();
 });
 
 describe('traces', () => {
@@ -221,7 +217,7 @@ if (IN_CAMPAIGN)
       await transfer(synod);
       for (const { pid, service } of cluster.processes) if (service === 'txn-coordinator') process.kill(pid, 'SIGTERM');
       // The exporter would wait for 10 s. A node that has not stopped after 4 s exits with code 1, and `up` reports a failure.
-      await up.said(/txn-coordinator-1/);
-      expect(up.stderr).toMatch(/^txn-coordinator-1 .* has stopped/m);
+      await place.cluster.said(/txn-coordinator-1/);
+      expect(place.cluster.stderr).toMatch(/^txn-coordinator-1 .* has stopped/m);
     });
   });

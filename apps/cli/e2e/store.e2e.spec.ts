@@ -6,7 +6,7 @@ import { fixedPorts } from '@synod/launcher';
 import { serviceDefinition, type storageV1 } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
 import { connect, type Entry, type Synod } from '@synod/sdk';
-import { Place, type ReadyLine, type Up } from './test-cluster';
+import { Place, type ReadyLine, REPLICATED_STORE } from './test-cluster';
 
 const { DeleteRange, Get, Mutate, Scan } = serviceDefinition('synod.storage.v1.Storage');
 const TXN = serviceDefinition('synod.txn.v1.TransactionCoordinator');
@@ -18,21 +18,17 @@ const INVALID_ARGUMENT = 3;
 
 const channels = new GrpcChannels();
 let place: Place;
-let up: Up;
 let ready: ReadyLine;
 let synod: Synod;
 
 beforeAll(async () => {
   place = await Place.find();
-  up = place.up(['--consensus', '1', '--coordinators', '1', '--workers', '1']);
-  ready = await up.ready();
+  ready = await place.start(REPLICATED_STORE);
   synod = await connect({ endpoints: ready.consensus });
 });
 afterAll(async () => {
   await synod.close();
   channels.close();
-  up.kill('SIGTERM');
-  await up.ended();
   await place.remove();
 });
 

@@ -18,6 +18,9 @@ import { DEFAULT_SHAPE, fixedPorts, planCluster, type RunningProcess } from '@sy
 /** Arguments for a small cluster with every service, and with three replicas of each shard. */
 export const SMALL = ['--consensus', '1', '--coordinators', '1', '--workers', '2'];
 
+/** Arguments for a cluster in which only the store is replicated. */
+export const REPLICATED_STORE = ['--consensus', '1', '--coordinators', '1', '--workers', '1'];
+
 /** Arguments for the smallest cluster. It has two storage nodes, because some tests need two processes of one service. */
 export const TINY = ['--consensus', '1', '--storage', '2', '--coordinators', '1', '--workers', '1'];
 /** Number of processes in a `TINY` cluster. */
@@ -142,6 +145,7 @@ const portsFrom = (base: number): number[] =>
 /** Temporary folder and free network ports for one test. */
 export class Place {
   readonly folder = mkdtempSync(path.join(tmpdir(), 'synod-cli-'));
+  private started: Up | undefined;
 
   private constructor(readonly portBase: number) {}
 
@@ -161,6 +165,18 @@ export class Place {
     return new Up(['--data', this.data, '--port-base', String(this.portBase), ...args], options);
   }
 
+  /** Starts the cluster that the tests of a file share, and waits until it is ready. `remove` stops the cluster. */
+  start(args: readonly string[], options?: UpOptions): Promise<ReadyLine> {
+    this.started = this.up(args, options);
+    return this.started.ready();
+  }
+
+  /** Command that runs the cluster of `start`. */
+  get cluster(): Up {
+    if (this.started === undefined) throw new Error('no cluster was started here');
+    return this.started;
+  }
+
   synod(args: readonly string[], options: RunOptions = {}): Promise<Finished> {
     return synod(args, { ...options, env: { SYNOD_ENDPOINTS: this.endpoint, ...options.env } });
   }
@@ -170,8 +186,10 @@ export class Place {
     return processesNaming(this.folder);
   }
 
-  /** Removes the folder. Kills any leftover processes of the test, and throws an error if there were any. */
+  /** Stops the cluster of `start`, and removes the folder. Kills any leftover processes of the test, and throws an error if there were any. */
   async remove(): Promise<void> {
+    this.started?.kill('SIGTERM');
+    await this.started?.ended();
     const left = this.processes();
     for (const pid of left) process.kill(pid, 'SIGKILL');
     await eventually('what was left to be gone', () => this.processes().length === 0);

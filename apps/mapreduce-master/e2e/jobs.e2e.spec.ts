@@ -4,7 +4,17 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { prepareProgram } from '@synod/engine';
 import { builtProgram, eventually, freePorts, isAlive, LoggedProcess, seen } from '@synod/harness';
-import { addressesOf, addressOf, type ClusterPlan, DEFAULT_SHAPE, flagsOf, listedPorts, planCluster, portCount, type ProcessPlan } from '@synod/launcher';
+import {
+  addressesOf,
+  addressOf,
+  type ClusterPlan,
+  DEFAULT_SHAPE,
+  flagsOf,
+  listedPorts,
+  planCluster,
+  portCount,
+  type ProcessPlan,
+} from '@synod/launcher';
 import { type mapreduceV1, required, serviceDefinition } from '@synod/messages';
 import { nodeKey, type Service } from '@synod/metadata';
 import { GrpcChannels } from '@synod/rpc';
@@ -46,7 +56,12 @@ function launch(node: ProcessPlan): LoggedProcess {
 /** Starts or restarts the node with the given id, and waits until it is ready. */
 async function start(id: string): Promise<void> {
   await nodes.get(id)?.end('SIGKILL');
-  const node = launch(required(plan.processes.find((each) => each.id === id), id));
+  const node = launch(
+    required(
+      plan.processes.find((each) => each.id === id),
+      id,
+    ),
+  );
   nodes.set(id, node);
   await node.logged('"message":"ready"');
 }
@@ -117,7 +132,9 @@ function until(jobId: string, holds: (job: Job) => boolean): Promise<Job> {
 /** Waits until a job has ended, its staging folder is gone, and all running workers have removed its files. */
 async function ended(jobId: string): Promise<Job> {
   const job = await until(jobId, ({ state }) => /SUCCEEDED|FAILED|CANCELLED/.test(state));
-  const scratches = nodesOf('mapreduce-worker').flatMap(([name, { runs }]) => (runs ? pathOf(`${name}/scratch/${jobId}`) : []));
+  const scratches = nodesOf('mapreduce-worker').flatMap(([name, { runs }]) =>
+    runs ? pathOf(`${name}/scratch/${jobId}`) : [],
+  );
   await eventually(
     'nothing left of the job',
     () => !scratches.some(existsSync) && !readdirSync(folder).some((name) => name.includes(jobId)),

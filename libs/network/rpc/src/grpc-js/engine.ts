@@ -48,7 +48,11 @@ export class GrpcJsEngine implements ServerEngine {
     const definition: Record<string, AnyMethod> = {};
     const implementation: Record<string, Handler> = {};
     for (const [method, route] of routes) {
-      definition[method.path] = { ...method, requestDeserialize: untouched, responseSerialize: untouched as AnyMethod['responseSerialize'] };
+      definition[method.path] = {
+        ...method,
+        requestDeserialize: untouched,
+        responseSerialize: untouched as AnyMethod['responseSerialize'],
+      };
       implementation[method.path] = handlerOf(route);
     }
     // grpc-js rejects a service without methods.

@@ -1,4 +1,12 @@
-import { Metadata, type sendUnaryData, type ServerDuplexStream, type ServerReadableStream, type ServerUnaryCall, type ServerWritableStream, status } from '@grpc/grpc-js';
+import {
+  Metadata,
+  type sendUnaryData,
+  type ServerDuplexStream,
+  type ServerReadableStream,
+  type ServerUnaryCall,
+  type ServerWritableStream,
+  status,
+} from '@grpc/grpc-js';
 import { asBuffer } from '../as-buffer';
 import type { FinalStatus, IncomingCall, MessageSink } from '../server/incoming-call';
 import { type CertifiedIdentity, identityIn } from '../tls/certified-identity';
