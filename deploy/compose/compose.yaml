@@ -20,6 +20,11 @@ x-node: &node
     SYNOD_CONSENSUS: &members consensus-1:2379,consensus-2:2379,consensus-3:2379
     SYNOD_JOB_FOLDERS: /srv/jobs
 
+# A worker runs two tasks at once, and keeps up to three executors of 2 GiB for each. The worker itself gets 1 GiB.
+x-worker: &worker
+  <<: *node
+  mem_limit: 13g
+
 services:
   # Creates the certificates at the first start. At every start, gives each service its own keys and no others.
   certs:
@@ -116,16 +121,16 @@ services:
     volumes: [mapreduce-master-3:/var/lib/synod, mapreduce-master-certs:/etc/synod:ro, jobs:/srv/jobs]
 
   mapreduce-worker-1:
-    <<: *node
-    command: synod-mapreduce-worker --node-id mapreduce-worker-1 --host mapreduce-worker-1
+    <<: *worker
+    command: synod-mapreduce-worker --slots 2 --node-id mapreduce-worker-1 --host mapreduce-worker-1
     volumes: [mapreduce-worker-1:/var/lib/synod, mapreduce-worker-certs:/etc/synod:ro, jobs:/srv/jobs]
   mapreduce-worker-2:
-    <<: *node
-    command: synod-mapreduce-worker --node-id mapreduce-worker-2 --host mapreduce-worker-2
+    <<: *worker
+    command: synod-mapreduce-worker --slots 2 --node-id mapreduce-worker-2 --host mapreduce-worker-2
     volumes: [mapreduce-worker-2:/var/lib/synod, mapreduce-worker-certs:/etc/synod:ro, jobs:/srv/jobs]
   mapreduce-worker-3:
-    <<: *node
-    command: synod-mapreduce-worker --node-id mapreduce-worker-3 --host mapreduce-worker-3
+    <<: *worker
+    command: synod-mapreduce-worker --slots 2 --node-id mapreduce-worker-3 --host mapreduce-worker-3
     volumes: [mapreduce-worker-3:/var/lib/synod, mapreduce-worker-certs:/etc/synod:ro, jobs:/srv/jobs]
 
 volumes:

@@ -4,6 +4,8 @@ kind: Deployment
 metadata:
   name: admin
 spec:
+  # Only one Kubernetes node at a time can mount the volume.
+  strategy: { type: Recreate }
   selector:
     matchLabels: { app.kubernetes.io/component: admin }
   template:
@@ -15,13 +17,15 @@ spec:
       terminationGracePeriodSeconds: 1
       securityContext:
         runAsNonRoot: true
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: admin
           image: synod
           imagePullPolicy: IfNotPresent
           command: [node, -e, 'setInterval(() => 0, 1e9)']
-          workingDir: /tmp
+          workingDir: /srv/files
           env:
             - name: SYNOD_CERTS_DIR
               value: /etc/synod
@@ -36,8 +40,20 @@ spec:
           volumeMounts:
             - { name: authority, mountPath: /etc/synod, readOnly: true }
             - { name: certs, mountPath: /etc/synod/users, readOnly: true }
+            - { name: files, mountPath: /srv/files }
             - { name: tmp, mountPath: /tmp }
       volumes:
         - { name: authority, configMap: { name: authority } }
         - { name: certs, secret: { secretName: root-certs } }
+        - { name: files, persistentVolumeClaim: { claimName: files } }
         - { name: tmp, emptyDir: {} }
+---
+# Backups, and the code of jobs. It needs room for one backup more than backup.yaml keeps.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: files
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: { storage: 50Gi }

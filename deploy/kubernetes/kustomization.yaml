@@ -15,6 +15,9 @@ resources:
   - mapreduce-worker.yaml
   - console.yaml
   - admin.yaml
+  - backup.yaml
+# For jobs over files, if a storage class offers ReadWriteMany:
+# components: [job-folder]
 patches:
   - path: node.patch.yaml
     target: { kind: StatefulSet }

@@ -24,15 +24,21 @@ spec:
       containers:
         - name: node
           command: [synod-mapreduce-worker]
+          env:
+            # The limits for memory and disk below are for this number of tasks.
+            - name: SYNOD_SLOTS
+              value: '2'
           ports:
             - { name: client, containerPort: 2900 }
             - { name: http, containerPort: 3900 }
           resources:
             requests: { cpu: 250m, memory: 1536Mi }
+            # A slot keeps up to three executors of 2 GiB each. The worker itself gets 1 GiB.
+            limits: { memory: 13Gi }
       volumes:
         - { name: certs, secret: { secretName: mapreduce-worker-certs } }
-        # The service stores nothing that the cluster needs.
-        - { name: data, emptyDir: {} }
+        # The service stores nothing that the cluster needs. A task may have 64 GiB of temporary files; 32 GiB are for finished maps.
+        - { name: data, emptyDir: { sizeLimit: 160Gi } }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -8,6 +8,8 @@ import { nodesAt } from '../../apps/cli/src/security/node-hosts';
 import { readConfig as consensus } from '../../apps/consensus/src/config/config';
 import { readConfig as master } from '../../apps/mapreduce-master/src/config';
 import { readConfig as worker } from '../../apps/mapreduce-worker/src/config';
+import { EXECUTORS_PER_SLOT } from '../../apps/mapreduce-worker/src/pool/executor-pool';
+import { limitsOf } from '../../apps/mapreduce-worker/src/pool/limits';
 import { readConfig as storage } from '../../apps/storage-shard/src/config';
 import { readConfig as coordinator } from '../../apps/txn-coordinator/src/config';
 
@@ -17,6 +19,12 @@ interface Container {
   readonly command: string[];
   readonly env?: { readonly name: string; readonly value?: string }[];
   readonly ports: { readonly containerPort: number }[];
+  readonly resources: { readonly limits?: { readonly memory: string } };
+}
+
+interface Pod {
+  readonly containers: [Container];
+  readonly volumes: { readonly name: string; readonly emptyDir?: { readonly sizeLimit?: string } }[];
 }
 
 const READERS = {
@@ -74,12 +82,12 @@ it.each(expectedNodes('{node}'))(
   },
 );
 
-function containerIn(file: string): Container {
-  const set = parseAllDocuments(read(`kubernetes/${file}`))[0]?.toJS() as {
-    spec: { template: { spec: { containers: [Container] } } };
-  };
-  return set.spec.template.spec.containers[0];
+function podIn(file: string): Pod {
+  const set = parseAllDocuments(read(`kubernetes/${file}`))[0]?.toJS() as { spec: { template: { spec: Pod } } };
+  return set.spec.template.spec;
 }
+
+const containerIn = (file: string): Container => podIn(file).containers[0];
 
 it.each(expectedNodes('{node}.nodes.synod.svc'))(
   'Kubernetes starts $name with valid settings, ports and keys',
@@ -101,3 +109,39 @@ it.each(expectedNodes('{node}.nodes.synod.svc'))(
     ]);
   },
 );
+
+describe('the limits of a worker fit the default limits of its tasks', () => {
+  /** Memory of the worker's own process. */
+  const WORKER_MB = 1_024;
+  /** Disk space for the outputs of finished maps, which no limit of a task covers. */
+  const OUTPUTS_MB = 32 * 1_024;
+
+  const megabytes = (size = ''): number => 1_024 * Number(/^(\d+)(Gi|g)$/.exec(size)?.[1]);
+
+  function needs(argv: readonly string[], env: Environment): { memoryMb: number; diskMb: number } {
+    const required = { SYNOD_NODE_ID: 'w', SYNOD_DATA_DIR: dataDir, SYNOD_CONSENSUS: 'localhost:2379' };
+    const config = worker({ argv, env: { ...required, ...env } });
+    const task = limitsOf({}, { ...config, heapMb: config.executorHeapMb });
+    return {
+      memoryMb: config.slots * EXECUTORS_PER_SLOT * task.memoryMb + WORKER_MB,
+      diskMb: config.slots * task.diskMb + OUTPUTS_MB,
+    };
+  }
+
+  it('in Kubernetes', () => {
+    const { containers, volumes } = podIn('mapreduce-worker.yaml');
+    const [{ env = [], resources }] = containers;
+    expect({
+      memoryMb: megabytes(resources.limits?.memory),
+      diskMb: megabytes(volumes.find(({ name }) => name === 'data')?.emptyDir?.sizeLimit),
+    }).toEqual(needs([], Object.fromEntries(env.map(({ name, value = '' }) => [name, value]))));
+  });
+
+  it.each([1, 2, 3])('in Compose, for worker %i', (number) => {
+    const { services } = parse(read('compose/compose.yaml'), { merge: true }) as {
+      services: Record<string, { command: string; environment: Environment; mem_limit?: string }>;
+    };
+    const { command, environment, mem_limit: limit } = services[`mapreduce-worker-${number}`]!;
+    expect(megabytes(limit)).toBe(needs(command.split(' ').slice(1), environment).memoryMb);
+  });
+});

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // @ts-check
 // Runs longer tests than `npm test -- all`. Simulations run with more seeds, and end-to-end tests run repeatedly on a busy machine.
-//   npm run campaign [-- STAGE … [OPTION …]]     stages: storm simulation mutants e2e http2 deploy; the options are those of the storm
+//   npm run campaign [-- STAGE … [OPTION …]]     stages: storm simulation mutants e2e http2 kubernetes deploy; the options are those of the storm
 import { spawn } from 'node:child_process';
 import { checkNames, conclude, run } from './test-run.mjs';
 
@@ -10,7 +10,9 @@ const RUNS_UNDER_LOAD = 5;
 /** Number of random frame sequences in the differential test against node:http2. */
 const HTTP2_RUNS = 500_000;
 /** Tests that follow docs/deployment.md. They need root and further programs, and have their own stage. */
-const DEPLOYMENT = 'tools/deployment/e2e';
+const DEPLOYMENT = 'tools/deployment/e2e/deployment.campaign';
+/** Tests with a real kube-apiserver, which have their own stage too. */
+const KUBERNETES = 'tools/deployment/e2e/kubernetes.campaign';
 /** Time limit for a command. A command that takes longer counts as hung. */
 const LIMIT = { minutesMax: 12 * 60 };
 /** Longest time limit that a timer can hold. The storm limits its own waits, and may run for days. */
@@ -32,6 +34,7 @@ const STAGES = {
   mutants: async () => [await run('mutants', [process.execPath, ...SIMULATOR, '--mutants'], LIMIT)],
   e2e: underLoad,
   http2: besideNodeHttp2,
+  kubernetes: async () => [await run('kubernetes', [JEST, ...CAMPAIGN_TESTS, KUBERNETES], LIMIT)],
   deploy: async () => [await run('deploy', [JEST, ...CAMPAIGN_TESTS, DEPLOYMENT], LIMIT)],
 };
 
@@ -55,7 +58,9 @@ async function underLoad() {
   process.on('exit', () => load.kill('SIGKILL'));
   const runs = [];
   while (runs.length < RUNS_UNDER_LOAD)
-    runs.push(await run('e2e', [JEST, ...CAMPAIGN_TESTS, `--testPathIgnorePatterns=${DEPLOYMENT}`], LIMIT));
+    runs.push(
+      await run('e2e', [JEST, ...CAMPAIGN_TESTS, `--testPathIgnorePatterns=${DEPLOYMENT}|${KUBERNETES}`], LIMIT),
+    );
   load.kill('SIGKILL');
   return runs;
 }

@@ -14,8 +14,8 @@ interface Watched {
 /**
  * Refuses and ends the streams that require a leader, once this member has known none for a while. Source: etcd, `monitorLeader`.
  *
- * A follower of etcd believes in a dead leader for an election timeout, and accepts the streams that move over from it. A member of Synod
- * notices the death at once. It accepts streams for the same time, because etcd's client gives up all watches of a refused stream.
+ * A follower of etcd believes in a dead leader for an election timeout, and accepts the streams that move over from it. In Synod, the
+ * election runs while those streams arrive. A member accepts them all the same, because etcd's client ends all watches of a refused stream.
  */
 export class LeaderWatch implements BackgroundTask {
   private readonly watched = new Set<Watched>();

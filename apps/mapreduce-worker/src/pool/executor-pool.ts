@@ -18,7 +18,7 @@ interface Waiting extends Assignment {
  * Maximum number of executor processes per slot. An executor serves only one job. If a slot had a single executor, jobs that alternate in
  * that slot would need a new process for every task.
  */
-const EXECUTORS_PER_SLOT = 3;
+export const EXECUTORS_PER_SLOT = 3;
 /** Delay before a spare executor starts. Starting it at once would slow down the commit of the job that has just finished. */
 const SPARE_DELAY_US = 30_000;
 

@@ -96,7 +96,7 @@ for n in 1 2 3; do
     ip route add default via 10.78.0.1; sysctl -q net.ipv4.ip_forward=1"
   start k$n nsenter --net=/run/netns/k$n unshare --mount --uts --pid --fork --kill-child --mount-proc "$script" $n
   echo $! >/run/k$n.pid
-  for disk in a b; do
+  for disk in a b c; do
     mkdir -p k$n/disk-$disk
     cat <<END
 ---
