@@ -31,12 +31,14 @@ export class FencedWriter {
   /**
    * @param sequence number of transactions that earlier leaders have written
    * @param term aborted at the end of the epoch, possibly by this writer
+   * @param lease lease of the leader; the writer retries for at least its length
    */
   constructor(
     private readonly ports: Pick<Ports, 'clock' | 'timers' | 'log'> & { readonly coordination: Coordination },
     readonly epoch: number,
     private sequence: bigint,
     private readonly term: AbortController,
+    private readonly lease: { readonly lengthUs: number } = { lengthUs: 0 },
   ) {
     this.batches = new GroupCommit(ports.timers, async (batch) => {
       for (const operations of transactionsOf(batch)) await this.commit(operations);
@@ -74,7 +76,7 @@ export class FencedWriter {
         if (this.obstacle === undefined)
           log.warn('the journal cannot be written; trying again', { error: error.message });
         this.obstacle = `the journal cannot be written: ${error.message}`;
-        deadlineUs ??= clock.monotonicUs() + PATIENCE_US;
+        deadlineUs ??= clock.monotonicUs() + Math.max(PATIENCE_US, this.lease.lengthUs);
         if (clock.monotonicUs() >= deadlineUs) this.term.abort();
         await pause(this.ports.timers, RETRY_US, signal);
       }

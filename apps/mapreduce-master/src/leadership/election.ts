@@ -7,16 +7,16 @@ import {
   prefixRange,
   RangeMirror,
 } from '@synod/metadata';
-import { SynodError, untilNextTick } from '@synod/runtime';
+import { SynodError } from '@synod/runtime';
 import { ConsensusJournal } from '../journal/consensus-journal';
 import { deposed, epochIs, FencedWriter } from '../journal/fenced-writer';
 import type { Ports } from '../ports';
-import { pause, RETRY_US, sharedController } from '../waiting';
+import { either, pause, RETRY_US, sharedController } from '../waiting';
+import { LeaderLease } from './lease';
 import type { Candidate } from './term';
 
-/** Time after which a standby replaces a silent leader. */
-const LEASE_SECONDS = 3;
-const RENEW_US = 1_000_000;
+/** Time in which a leader must answer again after its stream has broken. The port of a dead process refuses at once. */
+const SECOND_LOOK_US = 200_000;
 /** Time limit for giving up the lease when the master stops. */
 const FAREWELL_US = 500_000;
 
@@ -29,8 +29,8 @@ export interface ElectionPorts extends Ports {
 /**
  * Elects the leading master. Safety depends only on the epoch number, so an unnecessary takeover only costs time.
  *
- * A standby takes over if the leader's lease expires, or if an established stream to the leader breaks. A failure to open the stream does
- * not trigger a takeover. Otherwise, two masters that cannot reach each other would depose each other forever.
+ * A standby takes over if the leader's lease expires, or if an established stream to the leader breaks and cannot be opened again. A
+ * stream that never opened does not trigger a takeover. Otherwise, two masters that cannot reach each other would depose each other forever.
  */
 export class Election {
   private readonly mirror: RangeMirror;
@@ -39,13 +39,14 @@ export class Election {
   private unchanged = new AbortController();
   /** Latest term that this master has won. */
   private won = { epoch: 0, term: new AbortController() };
-  private lease: bigint | undefined;
+  private readonly lease: LeaderLease;
 
   constructor(
     private readonly ports: ElectionPorts,
     private readonly self: LeaderRecord,
     private readonly candidate: Candidate,
   ) {
+    this.lease = new LeaderLease(ports);
     this.mirror = new RangeMirror(ports, prefixRange(jobKeys.election));
     this.mirror.onChange(() => {
       if (this.epoch > this.won.epoch) this.won.term.abort();
@@ -59,10 +60,10 @@ export class Election {
   async stop(): Promise<void> {
     for (const controller of [this.stopping, this.unchanged, this.won.term]) controller.abort();
     this.mirror.close();
-    if (this.lease === undefined) return;
+    if (this.lease.id === undefined) return;
     const answered = new AbortController();
     const proceed = (): void => answered.abort();
-    this.ports.coordination.revokeLease(this.lease).then(proceed, proceed);
+    this.ports.coordination.revokeLease(this.lease.id).then(proceed, proceed);
     await pause(this.ports.timers, FAREWELL_US, answered.signal);
   }
 
@@ -99,30 +100,54 @@ export class Election {
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
     }
-    return established && !changed.aborted;
+    return established && !changed.aborted && (await this.failsToAnswer(leader, epoch, changed)) && !changed.aborted;
   }
 
-  /** Tries to begin a new epoch, and then leads until the term ends. Gives up if another master begins the epoch first. */
-  private async takeOver(epoch: number): Promise<void> {
-    const { coordination } = this.ports;
-    this.candidate.follow(undefined);
-    const announcement = await this.announcement();
-    if (this.stopping.signal.aborted) return;
-    const { succeeded, ranges } = await coordination.transaction({
-      compare: [epochIs(epoch - 1)],
-      success: [
-        { kind: 'range', key: jobKeys.sequence },
-        { kind: 'put', key: jobKeys.epoch, value: Buffer.alloc(0) },
-        announcement,
-      ],
-      failure: [],
-    });
-    if (!succeeded || this.stopping.signal.aborted || this.epoch > epoch) return;
-    const term = sharedController();
-    this.won = { epoch, term };
-    const writer = new FencedWriter(this.ports, epoch, ranges[0]?.[0]?.version ?? 0n, term);
+  /** Asks a leader again whose stream has broken. A missed ping also breaks the stream, after a pause of either master. */
+  private async failsToAnswer(leader: LeaderRecord, epoch: number, changed: AbortSignal): Promise<boolean> {
+    const late = new AbortController();
+    // A slow leader has until its lease ends.
+    const cancel = this.ports.timers.after(leader.slow === true ? Infinity : SECOND_LOOK_US, () => late.abort());
+    const { signal, unlink } = either(changed, late.signal);
     try {
-      await Promise.all([this.openTerm(writer, term.signal), this.holdLease(epoch, term.signal)]);
+      for await (const answer of this.ports.followLeader(leader.address, signal)) return Number(answer.epoch) !== epoch;
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+    } finally {
+      cancel();
+      unlink();
+    }
+    return true;
+  }
+
+  /**
+   * Tries to begin a new epoch, and then leads until the term ends. Gives up if another master begins the epoch first, or if the leader
+   * announces itself again.
+   */
+  private async takeOver(epoch: number): Promise<void> {
+    const seen = this.mirror.get(jobKeys.leader)?.modRevision ?? 0n;
+    this.candidate.follow(undefined);
+    // A single stall lengthens no lease. A master adapts only when it takes the lead back from another.
+    const announcement = await this.announcement(epoch > this.won.epoch + 1 ? 'adapted' : 'usual');
+    if (this.stopping.signal.aborted) return;
+    const term = sharedController();
+    try {
+      // The lease runs from its grant, and the transaction may be slow.
+      const kept = this.keepLease(term.signal);
+      const { succeeded, ranges } = await this.ports.coordination.transaction({
+        compare: [epochIs(epoch - 1), { key: jobKeys.leader, target: 'mod-revision', equals: seen }],
+        success: [
+          { kind: 'range', key: jobKeys.sequence },
+          { kind: 'put', key: jobKeys.epoch, value: Buffer.alloc(0) },
+          announcement,
+        ],
+        failure: [],
+      });
+      if (!succeeded || this.stopping.signal.aborted || this.epoch > epoch) return;
+      this.won = { epoch, term };
+      const sequence = ranges[0]?.[0]?.version ?? 0n;
+      const writer = new FencedWriter(this.ports, epoch, sequence, term, this.lease);
+      await Promise.all([this.openTerm(writer, term.signal), this.holdLease(epoch, kept, term.signal)]);
     } finally {
       term.abort();
     }
@@ -148,23 +173,33 @@ export class Election {
   }
 
   /**
-   * Renews the lease until the term ends.
-   * @throws {SynodError} if the coordination store is unreachable; clients must then use another master
+   * Keeps a lease until the term ends, and replaces the lease when needed.
+   * @param kept renewal of the present lease
+   * @throws {SynodError} if the coordination store is unreachable
    */
-  private async holdLease(epoch: number, ended: AbortSignal): Promise<void> {
-    const { clock, coordination, timers } = this.ports;
-    for (;;) {
-      await pause(timers, untilNextTick(clock, RENEW_US), ended);
+  private async holdLease(epoch: number, kept: Promise<void>, ended: AbortSignal): Promise<void> {
+    for (await kept; !ended.aborted; await kept) {
+      const announcement = await this.announcement(this.lease.isLong ? 'adapted' : 'usual');
       if (ended.aborted) return;
-      if ((await coordination.keepLeaseAlive(this.lease ?? 0n)) > 0 || ended.aborted) continue;
-      const request = { compare: [epochIs(epoch)], success: [await this.announcement()], failure: [] };
-      if (!(await coordination.transaction(request)).succeeded) return;
+      kept = this.keepLease(ended);
+      const request = { compare: [epochIs(epoch)], success: [announcement], failure: [] };
+      if (!(await this.ports.coordination.transaction(request)).succeeded) return;
     }
   }
 
+  /** Starts to renew the lease. The caller may await the result later, or never. */
+  private keepLease(ended: AbortSignal): Promise<void> {
+    const kept = this.lease.keep(ended);
+    kept.catch(() => undefined);
+    return kept;
+  }
+
   /** Returns the operation that names this master as the leader, under a new lease. */
-  private async announcement() {
-    this.lease = await this.ports.coordination.grantLease(LEASE_SECONDS);
-    return { kind: 'put', key: jobKeys.leader, value: leaderCodec.encode(this.self), lease: this.lease } as const;
+  private async announcement(length: 'usual' | 'adapted') {
+    const lease = await this.lease.grant(length);
+    const { isLong, lengthUs } = this.lease;
+    if (isLong) this.ports.log.warn('this master has been slow, and takes a long lease', { leaseMs: lengthUs / 1_000 });
+    const value = leaderCodec.encode({ ...this.self, ...(isLong && { slow: true }) });
+    return { kind: 'put', key: jobKeys.leader, value, lease } as const;
   }
 }

@@ -23,6 +23,10 @@ export interface LeaderRecord {
   /** Random id of the master's data folder. */
   readonly incarnation: string;
   readonly address: string;
+  /** True while the master holds a long lease, because it has been slow. */
+  readonly slow?: boolean | undefined;
 }
 
-export const leaderCodec: MetadataCodec<LeaderRecord> = codec(z.object({ nodeId: name, incarnation: name, address }));
+export const leaderCodec: MetadataCodec<LeaderRecord> = codec(
+  z.object({ nodeId: name, incarnation: name, address, slow: z.boolean().optional() }),
+);
