@@ -396,7 +396,14 @@ describe('synod status and ring', () => {
     expect(status.nodes.map(({ nodeId, address }) => `${nodeId} ${address}`).sort()).toEqual(
       ready.processes.map(({ id, address }) => `${id} ${address}`).sort(),
     );
-    expect(status.shards).toEqual({ count: 16, led: 16, underReplicated: 0, disputed: 0, uncompared: 0 });
+    expect(status.shards).toEqual({
+      count: 16,
+      led: 16,
+      unanswered: 0,
+      underReplicated: 0,
+      disputed: 0,
+      uncompared: 0,
+    });
     const text = await eventually('the same as text', async () => {
       const shown = (await printed(['status'])).toString();
       return shown.includes('16 of 16 shards have a leader') && shown;

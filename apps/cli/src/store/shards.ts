@@ -20,11 +20,11 @@ export function shardsCommand(): Command {
 export function shardsText(status: ClusterStatus): string {
   const { hash, shards, balance } = ringOf(status);
   const roster = new Roster(status.store);
-  const rows = shards.map(({ shard, slots, leader, bytes }) => [
+  const rows = shards.map(({ shard, slots, leader, unanswered, bytes }) => [
     String(shard),
     `${slots.first}–${slots.end - 1}`,
     status.store.shards[shard]?.report.members.map((member) => replicaText(member, roster)).join(' ') ?? '',
-    leader ?? '(none)',
+    leader ?? (unanswered ? '(no answer)' : '(none)'),
     sizeText(bytes),
   ]);
   const spread = balance.map(({ node, replicas, leaders }) => [node, String(replicas), String(leaders)]);
@@ -47,11 +47,12 @@ function ringOf({ cluster, shards, store }: ClusterStatus) {
   return {
     hash: cluster.hash,
     slots: SLOT_COUNT,
-    shards: shards.map(({ shard, replicas, leader }) => ({
+    shards: shards.map(({ shard, replicas, leader, unanswered = false }) => ({
       shard,
       slots: { first: shard * width, end: (shard + 1) * width },
       replicas,
       leader: leader ?? null,
+      unanswered,
       bytes: store.shards[shard]?.report.bytes ?? 0,
       underReplicated: lacking.has(shard),
     })),

@@ -47,6 +47,16 @@ function statusOf(store: StoreState, leaders: (string | undefined)[] = ['a', 'a'
 }
 
 describe('synod status', () => {
+  it('tells a shard that gave no answer from a shard without a leader', () => {
+    const shards = [
+      { shard: 0, replicas: [], leader: undefined, unanswered: true } as const,
+      { shard: 1, replicas: [], leader: undefined },
+    ];
+    const status = { ...statusOf(aStore(['a'])), shards };
+    expect(problemsOf(status)).toEqual(['1 of 2 shards have no leader', '1 of 2 shards gave no answer in time']);
+    expect(shardsText(status)).toMatch(/^0 .*\(no answer\).*\n1 .*\(none\)/m);
+  });
+
   it('names a storage node that does not run, and counts its replicas', () => {
     expect(statusText(statusOf(aStore(['a', 'b', 'c'], ['a', 'b']), ['a', undefined]), {}).split('\n')).toEqual([
       'cluster c1: 1 of 2 shards have no leader; 2 of 2 shards are under-replicated',

@@ -26,7 +26,7 @@ export function statusCommand(): Command {
   return viewCommand('status', 'Show the nodes, and whether every shard has a leader and all its replicas.')
     .option(
       '--check',
-      'exit with 1 if a shard has no leader or too few replicas, rows are disputed, a disk is full, or an alarm is raised',
+      'exit with 1 if a shard gives no answer, has no leader or too few replicas, rows are disputed, a disk is full, or an alarm is raised',
     )
     .action(status);
 }
@@ -41,6 +41,7 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
   const shards = {
     count: found.shards.length,
     led: ledCount(found),
+    unanswered: unansweredCount(found),
     underReplicated: underReplicated(store).length,
     disputed: disputedShards(store).length,
     uncompared: uncomparedShards(store).length,
@@ -57,7 +58,8 @@ export function problemsOf(found: Status): string[] {
   const affecting = (count: number, problem: string): string[] =>
     count === 0 ? [] : [`${count} of ${shards.length} shards ${problem}`];
   return [
-    ...affecting(shards.length - ledCount(found), 'have no leader'),
+    ...affecting(shards.length - ledCount(found) - unansweredCount(found), 'have no leader'),
+    ...affecting(unansweredCount(found), 'gave no answer in time'),
     ...affecting(underReplicated(store).length, 'are under-replicated'),
     ...affecting(disputedShards(store).length, 'do not serve rows in which their replicas differ'),
     ...store.running.filter(({ corrupt }) => corrupt === true).map(({ nodeId }) => `the disk of ${nodeId} is corrupt`),
@@ -97,6 +99,10 @@ export function statusText(found: Status, stream: TextStream): string {
       : sorted.filter((node) => node.service === service).map(({ nodeId, address }) => [service, nodeId, address]),
   );
   return [...summary, '', table([['service', 'node', 'address', ''].map(bold), ...rows])].join('\n');
+}
+
+function unansweredCount({ shards }: ClusterStatus): number {
+  return shards.filter(({ unanswered }) => unanswered === true).length;
 }
 
 function ledCount({ shards }: ClusterStatus): number {

@@ -27,15 +27,15 @@ function judge(
   const { nodes, shards, failure } = cluster;
   const count = (health: string): number => nodes.filter((node) => node.health === health).length;
   const silent = silentStorage(cluster);
-  const leaderless = shards.filter(({ leader }) => silent.has(leader)).length;
+  const unanswered = shards.filter(({ leader }) => silent.has(leader)).length;
   const weakened = shards.filter(({ voters }) => voters.some((id) => silent.has(id))).length;
   const problems = [
     count('silent') > 0 && words.silent(count('silent'), nodes.length),
     count('not-ready') > 0 && words.notReady(count('not-ready')),
-    leaderless > 0 && words.leaderless(leaderless),
-    leaderless === 0 && weakened > 0 && words.weakened(weakened),
+    unanswered > 0 && words.unanswered(unanswered),
+    unanswered === 0 && weakened > 0 && words.weakened(weakened),
   ].filter((problem) => problem !== false);
-  if (problems.length > 0) return [leaderless > 0 || failure ? 'silent' : 'not-ready', problems.join(' ')];
+  if (problems.length > 0) return [unanswered > 0 || failure ? 'silent' : 'not-ready', problems.join(' ')];
   if (failure !== undefined) return ['silent', words.gone];
   if (shards.length === 0 || count('unknown') > 0) return ['unknown', words.asking];
   return ['up', words.well(nodes.length, shards.length)];

@@ -59,7 +59,7 @@ export const EN = {
     well: (nodes: number, shards: number) => `All ${nodes} nodes answer, and all ${shards} shards have a leader.`,
     silent: (count: number, all: number) => `${count} of ${all} nodes ${count === 1 ? 'does' : 'do'} not answer.`,
     notReady: (count: number) => `${counted(count, 'node is', 'nodes are')} not ready.`,
-    leaderless: (count: number) => `${counted(count, 'shard has', 'shards have')} no known leader.`,
+    unanswered: (count: number) => `No answer from the last known leader of ${counted(count, 'shard', 'shards')}.`,
     weakened: (count: number) => `${counted(count, 'shard lacks', 'shards lack')} a replica.`,
     asking: 'Asking the nodes …',
     gone: 'The cluster does not answer.',

@@ -50,7 +50,7 @@ export const ZH: Words = {
     well: (nodes, shards) => `${nodes} 个节点正常，${shards} 个分片均有领导者。`,
     silent: (count, all) => `${all} 个节点中有 ${count} 个没有响应。`,
     notReady: (count) => `${count} 个节点未就绪。`,
-    leaderless: (count) => `${count} 个分片没有已知的领导者。`,
+    unanswered: (count) => `${count} 个分片最近已知的领导者没有应答。`,
     weakened: (count) => `${count} 个分片缺少副本。`,
     asking: '正在查询节点……',
     gone: '集群没有响应。',

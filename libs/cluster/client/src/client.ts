@@ -99,6 +99,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
         nodes: nodes.map(({ service, nodeId: id, address }) => ({ service, id, address })),
         shards: cluster.shardCount,
         shardsWithLeader: shards.filter(({ leader }) => leader !== undefined).length,
+        shardsWithoutAnswer: shards.filter(({ unanswered }) => unanswered === true).length,
         shardsUnderReplicated: underReplicated(state).length,
       };
     },

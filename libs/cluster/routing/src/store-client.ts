@@ -31,6 +31,8 @@ export interface ShardStatus {
   readonly replicas: readonly string[];
   /** Id of the leader; undefined if no leader answered in time. */
   readonly leader: string | undefined;
+  /** True if no leader answered, although the shard may have one. Absent if a leader answered, or if the replicas say that there is none. */
+  readonly unanswered?: true;
 }
 
 export interface ClusterStatus {
@@ -64,6 +66,8 @@ export interface ScanPage {
 const SCAN_TIMEOUT_US = 30_000_000;
 /** Time limit for finding the leader of one shard. */
 const STATUS_TIMEOUT_US = 3_000_000;
+/** Time limit for the replicas of a shard to say that they have no leader. */
+const POLL_TIMEOUT_US = 500_000;
 
 /** All parts that one caller needs to use the store, assembled. The parts take checked bytes. */
 export class StoreClient<C extends Coordination = Coordination> {
@@ -149,11 +153,17 @@ export class StoreClient<C extends Coordination = Coordination> {
       Array.from({ length: cluster.shardCount }, (_, shard) => this.leaderOf(shard, search)),
     );
     const store = await readStoreState(this.coordination, call);
-    const shards = store.shards.map(({ report }, shard) => ({
-      shard,
-      replicas: votersOf(report).map(({ nodeId }) => nodeId),
-      leader: leaders[shard],
-    }));
+    const pollUs = Math.min(POLL_TIMEOUT_US, Math.floor((call.deadlineUs - clock.monotonicUs()) / 2));
+    const shards = await Promise.all(
+      store.shards.map(async ({ report }, shard): Promise<ShardStatus> => {
+        const replicas = votersOf(report).map(({ nodeId }) => nodeId);
+        const found = { shard, replicas, leader: leaders[shard] };
+        if (found.leader !== undefined) return found;
+        const addresses = replicas.map((id) => store.running.find(({ nodeId }) => nodeId === id)?.address);
+        const poll = callWithin(clock, pollUs, call.signal);
+        return (await this.router.isLeaderless(shard, addresses, poll)) ? found : { ...found, unanswered: true };
+      }),
+    );
     return { cluster, shards, nodes: store.registrations, store };
   }
 

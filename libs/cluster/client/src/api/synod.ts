@@ -77,8 +77,10 @@ export interface ClusterStatus {
   readonly nodes: readonly NodeStatus[];
   /** Number of shards of the store. */
   readonly shards: number;
-  /** Number of shards that have a leader and can therefore serve requests. */
+  /** Number of shards whose leader answered, and which can therefore serve requests. */
   readonly shardsWithLeader: number;
+  /** Number of shards that gave no answer in time. They may be slow or down. The remaining shards have said that they have no leader. */
+  readonly shardsWithoutAnswer: number;
   /** Number of under-replicated shards, which have fewer running replicas than configured. These shards tolerate fewer failures. */
   readonly shardsUnderReplicated: number;
 }

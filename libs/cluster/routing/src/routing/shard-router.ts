@@ -117,6 +117,27 @@ export class ShardRouter {
     return this.routing.shard(shard).leader;
   }
 
+  /**
+   * Asks each voter of a shard once. Returns true if a voter says that it knows no leader, and the voters that run and do not say so are
+   * no majority. Silence proves nothing.
+   * @param voters address of each voter; undefined for a node that does not run
+   */
+  async isLeaderless(shard: ShardId, voters: readonly (string | undefined)[], call: Call): Promise<boolean> {
+    const nothing = { kind: 'read', shard, keys: [], readTs: 0n } as const;
+    const knowsNoLeader = (address: string): Promise<boolean> =>
+      this.failover.askAt(address, nothing, call.timeoutUs, call.signal).then(
+        () => false,
+        (error: unknown) => {
+          if (!(error instanceof SynodError)) throw error;
+          // A missing hint is no sign: a node also gives none if it lacks the address of its leader.
+          return error.kind === 'not-leader' && error.message.includes('has no leader');
+        },
+      );
+    const running = voters.filter((address) => address !== undefined);
+    const denials = (await Promise.all(running.map(knowsNoLeader))).filter(Boolean).length;
+    return denials > 0 && 2 * (running.length - denials) <= voters.length;
+  }
+
   close(): void {
     this.failover.close();
   }

@@ -97,8 +97,10 @@ export class MemoryCluster {
       const leader = this.leaders.get(request.shard);
       const shard = this.shards[request.shard];
       if (leader === node && shard !== undefined) return shard.handle(request);
-      const details = leader === undefined ? {} : { hint: storageAddress(leader) };
-      throw new SynodError('not-leader', `shard ${request.shard} is led by ${leader ?? 'nobody'}`, details);
+      if (leader === undefined) throw new SynodError('not-leader', `shard ${request.shard} has no leader`);
+      throw new SynodError('not-leader', `shard ${request.shard} is led by ${leader}`, {
+        hint: storageAddress(leader),
+      });
     };
     const ports = this.ports(storageAddress(node));
     serveRequests<StorageRequest, StorageResponse>(ports, storageProtocol(), handle, { inflightMax: INFLIGHT_MAX });
