@@ -3,7 +3,15 @@ import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
 import { type Client, openClient } from '@synod/client';
 import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
-import { addressOfEndpoint, channelTls, GrpcChannels, listening, TlsMaterial } from '@synod/rpc';
+import {
+  addressOfEndpoint,
+  channelTls,
+  GrpcChannels,
+  hostNames,
+  listening,
+  parseAddress,
+  TlsMaterial,
+} from '@synod/rpc';
 import { silentLog, SynodError } from '@synod/runtime';
 import { DEFAULT_FOLDER } from './foreground';
 import { localPlan } from './store/local-nodes';
@@ -83,14 +91,21 @@ export async function namedTarget(options: EndpointOptions): Promise<Target> {
  */
 async function endpointsOf(options: EndpointOptions): Promise<string[]> {
   const { addresses, source } = namedEndpoints(options);
-  const running = await listening(addresses);
+  const stopWarning = hostNames.observe((event) => {
+    if (event.kind !== 'slow') return;
+    const seconds = (event.tookMs / 1_000).toFixed(1);
+    process.stderr.write(`warning: the lookup of ${event.host} took ${seconds} s; check the name servers\n`);
+  });
+  const running = await listening(addresses).finally(stopWarning);
   if (running.length > 0) return running;
+  const unresolved = addresses.map((address) => parseAddress(address).host).filter((host) => hostNames.hasFailed(host));
+  const cause = unresolved.length === 0 ? '' : ` (cannot resolve ${[...new Set(unresolved)].join(', ')})`;
   const start = `start one with "${SYNOD} up"`;
   throw new SynodError(
     'unavailable',
     source === undefined
       ? `no cluster runs on this machine; ${start}, or name another with --endpoints`
-      : `no cluster answers at ${addresses.join(', ')}; correct ${source}, or ${start}`,
+      : `no cluster answers at ${addresses.join(', ')}${cause}; correct ${source}, or ${start}`,
   );
 }
 

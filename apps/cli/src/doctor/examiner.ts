@@ -3,6 +3,7 @@ import { serviceDefinition } from '@synod/messages';
 import type { Service } from '@synod/metadata';
 import type { TlsFiles } from '@synod/rpc';
 import type { Channels } from '@synod/runtime';
+import { hostNames } from '@synod/rpc';
 import type { Facts, KnownNode, NodeFacts } from './facts';
 import { parseSamples, type Sample } from './samples';
 import { fetchPage } from './status-page';
@@ -27,10 +28,12 @@ export class Examiner {
 
   /** Checks the health of a client port, once for each address. Anybody may ask, and the answer needs no majority. */
   health(address: string, serverRole: Service): Promise<Health> {
+    const options = { deadlineMs: DEADLINE_MS, idempotent: true, serverRole };
     const check =
       this.checks.get(address) ??
-      this.channels
-        .callUnary(address, HEALTH.Check, {}, { deadlineMs: DEADLINE_MS, idempotent: true, serverRole })
+      hostNames
+        .ready(address)
+        .then(() => this.channels.callUnary(address, HEALTH.Check, {}, options))
         .then(
           ({ status }): Health => ({ serving: status === 'SERVING' }),
           (error: Error): Health => ({ down: plainReason(error.message) }),

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
-import { parseAddress, type TlsFiles } from '@synod/rpc';
+import { hostNames, parseAddress, type TlsFiles } from '@synod/rpc';
 
 /** Maximum length of a response body, so that an untrusted server cannot exhaust this process's memory. */
 const PAGE_LENGTH_MAX = 16 * 2 ** 20;
@@ -23,7 +23,9 @@ export async function fetchPage(
   path: string,
   { tls, deadlineMs }: { readonly tls: TlsFiles | undefined; readonly deadlineMs: number },
 ): Promise<StatusPage> {
-  const target = { ...parseAddress(address), path, agent: false, signal: AbortSignal.timeout(deadlineMs) };
+  await hostNames.ready(address);
+  const { lookup } = hostNames;
+  const target = { ...parseAddress(address), lookup, path, agent: false, signal: AbortSignal.timeout(deadlineMs) };
   const [ca, cert, key] = [tls?.ca, tls?.identity?.cert, tls?.identity?.key].map(
     (file) => file && readFileSync(file.path),
   );

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { serviceDefinition } from '@synod/messages';
-import type { GrpcChannels } from '@synod/rpc';
+import { type GrpcChannels, hostNames } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import type { FetchedPiece, ShuffleClient } from '@synod/engine';
 
@@ -18,6 +18,8 @@ export function grpcShuffle(channels: GrpcChannels, token?: string): ShuffleClie
   const { Fetch } = serviceDefinition('synod.mapreduce.v1.Shuffle');
   return {
     async *fetch(address, { partitions, sources, acceptsFiles }, signal): AsyncGenerator<FetchedPiece> {
+      // A slow name lookup is no silence of the worker.
+      await hostNames.ready(address);
       const silence = new AbortController();
       const either = AbortSignal.any([signal, silence.signal]);
       let silentMs = 0;

@@ -1,5 +1,13 @@
 import { clusterKey, EtcdCoordination, type EtcdCredentials } from '@synod/metadata';
-import { addressOfEndpoint, channelTls, GrpcChannels, grpcTransport, type TlsFiles, TlsMaterial } from '@synod/rpc';
+import {
+  addressOfEndpoint,
+  channelTls,
+  GrpcChannels,
+  grpcTransport,
+  hostNames,
+  type TlsFiles,
+  TlsMaterial,
+} from '@synod/rpc';
 import {
   type Call,
   type Log,
@@ -16,6 +24,7 @@ import {
 } from '@synod/runtime';
 import type { ClientPorts } from './ports';
 import { tlsMismatch } from './tls-mismatch';
+import { resolveAhead, resolveEndpoints } from './slow-names';
 
 export interface DialOptions {
   /** Addresses of consensus members as `host:port` or as URLs, at least one. The client finds all other nodes through these members. */
@@ -41,7 +50,7 @@ export interface ClusterLink {
   readonly release: () => void;
 }
 
-/** Default time limit for reaching a consensus member. It allows for about two elections. */
+/** Default time limit for reaching a consensus member. It allows for about two elections, and begins after the name lookup. */
 const TIMEOUT_US = 8_000_000;
 /** Delay before the client checks for a TLS mismatch. The check runs only if no consensus member has answered by then. */
 const PROBE_AFTER_US = 1_000_000;
@@ -63,14 +72,18 @@ export async function dialCluster(options: DialOptions, call = UNLIMITED): Promi
   // Outside a secure cluster the store's connections are not encrypted, and must not carry the token.
   const tokens = material?.isCluster === true ? etcd : undefined;
   const ports = { ...system, transport: grpcTransport({ channels, log, fault: crash }), log, tokens, tracer };
+  const stopLogging = hostNames.logTo(log);
   const release = (): void => {
+    stopLogging();
     etcd.close();
     channels.close();
     material?.close();
   };
   const link = { ports, etcd, endpoints, release };
   try {
+    await resolveEndpoints(ports, endpoints, call);
     await greet(link, tls, orWithin(call, systemClock, TIMEOUT_US));
+    await resolveAhead(ports, etcd, endpoints, call);
     return link;
   } catch (cause) {
     release();

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:tls';
-import { parseAddress, type TlsFiles } from '@synod/rpc';
+import { hostNames, parseAddress, type TlsFiles } from '@synod/rpc';
 
 /** Handshake timeout of the test connection that diagnoses TLS settings. */
 const PROBE_MS = 2_000;
@@ -26,7 +26,8 @@ type Finding = 'down' | 'inconclusive' | { readonly mismatch: string };
 function probe(address: string, tls: TlsFiles | undefined): Promise<Finding> {
   return new Promise((resolve) => {
     const ca = tls?.ca && readFileSync(tls.ca.path);
-    const socket = connect({ ...parseAddress(address), ca, rejectUnauthorized: false, timeout: PROBE_MS }).unref();
+    const target = { ...parseAddress(address), lookup: hostNames.lookup };
+    const socket = connect({ ...target, ca, rejectUnauthorized: false, timeout: PROBE_MS }).unref();
     const end = (finding: Finding): void => {
       socket.destroy();
       resolve(finding);

@@ -1,6 +1,11 @@
-import { formatAddress, isLoopback, parseAddress } from './address';
+import { formatAddress, isLoopback, parseAddress, peerAddress } from './address';
 
 describe('addresses', () => {
+  it.each([
+    ['::ffff:10.0.0.1', '10.0.0.1:5'],
+    ['fd00::1', '[fd00::1]:5'],
+  ])('name the peer %s as %s', (host, text) => expect(peerAddress(host, 5)).toBe(text));
+
   it.each([
     ['127.0.0.1:2379', { host: '127.0.0.1', port: 2379 }],
     ['[::1]:80', { host: '::1', port: 80 }],
@@ -24,6 +29,8 @@ describe('addresses', () => {
     ['127.8.9.10:1', true],
     ['localhost:1', true],
     ['[::1]:1', true],
+    ['[0:0:0:0:0:0:0:1]:1', true],
+    ['[1::1]:1', false],
     ['0.0.0.0:1', false],
     ['[::]:1', false],
     ['127.evil.example:1', false],

@@ -31,9 +31,22 @@ export function formatAddress({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
+/** Returns the address of a socket's other end. A server that listens in both families sees IPv4 clients as `::ffff:10.0.0.1`. */
+export function peerAddress(host: string, port: number): string {
+  return formatAddress({
+    host: host.startsWith('::ffff:') && host.includes('.') ? host.slice('::ffff:'.length) : host,
+    port,
+  });
+}
+
+/** Returns a host without the brackets that an IPv6 address has in URLs. */
+export function bareHost(host: string): string {
+  return /^\[(.*:.*)\]$/.exec(host)?.[1] ?? host;
+}
+
 /** Reports whether the host is `localhost` or a loopback IP address. */
 export function isLoopback({ host }: Address): boolean {
-  return host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
+  return host === 'localhost' || /^[0:]*:0{0,3}1$/.test(host) || /^127(\.\d{1,3}){3}$/.test(host);
 }
 
 /** Reports whether an address stands for all network interfaces, such as `0.0.0.0`. Clients cannot connect to such an address. */

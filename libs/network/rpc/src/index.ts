@@ -12,6 +12,7 @@ export { Pages, type PageAnswer, type PageHandler, type PageRequest } from './ht
 export { GrpcChannels } from './client/channels';
 export { channelTls, type ChannelTls } from './tls/channel-tls';
 export { listening } from './client/listening';
+export { hostNames } from './client/host-names';
 // Network transport between nodes.
 export { grpcTransport, type GrpcTransportOptions } from './transport/grpc-transport';
 // Common parts of both ends.
@@ -20,7 +21,8 @@ export { TlsMaterial } from './tls/tls-material';
 export type { NamedFile, TlsFiles } from './tls/tls-files';
 export { clientTlsFiles, nodeTlsFiles } from './tls/certs-folder';
 export { guardServer } from './tls/tls-server';
-export { formatAddress, isLoopback, isWildcard, parseAddress, type Address } from './address';
+export { localAddress, loopbackHost } from './loopback';
+export { bareHost, formatAddress, isLoopback, isWildcard, parseAddress, type Address } from './address';
 export { addressOfEndpoint, formatUrl, parseEndpoint, type Endpoint } from './endpoint';
 export { failureOf, StatusError, statusOf, type RequestFailure } from './error-table';
 export { status } from '@grpc/grpc-js';

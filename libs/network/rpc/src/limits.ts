@@ -21,6 +21,8 @@ export interface RpcLimits {
    * streams.
    */
   readonly connectionStreamsMax: number;
+  /** Number of calls after which a client replaces a connection. HTTP/2 has stream ids for 2^30 calls (RFC 9113 §5.1.1). */
+  readonly connectionCallsMax: number;
   /**
    * Maximum number of open streams for health checks and reflection. These streams have a separate limit, so that they cannot displace
    * other streams.
@@ -50,6 +52,7 @@ export const DEFAULT_RPC_LIMITS: RpcLimits = {
   streamsMax: 4096,
   apartMax: 16_384,
   connectionStreamsMax: 4_096,
+  connectionCallsMax: 1_000_000_000,
   probeStreamsMax: 512,
   queueMessagesMax: 16_384,
   queueBytesMax: 64 * 1024 * 1024,

@@ -1,10 +1,8 @@
 import {
   ChannelCredentials,
-  Client,
   Metadata,
   status,
   type ClientDuplexStream,
-  type ClientUnaryCall,
   type ServiceError,
   type StatusObject,
 } from '@grpc/grpc-js';
@@ -14,7 +12,6 @@ import {
   type Channels,
   type ClientStream,
   type NodeRole,
-  onAbort,
   serverAttributes,
   type Span,
   type StreamHandler,
@@ -22,9 +19,9 @@ import {
   systemTimers,
   type Tracer,
 } from '@synod/runtime';
-import { parseAddress } from '../address';
 import { asBuffer } from '../as-buffer';
 import { callError, type CallKind, KIND_KEY } from '../error-table';
+import { ClientConnection } from '../grpc-js/client-connection';
 import { GrpcJsOutgoingCall } from '../grpc-js/outgoing-call';
 import { DEFAULT_RPC_LIMITS, type RpcLimits } from '../limits';
 import { Http2Dialler } from './http2-dialler';
@@ -43,14 +40,16 @@ type TimedOptions = CallOptions & { readonly deadlineMs?: number };
 const DEADLINE_MS_MAX = 2 ** 31 - 1;
 
 const untouched = (bytes: Buffer): Buffer => bytes;
+const ignore = (): void => undefined;
 
 /** Manages the connections to other nodes. A broken connection opens again automatically. */
 export class GrpcChannels implements Channels {
   readonly limits: RpcLimits;
-  private readonly clients = new Map<string, Client>();
+  /** Connections of grpc-js that take the next calls, by URL and role. */
+  private readonly current = new Map<string, ClientConnection>();
+  /** All connections of grpc-js, including the spent ones that still have calls. */
+  private readonly connections = new Set<ClientConnection>();
   private readonly dialler: Http2Dialler;
-  /** Calls in progress. grpc-js keeps a connection open until its last call has ended, so `close` must cancel them. */
-  private readonly calls = new Set<ClientUnaryCall>();
   private closed = false;
 
   /**
@@ -101,10 +100,10 @@ export class GrpcChannels implements Channels {
   ): Promise<Response> {
     this.checkWanted(address, options);
     const bytes = encoded(method, request);
-    const client = this.client(address, method.path, options.serverRole);
+    const connection = this.connectionTo(address, method.path, options.serverRole);
     const deadline = deadlineOf(options);
     const answer = await new Promise<Buffer>((resolve, reject) => {
-      const call = client.makeUnaryRequest(
+      const call = connection.client.makeUnaryRequest(
         method.path,
         untouched,
         untouched,
@@ -116,7 +115,7 @@ export class GrpcChannels implements Channels {
           else resolve(response ?? Buffer.alloc(0));
         },
       );
-      this.track(call, options.signal);
+      connection.track(call, options.signal);
     });
     return decoded(method, answer, address);
   }
@@ -132,7 +131,8 @@ export class GrpcChannels implements Channels {
     options: CallOptions & { readonly deadlineMs?: number },
   ): AsyncGenerator<Response, void, undefined> {
     this.checkWanted(address, options);
-    const call = this.client(address, method.path).makeServerStreamRequest(
+    const connection = this.connectionTo(address, method.path);
+    const call = connection.client.makeServerStreamRequest(
       method.path,
       untouched,
       untouched,
@@ -140,7 +140,7 @@ export class GrpcChannels implements Channels {
       requestMetadata(options),
       { deadline: deadlineOf(options) },
     );
-    this.track(call, options.signal);
+    connection.track(call, options.signal);
     try {
       for await (const bytes of call) yield decoded(method, bytes as Buffer, address);
     } catch (error) {
@@ -198,8 +198,7 @@ export class GrpcChannels implements Channels {
   }
 
   private streamOnGrpcJs(address: string, path: string, options: CallOptions, to: StreamHandler<Buffer>): OutgoingCall {
-    const call = this.openBytes(address, path, requestMetadata(options));
-    this.track(call, options.signal);
+    const call = this.openBytes(address, path, requestMetadata(options), options.signal);
     call.on('data', (bytes: Buffer) => to.receive(bytes));
     call.on('error', (error: ServiceError) => to.closed(callError(error, address, kindOf(options))));
     call.on('status', ({ code }: StatusObject) => {
@@ -247,16 +246,26 @@ export class GrpcChannels implements Channels {
    * Opens a bidirectional stream of bytes.
    * @param path `/package.Service/Method`
    */
-  openBytes(address: string, path: string, metadata = new Metadata()): ClientDuplexStream<Buffer, Buffer> {
-    return this.client(address, path).makeBidiStreamRequest(path, untouched, untouched, metadata);
+  openBytes(
+    address: string,
+    path: string,
+    metadata = new Metadata(),
+    signal?: AbortSignal,
+  ): ClientDuplexStream<Buffer, Buffer> {
+    const connection = this.connectionTo(address, path);
+    const call = connection.client.makeBidiStreamRequest(path, untouched, untouched, metadata);
+    // The status has the error too. Without a listener, the cancellation in `close` would end the process.
+    call.on('error', ignore);
+    connection.track(call, signal);
+    return call;
   }
 
   /** Closes every connection. Calls in progress fail, and so do later calls. */
   close(): void {
     this.closed = true;
-    for (const call of this.calls) call.cancel();
-    for (const client of new Set(this.clients.values())) client.close();
-    this.clients.clear();
+    for (const connection of this.connections) connection.close();
+    this.connections.clear();
+    this.current.clear();
     this.dialler.close();
   }
 
@@ -267,54 +276,28 @@ export class GrpcChannels implements Channels {
     if (deadlineMs <= 0) throw notSent(address, 'the time limit had ended');
   }
 
-  /** Cancels a call when its signal aborts or the channels close. */
-  private track(call: ClientUnaryCall, signal: AbortSignal | undefined): void {
-    if (signal?.aborted === true) return call.cancel();
-    const cancelAbort = onAbort(signal, () => call.cancel());
-    this.calls.add(call);
-    call.once('status', () => {
-      cancelAbort();
-      this.calls.delete(call);
-    });
-  }
-
   private materialFor(path: string, serverRole?: NodeRole): TlsMaterial | undefined {
     return this.tls?.covers?.(path, serverRole) === false ? undefined : this.tls?.material;
   }
 
-  private client(address: string, path: string, serverRole?: NodeRole): Client {
+  private connectionTo(address: string, path: string, serverRole?: NodeRole): ClientConnection {
     const material = this.materialFor(path, serverRole);
     const role = material?.serverRole(path) ?? (material?.isCluster === true ? serverRole : undefined);
     const url = `${material === undefined ? 'http' : 'https'}://${address}`;
     // The handshake checks the server's role, so methods of different roles must not share a connection.
     const key = role === undefined ? url : `${url} ${role}`;
-    let client = this.clients.get(key);
-    if (client === undefined) {
-      parseAddress(address); // gRPC would take other forms too, such as unix: paths.
-      const credentials =
-        material === undefined ? ChannelCredentials.createInsecure() : new RenewedChannelCredentials(material, role);
-      client = new Client(address, credentials, {
-        'grpc.max_receive_message_length': this.limits.messageBytesMax,
-        'grpc.keepalive_time_ms': this.limits.keepaliveTimeMs,
-        'grpc.keepalive_timeout_ms': this.limits.keepaliveTimeoutMs,
-        'grpc.initial_reconnect_backoff_ms': this.limits.reconnectMinMs,
-        'grpc.max_reconnect_backoff_ms': this.limits.reconnectMaxMs,
-        // Look up host names again after 1 s instead of 30 s, so that a node with a new address is found quickly.
-        'grpc.dns_min_time_between_resolutions_ms': 1_000,
-        // Turn off automatic retries, because only the caller knows whether a retry is harmless.
-        'grpc.enable_retries': 0,
-        // Turn off the retry buffer. Otherwise, grpc-js reports a message as written when it is only in this buffer.
-        'grpc.per_rpc_retry_buffer_size': 0,
-        'grpc.use_local_subchannel_pool': 1,
-        'grpc.service_config_disable_resolution': 1,
-        'grpc.enable_http_proxy': 0,
-        'grpc.enable_channelz': 0,
-      });
-      this.clients.set(key, client);
-      // Health checks need no role, and should test the connection that the other calls use.
-      if (!this.clients.has(url)) this.clients.set(url, client);
-    }
-    return client;
+    const known = this.current.get(key);
+    if (known !== undefined && !known.isSpent) return known;
+    const credentials =
+      material === undefined ? ChannelCredentials.createInsecure() : new RenewedChannelCredentials(material, role);
+    const connection = new ClientConnection(address, credentials, this.limits, () =>
+      this.connections.delete(connection),
+    );
+    this.connections.add(connection);
+    this.current.set(key, connection);
+    // Health checks need no role, and should test the connection that the other calls use.
+    if (this.current.get(url)?.isSpent !== false) this.current.set(url, connection);
+    return connection;
   }
 }
 

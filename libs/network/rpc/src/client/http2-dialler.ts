@@ -9,7 +9,8 @@ import type { TlsMaterial } from '../tls/tls-material';
 
 /**
  * Opens streams to other nodes. Streams to the same address share one connection, up to the server's limit on concurrent streams. At the
- * limit, the dialler opens another connection. It does not wait for a free slot, because the open streams may never end.
+ * limit, the dialler opens another connection. It does not wait for a free slot, because the open streams may never end. It also opens
+ * another connection before the stream ids run out. A connection closes with its last stream.
  */
 export class Http2Dialler {
   private readonly connections = new Map<string, Set<Http2Socket>>();
@@ -55,6 +56,12 @@ export class Http2Dialler {
     for (const sockets of this.connections.values()) for (const socket of sockets) socket.destroy();
   }
 
+  private takesStreams({ connection, destroyed }: Http2Socket): boolean {
+    return (
+      connection.isOpen && !connection.isFull && !destroyed && connection.openedCount < this.limits.connectionCallsMax
+    );
+  }
+
   private connectionTo(
     url: string,
     authority: string,
@@ -62,14 +69,14 @@ export class Http2Dialler {
     role: NodeRole | undefined,
   ): Http2Socket {
     const known = this.connections.get(url) ?? new Set();
-    for (const each of known) if (each.connection.isOpen && !each.connection.isFull && !each.destroyed) return each;
+    for (const each of known) if (this.takesStreams(each)) return each;
     const target = parseAddress(authority);
     // The connection uses the current certificates.
     const socket = tls === undefined ? connectPlain(target) : tls.dial(target, role);
     const connection = new Http2Socket(socket, undefined, this.limits);
     this.connections.set(url, known.add(connection));
     // Give up after a time limit, because the operating system would try to connect for minutes.
-    const cancelLimit = limitDial(this.limits.dialTimeoutMs, () => {
+    const cancelLimit = limitDial(target.host, this.limits.dialTimeoutMs, () => {
       if (socket.connecting) socket.destroy();
     });
     socket.once('connect', cancelLimit);

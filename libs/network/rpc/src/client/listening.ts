@@ -1,6 +1,7 @@
 import { connect } from 'node:net';
 import { parseAddress } from '../address';
 import { limitDial } from './dial-limit';
+import { hostNames } from './host-names';
 
 /** Time limit for a connection attempt. Needed because a powered-off machine never answers. */
 const CONNECT_MS = 1_000;
@@ -27,14 +28,14 @@ export async function listening(addresses: readonly string[]): Promise<string[]>
 function connected(address: string): Promise<void> {
   const { host, port } = parseAddress(address);
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port });
+    const socket = connect({ host, port, lookup: hostNames.lookup });
     const end = (settle: () => void): void => {
       cancelLimit();
       socket.destroy();
       settle();
     };
     const late = (): void => end(() => reject(new Error(`${address} does not answer`)));
-    const cancelLimit = limitDial(CONNECT_MS, late);
+    const cancelLimit = limitDial(host, CONNECT_MS, late);
     socket.on('connect', () => end(resolve));
     socket.on('error', (error) => end(() => reject(error)));
   });

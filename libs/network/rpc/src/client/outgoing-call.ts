@@ -127,6 +127,8 @@ export class Http2OutgoingCall implements OutgoingCall {
 }
 
 const NOTHING = Buffer.alloc(0);
+/** Errors of an attempt in an address family that this machine lacks. */
+const NO_ROUTE = ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT'];
 
 /** Returns the errors of all connection attempts, one for each address of the host. */
 function attemptsOf(error: Error): readonly NodeJS.ErrnoException[] {
@@ -139,9 +141,10 @@ function messageOf(error: Error): string {
     .join(', ');
 }
 
-/** Reports whether the connection failed because nothing listens at any of the addresses. */
+/** Reports whether the connection failed because nothing listens at any of the addresses that this machine has a route to. */
 function isRefusal(error: Error): boolean {
-  return attemptsOf(error).every(({ syscall, code }) => syscall === 'connect' && code === 'ECONNREFUSED');
+  const routed = attemptsOf(error).filter(({ code = '' }) => !NO_ROUTE.includes(code));
+  return routed.length > 0 && routed.every(({ syscall, code }) => syscall === 'connect' && code === 'ECONNREFUSED');
 }
 
 function decoded(text: string): string {

@@ -7,6 +7,7 @@ import {
   type ServerWritableStream,
   status,
 } from '@grpc/grpc-js';
+import { peerAddress } from '../address';
 import { asBuffer } from '../as-buffer';
 import type { FinalStatus, IncomingCall, MessageSink } from '../server/incoming-call';
 import { type CertifiedIdentity, identityIn } from '../tls/certified-identity';
@@ -49,7 +50,10 @@ export class GrpcJsIncomingCall implements IncomingCall {
   }
 
   get peer(): string {
-    return this.call.getPeer();
+    // grpc-js writes an IPv6 address without brackets.
+    const peer = this.call.getPeer();
+    const colon = peer.lastIndexOf(':');
+    return colon === peer.indexOf(':') ? peer : peerAddress(peer.slice(0, colon), Number(peer.slice(colon + 1)));
   }
 
   get certified(): CertifiedIdentity {

@@ -14,7 +14,6 @@ export class GrpcJsOutgoingCall implements OutgoingCall {
     stream.on('data', (message: Buffer) => {
       if (!this.over) events.message(message);
     });
-    stream.on('error', () => undefined); // The status has the error.
     stream.on('status', ({ code, details }: StatusObject) => {
       if (this.over) return;
       this.over = true;

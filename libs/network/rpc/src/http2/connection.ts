@@ -157,6 +157,11 @@ export class Http2Connection implements StreamConnection {
     return stream;
   }
 
+  /** Number of streams that the client has opened since the start of the connection. */
+  get openedCount(): number {
+    return (this.openedStream + 1) / 2;
+  }
+
   /** Whether new streams can still be opened on this connection. */
   get isOpen(): boolean {
     return !this.closing && !this.over;

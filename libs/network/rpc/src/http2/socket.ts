@@ -1,5 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { peerAddress } from '../address';
+import { hostNames } from '../client/host-names';
 import { keepAlive } from '../keep-alive';
 import type { RpcLimits } from '../limits';
 import { identityIn } from '../tls/certified-identity';
@@ -129,7 +131,7 @@ export function connectPlain(target: { readonly host: string; readonly port: num
     socket.emit('data', chunk);
     return true;
   };
-  const socket = connect({ ...target, onread: { buffer, callback } });
+  const socket = connect({ ...target, lookup: hostNames.lookup, onread: { buffer, callback } });
   return socket;
 }
 
@@ -145,5 +147,5 @@ export function peerOf(socket: Socket): Peer {
 }
 
 function addressOf({ remoteAddress, remotePort }: Socket): string {
-  return remoteAddress === undefined ? 'unknown' : `${remoteAddress}:${remotePort}`;
+  return remoteAddress === undefined ? 'unknown' : peerAddress(remoteAddress, remotePort ?? 0);
 }

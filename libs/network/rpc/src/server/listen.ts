@@ -1,7 +1,7 @@
-import { lookup } from 'node:dns/promises';
 import type { AddressInfo, Server } from 'node:net';
 import { SynodError } from '@synod/runtime';
 import { type Address, formatAddress, parseAddress } from '../address';
+import { hostNames } from '../client/host-names';
 
 /** Sockets that listen at one address. */
 interface Listening<S> {
@@ -23,7 +23,7 @@ export async function listenAt<S extends Server>(address: string, createServer: 
   let port: number | undefined;
   let failure: unknown;
   try {
-    for (const each of await lookup(host, { all: true })) {
+    for (const each of await hostNames.resolve(host)) {
       try {
         const server = createServer();
         port = await bind(server, each.address, port ?? wanted);
@@ -45,7 +45,8 @@ export async function listenAt<S extends Server>(address: string, createServer: 
 function bind(server: Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    server.listen({ host, port }, () => {
+    // Without a host, Node.js listens at `::` in both families, or at `0.0.0.0` on a kernel without IPv6.
+    server.listen(host === '::' ? { port } : { host, port }, () => {
       server.off('error', reject);
       resolve((server.address() as AddressInfo).port);
     });

@@ -68,7 +68,7 @@ export class Recorder implements ConnectionHandler<unknown> {
     return this.closedBecause ?? '';
   }
 
-  private async until(holds: () => boolean): Promise<void> {
+  async until(holds: () => boolean): Promise<void> {
     if (!holds()) await new Promise<void>((resolve) => this.waiting.push({ holds, resolve }));
   }
 

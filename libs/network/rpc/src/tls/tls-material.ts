@@ -10,6 +10,7 @@ import {
 } from 'node:tls';
 import { type Log, type NodeRole, RefusalLog, systemClock } from '@synod/runtime';
 import { type Address, formatAddress } from '../address';
+import { hostNames } from '../client/host-names';
 import { chainOf, expiryMsOf, leadsTo } from './certificate-chain';
 import { describeIdentity, identityIn } from './certified-identity';
 import { roleServing } from './server-roles';
@@ -90,6 +91,7 @@ export class TlsMaterial {
   dial(target: Address & { readonly socket?: Socket }, role: NodeRole | undefined): TLSSocket {
     const socket: TLSSocket = connect({
       ...target,
+      lookup: hostNames.lookup,
       // TLS does not allow IP addresses as server names (RFC 6066, §3). The certificate is still checked for the address.
       servername: isIP(target.host) === 0 ? target.host : '',
       ALPNProtocols: ['h2'],

@@ -11,6 +11,7 @@ import {
   systemClock,
   type Transport,
 } from '@synod/runtime';
+import { parseAddress } from '../address';
 import { BatchConnection, type BatchStream } from './batch-connection';
 import type { CallContext } from '../server/call-context';
 import type { GrpcChannels } from '../client/channels';
@@ -75,13 +76,14 @@ function dial<Up, Down>(
   };
   const connection = new BatchConnection(stream, protocol.up, protocol.down, channels.limits, fault);
   connection.attach(handler);
-  // Without this timeout, a call to a silent address would wait for minutes, until the operating system gives up.
-  const cancelLimit = limitDial(channels.limits.dialTimeoutMs, () => {
-    call?.cancel();
-    connection.ended(`no answer within ${channels.limits.dialTimeoutMs} ms`);
-  });
+  let cancelLimit = (): void => undefined;
   let call: OutgoingCall | undefined;
   try {
+    // Without this timeout, a call to a silent address would wait for minutes, until the operating system gives up.
+    cancelLimit = limitDial(parseAddress(address).host, channels.limits.dialTimeoutMs, () => {
+      call?.cancel();
+      connection.ended(`no answer within ${channels.limits.dialTimeoutMs} ms`);
+    });
     const events: CallEvents = {
       answered: cancelLimit,
       message: (bytes) => connection.arrived(bytes),

@@ -1,7 +1,6 @@
-import { lookup } from 'node:dns/promises';
 import { createServer, type Server } from 'node:net';
 import path from 'node:path';
-import { listenAt, parseAddress } from '@synod/rpc';
+import { bareHost, hostNames, listenAt, parseAddress } from '@synod/rpc';
 import { FolderInUse, SynodError } from '@synod/runtime';
 import type { ConfigSources } from '../config';
 import { processUsing } from '../data-folder';
@@ -21,10 +20,10 @@ type Resolve = (name: string) => Promise<unknown>;
 export async function checkAddresses(
   { config, listeners }: Pick<NodeOptions, 'config' | 'listeners'>,
   env: ConfigSources['env'],
-  resolve: Resolve = lookup,
+  resolve: Resolve = (name) => hostNames.resolve(name),
 ): Promise<void> {
   const patienceMs = (env['KUBERNETES_SERVICE_HOST'] ?? '') === '' ? 0 : POD_NAME_MS;
-  if (config.host !== undefined) await checkName(config.host, patienceMs, resolve);
+  if (config.host !== undefined) await checkName(bareHost(config.host), patienceMs, resolve);
   try {
     await checkPorts(
       Object.values(listeners)

@@ -1,3 +1,4 @@
+import { hostNames } from '@synod/rpc';
 import { DataFolder } from '../data-folder';
 import { Metrics } from '../metrics';
 import { countedRefusals, type NodeTls, openTls } from '../node-tls';
@@ -48,6 +49,7 @@ function startTelemetry(context: ServiceContext, options: NodeOptions, shutdown:
   const { level, format, outputs = context.output } = options.log;
   const log = new ServiceLog(identity, level, outputs, format);
   for (const warning of options.config.warnings) log.warn(warning);
+  shutdown.add('process', hostNames.logTo(log));
   const metrics = new Metrics(identity);
   const tracer = nodeTracing(identity, log, metrics);
   shutdown.add('process', () => tracer?.close());
