@@ -61,7 +61,7 @@ services:
 
   console:
     <<: *node
-    command: synod console --listen 0.0.0.0:3380
+    command: synod console --listen [::]:3380
     environment:
       SYNOD_CERTS_DIR: /etc/synod
       SYNOD_ENDPOINTS: *members

@@ -19,7 +19,7 @@ spec:
         - name: console
           image: synod
           imagePullPolicy: IfNotPresent
-          command: [synod, console, --listen, '0.0.0.0:3380']
+          command: [synod, console, --listen, '[::]:3380']
           ports:
             - { name: https, containerPort: 3380 }
           readinessProbe:

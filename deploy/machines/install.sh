@@ -19,8 +19,9 @@ here=$(dirname "$0")
 count=0 members='' endpoints=''
 for host in $hosts; do
   count=$((count + 1))
-  members=${members:+$members,}consensus-$count=$host:2380
-  endpoints=${endpoints:+$endpoints,}$host:2379
+  case $host in *:*) address="[$host]" ;; *) address=$host ;; esac
+  members=${members:+$members,}consensus-$count=$address:2380
+  endpoints=${endpoints:+$endpoints,}$address:2379
   for service in $services; do
     [ -r "$certs/nodes/$service-$count.key" ] ||
       fail "$certs has no key for $service-$count; run: synod certs create --hosts $1"
@@ -44,14 +45,14 @@ for host in $hosts; do
     {
       echo "# All settings: synod-$service --help. After a change: systemctl restart synod@$service"
       echo "nodeId: $service-$number"
-      echo "host: $host"
+      echo "host: '$host'"
       echo "dataDir: /var/lib/synod/$service"
       echo "certsDir: /etc/synod/$service"
       if [ "$service" = consensus ]; then
         echo "initialCluster: $members"
         echo "foundingStorageNodes: $count"
       else
-        echo "consensus: $endpoints"
+        echo "consensus: '$endpoints'"
       fi
     } >"$folder/config.yaml"
   done

@@ -99,7 +99,7 @@ it.each(expectedNodes('{node}.nodes.synod.svc'))(
     expect(command).toEqual([`synod-${service}`]);
     expect(start(service, [], Object.fromEntries(variables))).toMatchObject({
       ...settings,
-      listens: ports.map(({ containerPort }) => `0.0.0.0:${containerPort}`),
+      listens: ports.map(({ containerPort }) => `[::]:${containerPort}`),
     });
     const { secretGenerator } = parse(read('kubernetes/kustomization.yaml')) as {
       secretGenerator: { name: string; files: string[] }[];

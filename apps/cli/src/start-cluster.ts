@@ -38,7 +38,7 @@ const PORT_TAKEN = /\bport \d+ .*is in use/;
 const STOP_MS = 5_000;
 
 /**
- * Starts a cluster for a test, on free ports of 127.0.0.1 and with its data in a new temporary folder. The cluster also stops when this
+ * Starts a cluster for a test, on free loopback ports and with its data in a new temporary folder. The cluster also stops when this
  * process ends.
  * @throws {Error} if the cluster does not start; the message contains the reason
  *

@@ -10,6 +10,7 @@ import {
   guardServer,
   isLoopback,
   listenAt,
+  loopbackHost,
   type TlsFiles,
   TlsMaterial,
 } from '@synod/rpc';
@@ -52,7 +53,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   if (identity === undefined && !isLoopback(listen)) {
     throw new SynodError(
       'invalid-argument',
-      `--listen ${formatAddress(listen)} is reachable from other machines and has no TLS; add the --certs-dir of a secure cluster, or listen on 127.0.0.1`,
+      `--listen ${formatAddress(listen)} is reachable from other machines and has no TLS; add the --certs-dir of a secure cluster, or listen on ${loopbackHost()}`,
     );
   }
   const local = options.local && new LocalCluster(options.local);
@@ -105,7 +106,7 @@ export async function startLocalConsole(programs: string, local: LocalClusterOpt
       programs,
       local,
       endpoints: addressesOf(plan, 'consensus'),
-      listen: { host: '127.0.0.1', port },
+      listen: { host: loopbackHost(), port },
     });
   return startOn(consolePortOf(plan)).catch((error: unknown) => {
     if (!isKind(error, 'unavailable')) throw error;

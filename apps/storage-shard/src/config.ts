@@ -10,6 +10,7 @@ import {
   readSecurity,
 } from '@synod/service-kit';
 import * as z from 'zod';
+import { localAddress } from '@synod/rpc';
 
 const WEIGHT_WANTED = `a number from ${WEIGHT_RANGE.min} to ${WEIGHT_RANGE.max} is wanted`;
 const ZONE_WANTED = 'a name of 1 to 63 letters, digits, dots, hyphens or underscores is wanted';
@@ -20,7 +21,7 @@ const settings = {
   consensus: addressesSetting('members of the coordination service, host:port,…'),
   consensusCredentials: credentialsSetting(),
   ...consensusTlsSettings(),
-  peerListen: addressSetting('where the other storage nodes are served').default('127.0.0.1:2600'),
+  peerListen: addressSetting('where the other storage nodes are served').default(localAddress(2600)),
   peerAdvertise: addressSetting('what the other storage nodes dial; --peer-listen if absent').optional(),
   zone: z
     .string({ error: ZONE_WANTED })

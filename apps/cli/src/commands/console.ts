@@ -3,7 +3,7 @@ import { UsageError } from '@synod/service-kit';
 import { Command, InvalidArgumentError } from 'commander';
 import { consoleIdentity, startConsole } from '@synod/console';
 import { DEFAULT_CONSOLE_PORT } from '@synod/launcher';
-import { type Address, clientTlsFiles, parseAddress, TlsMaterial } from '@synod/rpc';
+import { type Address, clientTlsFiles, loopbackHost, parseAddress, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
 import { DEFAULT_FOLDER, PROGRAMS, stopRequested } from '../foreground';
 import { CONNECTION_OPTIONS, namedEndpoints } from '../session';
@@ -44,7 +44,7 @@ async function serveConsole(options: ConsoleOptions): Promise<void> {
   const certsDir =
     options.certsDir ??
     (process.env['SYNOD_CERTS_DIR'] || (await localPlan(DEFAULT_FOLDER, endpoints))?.security?.certsDir);
-  const listen = options.listen ?? { host: '127.0.0.1', port: DEFAULT_CONSOLE_PORT };
+  const listen = options.listen ?? { host: loopbackHost(), port: DEFAULT_CONSOLE_PORT };
   const warn = (message: string, fields = {}): void =>
     void process.stderr.write(`${message} ${JSON.stringify(fields)}\n`);
   const log = { ...silentLog, warn };

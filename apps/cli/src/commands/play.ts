@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
+import { localAddress, loopbackHost } from '@synod/rpc';
 import { PROGRAMS, stopRequested } from '../foreground';
 import { staticServer } from '../static-server';
 import { SYNOD } from '../terminal';
 
 /** Folder with the playground's files. It lies beside the folder of the programs, in the repository and in the package. */
 const PLAYGROUND = path.resolve(PROGRAMS, '../playground');
-const HOST = '127.0.0.1';
 /** Port that the command tries first. A constant port keeps copied links valid after a restart. */
 const USUAL_PORT = 2370;
 
@@ -33,14 +33,14 @@ export function playCommand(): Command {
 async function play({ port, open }: PlayOptions): Promise<void> {
   const stop = stopRequested();
   const server = staticServer(PLAYGROUND);
-  const listen = (at: number): Promise<unknown> => once(server.listen(at, HOST), 'listening');
+  const listen = (at: number): Promise<unknown> => once(server.listen(at, loopbackHost()), 'listening');
   await listen(port ?? USUAL_PORT).catch((error: NodeJS.ErrnoException) => {
     if (port === undefined) return listen(0);
     throw new Error(
-      `cannot listen on ${HOST}:${port} (${error.code}); choose another port, or run "${SYNOD} play" without --port`,
+      `cannot listen on ${localAddress(port)} (${error.code}); choose another port, or run "${SYNOD} play" without --port`,
     );
   });
-  const address = `http://${HOST}:${(server.address() as AddressInfo).port}/`;
+  const address = `http://${localAddress((server.address() as AddressInfo).port)}/`;
   process.stdout.write(`The playground is at ${address}\nPress Ctrl-C to stop.\n`);
   if (open) openBrowser(address);
   await stop;

@@ -1,6 +1,7 @@
 import { open } from 'node:fs/promises';
 import path from 'node:path';
 import { addressOf, type ClusterPlan } from '@synod/launcher';
+import { localAddress } from '@synod/rpc';
 import type { KnownNode, NodeFacts } from './facts';
 
 /** Number of bytes that are read from the end of a log file. */
@@ -17,7 +18,7 @@ export function plannedNodes({ plan }: LocalCluster): KnownNode[] {
     service: process.service,
     nodeId: process.id,
     address: addressOf(process),
-    httpAddress: `127.0.0.1:${process.ports.http}`,
+    httpAddress: localAddress(process.ports.http),
   }));
 }
 

@@ -14,6 +14,7 @@ import { certsDirOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, holdersOf, pl
 import { SERVICES } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { NODE_ID, UsageError } from '@synod/service-kit';
+import { bareHost } from '@synod/rpc';
 import { DEFAULT_FOLDER } from '../foreground';
 import { table } from '../format';
 import { colorsOf, SYNOD } from '../terminal';
@@ -59,7 +60,9 @@ export function certsCommand(): Command {
   adding(addCommand.command('console'))
     .description('Create the certificate with which "synod console" serves HTTPS.')
     .requiredOption('--host <host>', 'name or IP address that browsers use; may be repeated', repeated)
-    .action((options: AddOptions & { readonly host: string[] }) => add({ ...CONSOLE, hosts: options.host }, options));
+    .action((options: AddOptions & { readonly host: string[] }) =>
+      add({ ...CONSOLE, hosts: options.host.map(bareHost) }, options),
+    );
   inFolder(certs.command('list'))
     .description('Show the certificates, and when they expire.')
     .option('--json', 'one JSON object for each certificate')
@@ -109,7 +112,7 @@ function addNode(
   options: AddOptions & { readonly service: string; readonly host: string[] },
 ): Promise<void> {
   if (!NODE_ID.test(name)) throw new UsageError(`"${name}" is not a node id; use a name such as storage-shard-4`);
-  return add({ kind: 'node', name, role: options.service, hosts: options.host }, options);
+  return add({ kind: 'node', name, role: options.service, hosts: options.host.map(bareHost) }, options);
 }
 
 async function add(holder: Holder, options: AddOptions): Promise<void> {

@@ -2,6 +2,7 @@ import { InvalidArgumentError } from 'commander';
 import { checkHolder, CONSOLE, type Holder } from '@synod/certificates';
 import { LOCAL_HOSTS } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
+import { bareHost } from '@synod/rpc';
 
 /** Placeholder for the node id in a host name. */
 const NODE = '{node}';
@@ -14,7 +15,7 @@ const NODES_OF_PATTERN = 3;
  * @throws {InvalidArgumentError} if a host is invalid
  */
 export function nodesAt(text: string): Holder[] {
-  const listed = text.split(',').map((host) => host.trim());
+  const listed = text.split(',').map((host) => bareHost(host.trim()));
   const isPattern = listed.length === 1 && text.includes(NODE);
   const hosts = isPattern ? Array.from({ length: NODES_OF_PATTERN }, () => text) : listed;
   const nodes = SERVICES.flatMap((role) =>

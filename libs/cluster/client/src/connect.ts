@@ -1,5 +1,5 @@
 import { dialCluster } from '@synod/routing';
-import { listening } from '@synod/rpc';
+import { listening, localAddress } from '@synod/rpc';
 import { SynodError, systemClock } from '@synod/runtime';
 import type { ConnectOptions, Synod } from './api/synod';
 import { checkInteger, checkObject, checkSpelling, checkText, wrong } from './arguments';
@@ -8,8 +8,8 @@ import { createClient } from './client';
 import { identityOf } from './identity';
 import { clientTracing, traced } from './traced';
 
-/** Addresses of the consensus members that `synod up` starts on this machine. */
-const LOCAL_ENDPOINTS = ['127.0.0.1:2379', '127.0.0.1:2389', '127.0.0.1:2399'];
+/** Ports of the consensus members that `synod up` starts on this machine. */
+const LOCAL_PORTS = [2379, 2389, 2399];
 const TEXT_OPTIONS = ['certsDir', 'user', 'password', 'token'] as const;
 
 /**
@@ -52,7 +52,8 @@ function checkConnectOptions(options: unknown): void {
 async function endpointsIn(environment: NodeJS.ProcessEnv): Promise<readonly string[]> {
   const text = environment['SYNOD_ENDPOINTS'] ?? '';
   if (text !== '') return text.split(',').map((address) => address.trim());
-  if ((await listening(LOCAL_ENDPOINTS)).length > 0) return LOCAL_ENDPOINTS;
+  const local = LOCAL_PORTS.map((port) => localAddress(port));
+  if ((await listening(local)).length > 0) return local;
   const next = 'start one with "npx synod up", or set SYNOD_ENDPOINTS to the addresses of another';
   throw new SynodError('unavailable', `no cluster runs on this machine; ${next}`);
 }

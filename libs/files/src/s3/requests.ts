@@ -122,8 +122,8 @@ export function addressOf(
   { bucket, key, query = {} }: Omit<S3Request, 'method'>,
 ): { url: URL; path: string } {
   const url = new URL(endpoint);
-  // A wildcard certificate covers no dots.
-  const inHost = virtualHosts && /^[a-z0-9-]+$/.test(bucket);
+  // A wildcard certificate covers no dots, and an IP address has no subdomains.
+  const inHost = virtualHosts && !/^(\[.*\]|[\d.]+)$/.test(url.hostname) && /^[a-z0-9-]+$/.test(bucket);
   if (inHost) url.hostname = `${bucket}.${url.hostname}`;
   const names = [url.pathname.slice(1), inHost ? '' : bucket, escapeKey(key)].filter((name) => name !== '');
   const pairs = Object.entries(query).map(([name, value]) => `${name}=${escapeName(value)}`);

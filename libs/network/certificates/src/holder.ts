@@ -1,5 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
-import { isIP } from 'node:net';
+import { isIP, isIPv6, SocketAddress } from 'node:net';
 import { SynodError } from '@synod/runtime';
 import type { Profile } from './authority';
 
@@ -34,7 +34,11 @@ export function holderOf({ subject, subjectAltName = '' }: X509Certificate): Hol
   const [node] = namesAfter(`URI:${NODE_URI}`);
   if (node === undefined) return { kind: 'user', name: /^CN=(.*)$/m.exec(subject)?.[1] ?? '' };
   const [role = '', name = ''] = node.split('/');
-  return { kind: 'node', name, role, hosts: [...namesAfter('DNS:'), ...namesAfter('IP Address:')] };
+  // OpenSSL writes `::1` as `0:0:0:0:0:0:0:1`.
+  const addresses = namesAfter('IP Address:').map((address) =>
+    isIPv6(address) ? new SocketAddress({ address, family: 'ipv6' }).address : address,
+  );
+  return { kind: 'node', name, role, hosts: [...namesAfter('DNS:'), ...addresses] };
 }
 
 /**

@@ -1,4 +1,5 @@
 import { type Service, SERVICES } from '@synod/metadata';
+import { localAddress } from '@synod/rpc';
 
 /** Number of processes of each service in a cluster. */
 export type ClusterShape = Readonly<Record<Service, number>>;
@@ -139,11 +140,9 @@ export function planStorageNode(usedIds: readonly string[], allocate: PortAlloca
   return { service, id: `${service}-${index + 1}`, ports: allocate(service, index) };
 }
 
-const HOST = '127.0.0.1';
-
 /** Returns the address (`host:port`) at which a process serves clients. */
 export function addressOf(process: ProcessPlan): string {
-  return `${HOST}:${process.ports.client}`;
+  return localAddress(process.ports.client);
 }
 
 export function addressesOf(plan: ClusterPlan, service: Service): string[] {
@@ -156,12 +155,15 @@ export function flagsOf(plan: ClusterPlan, process: ProcessPlan, dataFolder: str
     ['--node-id', process.id],
     ['--data-dir', dataFolder],
     ['--listen', addressOf(process)],
-    ['--http-listen', `${HOST}:${process.ports.http}`],
+    ['--http-listen', localAddress(process.ports.http)],
   ];
-  if (process.ports.peer !== undefined) flags.push(['--peer-listen', `${HOST}:${process.ports.peer}`]);
+  if (process.ports.peer !== undefined) flags.push(['--peer-listen', localAddress(process.ports.peer)]);
   if (process.service === 'consensus') {
     const initialMembers = plan.processes.filter(({ service }) => service === 'consensus');
-    flags.push(['--initial-cluster', initialMembers.map(({ id, ports }) => `${id}=${HOST}:${ports.peer}`).join(',')]);
+    flags.push([
+      '--initial-cluster',
+      initialMembers.map(({ id, ports }) => `${id}=${localAddress(ports.peer ?? 0)}`).join(','),
+    ]);
     const storageNodes = plan.processes.filter(({ service }) => service === 'storage-shard').length;
     flags.push(['--founding-storage-nodes', String(storageNodes)]);
   } else {

@@ -1,8 +1,9 @@
 import { createServer, type Server } from 'node:net';
 import { SynodError } from '@synod/runtime';
+import { loopbackHost } from '@synod/rpc';
 import type { ProcessPlan } from './cluster-plan';
 
-/** Returns `count` different ports of 127.0.0.1 that are free at the moment. Another process may still take one of them before the caller uses it. */
+/** Returns `count` different loopback ports that are free at the moment. Another process may still take one of them before the caller uses it. */
 export async function freePorts(count: number): Promise<number[]> {
   const servers = await Promise.all(Array.from({ length: count }, () => listen(0)));
   const ports = servers.map((server) => {
@@ -44,7 +45,7 @@ function listen(port: number): Promise<Server> {
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once('error', reject);
-    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => resolve(server));
+    server.listen({ port, host: loopbackHost(), exclusive: true }, () => resolve(server));
   });
 }
 

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { CertsFolder } from '@synod/certificates';
+import { loopbackHost } from '@synod/rpc';
 import type { ClusterPlan, ProcessPlan } from './cluster-plan';
 
 /** Readiness in spite of the alarm CORRUPT, because an operator needs a running cluster to clear the alarm. */
@@ -10,7 +11,7 @@ const READYZ = '/readyz?exclude=data_corruption';
 /** Asks a process over its HTTP port whether it is ready. */
 export function isReady({ security }: ClusterPlan, { ports }: ProcessPlan): Promise<boolean> {
   return new Promise((resolve) => {
-    const target = { host: '127.0.0.1', port: ports.http, path: READYZ, timeout: 2_000, agent: false };
+    const target = { host: loopbackHost(), port: ports.http, path: READYZ, timeout: 2_000, agent: false };
     const request =
       security === undefined
         ? http.get(target)

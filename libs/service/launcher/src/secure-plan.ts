@@ -4,7 +4,7 @@ import { certsDirOf } from './cluster-folder';
 import type { ClusterPlan, ProcessPlan } from './cluster-plan';
 
 /** Host names that clients use to reach a node on the same machine. */
-export const LOCAL_HOSTS = ['localhost', '127.0.0.1'];
+export const LOCAL_HOSTS = ['localhost', '127.0.0.1', '::1'];
 
 /** Returns the identities that need a certificate in a local cluster: all nodes, and the `root` user. */
 export function holdersOf({ processes }: ClusterPlan): Holder[] {

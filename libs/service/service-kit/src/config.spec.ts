@@ -97,10 +97,12 @@ describe('loadConfig', () => {
   });
 
   it.each([
-    [['--host', 'm1'], { listen: '0.0.0.0:2500', advertise: 'm1:2500', httpListen: '0.0.0.0:3500' }],
+    [['--host', 'm1'], { listen: '[::]:2500', advertise: 'm1:2500', httpListen: '[::]:3500' }],
+    [['--host', '10.0.0.1'], { listen: '0.0.0.0:2500', advertise: '10.0.0.1:2500' }],
+    [['--host', '[fd00::1]'], { listen: '[::]:2500', advertise: '[fd00::1]:2500' }],
     [['--host', 'fd00::1'], { listen: '[::]:2500', advertise: '[fd00::1]:2500', httpListen: '[::]:3500' }],
     [['--host', 'm1', '--listen', '10.0.0.1:7'], { listen: '10.0.0.1:7', advertise: 'm1:7' }],
-    [['--host', 'm1', '--advertise', 'gate:9'], { listen: '0.0.0.0:2500', advertise: 'gate:9' }],
+    [['--host', 'm1', '--advertise', 'gate:9'], { listen: '[::]:2500', advertise: 'gate:9' }],
   ])('%j supplies the addresses that are not given', (argv, addresses) => {
     expect(load([...needed, ...argv])).toMatchObject(addresses);
   });

@@ -1,5 +1,5 @@
-import { isIP, isIPv6 } from 'node:net';
-import { formatAddress, parseAddress } from '@synod/rpc';
+import { isIP, isIPv4 } from 'node:net';
+import { bareHost, formatAddress, parseAddress } from '@synod/rpc';
 import * as z from 'zod';
 import type { AliasedSetting } from './setting-names';
 
@@ -25,12 +25,14 @@ export function hostSetting(ports: {
   return {
     schema: z
       .string({ error: HOST_WANTED })
-      .refine((host) => isIP(host) !== 0 || /^[\w.-]+$/.test(host), HOST_WANTED)
+      .refine((host) => isIP(bareHost(host)) !== 0 || /^[\w.-]+$/.test(host), HOST_WANTED)
       .optional()
       .describe('name or IP address at which others reach this node; the node then listens on all interfaces'),
     aliases: [],
-    implies: (host, given) => {
-      const everywhere = (port: number): string => formatAddress({ host: isIPv6(host) ? '::' : '0.0.0.0', port });
+    implies: (text, given) => {
+      const host = bareHost(text);
+      // A name may have addresses of either family.
+      const everywhere = (port: number): string => formatAddress({ host: isIPv4(host) ? '0.0.0.0' : '::', port });
       const portOf = (setting: string, fallback: number): number =>
         Number(/:(\d+)$/.exec(String(given(setting)))?.[1] ?? fallback);
       const client = portOf('listen', ports.client);

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type Endpoint, GRPC_ENGINES, type GrpcEngine, parseAddress, parseEndpoint } from '@synod/rpc';
+import { type Endpoint, GRPC_ENGINES, type GrpcEngine, localAddress, parseAddress, parseEndpoint } from '@synod/rpc';
 import { hostSetting } from './host-setting';
 
 /** Returns the schema for an address setting: `host:port` or `[ipv6]:port`. */
@@ -163,7 +163,7 @@ export function commonSettings(ports: { readonly client: number; readonly peer?:
     nodeId: nodeIdSetting(),
     dataDir: dataDirSetting(),
     host: hostSetting(ports),
-    listen: addressSetting('address at which clients are served').default(`127.0.0.1:${ports.client}`),
+    listen: addressSetting('address at which clients are served').default(localAddress(ports.client)),
     advertise: addressSetting('address at which others reach this node, if not --listen').optional(),
     httpListen: addressSetting('address at which /metrics, /healthz and /readyz are served').optional(),
     certsDir: certsDirSetting(),

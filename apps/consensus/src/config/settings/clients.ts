@@ -1,6 +1,7 @@
 import type { Endpoint } from '@synod/rpc';
 import { countSetting, endpointsSetting, hostSetting, switchSetting } from '@synod/service-kit';
 import * as z from 'zod';
+import { localAddress } from '@synod/rpc';
 import { defaultIf, durationSetting, etcd, namesSetting } from './schemas';
 
 /** Highest possible value of `--max-request-bytes`. Larger requests could delay heartbeats. */
@@ -12,7 +13,7 @@ const authToken = z
   .default('simple')
   .describe('type of user tokens: simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m');
 
-const loopback = (port: number): Endpoint => ({ scheme: undefined, address: `127.0.0.1:${port}` });
+const loopback = (port: number): Endpoint => ({ scheme: undefined, address: localAddress(port) });
 
 /** Addresses of a member. */
 export const ADDRESS_SETTINGS = {
