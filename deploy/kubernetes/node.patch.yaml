@@ -35,7 +35,7 @@ spec:
               value: /etc/synod
             - name: SYNOD_CONSENSUS
               value: consensus-1.nodes.synod.svc:2379,consensus-2.nodes.synod.svc:2379,consensus-3.nodes.synod.svc:2379
-          # A node may check a large store before it opens its ports.
+          # A node waits for its name in DNS before it opens its ports.
           startupProbe:
             httpGet: { path: /healthz, port: http, scheme: HTTPS }
             periodSeconds: 2

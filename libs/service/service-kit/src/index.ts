@@ -30,7 +30,6 @@ export { openNode } from './node/open-node';
 export type { OpenNode } from './node/node';
 export { ClusterLink } from './node/cluster-link';
 // Parts of a running service.
-export { countedRefusals, openTls, type NodeTls } from './node-tls';
 export {
   createFolder,
   DataFolder,
@@ -40,11 +39,9 @@ export {
   readVersion,
   type Version,
 } from './data-folder';
-export { exposeSpace, timedDisk } from './disk-metrics';
+export { timedDisk } from './disk-metrics';
 export { Metrics } from './metrics';
 export type { LogFormat } from './log-format';
 export { ServiceLog } from './service-log';
-export { nodeService } from './node-service';
 export { Vitals } from './vitals';
 export { readStaticFiles, type StaticFiles } from './static-files';
-export { StatusServer } from './status-server';
