@@ -125,6 +125,12 @@ describe('synod doctor', () => {
     const { findings } = await reportWhere('the loss of the majority', isLost);
     expect(findings[0]).toMatchObject({ rule: 'no-majority' });
     expect(findings[0]?.advice).toContain('Start consensus-1 and consensus-2.');
+    // The report has the reason, and not the whole list of the member's checks.
+    await reportWhere('the reason of the last member', ({ facts }) =>
+      facts.nodes.some(
+        ({ nodeId, notReady }) => nodeId === 'consensus-3' && notReady === 'no majority of members answers',
+      ),
+    );
   });
 
   it('reads the log files of a cluster that is gone', async () => {

@@ -299,7 +299,7 @@ whereInstalled('etcd', 'consensus beside etcd, over HTTP', () => {
       expect(mine).toEqual(its);
     });
 
-    it('gives members, status and a snapshot', async () => {
+    it('gives members, status, a hash and a snapshot', async () => {
       const address = both[0] ?? '';
       const post = async (path: string): Promise<Record<string, unknown>[]> =>
         (await ask(address, path, { method: 'POST', body: '{}' })).body
@@ -310,6 +310,7 @@ whereInstalled('etcd', 'consensus beside etcd, over HTTP', () => {
         { name: 'n1', clientURLs: [`http://${address}`] },
       ]);
       expect((await post('/v3/maintenance/status'))[0]).toMatchObject({ version: '3.6.0' });
+      expect((await post('/v3/maintenance/hashkv'))[0]).toHaveProperty('compact_revision');
       const pieces = (await post('/v3/maintenance/snapshot')).map(({ result }) => result as Record<string, string>);
       const sizes = pieces.map(({ blob = '' }) => Buffer.from(blob, 'base64').length);
       expect(Number(pieces[0]?.['remaining_bytes'])).toBe(sizes.slice(1).reduce((sum, size) => sum + size, 0));

@@ -22,7 +22,7 @@ async function get(port: number, path: string): Promise<{ status: number; body: 
   return { status: response.status, body: await response.text() };
 }
 
-/** Returns the statuses of the probes of a kubelet: liveness and readiness, and then the same for kubeadm before 1.31. */
+/** Returns the statuses of the probes of a kubelet: liveness and readiness, and then the same for older releases of kubeadm. */
 function probe({ ports }: TestMember): Promise<number[]> {
   const paths = ['/livez', '/readyz', '/health?exclude=NOSPACE&serializable=true', '/health?serializable=false'];
   return Promise.all(paths.map(async (path) => (await get(ports.http, path)).status));

@@ -4,6 +4,8 @@ import type { FeatureGate } from './settings/feature-gates';
 
 /** Default of `--compact-hash-check-time`, as in etcd. */
 const COMPACT_HASH_CHECK_US = 60_000_000;
+/** Shortest time between two checks. A duration without a unit counts nanoseconds, and would keep the disks busy. */
+const PERIOD_US_MIN = 1_000_000;
 
 /** Setting that etcd 3.5 has in place of each feature gate. */
 const FLAG_OF = {
@@ -21,7 +23,7 @@ export function corruptionChecksOf(read: Read) {
   const hashPeriodUs = isOn('CompactHashCheck', read) ? compactHashCheckTime || COMPACT_HASH_CHECK_US : Infinity;
   return {
     /** Time between two corruption checks, which compare the members' states. */
-    stateCheckUs: Math.min(periodUs, hashPeriodUs),
+    stateCheckUs: Math.max(PERIOD_US_MIN, Math.min(periodUs, hashPeriodUs)),
     initialCorruptCheck: isOn('InitialCorruptCheck', read),
   };
 }

@@ -105,6 +105,7 @@ describe('feature gates', () => {
     ['--feature-gates=AllAlpha=true --experimental-compact-hash-check-enabled=false', true, 600],
     ['--feature-gates=CompactHashCheck=true --compact-hash-check-time=2m --corrupt-check-time=1h', false, 120],
     ['--experimental-compact-hash-check-enabled --corrupt-check-time=5s', false, 5],
+    ['--corrupt-check-time=300', false, 1],
   ])('%s: initial check %s, comparisons every %i s', (flags, initialCorruptCheck, seconds) => {
     expect(read(flags.split(' '))).toMatchObject({ initialCorruptCheck, stateCheckUs: seconds * 1e6, warnings: [] });
   });

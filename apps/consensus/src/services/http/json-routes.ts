@@ -36,6 +36,7 @@ const URLS: Readonly<Partial<Record<ServiceName, Readonly<Record<string, string 
     Status: 'maintenance/status',
     Defragment: 'maintenance/defragment',
     Hash: 'maintenance/hash',
+    HashKV: 'maintenance/hashkv',
     Snapshot: 'maintenance/snapshot',
     MoveLeader: 'maintenance/transfer-leadership',
     Downgrade: 'maintenance/downgrade',
