@@ -38,6 +38,16 @@ async function countWords(connection: readonly string[]): Promise<string> {
   return outputOf(network.synod('kv', 'get', 'counts/the', ...connection));
 }
 
+/** Runs a job with four maps and two reduces, and checks its output. */
+async function expectJobOverFiles(connection: readonly string[]): Promise<void> {
+  mkdirSync(network.at('jobs'), { recursive: true });
+  for (const name of ['a', 'b', 'c', 'd']) writeFileSync(network.at(`jobs/${name}.txt`), 'one two three\n');
+  const job = ['wordcount', '--input', network.at('jobs/*.txt'), '--output', network.at('jobs/out')];
+  await outputOf(network.synod('mr', 'run', ...job, '--reducers', '2', '--split-size', '14B', ...connection));
+  const parts = readdirSync(network.at('jobs/out')).map((name) => readFileSync(network.at(`jobs/out/${name}`), 'utf8'));
+  expect(parts.join('').match(/^\w+\t4$/gm)).toHaveLength(3);
+}
+
 whereNetworksAreAllowed('name lookups', () => {
   const [DEAD, LIVING] = ['127.0.0.53', '127.0.0.54'];
   const NAMES = { 'm1.test': '127.0.0.11', 'm2.test': '127.0.0.12', 'm3.test': '127.0.0.13', 's.test': '127.0.0.14' };
@@ -70,14 +80,22 @@ whereNetworksAreAllowed('name lookups', () => {
     await Promise.all(before.map((node) => node.end('SIGKILL')));
 
     network.useNameServers(DEAD, LIVING);
-    const nodes = [...NUMBERS.map(startMember), startStorage()];
+    const joining = ['--host', 's.test', '--insecure-listen', '--consensus', ENDPOINTS];
+    const nodes = [
+      ...NUMBERS.map(startMember),
+      startStorage(),
+      startNode('mapreduce-master', 1, joining),
+      startNode('mapreduce-worker', 1, joining),
+      startNode('mapreduce-worker', 2, [...joining, '--listen', '[::]:2901']),
+    ];
     for (const node of nodes) expect(await node.logged('a name lookup is slow')).toMatch(/"host":"\w+\.test"/);
-    await healthy(connection, 4);
+    await healthy(connection, 7);
     const { out, err } = await network.synod('kv', 'get', 'greeting', ...connection);
     expect([out.toString().trim(), err]).toEqual([
       'hello',
       expect.stringMatching(/^(warning: the lookup of m\d\.test took [\d.]+ s; check the name servers\n)+$/),
     ]);
+    await expectJobOverFiles(connection);
   });
 
   it('a node keeps the last good address of a name that vanishes, and says so once', async () => {
@@ -146,13 +164,7 @@ whereNetworksAreAllowed('IPv6 alone', () => {
     await healthy(connection, 8);
 
     expect(await countWords(connection)).toBe('2');
-    for (const name of ['a', 'b', 'c', 'd']) writeFileSync(network.at(`jobs/${name}.txt`), 'one two three\n');
-    const job = ['wordcount', '--input', network.at('jobs/*.txt'), '--output', network.at('jobs/out')];
-    await outputOf(network.synod('mr', 'run', ...job, '--reducers', '2', '--split-size', '14B', ...connection));
-    const parts = readdirSync(network.at('jobs/out')).map((name) =>
-      readFileSync(network.at(`jobs/out/${name}`), 'utf8'),
-    );
-    expect(parts.join('').match(/^\w+\t4$/gm)).toHaveLength(3);
+    await expectJobOverFiles(connection);
 
     await webConsole.logged('3381');
     const pages = ['m1.test:3500/metrics', '[fd00::2]:3501/metrics', 'm1.test:3381/', '[fd00::2]:3381/', '[::1]:3381/'];
