@@ -1,6 +1,6 @@
-import type { IncomingMessage } from 'node:http';
 import type { FileState, Source } from '../file-system';
 import type { ObjectName } from '../places';
+import { Download } from './download';
 import { broken, type S3Request, type S3Requests } from './requests';
 import { S3Error } from './s3-error';
 
@@ -15,16 +15,6 @@ export function objectStamp(size: number, etag: string): string {
 /** Returns an entity tag without its quotes, which some servers omit. */
 function bare(etag: string): string {
   return etag.replace(/^(W\/)?"|"$/g, '');
-}
-
-/** Body of one ranged request. */
-interface Download {
-  readonly response: IncomingMessage;
-  readonly pieces: AsyncIterator<Buffer, undefined>;
-  /** Bytes that have arrived, but that nobody has read. They start at `offset`. */
-  rest: Buffer;
-  offset: number;
-  readonly end: number;
 }
 
 /** One version of an object. Each request names the version's entity tag, so a reader never mixes two versions. */
@@ -68,12 +58,8 @@ export class ObjectSource implements Source {
   }
 
   close(): void {
-    const { download } = this;
+    this.download?.close();
     this.download = undefined;
-    if (download === undefined) return;
-    // The connection of a complete response can serve the next request.
-    if (download.response.complete) void drain(download.pieces);
-    else download.response.destroy();
   }
 
   private async readPiece(offset: number, into: Uint8Array, until: number): Promise<number> {
@@ -84,19 +70,10 @@ export class ObjectSource implements Source {
       const end = Math.max(offset + into.length, until > offset ? until : offset + this.readAheadBytes);
       this.download = await this.request(offset, Math.min(end, this.size));
     }
-    const { download } = this;
-    if (download.rest.length === 0) {
-      const next = await download.pieces.next().catch(() => undefined);
-      if (next?.value === undefined) {
-        this.close();
-        throw broken({ ...this.name, method: 'GET' }, 'the connection broke');
-      }
-      download.rest = next.value;
-    }
-    const count = download.rest.copy(into);
-    download.rest = download.rest.subarray(count);
-    download.offset += count;
-    return count;
+    const count = await this.download.read(into);
+    if (count > 0) return count;
+    this.close();
+    throw broken({ ...this.name, method: 'GET' }, 'the connection broke');
   }
 
   private async request(start: number, end: number): Promise<Download> {
@@ -109,8 +86,7 @@ export class ObjectSource implements Source {
     const { etag = '', 'content-range': range, 'content-length': length } = response.headers;
     const sent = range ?? `bytes 0-${Number(length) - 1}/${length}`;
     if (bare(etag) === this.etag && sent === `bytes ${start}-${end - 1}/${this.size}`) {
-      const pieces = response[Symbol.asyncIterator]() as Download['pieces'];
-      return { response, pieces, rest: Buffer.alloc(0), offset: start, end };
+      return new Download(response, start, end);
     }
     response.destroy();
     if (bare(etag) !== this.etag) throw this.changed();
@@ -124,8 +100,4 @@ export class ObjectSource implements Source {
   private get url(): string {
     return `s3://${this.name.bucket}/${this.name.key}`;
   }
-}
-
-async function drain(pieces: AsyncIterator<Buffer, undefined>): Promise<void> {
-  while ((await pieces.next().catch(() => undefined))?.value !== undefined);
 }
