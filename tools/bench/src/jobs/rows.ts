@@ -14,6 +14,7 @@ export const S3_ROWS = ['text from S3, processor', 'CSV from S3, processor'];
 const TINY_BYTES = 1_000;
 const USER_WORD_COUNT = path.join(PROGRAMS, 'wordcount-job.mjs');
 const USER_REVENUE = path.join(PROGRAMS, 'revenue-job.mjs');
+const BATCH_REVENUE = path.join(PROGRAMS, 'revenue-batch-job.mjs');
 const REVENUE_COLUMNS = { columns: ['city', 'cents'] };
 
 interface Setup {
@@ -84,6 +85,7 @@ export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Recor
     'sum of CSV, processor': async () => revenue(await orders()),
     'sum of CSV, named columns, processor': async () => revenue(await orders(), REVENUE_COLUMNS),
     'sum of Parquet, named columns, processor': async () => revenue(await parquetOrders(), REVENUE_COLUMNS),
+    'sum of Parquet, mapBatch, processor': async () => revenue(await parquetOrders(), REVENUE_COLUMNS, BATCH_REVENUE),
     'tiny job': () => tiny(1, 20),
     '1,000 tiny tasks': () => tiny(1_000, 1),
     'worker killed': () => killing(({ workers }) => workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId),

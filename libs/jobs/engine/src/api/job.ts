@@ -47,15 +47,21 @@ export interface MapCall<Data = unknown, P = Params, Source extends string = str
   readonly store: JobStore;
 }
 
-/** Input of `mapBatch`: whole records of one file with their line endings, or one value in the store. */
+/** Input of `mapBatch`: whole records of one file with their line endings, or one value in the store. Parquet has no `bytes`. */
 export interface JobBatch extends Pick<JobRecord, 'bytes' | 'key' | 'document' | 'offset' | 'emit' | 'count'> {
   /** Emits a pair whose key is the part of `bytes` from `start` up to `end`. Creates no string or array for the key. */
   readonly emitSlice: (start: number, end: number, value: Value) => void;
 }
 
 /** Batch with everything else that `mapBatch` can use. */
-export type BatchCall<P = Params, Source extends string = string> = JobBatch &
-  JobContext<P> & { readonly source: Source };
+export type BatchCall<P = Params, Source extends string = string, Data = unknown> = JobBatch &
+  JobContext<P> & {
+    readonly source: Source;
+    /** Rows of CSV or Parquet as one array for each column. The arrays have the same length, and the values are those of `data`. */
+    readonly columns: unknown extends Data
+      ? Readonly<Record<string, readonly unknown[]>>
+      : { readonly [Name in keyof Data]: readonly Data[Name][] };
+  };
 
 /** Built-in reducer. `sum`, `min` and `max` need numbers. `distinct` yields the different values of a key as a JSON array of strings. */
 export type ReducerName = 'sum' | 'count' | 'min' | 'max' | 'distinct';
@@ -167,7 +173,7 @@ export interface JobParts<P = Params> {
 export type JobDefinition<Data = unknown, P = Params> = JobParts<P> &
   (
     | { readonly map: (record: MapCall<Data, P>) => unknown; readonly mapBatch?: never }
-    | { readonly mapBatch: (batch: BatchCall<P>) => void; readonly map?: never }
+    | { readonly mapBatch: (batch: BatchCall<P, string, Data>) => void; readonly map?: never }
   );
 
 /** Record of a job with named inputs. A test of `source` narrows the type of `data`. */

@@ -33,7 +33,17 @@ export interface Block {
   /** Bytes of the records. The buffer may be reused for the next block. */
   readonly bytes: Buffer;
   /** Rows of a Parquet file. Such a block has no bytes, and its offsets and sizes count rows. */
-  readonly rows?: { readonly count: number; readonly at: (offset: number) => object } | undefined;
+  readonly rows?: Rows | undefined;
+}
+
+/** Values of some rows by column name. */
+export type Columns = Record<string, unknown[]>;
+
+/** Decoded rows. An offset is the number of a row in its file. */
+export interface Rows {
+  readonly count: number;
+  readonly at: (offset: number) => object;
+  readonly columns: (start: number, end: number) => Columns;
 }
 
 /** Block with its position in the input of a task. */

@@ -6,6 +6,12 @@ import type { ColumnMetaData, DataReader, PageHeader, SchemaTree } from 'hyparqu
 import { BlockText } from './block-text';
 import { type Column, isText } from './parquet-types';
 
+/** Values of a column in one row group. With `indexes`, the values are a dictionary, and each row has an index into it. */
+export interface Decoded {
+  readonly values: Column;
+  readonly indexes: Int32Array | undefined;
+}
+
 /** Steps of decoding that depend on the file and the column. */
 export interface PageTools {
   header(reader: DataReader): PageHeader;
@@ -42,19 +48,20 @@ function plainTypeOf({ element, children }: SchemaTree): PlainType | undefined {
  * @returns undefined if a page has another encoding than plain values or a dictionary
  * @throws {Error} if the pages are damaged
  */
-export function decodeChunk(chunk: Buffer, tree: SchemaTree, rows: number, tools: PageTools): Column | undefined {
+export function decodeChunk(chunk: Buffer, tree: SchemaTree, rows: number, tools: PageTools): Decoded | undefined {
   const type = plainTypeOf(tree)!;
   const plain = (bytes: Buffer, count: number): Column => tools.convert(plainValues(bytes, count, type, tools));
   const reader = { view: viewOf(chunk), offset: 0 };
-  const pages: Column[] = [];
-  let dictionary: Column = [];
+  const pages: Decoded[] = [];
+  /** Entries of the dictionary, followed by null. */
+  let dictionary: Column = [null];
   for (let left = rows; left > 0;) {
     const header = tools.header(reader);
     const stored = part(chunk, reader.offset, header.compressed_page_size);
     reader.offset += stored.length;
     if (header.type === 'DICTIONARY_PAGE' && header.dictionary_page_header !== undefined) {
       const bytes = bufferOf(tools.decompress(stored, header.uncompressed_page_size));
-      dictionary = plain(bytes, header.dictionary_page_header.num_values);
+      dictionary = [...Array.from(plain(bytes, header.dictionary_page_header.num_values)), null];
       continue;
     }
     const page = dataPage(header, stored, tree.element.repetition_type !== 'REQUIRED', tools);
@@ -63,8 +70,15 @@ export function decodeChunk(chunk: Buffer, tree: SchemaTree, rows: number, tools
     const levels = page.levels && unlessAllDefined(page.levels, page.count);
     const count = levels?.reduce((sum, level) => sum + level, 0) ?? page.count;
     if (page.indexed && page.values[0]! > WIDTH_MAX) return undefined;
-    const values = page.indexed ? lookUp(dictionary, page.values, count) : plain(page.values, count);
-    pages.push(levels === undefined ? values : withNulls(values, levels));
+    if (page.indexed) {
+      const indexes = indexesIn(page.values, count, dictionary.length - 1);
+      const all = levels && spread(indexes, levels, dictionary.length - 1, new Int32Array(page.count));
+      pages.push({ values: dictionary, indexes: all ?? indexes });
+    } else {
+      const values = plain(page.values, count);
+      const all = levels && spread(values, levels, null, new Array<unknown>(page.count));
+      pages.push({ values: all ?? values, indexes: undefined });
+    }
     left -= page.count;
   }
   return joined(pages, rows);
@@ -119,6 +133,8 @@ function plainValues(bytes: Buffer, count: number, type: PlainType, tools: PageT
 
 /** Returns the definition levels, or undefined if no row is null. */
 function unlessAllDefined(bytes: Buffer, count: number): Int32Array | undefined {
+  const reader = { view: viewOf(bytes), offset: 0 };
+  if (count === 0 || (varint(reader) === 2 * count && bytes[reader.offset] === 1)) return undefined;
   const levels = unpack(bytes, 1, count);
   return levels.includes(0) ? levels : undefined;
 }
@@ -129,19 +145,28 @@ function unpack(bytes: Buffer, width: number, count: number): Int32Array {
   // The padding lets a read of 32 bits start at the last byte.
   const view = viewOf(Buffer.concat([bytes], bytes.length + 4));
   const mask = 2 ** width - 1;
-  for (let at = 0, filled = 0; filled < count;) {
-    let header = 0;
-    for (let factor = 1, byte = 0x80; byte >= 0x80; factor *= 0x80)
-      header += ((byte = view.getUint8(at++)) & 0x7f) * factor;
+  const reader = { view, offset: 0 };
+  for (let filled = 0; filled < count;) {
+    const header = varint(reader);
+    const at = reader.offset;
     const packed = (header & 1) === 1;
     const length = Math.min((header >>> 1) * (packed ? 8 : 1), count - filled);
     if (at + Math.ceil(((packed ? length : 1) * width) / 8) > bytes.length) throw new Error('a page ends early');
     if (packed) unpackBits(view, at, width, values, filled, filled + length);
     else values.fill(view.getInt32(at, true) & mask, filled, filled + length);
-    at += packed ? (header >>> 1) * width : Math.ceil(width / 8);
+    reader.offset += packed ? (header >>> 1) * width : Math.ceil(width / 8);
     filled += length;
   }
   return values;
+}
+
+function varint(reader: DataReader): number {
+  let value = 0;
+  for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
+    byte = reader.view.getUint8(reader.offset++);
+    value |= (byte & 0x7f) << shift;
+  }
+  return value;
 }
 
 function unpackBits(view: DataView, start: number, width: number, values: Int32Array, from: number, to: number): void {
@@ -151,30 +176,43 @@ function unpackBits(view: DataView, start: number, width: number, values: Int32A
   }
 }
 
-function lookUp(dictionary: Column, bytes: Buffer, count: number): Column {
+function indexesIn(bytes: Buffer, count: number, entries: number): Int32Array {
   const indexes = unpack(bytes.subarray(1), bytes[0] ?? 0, count);
-  const values = new Array<unknown>(count);
-  const { length } = dictionary;
-  for (let at = 0; at < count; at++) {
-    const index = indexes[at]!;
-    if (index >= length) throw new Error('an index lies outside its dictionary');
-    values[at] = dictionary[index];
-  }
-  return values;
+  for (let at = 0; at < count; at++)
+    if (indexes[at]! >= entries) throw new Error('an index lies outside its dictionary');
+  return indexes;
 }
 
-function withNulls(values: Column, levels: Int32Array): Column {
-  const all = new Array<unknown>(levels.length);
-  for (let at = 0, next = 0; at < all.length; at++) all[at] = levels[at] === 0 ? null : values[next++];
-  return all;
+/** Fills `rows` with the values, and with `absent` where a row is null. */
+function spread<Rows extends Int32Array | unknown[]>(
+  values: Column,
+  levels: Int32Array,
+  absent: unknown,
+  rows: Rows,
+): Rows {
+  for (let at = 0, next = 0; at < rows.length; at++) rows[at] = levels[at] === 0 ? absent : values[next++];
+  return rows;
 }
 
-function joined(pages: readonly Column[], rows: number): Column {
-  if (pages.length === 1) return pages[0]!;
-  const all = new Array<unknown>(rows);
+function joined(pages: readonly Decoded[], rows: number): Decoded {
+  const [first] = pages as [Decoded];
+  if (pages.length === 1) return first;
+  const indexed = pages.every(({ values, indexes }) => values === first.values && indexes !== undefined);
+  const all: Int32Array | unknown[] = indexed ? new Int32Array(rows) : new Array<unknown>(rows);
   let row = 0;
-  for (const page of pages) for (let at = 0; at < page.length; at++) all[row++] = page[at];
-  return all;
+  for (const page of pages) {
+    const cells = indexed ? page.indexes! : valuesOf(page, 0, (page.indexes ?? page.values).length);
+    for (let at = 0; at < cells.length; at++) all[row++] = cells[at];
+  }
+  return all instanceof Int32Array ? { values: first.values, indexes: all } : { values: all, indexes: undefined };
+}
+
+/** Returns the values of some rows. */
+export function valuesOf({ values, indexes }: Decoded, start: number, end: number): unknown[] {
+  const some = new Array<unknown>(end - start);
+  if (indexes === undefined) for (let at = start; at < end; at++) some[at - start] = values[at];
+  else for (let at = start; at < end; at++) some[at - start] = values[indexes[at]!];
+  return some;
 }
 
 function part(bytes: Buffer, start: number, size: number): Buffer {

@@ -4,9 +4,9 @@ import type * as Hyparquet from 'hyparquet' with { 'resolution-mode': 'import' }
 import type { Source } from '@synod/files';
 import type { Reading } from '../settings/reading';
 import { badInput } from '../tasks/failure';
-import { type Block, Document } from './block';
+import { type Block, type Columns, Document } from './block';
 import { checkColumns, type RowMaker, rowMaker } from './table';
-import { decodeChunk, isUsual } from './parquet-pages';
+import { type Decoded, decodeChunk, isUsual, valuesOf } from './parquet-pages';
 import { type Column, columnConverter, rawSchema } from './parquet-types';
 
 /** Row group of a Parquet file, the unit in which tasks divide the file. */
@@ -32,7 +32,7 @@ export class ParquetFile {
   readonly groups: RowGroup[] = [];
   private readonly document: Document;
   private readonly columns: readonly WantedColumn[];
-  private readonly make: RowMaker<readonly Column[]>;
+  private readonly make: RowMaker<readonly Decoded[]>;
   private readonly schema: Hyparquet.SchemaElement[];
 
   /** @throws {AttemptError} if the file is damaged, lacks a named column, or has a column that cannot be read exactly */
@@ -64,7 +64,7 @@ export class ParquetFile {
       const tree = children[present.indexOf(column)]!;
       return { name: column, tree, convert: columnConverter(name, tree) };
     });
-    this.make = rowMaker(columns.map((column, at) => [column, `values[${at}][at]`]));
+    this.make = rowMaker(columns.map((column, at) => [column, cellCode(`values[${at}]`)]));
     this.schema = rawSchema(metadata.schema);
     let firstRow = 0;
     for (const [index, { columns: chunks, num_rows }] of metadata.row_groups.entries()) {
@@ -92,7 +92,11 @@ export class ParquetFile {
       ),
     );
     const at = (row: number): object => make(values, row - firstRow);
-    return { document, offset: firstRow, bytes: NO_BYTES, rows: { count: rows, at } };
+    const columns = (start: number, end: number): Columns =>
+      Object.fromEntries(
+        this.columns.map(({ name }, column) => [name, valuesOf(values[column]!, start - firstRow, end - firstRow)]),
+      );
+    return { document, offset: firstRow, bytes: NO_BYTES, rows: { count: rows, at, columns } };
   }
 
   /** Decodes a column of a usual type and encoding. Returns undefined for any other column. */
@@ -100,7 +104,7 @@ export class ParquetFile {
     file: Hyparquet.AsyncBuffer,
     group: Hyparquet.RowGroup,
     { name, tree, convert }: WantedColumn,
-  ): Promise<Column | undefined> {
+  ): Promise<Decoded | undefined> {
     const chunk = group.columns.find(({ meta_data }) => meta_data?.path_in_schema[0] === name);
     const meta = chunk?.file_path ? undefined : chunk?.meta_data;
     if (meta === undefined || !isUsual(tree, meta)) return undefined;
@@ -123,7 +127,7 @@ export class ParquetFile {
     file: Hyparquet.AsyncBuffer,
     group: Hyparquet.RowGroup,
     { name, convert }: WantedColumn,
-  ): Promise<Column> {
+  ): Promise<Decoded> {
     const rows = Number(group.num_rows);
     const scan = await this.library.parquetScan({
       file,
@@ -136,7 +140,7 @@ export class ParquetFile {
     });
     const column = await scan.readColumn({ column: name, rowStart: 0, rowEnd: rows });
     if (column.length !== rows) throw new Error(`a column has ${column.length} values for ${rows} rows`);
-    return convert(column);
+    return { values: convert(column), indexes: undefined };
   }
 
   private text(bytes: Uint8Array): string {
@@ -144,6 +148,11 @@ export class ParquetFile {
     if (!text.includes('\ufffd') || this.reading.invalidUtf8 === 'replace' || isUtf8(bytes)) return text;
     throw new Error("a string is not valid UTF-8; set input.invalidUtf8 to 'replace'");
   }
+}
+
+/** Returns the code for the value of a `Decoded` column in the row `at`. */
+function cellCode(column: string): string {
+  return `${column}.values[${column}.indexes === undefined ? at : ${column}.indexes[at]]`;
 }
 
 const NO_BYTES = Buffer.alloc(0);

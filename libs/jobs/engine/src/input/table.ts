@@ -61,6 +61,9 @@ export class Table {
   private readonly makeWide: RowMaker<readonly string[]>;
   private readonly cut: RowMaker<string, RowPlace> | undefined;
   readonly width: number;
+  /** Names of the columns that the job reads, and their places in a row. */
+  readonly names: readonly string[];
+  private readonly places: readonly number[];
   /** Columns without a name. Spreadsheets export many of them, so they are in a row only where they hold something. */
   private readonly unnamed: (readonly [name: string, at: number])[] = [];
 
@@ -94,22 +97,47 @@ export class Table {
     this.make = rowMaker(named.map(([name, at]) => [name, `values[${at}]`]));
     this.makeWide = rowMaker(columns.map(([name, at]) => [name, `values[${at}]`]));
     this.width = names.length;
+    this.names = columns.map(([name]) => name);
+    this.places = columns.map(([, at]) => at);
     const plain = !dialect.trim && this.unnamed.length === 0;
     this.cut = plain ? rowCutter(named, this.width) : undefined;
   }
 
   /** Returns the fields of a row by column name. @throws {SyntaxError} if the row does not fit the header */
   parse(text: string, place: RowPlace): Record<string, unknown> {
+    return this.isPlain(text, place) ? this.cut!(text, place) : this.parseAny(text);
+  }
+
+  /** Appends the fields of a row to one array for each of `names`. @throws {SyntaxError} if the row does not fit the header */
+  appendTo(columns: readonly unknown[][], text: string, place: RowPlace): void {
+    if (!this.isPlain(text, place)) {
+      const fields = this.fieldsOf(text);
+      return this.places.forEach((at, column) => columns[column]!.push(fields[at]));
+    }
+    const { marks, firstMark, start } = place;
+    for (let column = 0; column < columns.length; column++) {
+      const at = this.places[column]!;
+      const from = at === 0 ? 0 : marks![firstMark + at - 1]! + 1 - start;
+      columns[column]!.push(
+        text.substring(from, at === this.width - 1 ? text.length : marks![firstMark + at]! - start),
+      );
+    }
+  }
+
+  /** Reports whether a row can be cut at its marks. @throws {SyntaxError} if the row is a header */
+  private isPlain(text: string, place: RowPlace): boolean {
     if (this.width > 1 && text === this.header) throw new SyntaxError('the row repeats the CSV header');
-    const plain = place.marks !== undefined && text.length === place.end - place.start;
-    return plain && this.cut !== undefined ? this.cut(text, place) : this.parseAny(text);
+    return this.cut !== undefined && place.marks !== undefined && text.length === place.end - place.start;
+  }
+
+  private fieldsOf(text: string): string[] {
+    const fields = csvFields(text, this.dialect);
+    if (fields.length === this.width) return fields;
+    throw new SyntaxError(`the CSV header has ${this.width} fields, but the row has ${fields.length}`);
   }
 
   private parseAny(text: string): Record<string, unknown> {
-    const fields = csvFields(text, this.dialect);
-    if (fields.length !== this.width) {
-      throw new SyntaxError(`the CSV header has ${this.width} fields, but the row has ${fields.length}`);
-    }
+    const fields = this.fieldsOf(text);
     if (this.unnamed.every(([, at]) => fields[at] === '')) return this.make(fields, 0);
     const row = this.makeWide(fields, 0);
     for (const [name, at] of this.unnamed) if (fields[at] === '') delete row[name];

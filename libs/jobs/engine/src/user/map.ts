@@ -1,7 +1,7 @@
 import type { BatchCall, MapCall } from '../api/job';
 import type { Input } from '../input/block';
 import type { Results } from '../output/results';
-import { badInput } from '../tasks/failure';
+import { batchesOf, batchOf } from './batch';
 import type { Call } from './call';
 import { LazyRecord } from './record';
 import type { Stage } from './stage';
@@ -15,19 +15,30 @@ export interface MapRun {
   readonly results?: Results;
 }
 
+type Run = (span: RecordSpan, call: Call) => unknown;
+
 /** Calls a synchronous `map` for each record. */
 export async function mapRecords(map: (record: MapCall) => unknown, { input, stage, results }: MapRun): Promise<void> {
-  const { settings, counters } = stage.attempt;
+  const { settings } = stage.attempt;
   const run = (span: RecordSpan, call: Call): unknown => map(new LazyRecord(span, call, settings));
   for await (const blocks of input) {
     for (const block of blocks) {
       const records = new Records(block);
-      for (let span; (span = records.next()) !== undefined;) {
-        if (stage.admits(span) && settleMap(stage, span, stage.call(span, run))) counters['map-input-records']++;
-        if (results?.due) await results.save(String(span.endPosition));
+      for (let span; (span = mapUntilDue(records, run, stage, results)) !== undefined;) {
+        await results?.save(String(span.endPosition));
       }
     }
   }
+}
+
+/** Maps records until a checkpoint is due, and returns the record after which it is. V8 compiles a loop without `await` sooner and better. */
+function mapUntilDue(records: Records, run: Run, stage: Stage, results: Results | undefined): RecordSpan | undefined {
+  const { counters } = stage.attempt;
+  for (let span; (span = records.next()) !== undefined;) {
+    if (stage.admits(span) && settleMap(stage, span, stage.call(span, run))) counters['map-input-records']++;
+    if (results?.due) return span;
+  }
+  return undefined;
 }
 
 /** Calls `mapBatch` for each block. Falls back to batches of one record when a bad record must be found or skipped. */
@@ -37,8 +48,7 @@ export async function mapBatches(map: (batch: BatchCall) => unknown, { input, st
   const singly = placeFile !== undefined || skipList.size > 0;
 
   for await (const blocks of input) {
-    for (const block of blocks) {
-      if (block.rows) throw badInput(`mapBatch needs text, but ${block.document.name} is Parquet; use map`);
+    for (const block of blocks.flatMap(batchesOf)) {
       const whole = new BatchSpan(block);
       const call = singly ? undefined : stage.call(whole, run);
       if (call === undefined || (call.thrown !== undefined && stage.undo(call))) {
@@ -64,24 +74,4 @@ export function settleMap(stage: Stage, span: RecordSpan, call: Call): boolean {
   if (kept) counters['map-output-pairs'] += call.pairCount;
   progress.report(span.endPosition);
   return kept;
-}
-
-function batchOf({ block, start, next, offset }: RecordSpan, call: Call): BatchCall {
-  const bytes = block.bytes.subarray(start, next);
-  const { name } = block.document;
-  const emitSlice: BatchCall['emitSlice'] = (from, to, value) => call.emitSlice(bytes, from, to, value);
-  const { source, context } = call.attempt;
-  const { params, sideFiles } = context;
-  return {
-    bytes,
-    key: name,
-    document: name,
-    offset,
-    emit: call.emit,
-    count: call.count,
-    emitSlice,
-    source,
-    params,
-    sideFiles,
-  };
 }

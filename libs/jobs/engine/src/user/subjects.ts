@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import type { Groups } from '@synod/kernel';
-import type { InputBlock } from '../input/block';
+import { type InputBlock, sizeOf } from '../input/block';
 import { BlockText } from '../input/block-text';
 import { csvFields, CsvScanner, type Dialect } from '../input/csv';
 import { stringifyJson } from '../input/exact-json';
@@ -60,7 +60,7 @@ export class RecordSpan implements Subject {
 /** Input of one `mapBatch` call, covering a whole block of records. Its id is empty, because only single records can be skipped. */
 export class BatchSpan extends RecordSpan {
   constructor(block: InputBlock) {
-    super(block, 0, block.bytes.length, block.bytes.length);
+    super(block, 0, block.bytes.length, sizeOf(block));
   }
 
   override get id(): string {
