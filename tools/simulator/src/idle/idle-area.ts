@@ -24,6 +24,9 @@ const EXPIRY_LATE_US = SECOND_US;
 /** Number of timers for each second that no idle server exceeds, whatever faults it has seen. */
 const IDLE_TIMERS_MAX = 9;
 
+/** Keys on all shards. A client that reads them together lets the nodes attest for each other. */
+const SPREAD_KEYS = Array.from({ length: 24 }, (_, index) => `spread/${index}`);
+
 const FAULTS = ['power-cut', 'crash', 'restart', 'pause', 'mute', 'isolate'] as const;
 type Fault = (typeof FAULTS)[number];
 
@@ -33,6 +36,7 @@ export const IDLE_STATES: readonly string[] = [
   'idle-follower-outlived-leader',
   'idle-key-expired',
   'idle-watch-notified',
+  'idle-leader-deposed-unawares',
 ];
 
 /** Shape of a cluster in which nothing happens unless a client or a fault causes it. */
@@ -68,7 +72,7 @@ class IdleArea {
     this.draws = new Draws(options.seed, 'plan', 'idle');
     const network = { datagramProtocols: DATAGRAM_PROTOCOLS, lossPermille: this.draws.pick([0, 20]) };
     this.world = new MeteredWorld({ ...options, shape: calmBut(network) });
-    this.cluster = new SimulatedCluster(this.world, IDLE_SHAPE);
+    this.cluster = new SimulatedCluster(this.world, { ...IDLE_SHAPE, clients: 2 });
     const context = (this.context = { world: this.world, tally: { acknowledged: 0, unknown: 0, failed: 0 } });
     this.workloads = [
       new KeyValueRegisters(context, 1),
@@ -104,6 +108,7 @@ class IdleArea {
       await draws.pick(incidents)();
       await run.until('cluster-heals', () => cluster.healthy);
     }
+    if (draws.chance(1, 2)) await this.deposeLeader();
     await this.checkSilence();
     await this.work();
     await run.finish(this.client);
@@ -172,6 +177,32 @@ class IdleArea {
     world.probes.sometimes('idle-watch-notified');
     cancel();
     repair();
+  }
+
+  /** Cuts a storage node off from all but one client. Without requests, the node does not notice that others take over its shards. */
+  private async deposeLeader(): Promise<void> {
+    const { world, cluster, run } = this;
+    const [reader, writer] = cluster.clients as [SimNode<ClientHost>, SimNode<ClientHost>];
+    const putAll = ({ host }: SimNode<ClientHost>, value: string): Promise<void> =>
+      run.finished('keys-written', async () => {
+        await Promise.all(SPREAD_KEYS.map((key) => (host as ClientHost).client.kv.put(key, value)));
+      });
+    await putAll(reader, 'old');
+    await this.calmDown();
+    const victim = this.draws.pick(cluster.storage);
+    const out = [...cluster.storage, writer].map(({ name }) => ({ from: victim.name, to: name }));
+    world.network.cut([...out, ...out.map(({ from, to }) => ({ from: to, to: from }))]);
+    await world.run(world.now + 1.5 * SECOND_US + this.draws.below(SECOND_US));
+    await putAll(writer, 'new');
+    if (this.statusesOf([victim]).some(({ role }) => role === 'leader'))
+      world.probes.sometimes('idle-leader-deposed-unawares');
+    await run.finished('keys-read', async () => {
+      const values = await Promise.all(SPREAD_KEYS.map((key) => this.client.client.kv.get(key)));
+      if (values.some((value) => value !== 'new'))
+        throw new Broken('history', 'deposed-leader-gives-no-old-values', `the keys hold ${values.join()}`);
+    });
+    world.network.clear();
+    await run.until('cluster-heals', () => cluster.healthy);
   }
 
   /** Writes a key that expires while its shard is idle. */

@@ -13,16 +13,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     seed: 2,
   },
   {
-    name: 'attester-not-heard',
-    area: 'cluster',
-    breaks: 'The answer of a leader that has not asked its followers counts only if an attester confirms that leader.',
-    file: 'libs/cluster/routing/src/routing/attested-reads.ts',
-    find: 'attestation !== undefined && confirms(attestation, lead)',
-    replace: 'true',
-    killedBy: HISTORIES,
-    seed: 1,
-  },
-  {
     name: 'skip-read-validation',
     area: 'cluster',
     breaks: 'A transaction commits only if the versions that it read are still the newest.',

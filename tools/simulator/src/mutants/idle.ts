@@ -41,4 +41,14 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     killedBy: ['idle-node-rests'],
     seed: 1,
   },
+  {
+    name: 'attester-not-heard',
+    area: 'idle',
+    breaks: 'The answer of a leader that has not asked its followers counts only if an attester confirms that leader.',
+    file: 'libs/cluster/routing/src/routing/attested-reads.ts',
+    find: 'attestation !== undefined && confirms(attestation, lead)',
+    replace: 'true',
+    killedBy: ['deposed-leader-gives-no-old-values'],
+    seed: 2,
+  },
 ];
