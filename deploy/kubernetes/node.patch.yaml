@@ -46,7 +46,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http, scheme: HTTPS }
+            httpGet: { path: '/readyz?exclude=data_corruption', port: http, scheme: HTTPS }
             periodSeconds: 5
             timeoutSeconds: 5
           securityContext:
