@@ -80,8 +80,13 @@ export class ExecutorProcess {
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'pipe', 'ipc'],
       env: { PATH: process.env['PATH'], ...environment, TMPDIR: this.folder, [FAMILY_VARIABLE]: mark },
-      // With a small old generation, every few megabytes of new buffers would start a full collection.
-      execArgv: [`--max-old-space-size=${heapMb}`, `--initial-old-space-size=${Math.min(128, heapMb >> 2)}`],
+      execArgv: [
+        `--max-old-space-size=${heapMb}`,
+        // With a small old generation, every few megabytes of new buffers would start a full collection.
+        `--initial-old-space-size=${Math.min(128, heapMb >> 2)}`,
+        // Records die young, so V8 would never grow the young generation, and would collect it four times as often.
+        '--min-semi-space-size=16',
+      ],
     });
     if (this.child.pid !== undefined) {
       this.family = new ProcessFamily(this.child.pid, mark);
