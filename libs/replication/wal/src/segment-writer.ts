@@ -1,14 +1,14 @@
 import type { DiskFile } from '@synod/runtime';
 import { SEGMENT_HEADER_BYTES } from './segment';
 
-/** Largest number of zeros that a write puts behind its batch. */
-const ZEROS_BYTES_MAX = 256 << 10;
+/** Largest number of zeros that a write puts behind its batch. More gain little, and Linux then counts all of them as written at each sync. */
+const ZEROS_BYTES_MAX = 32 << 10;
 /** Size from which a batch brings no zeros. Writing every byte twice would then cost more than it saves. */
-const LARGE_BATCH_BYTES = 32 << 10;
+const LARGE_BATCH_BYTES = 8 << 10;
 
 /**
  * Appends batches to a segment, mostly over zeros that an earlier write has put there. Such a write changes neither the size of the file
- * nor its blocks, so the sync needs no commit of the file system's journal. On ext4 it takes half the time. Replay takes the zeros for a
+ * nor its blocks, so the sync needs no commit of the file system's journal. On ext4 it saves a third to a half of the time. Replay takes the zeros for a
  * torn tail.
  * Source: PostgreSQL's manual, "Write Ahead Log", `wal_init_zero`.
  */
