@@ -10,9 +10,14 @@ const GARBAGE_SHARE = 1 / 4;
 /** All runs are merged too when garbage takes this share of the free disk space. So removals make room on a full disk. */
 const FREE_SPACE_SHARE = 1 / 8;
 
+/** Bytes that a merge copies in about half the time that a range read needs to enter one more run. */
+const SEEK_BYTES = 1 << 10;
+
 export interface RunSize {
   readonly bytes: number;
   readonly shadowedBytes: number;
+  /** Number of range reads that have entered the run. */
+  readonly seeks: number;
 }
 
 export interface Situation<R extends RunSize> {
@@ -34,7 +39,21 @@ export function pickRuns<R extends RunSize>(situation: Situation<R>): readonly R
     while (end < freeCount && (runs[end] as R).bytes <= TIER_SIZE_RATIO * bytes) bytes += (runs[end++] as R).bytes;
     if (end - first >= TIER_RUNS_MIN) return runs.slice(first, end);
   }
-  return undefined;
+  return runsWorthTheirSeeks(runs.slice(0, freeCount));
+}
+
+/**
+ * Returns the newest runs, if range reads have spent more on entering each of them than their merge costs.
+ * Source: LevelDB's seek compaction (`allowed_seeks` in version_set.cc).
+ */
+function runsWorthTheirSeeks<R extends RunSize>(runs: readonly R[]): readonly R[] | undefined {
+  let [count, bytes, savedSeeks] = [0, 0, 0];
+  runs.forEach((run, index) => {
+    bytes += run.bytes;
+    if (index > 0 && savedSeeks * SEEK_BYTES >= bytes) count = index + 1;
+    savedSeeks += run.seeks;
+  });
+  return count === 0 ? undefined : runs.slice(0, count);
 }
 
 function hasMuchGarbage({ runs, freeBytes, reclaimBytesMin }: Situation<RunSize>): boolean {

@@ -12,6 +12,8 @@ export class Run {
   readonly bytes: number;
   /** Estimated size of the records in older runs that this run's records replace or remove. */
   readonly shadowedBytes: number;
+  /** Number of range reads that have entered the run. The readers count. */
+  seeks = 0;
 
   /** @param from first key that counts. A compaction has moved the records below this key to another run. */
   constructor(

@@ -251,6 +251,22 @@ it('a long read with `for await` lets other work run, also while it only passes 
   expect(other).toHaveBeenCalled();
 });
 
+it('many range reads merge the runs that they enter, and a few do not', async () => {
+  for (const first of [0, 1, 2]) {
+    store.transaction((tx) => {
+      for (let index = first; index < 90; index += 3) tx.put(keyOf(index), Buffer.alloc(100, index));
+    });
+    await store.flush();
+  }
+  const rows = await readRange(store, ALL);
+  await store.settle();
+  expect(tableFiles()).toHaveLength(3);
+  for (let read = 0; read < 1_024; read++) await readRange(store, { ...ALL, limit: 1 });
+  await store.settle();
+  expect(tableFiles()).toHaveLength(1);
+  expect(await readRange(store, ALL)).toEqual(rows);
+});
+
 it('only the newest tables are read from memory', async () => {
   await reopen({ sizes: { ...SMALL, residentBytes: 20_000 } });
   await write(0, 200, Buffer.alloc(1_000));

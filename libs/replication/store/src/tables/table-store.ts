@@ -22,6 +22,8 @@ import { RangeRead, View } from './view';
 
 /** Ratio of a compaction's step to the step of range reads. A reader does much more work for each record. */
 const READ_STEPS = 4;
+/** Number of range reads after which the store checks whether they have made a compaction worth its cost. */
+const RANGES_PER_CHECK = 1_024;
 
 export interface TableStoreOptions {
   readonly disk: Disk;
@@ -59,6 +61,7 @@ export class TableStore implements PointStore {
   private readonly readPacer: Pacer;
   private readonly isReadOnly: boolean;
   private failure: SynodError | undefined;
+  private rangeCount = 0;
   private inTransaction = false;
   private isClosed = false;
 
@@ -136,6 +139,7 @@ export class TableStore implements PointStore {
       get: (key) => held().get(key, reader),
       range: (range) => {
         held();
+        if (++this.rangeCount % RANGES_PER_CHECK === 0 && !this.isReadOnly) this.compactor.wake();
         return new RangeRead(range, held, this.readPacer);
       },
       release: () => {

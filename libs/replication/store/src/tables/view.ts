@@ -38,6 +38,7 @@ export class View {
 
   /** Returns a cursor over the newest record of each key, removals included. */
   cursor(span: Span): Cursor {
+    for (const run of this.runs) run.seeks++;
     const inMemory = this.memtables.map((memtable, age) =>
       memtable.cursor(span, age === 0 ? this.mark : memtable.mark),
     );
