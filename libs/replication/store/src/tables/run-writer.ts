@@ -17,6 +17,8 @@ export interface WriterContext {
   readonly sizes: TableSizes;
   /** Lets other work run. May reject to abort the writer. */
   readonly pause: () => Promise<void>;
+  /** Waits until the disk has room for a table. Absent if the free space is unknown. */
+  readonly roomFor: ((bytes: number) => Promise<void>) | undefined;
 }
 
 /** Writes sorted records into the tables of a new run. The disk writes one table while the next one is built. */
@@ -104,7 +106,9 @@ export class RunWriter {
     const image = this.builder.finish();
     this.builder = new TableBuilder(this.context.sizes.blockBytes);
     await this.writing;
-    this.writing = this.context.folder.write(image).then((table) => void this.tables.push(table));
+    const { folder, roomFor } = this.context;
+    if (roomFor !== undefined) await roomFor(image.data.length);
+    this.writing = folder.write(image).then((table) => void this.tables.push(table));
     // The next wait for the disk reports a failure.
     this.writing.catch(() => undefined);
   }

@@ -212,6 +212,27 @@ describe('space', () => {
     expect(diskBytes()).toBeLessThan(190 * VALUE.length);
   });
 
+  it('a flush waits for room instead of filling the disk, while reads go on', async () => {
+    let free = SMALL.tableBytes;
+    const freeBytes = jest.fn(async () => free);
+    await reopen({ freeBytes });
+    const written = write(0, 10, VALUE);
+    while (freeBytes.mock.calls.length < 3) await new Promise((resolve) => setTimeout(resolve, 10));
+    expect([tableFiles(), store.get(keyOf(0))]).toEqual([[], VALUE]);
+    free = Infinity;
+    await written;
+    expect(tableFiles()).toHaveLength(1);
+  });
+
+  it('a store closes while a flush waits for room', async () => {
+    await reopen({ freeBytes: async () => 0 });
+    store.transaction((tx) => tx.put(keyOf(0), VALUE));
+    const flushed = store.flush();
+    await reopen();
+    await flushed;
+    expect(store.get(keyOf(0))).toEqual(VALUE);
+  });
+
   it('a snapshot keeps its files until its release', async () => {
     await write(0, 200, VALUE);
     const snapshot = store.snapshot();

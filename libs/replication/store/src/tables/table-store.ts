@@ -24,6 +24,9 @@ import { RangeRead, View } from './view';
 const READ_STEPS = 4;
 /** Number of range reads after which the store checks whether they have made a compaction worth its cost. */
 const RANGES_PER_CHECK = 1_024;
+/** Free space that the store leaves to the logs on its disk, in tables. A table can wait for room, but a failed log ends its process. */
+const SPARE_TABLES = 2;
+const ROOM_POLL_US = 200_000;
 
 export interface TableStoreOptions {
   readonly disk: Disk;
@@ -34,7 +37,10 @@ export interface TableStoreOptions {
   readonly location?: string;
   /** Default: `create`. A `read-only` store keeps all transactions in memory. */
   readonly mode?: OpenMode;
-  /** Returns the free space on the disk. The less there is, the sooner the store frees the space of removed keys. */
+  /**
+   * Returns the free space on the disk. The less there is, the sooner the store frees the space of removed keys. If almost none is
+   * left, flushes and compactions wait.
+   */
   readonly freeBytes?: () => Promise<number>;
   /** Called whenever a read, a compaction or a scrub finds damaged data. */
   readonly onCorruption?: (corruption: SynodError) => void;
@@ -67,10 +73,21 @@ export class TableStore implements PointStore {
 
   private constructor(
     private readonly folder: TableFolder,
-    { timers, mode, freeBytes = () => Promise.resolve(Infinity), sizes = DEFAULT_SIZES }: TableStoreOptions,
+    { timers, mode, freeBytes, sizes = DEFAULT_SIZES }: TableStoreOptions,
   ) {
-    this.context = { folder, sizes, pause: () => new Promise((resolve) => timers.after(0, resolve)) };
-    this.compactor = new Compactor({ ...this.context, freeBytes, failed: (error) => void this.fail(error) });
+    const pause = (us = 0): Promise<void> => new Promise((resolve) => timers.after(us, resolve));
+    const roomFor =
+      freeBytes &&
+      (async (bytes: number): Promise<void> => {
+        while ((await freeBytes()) < bytes + SPARE_TABLES * sizes.tableBytes && !this.isClosed)
+          await pause(ROOM_POLL_US);
+      });
+    this.context = { folder, sizes, pause, roomFor };
+    this.compactor = new Compactor({
+      ...this.context,
+      freeBytes: freeBytes ?? (() => Promise.resolve(Infinity)),
+      failed: (error) => void this.fail(error),
+    });
     this.readPacer = new Pacer(sizes.stepBytes / READ_STEPS, this.context.pause);
     this.isReadOnly = mode === 'read-only';
   }
