@@ -178,7 +178,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
       'replicas-agree',
       ...HISTORIES,
     ],
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'configuration-not-stored',
@@ -196,7 +196,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
       'replicas-agree',
       ...HISTORIES,
     ],
-    seed: 5,
+    seed: 1,
   },
   {
     name: 'old-quorum-only',
@@ -216,7 +216,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: "if (compareBallots(ballot, this.promised_) > 0) this.record({ kind: 'promised', ballot });",
     replace: "if (compareBallots(ballot, this.promised_) > 0) this.apply({ kind: 'promised', ballot });",
     killedBy: ['acked-is-durable', 'one-value-per-ballot', 'one-command-per-instance', ...HISTORIES],
-    seed: 38,
+    seed: 3,
   },
   {
     name: 'read-joins-a-running-round',
@@ -226,7 +226,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'for (const { resolve } of group) resolve();',
     replace: 'for (const { resolve } of [...group, ...this.waiting.splice(0)]) resolve();',
     killedBy: HISTORIES,
-    seed: 140,
+    seed: 2,
   },
   {
     name: 'lease-not-checked-after-pause',

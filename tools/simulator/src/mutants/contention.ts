@@ -39,7 +39,7 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     find: 'this.scanned.push(range);',
     replace: '',
     killedBy: ['ledger-in-timestamp-order'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'claim-taken-for-a-lock',
@@ -81,7 +81,7 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     find: 'await atEach((read) => read.catchUp());',
     replace: 'await reads.get(shard).catchUp();',
     killedBy: ['ledger-in-timestamp-order'],
-    seed: 9,
+    seed: 18,
   },
   {
     name: 'list-forgets-a-skipped-shard',

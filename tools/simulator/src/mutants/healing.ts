@@ -79,8 +79,8 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/health/digest-checks.ts',
     find: 'snapshotThrough > this.proofs.verifiedThrough(shard)',
     replace: 'false',
-    killedBy: ['right-copy-survives'],
-    seed: 29,
+    killedBy: ['right-copy-survives', 'disputed-rows-are-not-served'],
+    seed: 21,
   },
   {
     name: 'voter-leaves-uncompared',
@@ -100,7 +100,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'if (wait) await this.waitForIntents(names, horizon);\n    this.state.dispute?.checkKeys(names);',
     replace: 'if (wait) await this.waitForIntents(names, horizon);',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 29,
+    seed: 21,
   },
   {
     name: 'disputed-key-is-scanned',
@@ -110,7 +110,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'this.checkSpan(keyText(start), end && keyText(end));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 29,
+    seed: 77,
   },
   {
     name: 'follower-ignores-dispute',
@@ -120,7 +120,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'dispute?.checkKeys(keys.map(keyText));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 29,
+    seed: 21,
   },
   {
     name: 'disputed-key-is-mutated',
@@ -130,7 +130,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'this.checkKeys(mutations.map(({ key }) => keyText(key)));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 29,
+    seed: 21,
   },
   {
     name: 'copy-settles-dispute',
@@ -140,7 +140,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'isCopy: !witness',
     replace: 'isCopy: false',
     killedBy: ['disputed-rows-are-not-served', 'replicas-agree'],
-    seed: 29,
+    seed: 21,
   },
   {
     name: 'repair-is-not-compared',
@@ -150,7 +150,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'return hasNewVoter || ',
     replace: 'return ',
     killedBy: ['replicas-agree'],
-    seed: 29,
+    seed: 21,
   },
   {
     name: 'upgrade-is-not-compared',

@@ -173,7 +173,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (firstTs <= this.highest) return false;',
     replace: 'if (firstTs <= this.highest) return true;',
     killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 55,
+    seed: 68,
   },
   {
     name: 'put-ignores-a-shared-lock',
@@ -234,7 +234,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: "return 'superseded';",
     replace: "return this.remove(known), 'new';",
     killedBy: HISTORIES,
-    seed: 5,
+    seed: 14,
   },
   {
     name: 'refusal-not-stored',
@@ -315,7 +315,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     replace:
       'const entries = taken; for (const entry of taken) if (entry.hasEnded) Object.assign(entry, { hasEnded: false, reject: () => undefined });',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 5,
   },
   {
     name: 'late-write-reported-as-failed',

@@ -21,7 +21,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'return below(held, throughTs);',
     replace: 'return throughTs;',
     killedBy: COPIES,
-    seed: 4,
+    seed: 5,
   },
   {
     name: 'mark-passes-a-latch',
@@ -71,7 +71,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'below(this.intentsIn(bounds, this.highestTs), this.highestTs)',
     replace: 'this.highestTs',
     killedBy: COPIES,
-    seed: 9,
+    seed: 20,
   },
   {
     name: 'watch-ignores-the-floor',
@@ -81,7 +81,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'host.rangeRead(start, bounds.end, afterTs)',
     replace: 'host.rangeRead(start, bounds.end, 1n << 62n)',
     killedBy: COPIES,
-    seed: 10,
+    seed: 6,
   },
   {
     name: 'watch-stays-unsubscribed',
