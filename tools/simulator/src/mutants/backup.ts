@@ -9,7 +9,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'deadline > ts',
     replace: 'false',
     killedBy: ['keys-live-until-their-deadline'],
-    seed: 6,
+    seed: 5,
   },
   {
     name: 'backup-reads-each-shard-anew',
@@ -19,7 +19,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'shard.id, readTs)',
     replace: 'shard.id, await client.timestamps.next())',
     killedBy: ['backup-shows-one-moment', 'bank-total-constant'],
-    seed: 1,
+    seed: 10,
   },
   {
     name: 'restore-skips-an-unfinished-part',
@@ -59,7 +59,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'if (commits) await copy.commit(lock.txn, decision);',
     replace: '',
     killedBy: ['rescue-is-atomic'],
-    seed: 12,
+    seed: 7,
   },
   {
     name: 'rescue-trusts-a-minority',

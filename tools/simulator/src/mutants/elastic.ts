@@ -51,7 +51,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     find: 'host.retire();',
     replace: '',
     killedBy: ['no-read-after-removal'],
-    seed: 86,
+    seed: 143,
   },
   {
     name: 'applied-index-not-atomic',
@@ -67,7 +67,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
       // The engine writes whole memtables, so two transactions come apart only if a flush falls between them.
       if (moves) void store.flush();`,
     killedBy: ['replicas-agree', 'replicas-are-equal', 'scan-sees-each-key-once', ...HISTORIES],
-    seed: 13,
+    seed: 3,
   },
   {
     name: 'planner-removes-before-adding',

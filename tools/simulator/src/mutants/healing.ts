@@ -120,7 +120,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'dispute?.checkKeys(keys.map(keyText));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 21,
+    seed: 117,
   },
   {
     name: 'disputed-key-is-mutated',
