@@ -52,7 +52,7 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     find: 'place.isInDoubt = unanswered > 0;',
     replace: '',
     killedBy: ['no-handle-left', 'clients-answered'],
-    seed: 5,
+    seed: 3,
   },
   {
     name: 'ended-write-stays-queued',

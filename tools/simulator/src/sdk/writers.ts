@@ -32,9 +32,15 @@ export class Writers implements Workload<Application> {
   readonly answers = new Map<string, Outcome<unknown>['kind']>();
   /** Keys of the coordination store at the end, in the order of their revisions. */
   history: readonly string[] = [];
-  private stored = new Set<string>();
+  /** Keys that exist at the end; undefined if the run stopped before it could read them. */
+  private stored: Set<string> | undefined;
 
   constructor(private readonly hasStore: boolean) {}
+
+  /** Whether the keys were read at the end. A run that hangs before has nothing to compare, and fails for the hang. */
+  get isFinished(): boolean {
+    return this.stored !== undefined;
+  }
 
   async step(app: Application): Promise<void> {
     const { synod, random } = app;
@@ -54,14 +60,15 @@ export class Writers implements Workload<Application> {
   async finish({ synod }: Application): Promise<void> {
     const listed = await synod.coordination.list(PREFIX);
     this.history = listed.toSorted((a, b) => Number(a.modRevision - b.modRevision)).map(({ key }) => key);
-    this.stored = new Set(this.history);
-    if (this.hasStore) for await (const { key } of synod.kv.entries({ prefix: PREFIX })) this.stored.add(key);
+    const stored = new Set(this.history);
+    if (this.hasStore) for await (const { key } of synod.kv.entries({ prefix: PREFIX })) stored.add(key);
+    this.stored = stored;
   }
 
   check() {
     const wrong = (answer: string, exists: boolean): Anomaly[] =>
       [...this.answers]
-        .filter(([key, given]) => given === answer && this.stored.has(key) === exists)
+        .filter(([key, given]) => given === answer && this.stored?.has(key) === exists)
         .map(([key]) => ({ name: exists ? 'refused-write-exists' : 'write-lost', detail: key, operations: [] }));
     return [
       { name: 'no-means-no', verdict: verdictOf(wrong('no', true)) },
@@ -121,6 +128,7 @@ export class Watchers implements Workload<Application> {
   }
 
   check() {
+    if (!this.writers.isFinished) return [];
     const { history } = this.writers;
     const anomalies = this.watches.flatMap((watching): Anomaly[] => {
       const { keys } = watching;
