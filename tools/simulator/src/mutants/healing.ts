@@ -150,7 +150,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'return hasNewVoter || ',
     replace: 'return ',
     killedBy: ['replicas-agree'],
-    seed: 21,
+    seed: 29,
   },
   {
     name: 'upgrade-is-not-compared',
