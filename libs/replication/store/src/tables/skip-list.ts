@@ -1,5 +1,15 @@
 import { hashKey } from './bloom-filter';
-import { compareKey, copyValue, type Cursor, HEADER_BYTES, keyView, NONE, type Span, writeRecord } from './record';
+import {
+  compareKey,
+  copyValue,
+  type Cursor,
+  HEADER_BYTES,
+  keyView,
+  NONE,
+  recordEnd,
+  type Span,
+  writeRecord,
+} from './record';
 
 /** Number of levels. Each level has a quarter of the nodes of the level below, so this is enough for a million keys. */
 const LEVELS = 10;
@@ -80,6 +90,14 @@ export class SkipList {
     if (mark === this.mark) return;
     for (let node = this.after(HEAD); node !== HEAD; node = this.after(node))
       this.cells[node + NEWEST] = this.recordAt(node, mark);
+  }
+
+  /** Reports whether a key of a span has changed after `mark`. */
+  hasChanged({ start, end }: Span, mark: number): boolean {
+    const { records } = this;
+    for (let at = mark + LINK_BYTES; at < this.mark; at = recordEnd(records, at) + LINK_BYTES)
+      if (compareKey(records, at, start) >= 0 && (end === undefined || compareKey(records, at, end) < 0)) return true;
+    return false;
   }
 
   /** Returns a cursor over the changes as they were at `mark`. Later changes do not disturb the cursor. */

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { openDisk, readRange, systemTimers } from '@synod/runtime';
-import { describePointStore } from '@synod/runtime/testing';
+import { describeStore } from '@synod/runtime/testing';
 import { type Engine, ModelRun } from '../testing/model-run';
 import { Table } from './table';
 import { TableStore, type TableStoreOptions } from './table-store';
@@ -58,7 +58,7 @@ afterEach(async () => {
   rmSync(root, { recursive: true });
 });
 
-describePointStore('TableStore', async (scenario) => scenario({ store, powerCut: reopen }));
+describeStore('TableStore', async (scenario) => scenario({ store, powerCut: reopen }));
 
 it('point reads of a snapshot that move forward fetch many blocks at once, and a step back keeps those blocks', async () => {
   const valueOf = (index: number) => Buffer.alloc(400, index);

@@ -1,9 +1,11 @@
+import { invariant } from '@synod/invariant';
 import {
   type Disk,
+  type Entry,
   type KeyRange,
-  type PointStore,
-  type PointTransaction,
+  type Store,
   type StoreSnapshot,
+  type StoreTransaction,
   SynodError,
   type Timers,
 } from '@synod/runtime';
@@ -47,8 +49,18 @@ export interface TableStoreOptions {
   readonly sizes?: TableSizes;
 }
 
+class Transaction extends MemtableTransaction implements StoreTransaction {
+  constructor(
+    memtable: SkipList,
+    store: Store,
+    readonly range: StoreTransaction['range'],
+  ) {
+    super(memtable, store);
+  }
+}
+
 /**
- * Store of a storage node: a log-structured merge tree of checksummed tables. A read returns the right answer, or throws `corrupt`.
+ * Store of a node: a log-structured merge tree of checksummed tables. A read returns the right answer, or throws `corrupt`.
  * Source: O'Neil et al., "The Log-Structured Merge-Tree", 1996; Chang et al., "Bigtable", OSDI 2006, §5.3 and §5.4.
  *
  * Differs from LevelDB in two ways. The store has no journal, because the node's write-ahead log is one: a flush writes a table. And a run
@@ -56,7 +68,7 @@ export interface TableStoreOptions {
  *
  * Invariant `store-is-a-prefix`: memtables hold whole transactions, and join the store atomically, oldest first.
  */
-export class TableStore implements PointStore {
+export class TableStore implements Store {
   /** Memtables, newest first. Transactions write to the first one. The others wait for the disk. The list is replaced, never changed. */
   private memtables: readonly SkipList[] = [new SkipList()];
   /** Promise that resolves once all sealed memtables are written. After a failed write, this promise and all later ones reject. */
@@ -67,6 +79,8 @@ export class TableStore implements PointStore {
   private readonly readPacer: Pacer;
   private readonly isReadOnly: boolean;
   private failure: SynodError | undefined;
+  private latestView = new View([], []);
+  private commitCount = 0;
   private rangeCount = 0;
   private inTransaction = false;
   private isClosed = false;
@@ -115,16 +129,43 @@ export class TableStore implements PointStore {
     return this.memtables[0] as SkipList;
   }
 
-  get(key: Uint8Array): Buffer | undefined {
-    this.checkUsable();
-    return new View(this.memtables, this.folder.runs).get(key);
+  /** Present contents. The object stays the same until they change. */
+  private get view(): View {
+    const { latestView: view, memtables } = this;
+    const { runs } = this.folder;
+    if (view.memtables === memtables && view.runs === runs && view.mark === this.active.mark) return view;
+    return (this.latestView = new View(memtables, runs));
   }
 
-  transaction<T>(work: (transaction: PointTransaction) => T): T {
+  get(key: Uint8Array): Buffer | undefined {
+    this.checkUsable();
+    return this.view.get(key);
+  }
+
+  range(range: KeyRange): Iterable<Entry> {
+    return {
+      [Symbol.iterator]: () => {
+        const { view, commitCount } = this;
+        const held = (): View => {
+          this.checkUsable();
+          invariant(this.commitCount === commitCount && this.folder.runs === view.runs, 'range-reads-one-version');
+          return view;
+        };
+        return this.read(range, held)[Symbol.iterator]();
+      },
+    };
+  }
+
+  transaction<T>(work: (transaction: StoreTransaction) => T): T {
     this.checkIdle();
     const { active } = this;
     const { mark } = active;
-    const transaction = new MemtableTransaction(active, this);
+    const transaction: Transaction = new Transaction(active, this, (range) =>
+      this.read(range, () => {
+        transaction.checkOpen();
+        return this.view;
+      }),
+    );
     this.inTransaction = true;
     let result: T;
     try {
@@ -136,6 +177,7 @@ export class TableStore implements PointStore {
       transaction.end();
       this.inTransaction = false;
     }
+    this.commitCount++;
     if (active.memoryBytes >= this.context.sizes.memtableBytes) void this.seal();
     return result;
   }
@@ -154,11 +196,7 @@ export class TableStore implements PointStore {
     const reader = Symbol('snapshot');
     return {
       get: (key) => held().get(key, reader),
-      range: (range) => {
-        held();
-        if (++this.rangeCount % RANGES_PER_CHECK === 0 && !this.isReadOnly) this.compactor.wake();
-        return new RangeRead(range, held, this.readPacer);
-      },
+      range: (range) => this.read(range, held),
       release: () => {
         if (view !== undefined) this.folder.release(version);
         view = undefined;
@@ -200,6 +238,12 @@ export class TableStore implements PointStore {
       await stopped;
       await this.folder.close();
     }
+  }
+
+  private read(range: KeyRange, held: () => View): RangeRead {
+    held();
+    if (++this.rangeCount % RANGES_PER_CHECK === 0 && !this.isReadOnly) this.compactor.wake();
+    return new RangeRead(range, held, this.readPacer);
   }
 
   /** Starts a new memtable. The promise resolves once all earlier memtables are written. */

@@ -1,4 +1,4 @@
-import type { Entry, KeyRange } from '@synod/runtime';
+import { type Entry, type KeyRange, successor } from '@synod/runtime';
 import { checkKey } from '../memtable-transaction';
 import { hashKey } from './bloom-filter';
 import { MergingCursor } from './merging-cursor';
@@ -10,12 +10,12 @@ import type { SkipList } from './skip-list';
 /** Contents of a store at one moment. */
 export class View {
   /** Moment of the first memtable, which is the only one that can still change. */
-  private readonly mark: number;
+  readonly mark: number;
 
   /** Both lists are sorted from the newest to the oldest. */
   constructor(
-    private readonly memtables: readonly SkipList[],
-    private readonly runs: readonly Run[],
+    readonly memtables: readonly SkipList[],
+    readonly runs: readonly Run[],
   ) {
     this.mark = memtables[0]?.mark ?? 0;
   }
@@ -36,6 +36,11 @@ export class View {
     return undefined;
   }
 
+  /** Reports whether a key of a span has changed since this view. Knows only the changes in the view's first memtable. */
+  isOutdatedIn(span: Span): boolean {
+    return this.memtables[0]?.hasChanged(span, this.mark) === true;
+  }
+
   /** Returns a cursor over the newest record of each key, removals included. */
   cursor(span: Span): Cursor {
     for (const run of this.runs) run.seeks++;
@@ -51,7 +56,7 @@ export class RangeRead implements Iterable<Entry>, AsyncIterable<Entry> {
   private readonly span: Span;
   private readonly limit: number;
 
-  /** @param held returns the view, or throws if its files may be gone */
+  /** @param held returns the view, or throws if its files may be gone. A transaction has a new view after each write. */
   constructor(
     { start, end, reverse, limit = Infinity }: KeyRange,
     private readonly held: () => View,
@@ -83,11 +88,22 @@ export class RangeRead implements Iterable<Entry>, AsyncIterable<Entry> {
   /** Yields each entry, and undefined for each removed key. */
   private *steps(): Generator<Entry | undefined> {
     if (this.limit <= 0) return;
-    for (let cursor = this.held().cursor(this.span), left = this.limit; cursor.at !== NONE; cursor.next()) {
+    let view = this.held();
+    for (let cursor = view.cursor(this.span), left = this.limit; cursor.at !== NONE;) {
       const value = copyValue(cursor.bytes, cursor.at);
       yield value === null ? undefined : { key: copyKey(cursor.bytes, cursor.at), value };
       if (value !== null && --left === 0) return;
-      this.held();
+      const earlier = view;
+      view = this.held();
+      if (view !== earlier && earlier.isOutdatedIn(this.restAfter(cursor)))
+        cursor = view.cursor(this.restAfter(cursor));
+      else cursor.next();
     }
+  }
+
+  private restAfter({ bytes, at }: Cursor): Span {
+    const { start, end, reverse } = this.span;
+    const key = copyKey(bytes, at);
+    return reverse === true ? { start, end: key, reverse } : { start: successor(key), end };
   }
 }
