@@ -37,7 +37,10 @@ export function corruptFolder(
   { storeFolder, freeBytes, reserveBytes }: QuarantineSpace,
 ): CorruptFolder {
   return {
-    clusterId: data.version.clusterId ?? data.version.returnsTo,
+    // A new node joins its cluster after this object is created.
+    get clusterId() {
+      return data.version.clusterId ?? data.version.returnsTo;
+    },
     checkQuarantineRoom: async () => {
       await data.checkQuarantineRoom();
       const needed = (await sizeOf(storeFolder)) + reserveBytes;
