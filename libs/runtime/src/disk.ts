@@ -38,6 +38,8 @@ export interface OpenOptions {
   readonly create?: boolean;
   /** Whether to open the file for reading only, as a read-only file system requires. */
   readonly readOnly?: boolean;
+  /** Whether a read-only file may give up its descriptor between reads, so that any number can be open. It must keep its name meanwhile. */
+  readonly pooled?: boolean;
   /** Whether each write is durable on completion, without a `sync`. On Linux this uses O_DSYNC, which saves a system call. */
   readonly durable?: boolean;
 }

@@ -19,6 +19,15 @@ export interface ForwardRange {
 export interface KeyRange extends ForwardRange {
   /** True to read from the last key to the first. */
   readonly reverse?: boolean;
+  /** Entries that the reader does not need. The store may leave out any of them. */
+  readonly omit?: Deletions;
+}
+
+/** Entries whose values record a deletion at or before some time. */
+export interface Deletions {
+  /** Returns the time of the deletion that a value records, if any. Must be pure, and the same function object in all reads. */
+  readonly timeOf: (value: Buffer) => bigint | undefined;
+  readonly through: bigint;
 }
 
 /** Read access to single keys. The caller may keep and change the returned buffers. */
@@ -62,8 +71,16 @@ export interface PointStore extends PointReader {
    * same error. Transactions cannot be nested. `work` must read the store only through its `transaction` argument.
    */
   transaction<T>(work: (transaction: PointTransaction) => T): T;
-  /** Returns a read-only view of the current data. Must not be called inside a transaction. */
-  snapshot(): PointSnapshot;
+  /**
+   * Returns a read-only view of the current data. Must not be called inside a transaction.
+   * @param within the only keys that the caller will read. A long-lived snapshot should name them, so that it keeps no other old data.
+   */
+  snapshot(within?: ForwardRange): PointSnapshot;
+  /**
+   * Removes all keys of a range without reading them. The removal is not atomic: a reader, or a start after a crash, may find any part of
+   * the keys. The caller must not write to the range before the promise resolves. Calls take effect in their order.
+   */
+  dropRange?(range: ForwardRange): Promise<void>;
   /** Estimates the size of a range without reading the range. The estimate may omit recent changes. */
   approximateBytes?(range: ForwardRange): Promise<number>;
   /** Waits until all transactions that committed before this call are durable. */

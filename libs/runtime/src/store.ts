@@ -1,4 +1,12 @@
-import type { Entry, KeyRange, PointReader, PointSnapshot, PointStore, PointTransaction } from './point-store';
+import type {
+  Entry,
+  ForwardRange,
+  KeyRange,
+  PointReader,
+  PointSnapshot,
+  PointStore,
+  PointTransaction,
+} from './point-store';
 
 /** Synchronous read access to keys and ranges. */
 export interface StoreReader extends PointReader {
@@ -22,5 +30,5 @@ export interface StoreSnapshot extends PointSnapshot {
 /** Store that also reads ranges synchronously, even inside a transaction. The commands of the etcd API need such reads. */
 export interface Store extends PointStore, StoreReader {
   transaction<T>(work: (transaction: StoreTransaction) => T): T;
-  snapshot(): StoreSnapshot;
+  snapshot(within?: ForwardRange): StoreSnapshot;
 }

@@ -1,8 +1,9 @@
-import { constants, readSync } from 'node:fs';
+import { constants } from 'node:fs';
 import { mkdir, open, readdir, rename, unlink, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Disk, DiskFile, OpenOptions } from './disk';
 import { diskFolderParts, diskNameParts } from './disk-name';
+import { FilePool, fillFrom } from './pooled-file';
 
 /**
  * Returns a `Disk` for a folder of the operating system. The folder need not exist yet; `makeFolder('')` creates it. Another process can
@@ -11,8 +12,10 @@ import { diskFolderParts, diskNameParts } from './disk-name';
 export function openDisk(folder: string): Disk {
   const file = (name: string): string => join(folder, ...diskNameParts(name));
   const inside = (name: string): string => join(folder, ...diskFolderParts(name));
+  let pool: FilePool | undefined;
   return {
     open: async (name, options = {}) => {
+      if (options.readOnly === true && options.pooled === true) return (pool ??= new FilePool()).open(file(name));
       const handle = await (options.readOnly === true ? open(file(name), 'r') : openForBoth(file(name), options));
       return new SystemFile(handle, options.durable === true && !HAS_DURABLE_WRITES);
     },
@@ -82,10 +85,7 @@ class SystemFile implements DiskFile {
   }
 
   readInto(offset: number, target: Uint8Array): number {
-    let filled = 0;
-    for (let count = -1; filled < target.length && count !== 0; filled += count)
-      count = readSync(this.handle.fd, target, filled, target.length - filled, offset + filled);
-    return filled;
+    return fillFrom(this.handle.fd, offset, target);
   }
 
   async write(offset: number, bytes: Uint8Array): Promise<void> {

@@ -100,6 +100,7 @@ export class NodeStorage implements WatchedFolder {
       mode: clusterId === undefined ? 'create' : 'existing',
       // If the space cannot be measured, the next write reports what is wrong with the disk.
       freeBytes: () => this.freeBytes().catch(() => Infinity),
+      reserveBytes: this.reserveBytes,
       onCorruption: (corruption) => this.onCorruption(corruption),
     });
   }

@@ -1,4 +1,4 @@
-import type { PointSnapshot, PointStore, StoreSnapshot, Timers } from '@synod/runtime';
+import type { PointSnapshot, PointStore, Store, Timers } from '@synod/runtime';
 import type { Draws } from './draw';
 
 /** Number of entries that a range read returns between two pauses. */
@@ -8,7 +8,7 @@ const PAUSE_MAX_US = 20_000;
 
 /** Makes the range reads of a store slow, as on a busy node. Other events run during a read. */
 export function withSlowRanges(
-  store: Omit<PointStore, 'snapshot'> & { snapshot(): StoreSnapshot },
+  store: Omit<PointStore, 'snapshot'> & Pick<Store, 'snapshot'>,
   timers: Timers,
   draws: Draws,
 ): PointStore {
@@ -20,8 +20,8 @@ export function withSlowRanges(
     },
     get: (key) => store.get(key),
     transaction: (work) => store.transaction(work),
-    snapshot: (): PointSnapshot => {
-      const snapshot = store.snapshot();
+    snapshot: (within): PointSnapshot => {
+      const snapshot = store.snapshot(within);
       return {
         ...snapshot,
         async *range(range) {
@@ -35,6 +35,7 @@ export function withSlowRanges(
       };
     },
     ...(store.approximateBytes && { approximateBytes: store.approximateBytes.bind(store) }),
+    ...(store.dropRange && { dropRange: store.dropRange.bind(store) }),
     flush: () => store.flush(),
     close: () => store.close(),
   };

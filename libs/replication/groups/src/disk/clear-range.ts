@@ -4,18 +4,22 @@ import { prefixEnd, withSnapshot, successor, type PointStore, type Timers } from
 const KEYS_PER_STEP = 1_000;
 
 /**
- * Deletes all keys under `prefix`, in batches.
+ * Deletes all keys under `prefix`. A store that cannot drop a range gets them in batches.
  * @param shouldContinue predicate checked before each batch; false stops the deletion
- * @param pauseUs pause between two batches
  */
 export async function clearPrefix(
   store: PointStore,
   timers: Timers,
   prefix: Buffer,
   shouldContinue: () => boolean,
-  pauseUs = 0,
 ): Promise<void> {
   const range = { start: prefix, end: prefixEnd(prefix) ?? Buffer.from([0xff]), limit: KEYS_PER_STEP };
+  if (store.dropRange !== undefined && shouldContinue()) {
+    return store.dropRange(range).catch((error: unknown) => {
+      // A host that has stopped closes its store.
+      if (shouldContinue()) throw error;
+    });
+  }
   while (shouldContinue()) {
     const keys = await withSnapshot(store, async (snapshot) => {
       const found: Buffer[] = [];
@@ -30,6 +34,6 @@ export async function clearPrefix(
     if (keys.length < KEYS_PER_STEP) return;
     // Continue after the removed keys. The store would otherwise step over all their tombstones again.
     range.start = successor(last);
-    await new Promise<void>((resolve) => timers.after(pauseUs, resolve));
+    await new Promise<void>((resolve) => timers.after(0, resolve));
   }
 }

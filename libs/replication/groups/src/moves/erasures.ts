@@ -4,9 +4,6 @@ import { clearPrefix } from '../disk/clear-range';
 import { removeGroupState, slotPrefix } from '../disk/group-states';
 import { removeConfiguration } from '../disk/stored-configurations';
 
-/** Pause between two batches of deletions, so that erasing a replica does not slow down client requests. */
-const PAUSE_US = 200_000;
-
 /** Deletes the data of removed replicas from the store. After a crash, the host starts these deletions again. */
 export class Erasures {
   private readonly latest = new Map<GroupId, Promise<void>>();
@@ -37,8 +34,7 @@ export class Erasures {
 
   private async erase(group: GroupId, prefix: Buffer): Promise<void> {
     const { store, timers } = this;
-    for (const slot of [0, 1] as const)
-      await clearPrefix(store, timers, slotPrefix(prefix, slot), () => !this.stopped, PAUSE_US);
+    for (const slot of [0, 1] as const) await clearPrefix(store, timers, slotPrefix(prefix, slot), () => !this.stopped);
     if (this.stopped) return;
     store.transaction((transaction) => {
       removeGroupState(transaction, group);

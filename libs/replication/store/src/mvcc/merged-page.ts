@@ -21,7 +21,7 @@ const NO_VALUES: PointReader = { get: () => EMPTY };
 
 /**
  * Returns one page of the keys that had a value at `timestamp` in any of the sources, in order. Reads the rows that it returns, the
- * deletions between them, and one more row of each source. Writes after this call do not change the page.
+ * deletions between them that no earlier read has passed, and one more row of each source. Writes after this call do not change the page.
  * @param sources versions in `store` that have no key in common
  * @returns a page whose `resume` is the first key of the next page, in either direction
  */
@@ -30,7 +30,7 @@ export function mergedPage(
   sources: readonly Versions[],
   options: MergedPageOptions,
 ): Promise<ScanPage> {
-  const { start, end, timestamp, limit, bytesMax, reverse, keysOnly } = options;
+  const { timestamp, limit, bytesMax, reverse, keysOnly } = options;
   const direction = reverse ? -1 : 1;
   /** Heads of the sources that have rows left. The next key stands last. */
   const heads: Head[] = [];
@@ -44,21 +44,26 @@ export function mergedPage(
   };
   return withSnapshot(store, async (snapshot) => {
     for (const versions of sources) {
-      const rows = iteratorOf(versions.newestRows(snapshot, start, end, reverse));
+      const rows = iteratorOf(versions.newestRows(snapshot, options));
       place(versions, rows, await rows.next());
     }
     const entries: ScanEntry[] = [];
     let [bytes, visits] = [0, 0];
+    const endAt = (head: Head): ScanPage => {
+      // The store remembers the deleted keys that a read has passed once the read ends.
+      for (const { rows } of [head, ...heads]) void rows.return?.();
+      return { entries, resume: head.key };
+    };
     for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
       const { versions, rows, key } = head;
-      if (visits >= VISITS_MAX) return { entries, resume: key };
+      if (visits >= VISITS_MAX) return endAt(head);
       // A full page still looks for the next live key, so that the last page of a range is known to be the last.
       const isFull = entries.length >= limit || bytes >= bytesMax;
       const version = versions.versionAt(snapshot, keysOnly || isFull ? NO_VALUES : snapshot, head, timestamp);
       visits += version instanceof Promise ? HISTORY_VISITS : 1;
       const found = version instanceof Promise ? await version : version;
       if (found?.value !== undefined) {
-        if (isFull) return { entries, resume: key };
+        if (isFull) return endAt(head);
         const value = keysOnly ? EMPTY : found.value;
         entries.push({ key, value, version: found.version, deadline: found.deadline });
         bytes += key.length + value.length;

@@ -217,8 +217,7 @@ export class Versions {
     return withSnapshot(store, async (snapshot) => {
       const entries: ScanEntry[] = [];
       let [bytes, visits] = [0, 0];
-      const range = this.keys.newestRange(start, end);
-      for await (const { key: stored, value: row } of snapshot.range(range)) {
+      for await (const { key: stored, value: row } of this.newestRows(snapshot, { start, end, timestamp })) {
         const key = this.keys.keyOfNewest(stored);
         if (entries.length >= limit || bytes >= bytesMax || visits >= VISITS_MAX) return { entries, resume: key };
         const version = row.readBigInt64BE();
@@ -235,14 +234,24 @@ export class Versions {
     });
   }
 
-  /** Returns the rows of the newest versions in a range, in order. `keyOf` and `versionAt` read such an entry. */
+  /**
+   * Returns the rows of the newest versions in a range, in order. `keyOf` and `versionAt` read such an entry. Keys that were deleted at or
+   * before `timestamp` may be missing.
+   */
   newestRows(
     snapshot: PointSnapshot,
-    start: Uint8Array,
-    end: Uint8Array | undefined,
-    reverse: boolean,
+    {
+      start,
+      end,
+      timestamp,
+      reverse = false,
+    }: Pick<PageOptions, 'start' | 'end' | 'timestamp'> & { readonly reverse?: boolean },
   ): AsyncIterable<Entry> | Iterable<Entry> {
-    return snapshot.range({ ...this.keys.newestRange(start, end), reverse });
+    return snapshot.range({
+      ...this.keys.newestRange(start, end),
+      reverse,
+      omit: { timeOf: deletionTime, through: timestamp },
+    });
   }
 
   keyOf(newest: Entry): Buffer {
@@ -446,6 +455,10 @@ export class Versions {
     if (value === undefined) throw new SynodError('corrupt', `store: the value of version ${version} is missing`);
     return { value, version, deadline };
   }
+}
+
+function deletionTime(row: Buffer): bigint | undefined {
+  return row[TIMESTAMP_BYTES] === TAG.deleted ? row.readBigInt64BE() : undefined;
 }
 
 function tagOf(row: Buffer): number {

@@ -18,13 +18,23 @@ export interface RunEntry {
   readonly tables: readonly TableEntry[];
 }
 
+/** Encoded runs. Most commits leave the large runs as they are. */
+const encodedRuns = new WeakMap<Run, Buffer>();
+
+function encodeRun(run: Run): Buffer {
+  const writer = new ByteWriter().blob(run.from).varint(run.tables.length);
+  for (const { entry } of run.tables) {
+    writer.uint32(Math.floor(entry.number / 2 ** 32)).uint32(entry.number >>> 0);
+    writer.uint32(entry.dataBytes).uint32(entry.summaryBytes).uint32(entry.checksum);
+  }
+  const bytes = writer.finish();
+  encodedRuns.set(run, bytes);
+  return bytes;
+}
+
 export function encodeManifest(runs: readonly Run[]): Buffer {
   const writer = new ByteWriter().raw(MAGIC).varint(runs.length);
-  for (const { from, tables } of runs) {
-    writer.blob(from).varint(tables.length);
-    for (const { entry } of tables)
-      writer.int64(BigInt(entry.number)).uint32(entry.dataBytes).uint32(entry.summaryBytes).uint32(entry.checksum);
-  }
+  for (const run of runs) writer.raw(encodedRuns.get(run) ?? encodeRun(run));
   const bytes = writer.uint32(0).finish();
   bytes.writeUInt32BE(crc32(bytes.subarray(0, -CHECKSUM_BYTES)), bytes.length - CHECKSUM_BYTES);
   return bytes;

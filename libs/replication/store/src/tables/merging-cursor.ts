@@ -1,4 +1,4 @@
-import { compareCursors, type Cursor, NONE, type Span } from './record';
+import { compareCursors, type Cursor, NONE, recordEnd, type Span } from './record';
 
 interface Source {
   readonly cursor: Cursor;
@@ -12,6 +12,8 @@ const NO_BYTES = Buffer.alloc(0);
 export class MergingCursor implements Cursor {
   bytes: Buffer = NO_BYTES;
   at = NONE;
+  /** Size of the older records that the latest move has passed. One tombstone can hide a megabyte. */
+  hiddenBytes = 0;
   /**
    * Sources that are not at their end, each at a different key. The one with the current key stands last. A sorted list beats a heap here,
    * because there are few sources, and the largest one mostly stays in front.
@@ -27,6 +29,7 @@ export class MergingCursor implements Cursor {
   }
 
   next(): void {
+    this.hiddenBytes = 0;
     const source = this.queue.pop() as Source;
     source.cursor.next();
     this.enqueue(source);
@@ -47,6 +50,7 @@ export class MergingCursor implements Cursor {
         queue[place - 1] = source;
         source = other;
       }
+      this.hiddenBytes += recordEnd(source.cursor.bytes, source.cursor.at) - source.cursor.at;
       source.cursor.next();
     }
     if (source.cursor.at === NONE) return;

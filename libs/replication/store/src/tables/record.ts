@@ -25,6 +25,12 @@ export interface Span {
   readonly reverse?: boolean | undefined;
 }
 
+/** Keys from `start` up to, but excluding, `end`. */
+export interface Bounds {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+}
+
 export const ALL_KEYS: Span = { start: new Uint8Array(0) };
 
 /**

@@ -1,6 +1,7 @@
 import { hashKey } from './bloom-filter';
+import type { MergingCursor } from './merging-cursor';
 import { Pacer } from './pacer';
-import { type Cursor, HEADER_BYTES, isRemoval, keyView, NONE, recordEnd, valueStart } from './record';
+import { HEADER_BYTES, isRemoval, keyView, NONE, recordEnd, valueStart } from './record';
 import type { Run } from './run';
 import type { TableSizes } from './sizes';
 import type { Table } from './table';
@@ -11,14 +12,16 @@ import { TableBuilder } from './table-format';
 const PUTS_PER_SAMPLE = 7;
 /** Size from which every put is looked up. */
 const SAMPLED_BYTES_MAX = 512;
+/** Ratio of `stepBytes` to the step of a writer. A request needs several turns of the event loop, and waits for a step in each. */
+const STEPS = 2;
 
 export interface WriterContext {
   readonly folder: TableFolder;
   readonly sizes: TableSizes;
   /** Lets other work run. May reject to abort the writer. */
   readonly pause: () => Promise<void>;
-  /** Waits until the disk has room for a table. Absent if the free space is unknown. */
-  readonly roomFor: ((bytes: number) => Promise<void>) | undefined;
+  /** Waits until the disk has room for a table. May reject to abort the writer. */
+  readonly roomFor: (bytes: number) => Promise<void>;
 }
 
 /** Writes sorted records into the tables of a new run. The disk writes one table while the next one is built. */
@@ -28,25 +31,28 @@ export class RunWriter {
   private writing: Promise<void> = Promise.resolve();
   private readonly pacer: Pacer;
   private smallPuts = 0;
+  /** Size of the tables that this writer has built. */
+  writtenBytes = 0;
 
   /** @param older all runs that are older than the records */
   constructor(
     private readonly context: WriterContext,
     private readonly older: readonly Run[],
   ) {
-    this.builder = new TableBuilder(context.sizes.blockBytes);
-    this.pacer = new Pacer(context.sizes.stepBytes, context.pause);
+    this.builder = new TableBuilder(context.sizes);
+    this.pacer = new Pacer(context.sizes.stepBytes / STEPS, context.pause);
   }
 
   /** Copies records until the cursor ends or a table is full. */
-  async copy(cursor: Cursor): Promise<void> {
+  async copy(cursor: MergingCursor): Promise<void> {
     while (cursor.at !== NONE && !this.isFull) if (this.step(cursor)) await this.pacer.pause();
     if (this.isFull) await this.endTable();
   }
 
   /** Adds a table that exists already. */
   async keep(table: Table): Promise<void> {
-    await this.finish();
+    await this.endTable();
+    await this.writing;
     this.tables.push(table);
   }
 
@@ -62,41 +68,50 @@ export class RunWriter {
     await this.writing.catch(() => undefined);
   }
 
+  /** Removes the new tables that no commit has named. Rejects if a write has failed. */
+  async discard(): Promise<void> {
+    await this.writing;
+    this.context.folder.discard(this.tables);
+  }
+
   private get isFull(): boolean {
     return this.builder.size >= this.context.sizes.tableBytes;
   }
 
   /** Copies records like `copy`, but stops early and returns true if a pause is due. */
-  private step(cursor: Cursor): boolean {
+  private step(cursor: MergingCursor): boolean {
     while (cursor.at !== NONE && !this.isFull) {
       const { bytes, at } = cursor;
       this.add(bytes, at);
       cursor.next();
-      if (this.pacer.count(recordEnd(bytes, at) - at)) return true;
+      if (this.pacer.count(recordEnd(bytes, at) - at + cursor.hiddenBytes)) return true;
     }
     return false;
   }
 
   private add(bytes: Buffer, at: number): void {
-    const { builder } = this;
     const hash = hashKey(bytes, at + HEADER_BYTES, valueStart(bytes, at));
     const size = recordEnd(bytes, at) - at;
+    let shadowedBytes = 0;
     if (isRemoval(bytes, at)) {
       // Invariant `removal-outlives-its-key`: a removal is dropped only if no older table can have the key.
-      const shadowedBytes = this.estimateOlder(keyView(bytes, at), hash);
-      if (shadowedBytes === 0) return;
-      builder.shadowedBytes += shadowedBytes + size;
-    } else if (size >= SAMPLED_BYTES_MAX) builder.shadowedBytes += this.estimateOlder(keyView(bytes, at), hash);
+      const olderBytes = this.estimateOlder(bytes, at, hash);
+      if (olderBytes === 0) return;
+      shadowedBytes = olderBytes + size;
+    } else if (size >= SAMPLED_BYTES_MAX) shadowedBytes = this.estimateOlder(bytes, at, hash);
     else if (++this.smallPuts % PUTS_PER_SAMPLE === 0)
-      builder.shadowedBytes += PUTS_PER_SAMPLE * this.estimateOlder(keyView(bytes, at), hash);
-    builder.add(bytes, at, hash);
+      shadowedBytes = PUTS_PER_SAMPLE * this.estimateOlder(bytes, at, hash);
+    this.builder.add(bytes, at, hash, shadowedBytes);
   }
 
   /** Estimates the size of the newest older record of a key. Returns 0 only if there is none. */
-  private estimateOlder(key: Buffer, hash: number): number {
+  private estimateOlder(bytes: Buffer, at: number, hash: number): number {
+    if (this.older.length === 0) return 0;
+    const key = keyView(bytes, at);
     for (const run of this.older) {
-      const bytes = run.tableWith(key)?.estimateRecord(key, hash) ?? 0;
-      if (bytes > 0) return bytes;
+      this.pacer.count(0);
+      const size = run.tableWith(key)?.estimateRecord(key, hash) ?? 0;
+      if (size > 0) return size;
     }
     return 0;
   }
@@ -104,11 +119,15 @@ export class RunWriter {
   private async endTable(): Promise<void> {
     if (this.builder.size === 0) return;
     const image = this.builder.finish();
-    this.builder = new TableBuilder(this.context.sizes.blockBytes);
+    this.builder = new TableBuilder(this.context.sizes);
     await this.writing;
     const { folder, roomFor } = this.context;
-    if (roomFor !== undefined) await roomFor(image.data.length);
-    this.writing = folder.write(image).then((table) => void this.tables.push(table));
+    await roomFor(image.data.length + image.summary.length);
+    this.writtenBytes += image.data.length;
+    // A merge of a range commits late, and must not keep all its tables in memory until then.
+    const resident =
+      2 * this.writtenBytes <= this.context.sizes.residentBytes || this.tables.length === 0 ? image.data : undefined;
+    this.writing = folder.write(image, resident).then((table) => void this.tables.push(table));
     // The next wait for the disk reports a failure.
     this.writing.catch(() => undefined);
   }

@@ -1,5 +1,15 @@
 import { compareBytes } from '@synod/runtime';
-import { ALL_KEYS, compareKey, countBelow, type Cursor, NONE, recordEnd, recordOffsets, type Span } from './record';
+import {
+  ALL_KEYS,
+  type Bounds,
+  compareKey,
+  countBelow,
+  type Cursor,
+  NONE,
+  recordEnd,
+  recordOffsets,
+  type Span,
+} from './record';
 import type { Blocks, Table } from './table';
 
 /** Largest amount that a cursor reads at a time. It begins with one block, and reads four times as much each time. */
@@ -14,14 +24,56 @@ export class Run {
   readonly shadowedBytes: number;
   /** Number of range reads that have entered the run. The readers count. */
   seeks = 0;
+  /** Number of versions that contain the run. `TableFolder` counts. */
+  holders = 0;
+  /** Sizes of the records, and of the garbage that they cause, in the tables before each index. */
+  private readonly sums = { data: [0], shadowed: [0] };
 
   /** @param from first key that counts. A compaction has moved the records below this key to another run. */
   constructor(
     readonly tables: readonly Table[],
     readonly from: Uint8Array = ALL_KEYS.start,
   ) {
-    this.bytes = tables.reduce((sum, table) => sum + table.entry.dataBytes, -(tables[0]?.bytesBelow(from) ?? 0));
-    this.shadowedBytes = tables.reduce((sum, table) => sum + table.summary.shadowedBytes, 0);
+    let [data, shadowed] = [0, 0];
+    for (const { entry, shadows } of tables) {
+      this.sums.data.push((data += entry.dataBytes));
+      this.sums.shadowed.push((shadowed += shadows.totalBytes));
+    }
+    this.bytes = data - this.bytesBelow(from);
+    this.shadowedBytes = shadowed - this.shadowedBelow(from);
+  }
+
+  /** Returns the indexes of the tables that reach into a span: from `low` up to, but excluding, `high`. */
+  overlap({ start, end }: Span): Blocks {
+    const low = this.countBelow(start);
+    if (end === undefined) return { low, high: this.tables.length };
+    const edge = this.countBelow(end);
+    const isInside = compareBytes(this.tables[edge]?.summary.firstKey ?? end, end) < 0;
+    return { low, high: Math.max(low, isInside ? edge + 1 : edge) };
+  }
+
+  /** Returns the size of the tables that reach into a range. */
+  overlapBytes(bounds: Bounds): number {
+    const { low, high } = this.overlap(bounds);
+    return (this.sums.data[high] as number) - (this.sums.data[low] as number);
+  }
+
+  /** Returns the run of the tables that reach into a range. */
+  within(bounds: Bounds): Run {
+    const { low, high } = this.overlap(bounds);
+    return new Run(this.tables.slice(low, high), this.from);
+  }
+
+  /** Returns the part of `shadowedBytes` that lies in a range. */
+  shadowedIn(bounds: Bounds): number {
+    return Math.max(0, this.shadowedBelow(bounds.end) - this.shadowedBelow(this.clip(bounds).start));
+  }
+
+  /** Returns the key that hides byte number `offset` of `shadowedBytes`. */
+  shadowingKeyAt(offset: number): Buffer {
+    const wanted = Math.floor(offset) + this.shadowedBelow(this.from);
+    const index = this.sums.shadowed.findIndex((sum) => sum > wanted) - 1;
+    return (this.tables[index] as Table).shadows.keyAt(wanted - (this.sums.shadowed[index] as number));
   }
 
   /** Returns the only table that may have a key. */
@@ -36,25 +88,27 @@ export class Run {
 
   cursor(span: Span): Cursor {
     const clipped = this.clip(span);
-    const chunks = new Chunks(this.tablesIn(clipped), clipped);
+    const chunks = new Chunks(this.tables, this.overlap(clipped), clipped);
     return clipped.reverse === true ? new BackwardCursor(chunks, clipped) : new ForwardCursor(chunks, clipped);
   }
 
   /** Returns the size of the records in a span, to the precision of a block. */
-  bytesIn(span: Span): number {
-    const { start, end } = this.clip(span);
-    let bytes = 0;
-    for (const table of this.tablesIn({ start, end }))
-      bytes += (end === undefined ? table.entry.dataBytes : table.bytesBelow(end)) - table.bytesBelow(start);
-    return Math.max(0, bytes);
+  bytesIn(bounds: Bounds): number {
+    return Math.max(0, this.bytesBelow(bounds.end) - this.bytesBelow(this.clip(bounds).start));
+  }
+
+  private bytesBelow(key: Uint8Array): number {
+    const index = this.countBelow(key);
+    return (this.sums.data[index] as number) + (this.tables[index]?.bytesBelow(key) ?? 0);
+  }
+
+  private shadowedBelow(key: Uint8Array): number {
+    const index = this.countBelow(key);
+    return (this.sums.shadowed[index] as number) + (this.tables[index]?.shadows.bytesBelow(key) ?? 0);
   }
 
   private clip(span: Span): Span {
     return this.from.length > 0 && compareBytes(span.start, this.from) < 0 ? { ...span, start: this.from } : span;
-  }
-
-  private tablesIn({ start, end }: Span): Table[] {
-    return this.tables.slice(this.countBelow(start), end === undefined ? undefined : this.countBelow(end) + 1);
   }
 
   /** Returns the number of tables that end below a key. */
@@ -87,18 +141,19 @@ class Chunks {
   private high = 0;
   private bytesMax = 0;
 
-  /** @param tables tables of the span, in key order. The reader empties the list. */
+  /** @param unread indexes of the span's tables. The reader changes them. */
   constructor(
-    private readonly tables: Table[],
+    private readonly tables: readonly Table[],
+    private readonly unread: { low: number; high: number },
     private readonly span: Span,
   ) {}
 
   /** Returns the next blocks; undefined at the end. */
   next(): Buffer | undefined {
-    const { span } = this;
+    const { span, unread } = this;
     while (this.table === undefined || this.low >= this.high) {
-      this.table = span.reverse === true ? this.tables.pop() : this.tables.shift();
-      if (this.table === undefined) return undefined;
+      if (unread.low >= unread.high) return undefined;
+      this.table = this.tables[span.reverse === true ? --unread.high : unread.low++] as Table;
       ({ low: this.low, high: this.high } = this.table.blocksOf(span));
     }
     const { table, low, high, bytesMax } = this;

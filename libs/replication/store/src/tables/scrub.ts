@@ -17,11 +17,13 @@ export async function scrubFiles({ folder, sizes, pause }: WriterContext): Promi
       if (folder.has(table)) throw folder.faults.corrupt(`${table.name} is missing`);
       return;
     }
+    const read = (offset: number, length: number): Promise<Buffer> =>
+      folder.faults.reading(table.name, file.read(offset, length));
     try {
-      table.verifySummary(await file.read(table.entry.dataBytes, table.entry.summaryBytes));
+      table.verifySummary(await read(table.entry.dataBytes, table.entry.summaryBytes));
       for (let low = 0; low < table.blockCount && folder.has(table);) {
         const blocks = firstBlocks(table, { low, high: table.blockCount, bytesMax: sizes.stepBytes / 2 }, ALL_KEYS);
-        table.verifyBlocks(blocks, await file.read(table.startOf(low), table.bytesOf(blocks)));
+        table.verifyBlocks(blocks, await read(table.startOf(low), table.bytesOf(blocks)));
         low = blocks.high;
         if (pacer.count(table.bytesOf(blocks))) await pacer.pause();
       }

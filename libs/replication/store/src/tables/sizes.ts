@@ -2,7 +2,7 @@
 export interface TableSizes {
   /** Size at which a memtable is written without waiting for a flush. */
   readonly memtableBytes: number;
-  /** Size at which a table ends. Each table keeps one file open. */
+  /** Size at which a table ends. */
   readonly tableBytes: number;
   /** Size of a block: the amount that a point read fetches and verifies. At most 256 KiB. */
   readonly blockBytes: number;

@@ -4,6 +4,7 @@ import {
   copyValue,
   type Cursor,
   HEADER_BYTES,
+  isRemoval,
   keyView,
   NONE,
   recordEnd,
@@ -93,11 +94,13 @@ export class SkipList {
   }
 
   /** Reports whether a key of a span has changed after `mark`. */
-  hasChanged({ start, end }: Span, mark: number): boolean {
-    const { records } = this;
-    for (let at = mark + LINK_BYTES; at < this.mark; at = recordEnd(records, at) + LINK_BYTES)
-      if (compareKey(records, at, start) >= 0 && (end === undefined || compareKey(records, at, end) < 0)) return true;
-    return false;
+  hasChanged(span: Span, mark: number): boolean {
+    return this.changesIn(span, mark).length > 0;
+  }
+
+  /** Returns the keys of a span that were put after `mark`. They share memory with the memtable. */
+  keysPut(span: Span, mark: number): Buffer[] {
+    return this.changesIn(span, mark).flatMap((at) => (isRemoval(this.records, at) ? [] : [keyView(this.records, at)]));
   }
 
   /** Returns a cursor over the changes as they were at `mark`. Later changes do not disturb the cursor. */
@@ -136,6 +139,15 @@ export class SkipList {
     let at = this.cell(node, NEWEST);
     while (at >= mark) at = this.records.readInt32LE(at - LINK_BYTES);
     return at;
+  }
+
+  private changesIn({ start, end }: Span, mark: number): number[] {
+    const { records } = this;
+    const offsets: number[] = [];
+    for (let at = mark + LINK_BYTES; at < this.mark; at = recordEnd(records, at) + LINK_BYTES)
+      if (compareKey(records, at, start) >= 0 && (end === undefined || compareKey(records, at, end) < 0))
+        offsets.push(at);
+    return offsets;
   }
 
   /** Returns the node of a key; `HEAD` if the key has none. */

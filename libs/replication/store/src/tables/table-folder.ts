@@ -1,7 +1,8 @@
-import type { Disk, DiskFile } from '@synod/runtime';
+import type { Disk, DiskFile, OpenOptions } from '@synod/runtime';
 import { BlockCache } from './block-cache';
 import { type Faults, isMissing } from './faults';
 import { decodeManifest, encodeManifest, MANIFEST, type RunEntry } from './manifest';
+import { ALL_KEYS, type Bounds } from './record';
 import { Run } from './run';
 import type { TableSizes } from './sizes';
 import { Table, type TableEntry, tableName } from './table';
@@ -9,6 +10,7 @@ import type { TableImage } from './table-format';
 
 const NEXT_MANIFEST = `${MANIFEST}.next`;
 const TABLE_NAME = /^\d+\.table$/;
+const POOLED: OpenOptions = { readOnly: true, pooled: true };
 
 /** Way to open a store: create it if it is missing, require it, or require it and never change a file. */
 export type OpenMode = 'create' | 'existing' | 'read-only';
@@ -27,9 +29,16 @@ export interface Version {
  */
 export class TableFolder {
   private current: Version = { runs: [], holders: 1 };
-  /** All open tables, each with the number of versions that contain it. */
-  private readonly uses = new Map<Table, number>();
-  private readonly removals = new Set<Promise<void>>();
+  /** Versions that only snapshots hold: those of a key range, and those that have outlived a commit. */
+  private readonly older = new Set<Version>();
+  /** All open tables. */
+  private readonly tables = new Set<Table>();
+  private readonly residents = new Set<Table>();
+  /** Size of the tables in all versions. */
+  private heldBytes = 0;
+  /** Size of the tables whose files wait for their removal. */
+  leavingBytes = 0;
+  private removed: Promise<void> = Promise.resolve();
   private committed: Promise<void> = Promise.resolve();
   private lastNumber = 0;
   private readonly cache: BlockCache;
@@ -67,40 +76,84 @@ export class TableFolder {
     if (mode === 'read-only') return;
     // The previous process may have died before its last manifest was durable.
     await Promise.all([this.disk.syncDirectory(''), this.disk.syncDirectory(this.folder)]);
-    const used = new Set(Array.from(this.uses.keys(), ({ name }) => name));
+    const used = new Set(Array.from(this.tables, ({ name }) => name));
     for (const name of tableNames) if (!used.has(name)) await this.disk.remove(this.pathOf(name));
   }
 
-  hold(): Version {
-    this.current.holders++;
-    return this.current;
+  /** Size of the replaced tables that snapshots keep on disk. */
+  get retainedBytes(): number {
+    return this.runs.reduce((left, run) => left - run.bytes, this.heldBytes);
   }
 
-  release(version: Version): void {
-    if (--version.holders > 0) return;
-    for (const table of tablesOf(version.runs)) {
-      const uses = this.uses.get(table);
-      if (uses === 1) this.remove(table);
-      else if (uses !== undefined) this.uses.set(table, uses - 1);
+  /** Keeps the present tables on disk: all of them, or those that reach into a range. */
+  hold(within?: Bounds): Version {
+    if (within === undefined) {
+      this.current.holders++;
+      return this.current;
     }
+    const version = this.versionOf(this.runs.map((run) => run.within(within)));
+    this.older.add(version);
+    return version;
+  }
+
+  /** Returns true if the version has lost its last holder. */
+  release(version: Version): boolean {
+    if (--version.holders > 0) return false;
+    this.older.delete(version);
+    for (const run of version.runs) {
+      if (--run.holders > 0) continue;
+      for (const table of run.tables) {
+        if (--table.holders > 0) continue;
+        this.heldBytes -= table.entry.dataBytes;
+        this.remove(table);
+      }
+    }
+    return true;
+  }
+
+  /** Returns the size of those tables of some runs that long-lived snapshots hold. Replacing them would free nothing. */
+  bytesKeptBySnapshots(runs: readonly Run[], within?: Bounds): number {
+    if (this.older.size === 0) return 0;
+    let bytes = 0;
+    for (const run of runs) {
+      const { low, high } = run.overlap(within ?? ALL_KEYS);
+      const isShared = this.runs.some((present) => present.holders > 1 && present.tables.at(-1) === run.tables.at(-1));
+      for (const { holders, entry } of run.tables.slice(low, high))
+        if (isShared || holders > 1) bytes += entry.dataBytes;
+    }
+    return bytes;
   }
 
   /** Reports whether a table is open. */
   has(table: Table): boolean {
-    return this.uses.has(table);
+    return this.tables.has(table);
   }
 
-  /** Writes and syncs a new table. The table joins the store with a `commit`. */
-  async write({ data, summary, seal }: TableImage): Promise<Table> {
+  /**
+   * Writes and syncs a new table. The table joins the store with a `commit`.
+   * @param resident see `Table.resident`
+   */
+  async write({ data, summary, seal }: TableImage, resident: Buffer | undefined): Promise<Table> {
     const entry = { ...seal, number: ++this.lastNumber };
-    const file = await this.disk.open(this.pathOf(tableName(entry.number)), { create: true });
-    const table = new Table(entry, summary, file, this.faults, this.cache);
-    table.resident = data;
-    this.uses.set(table, 0);
-    await file.write(0, data);
-    await file.write(data.length, summary);
-    await file.sync();
+    const path = this.pathOf(tableName(entry.number));
+    const file = await this.disk.open(path, { create: true });
+    try {
+      await file.write(0, data);
+      await file.write(data.length, summary);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    const table = new Table(entry, summary, await this.disk.open(path, POOLED), this.faults, this.cache);
+    table.resident = resident;
+    if (resident !== undefined) this.residents.add(table);
+    this.tables.add(table);
     return table;
+  }
+
+  /** Removes those of some tables that belong to no version. */
+  discard(tables: readonly Table[]): void {
+    for (const table of tables) if (table.holders === 0) this.remove(table);
   }
 
   /** Changes the list of runs durably, then shows the change to readers. Commits run one at a time. After one has failed, all fail. */
@@ -118,44 +171,44 @@ export class TableFolder {
     const file = await this.openFile(MANIFEST);
     if (file === undefined) throw this.faults.corrupt(`${MANIFEST} is missing`);
     try {
-      return decodeManifest(await file.read(0, await file.size()), this.faults);
+      return decodeManifest(await this.faults.reading(MANIFEST, file.read(0, await file.size())), this.faults);
     } finally {
       await file.close();
     }
   }
 
   /** Opens a file for reading. Returns undefined if the file is missing. */
-  openFile(name: string): Promise<DiskFile | undefined> {
-    return this.disk.open(this.pathOf(name), { readOnly: true }).catch((error: unknown) => {
-      if (!isMissing(error)) throw error;
+  openFile(name: string, options: OpenOptions = { readOnly: true }): Promise<DiskFile | undefined> {
+    return this.disk.open(this.pathOf(name), options).catch((error: unknown) => {
+      if (!isMissing(error)) throw this.faults.explainRead(error, name);
       return undefined;
     });
   }
 
   /** Waits until the files of unused tables are removed. */
   async settle(): Promise<void> {
-    await Promise.all(this.removals);
+    await this.removed;
   }
 
   /** Closes all files. No write or commit may be in progress. */
   async close(): Promise<void> {
-    const tables = [...this.uses.keys()];
-    this.uses.clear();
-    await Promise.allSettled([...this.removals, ...tables.map(({ file }) => file.close())]);
+    const tables = [...this.tables];
+    this.tables.clear();
+    await Promise.allSettled([this.removed, ...tables.map(({ file }) => file.close())]);
   }
 
   private async openTable(entry: TableEntry): Promise<Table> {
-    const file = await this.openFile(tableName(entry.number));
+    const file = await this.openFile(tableName(entry.number), POOLED);
     if (file === undefined) throw this.faults.corrupt(`${tableName(entry.number)} is missing`);
     try {
       const table = new Table(
         entry,
-        await file.read(entry.dataBytes, entry.summaryBytes),
+        await this.faults.reading(tableName(entry.number), file.read(entry.dataBytes, entry.summaryBytes)),
         file,
         this.faults,
         this.cache,
       );
-      this.uses.set(table, 0);
+      this.tables.add(table);
       return table;
     } catch (error) {
       await file.close();
@@ -178,33 +231,52 @@ export class TableFolder {
     await this.disk.syncDirectory(this.folder);
   }
 
+  /** Shows runs to readers. Visits only the tables of the runs that come or go. */
   private install(runs: readonly Run[]): void {
-    for (const table of tablesOf(runs)) this.uses.set(table, (this.uses.get(table) ?? 0) + 1);
     const replaced = this.current;
-    this.current = { runs, holders: 1 };
-    this.evict(replaced.runs);
-    this.release(replaced);
+    this.current = this.versionOf(runs);
+    if (!this.release(replaced)) this.older.add(replaced);
+    this.evict();
   }
 
-  /** Drops all tables from memory except the newest of the present version. */
-  private evict(replaced: readonly Run[]): void {
-    const present = tablesOf(this.runs);
+  private versionOf(runs: readonly Run[]): Version {
+    for (const run of runs) {
+      if (run.holders++ > 0) continue;
+      for (const table of run.tables) if (table.holders++ === 0) this.heldBytes += table.entry.dataBytes;
+    }
+    return { runs, holders: 1 };
+  }
+
+  /** Drops all committed tables from memory except the newest of the present version. */
+  private evict(): void {
+    const kept = new Set<Table>();
     let bytes = 0;
-    const kept = new Set(
-      present.filter(({ resident }) => resident && (bytes += resident.length) <= this.sizes.residentBytes),
-    );
-    for (const table of [...tablesOf(replaced), ...present]) if (!kept.has(table)) table.resident = undefined;
+    for (const run of this.runs) {
+      for (const table of run.tables) {
+        bytes += table.entry.dataBytes;
+        if (bytes > this.sizes.residentBytes) break;
+        kept.add(table);
+      }
+    }
+    for (const table of this.residents) if (table.holders > 0 && !kept.has(table)) this.dropResident(table);
   }
 
+  private dropResident(table: Table): void {
+    table.resident = undefined;
+    this.residents.delete(table);
+  }
+
+  /** Removes files one at a time. Node has four threads for files, and the write-ahead log must find one of them free. */
   private remove(table: Table): void {
-    this.uses.delete(table);
-    const removal = table.file
-      .close()
+    if (!this.tables.delete(table)) return;
+    this.dropResident(table);
+    this.leavingBytes += table.entry.dataBytes;
+    this.removed = this.removed
+      .then(() => table.file.close())
       .then(() => this.disk.remove(this.pathOf(table.name)))
       // If the removal fails, the next start removes the file.
       .catch(() => undefined)
-      .then(() => void this.removals.delete(removal));
-    this.removals.add(removal);
+      .then(() => void (this.leavingBytes -= table.entry.dataBytes));
   }
 
   private pathOf(name: string): string {

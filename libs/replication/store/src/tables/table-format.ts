@@ -1,14 +1,17 @@
 import { ByteReader, ByteWriter, crc32 } from '@synod/runtime';
 import { buildFilter } from './bloom-filter';
 import { HEADER_BYTES, isRemoval, keyLength, keyView, recordEnd, writeRecord } from './record';
+import { encodeShadows, type ShadowMark } from './shadows';
+import type { TableSizes } from './sizes';
 
 // A table is a file of sorted records that never changes:
 //
 //   block | block | … | summary
 //
 //   block     records
-//   summary   first key (blob) | Bloom filter (blob) | number of removals (varint) | shadowed bytes (varint) | index (blob)
+//   summary   first key (blob) | Bloom filter (blob) | number of removals (varint) | shadowed bytes (varint) | index (blob) | shadows (blob)
 //   index     one record for each block. Key: the block's last key. Value: end offset (4) | CRC-32 (4) | number of records (2)
+//   shadows   records. Value: shadowed bytes up to the key (6). Optional: the first release with tables neither writes nor reads them.
 //
 // A checksum never lies beside the bytes that it covers. The manifest holds that of each summary, and the summary holds those of the blocks.
 // So a block that is intact in itself, but old or in the wrong place, is found too. Source: Bonwick et al., "The Zettabyte File System", 2003.
@@ -18,6 +21,8 @@ export const INDEX_VALUE = { end: 0, checksum: 4, count: 8, bytes: 10 } as const
 const BLOCK_BYTES_PER_KEY_BYTE = 64;
 /** Initial size of a builder's buffer. After three times growing eightfold, it holds a full table and its last record. */
 const FIRST_DATA_BYTES = 10 << 10;
+/** Number of shadow marks for garbage of the size of a table. */
+const MARKS_PER_TABLE = 16;
 
 /** Location and checksum of a table's summary. */
 export interface Seal {
@@ -35,6 +40,7 @@ export interface Summary {
   /** Estimated size of the records in older tables that this table's records replace or remove. */
   readonly shadowedBytes: number;
   readonly index: Buffer;
+  readonly shadows: Buffer | undefined;
 }
 
 export function decodeSummary(bytes: Buffer): Summary {
@@ -45,6 +51,7 @@ export function decodeSummary(bytes: Buffer): Summary {
     removalCount: reader.varint(),
     shadowedBytes: reader.varint(),
     index: reader.blob(),
+    shadows: reader.isAtEnd ? undefined : reader.blob(),
   };
 }
 
@@ -64,15 +71,20 @@ export class TableBuilder {
   private readonly hashes: number[] = [];
   private blockStart = 0;
   private removalCount = 0;
-  /** Estimated size of the older records that these records hide. The caller adds to it. */
-  shadowedBytes = 0;
+  /** Estimated size of the older records that these records hide. */
+  private shadowedBytes = 0;
+  /** Shadow marks, with the offsets of their records. The last one moves on until it stands for enough garbage. */
+  private readonly marks: { at: number; bytes: number }[] = [];
+  /** Value of `shadowedBytes` at which the last mark is complete. */
+  private markEnd = 0;
   /** Size of the records so far. */
   size = 0;
 
-  constructor(private readonly blockBytes: number) {}
+  constructor(private readonly sizes: Pick<TableSizes, 'blockBytes' | 'tableBytes'>) {}
 
-  /** Adds a record, with the hash of its key. Its bytes must not change until `finish`. */
-  add(bytes: Buffer, at: number, hash: number): void {
+  /** Adds a record, with the hash of its key and the size of the older record that it hides. Its bytes must not change until `finish`. */
+  add(bytes: Buffer, at: number, hash: number, shadowedBytes: number): void {
+    if (shadowedBytes > 0) this.markShadow(shadowedBytes);
     const end = recordEnd(bytes, at);
     const { waiting } = this;
     if (waiting.bytes !== bytes || waiting.end !== at) {
@@ -87,7 +99,7 @@ export class TableBuilder {
     const lastAt = this.size;
     this.size += end - at;
     const block = this.blocks[this.blocks.length - 1];
-    const limit = Math.max(this.blockBytes, BLOCK_BYTES_PER_KEY_BYTE * keyLength(bytes, at));
+    const limit = Math.max(this.sizes.blockBytes, BLOCK_BYTES_PER_KEY_BYTE * keyLength(bytes, at));
     if (block === undefined || this.size - this.blockStart > limit) {
       this.blockStart = lastAt;
       this.blocks.push({ lastAt, end: this.size, count: 1 });
@@ -105,10 +117,18 @@ export class TableBuilder {
       .blob(keyView(data, 0))
       .blob(buildFilter(this.hashes))
       .varint(this.removalCount)
-      .varint(this.shadowedBytes)
+      .varint(Math.min(this.shadowedBytes, 2 ** 32 - 1))
       .blob(this.indexOf(data))
+      .blob(encodeShadows(this.marks.map(({ at, bytes }): ShadowMark => ({ key: keyView(data, at), bytes }))))
       .finish();
     return { data, summary, seal: { dataBytes: data.length, summaryBytes: summary.length, checksum: crc32(summary) } };
+  }
+
+  private markShadow(bytes: number): void {
+    if (this.shadowedBytes < this.markEnd) this.marks.pop();
+    else this.markEnd = this.shadowedBytes + this.sizes.tableBytes / MARKS_PER_TABLE;
+    this.shadowedBytes += bytes;
+    this.marks.push({ at: this.size, bytes: this.shadowedBytes });
   }
 
   private copyWaiting(): void {

@@ -5,6 +5,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { openDisk, readRange, systemTimers } from '@synod/runtime';
 import { describeStore } from '@synod/runtime/testing';
 import { type Engine, ModelRun } from '../testing/model-run';
+import { SmallDisk } from '../testing/small-disk';
+import { Gaps } from './gaps';
+import { RangeMerge } from './merges/range-merge';
 import { Table } from './table';
 import { TableStore, type TableStoreOptions } from './table-store';
 
@@ -36,9 +39,9 @@ async function reopen(more: Partial<TableStoreOptions> = {}) {
   return (store = await open(more));
 }
 
-async function write(from: number, to: number, value: Buffer | undefined) {
+async function write(from: number, to: number, value: Buffer | undefined, step = 1) {
   store.transaction((tx) => {
-    for (let index = from; index < to; index++) {
+    for (let index = from; index < to; index += step) {
       if (value === undefined) tx.remove(keyOf(index));
       else tx.put(keyOf(index), value);
     }
@@ -100,6 +103,34 @@ describe('against a model', () => {
   it.each([1, 2])('seed %i gets right answers, or none while a bit is flipped', async (seed) =>
     expect((await play(seed)).refusals).toBeGreaterThan(4),
   );
+
+  afterEach(() => jest.restoreAllMocks());
+
+  it('on a disk that keeps filling, range merges make room again under held snapshots', async () => {
+    await store.close();
+    const merges = jest.spyOn(RangeMerge.prototype, 'run');
+    const small = new SmallDisk(openDisk(root));
+    const reserveBytes = 20 * SMALL.tableBytes;
+    small.capacityBytes = reserveBytes + (256 << 10);
+    const run = new ModelRun({
+      open: () => open({ disk: small.disk, freeBytes: small.freeBytes, reserveBytes }),
+      isFull: async () => (await small.freeBytes()) < reserveBytes,
+      folder: join(root, 't'),
+      seed: 3,
+      keys: 4_000,
+      writes: 15_000,
+      batch: 100,
+      flips: 0,
+    });
+    await run.play();
+    const { fullDisks, drops } = run.counts;
+    expect(Math.min(fullDisks, drops, merges.mock.calls.length / 10)).toBeGreaterThan(2);
+  });
+
+  it('an engine whose gaps ignore later puts is caught', async () => {
+    jest.spyOn(Gaps.prototype, 'put').mockReturnValue();
+    await expect(play(1)).rejects.toThrow('wrong answer');
+  });
 
   it('an engine that reports a damaged row as absent is caught', async () => {
     const lenient = (engine: Engine) => {
@@ -198,10 +229,10 @@ describe('space', () => {
 
   it('removals from before a restart count towards the next compaction', async () => {
     await write(0, 200, VALUE);
-    await write(0, 40, undefined);
+    await write(0, 200, undefined, 5);
     expect(diskBytes()).toBeGreaterThan(200 * VALUE.length);
     await reopen();
-    await write(40, 80, undefined);
+    await write(1, 200, undefined, 5);
     expect(diskBytes()).toBeLessThan(130 * VALUE.length);
   });
 

@@ -1,34 +1,39 @@
 import { invariant } from '@synod/invariant';
 import {
+  compareBytes,
   type Disk,
   type Entry,
+  type ForwardRange,
   type KeyRange,
   type Store,
   type StoreSnapshot,
   type StoreTransaction,
+  successor,
   SynodError,
   type Timers,
 } from '@synod/runtime';
 import { MemtableTransaction } from '../memtable-transaction';
-import { Compactor } from './compactor';
 import { Faults } from './faults';
+import { Gaps } from './gaps';
+import { Compactor, isDamage } from './merges/compactor';
+import { garbageOf } from './merges/garbage-policy';
 import { Pacer } from './pacer';
-import { ALL_KEYS, NONE } from './record';
+import { RangeRead, type ReadContext } from './range-read';
+import { ALL_KEYS, type Bounds, copyKey, isRemoval, NONE, recordEnd } from './record';
 import { Run } from './run';
 import { RunWriter, type WriterContext } from './run-writer';
 import { scrubFiles } from './scrub';
 import { DEFAULT_SIZES, type TableSizes } from './sizes';
 import { SkipList } from './skip-list';
 import { type OpenMode, TableFolder } from './table-folder';
-import { RangeRead, View } from './view';
+import { View } from './view';
 
 /** Ratio of a compaction's step to the step of range reads. A reader does much more work for each record. */
 const READ_STEPS = 4;
 /** Number of range reads after which the store checks whether they have made a compaction worth its cost. */
 const RANGES_PER_CHECK = 1_024;
-/** Free space that the store leaves to the logs on its disk, in tables. A table can wait for room, but a failed log ends its process. */
-const SPARE_TABLES = 2;
-const ROOM_POLL_US = 200_000;
+/** Size of a block for each key of the smallest gap. A jump enters a block in every run, so it must save many keys. */
+const BLOCK_BYTES_PER_GAP_KEY = 256;
 
 export interface TableStoreOptions {
   readonly disk: Disk;
@@ -41,9 +46,11 @@ export interface TableStoreOptions {
   readonly mode?: OpenMode;
   /**
    * Returns the free space on the disk. The less there is, the sooner the store frees the space of removed keys. If almost none is
-   * left, flushes and compactions wait.
+   * left, flushes wait.
    */
   readonly freeBytes?: () => Promise<number>;
+  /** Free space that the owner needs in order to accept writes. Neither garbage nor snapshots take it. Default: 0. */
+  readonly reserveBytes?: number;
   /** Called whenever a read, a compaction or a scrub finds damaged data. */
   readonly onCorruption?: (corruption: SynodError) => void;
   readonly sizes?: TableSizes;
@@ -51,7 +58,7 @@ export interface TableStoreOptions {
 
 class Transaction extends MemtableTransaction implements StoreTransaction {
   constructor(
-    memtable: SkipList,
+    memtable: Pick<SkipList, 'set'>,
     store: Store,
     readonly range: StoreTransaction['range'],
   ) {
@@ -79,6 +86,11 @@ export class TableStore implements Store {
   private readonly readPacer: Pacer;
   private readonly isReadOnly: boolean;
   private failure: SynodError | undefined;
+  /** Context of range reads, for each `timeOf` with which they omit deletions. */
+  private readonly readContexts: (ReadContext & { readonly timeOf: unknown })[] = [];
+  /** Moment of the last view that may show the writes of an aborted transaction. */
+  private abortedMoment = 0;
+  private dropped: Promise<unknown> = Promise.resolve();
   private latestView = new View([], []);
   private commitCount = 0;
   private rangeCount = 0;
@@ -87,18 +99,14 @@ export class TableStore implements Store {
 
   private constructor(
     private readonly folder: TableFolder,
-    { timers, mode, freeBytes, sizes = DEFAULT_SIZES }: TableStoreOptions,
+    { timers, mode, freeBytes, reserveBytes = 0, sizes = DEFAULT_SIZES }: TableStoreOptions,
   ) {
-    const pause = (us = 0): Promise<void> => new Promise((resolve) => timers.after(us, resolve));
-    const roomFor =
-      freeBytes &&
-      (async (bytes: number): Promise<void> => {
-        while ((await freeBytes()) < bytes + SPARE_TABLES * sizes.tableBytes && !this.isClosed)
-          await pause(ROOM_POLL_US);
-      });
-    this.context = { folder, sizes, pause, roomFor };
+    const pause = (): Promise<void> => new Promise((resolve) => timers.after(0, resolve));
+    this.context = { folder, sizes, pause, roomFor: (bytes) => this.compactor.waitForSpace(bytes) };
     this.compactor = new Compactor({
       ...this.context,
+      timers,
+      reserveBytes,
       freeBytes: freeBytes ?? (() => Promise.resolve(Infinity)),
       failed: (error) => void this.fail(error),
     });
@@ -117,7 +125,7 @@ export class TableStore implements Store {
       throw faults.explain(error);
     }
     const store = new TableStore(folder, options);
-    if (!store.isReadOnly) store.compactor.wake();
+    if (!store.isReadOnly) store.compactor.added(garbageOf(folder.runs));
     return store;
   }
 
@@ -134,7 +142,7 @@ export class TableStore implements Store {
     const { latestView: view, memtables } = this;
     const { runs } = this.folder;
     if (view.memtables === memtables && view.runs === runs && view.mark === this.active.mark) return view;
-    return (this.latestView = new View(memtables, runs));
+    return (this.latestView = new View(memtables, runs, view.moment + 1));
   }
 
   get(key: Uint8Array): Buffer | undefined {
@@ -160,7 +168,12 @@ export class TableStore implements Store {
     this.checkIdle();
     const { active } = this;
     const { mark } = active;
-    const transaction: Transaction = new Transaction(active, this, (range) =>
+    const { moment } = this.latestView;
+    const set = (key: Uint8Array, value: Uint8Array | undefined): void => {
+      active.set(key, value);
+      if (value !== undefined) for (const { gaps } of this.readContexts) gaps.put(key);
+    };
+    const transaction: Transaction = new Transaction({ set }, this, (range) =>
       this.read(range, () => {
         transaction.checkOpen();
         return this.view;
@@ -171,7 +184,7 @@ export class TableStore implements Store {
     try {
       result = work(transaction);
     } catch (error) {
-      active.undo(mark);
+      if (active.mark !== mark) this.undo(mark, moment);
       throw error;
     } finally {
       transaction.end();
@@ -183,10 +196,11 @@ export class TableStore implements Store {
   }
 
   /** Returns a view of the present data. Writes nothing and copies nothing. */
-  snapshot(): StoreSnapshot {
+  snapshot(within?: ForwardRange): StoreSnapshot {
     this.checkIdle();
-    const version = this.folder.hold();
-    let view: View | undefined = new View(this.memtables, version.runs);
+    const bounds = within && boundsOf(within);
+    const version = this.folder.hold(bounds);
+    let view: View | undefined = new View(this.memtables, version.runs, this.view.moment);
     const held = (): View => {
       this.checkUsable();
       if (view === undefined) throw new SynodError('failed-precondition', 'the snapshot is released');
@@ -195,13 +209,27 @@ export class TableStore implements Store {
     // A scan reads large values one by one, and values that were written together share blocks.
     const reader = Symbol('snapshot');
     return {
-      get: (key) => held().get(key, reader),
-      range: (range) => this.read(range, held),
+      get: (key) => {
+        if (bounds !== undefined) checkInside({ start: key, end: successor(key) }, bounds);
+        return held().get(key, reader);
+      },
+      range: (range) => {
+        if (bounds !== undefined) checkInside(range, bounds);
+        return this.read(range, held);
+      },
       release: () => {
-        if (view !== undefined) this.folder.release(version);
+        if (view !== undefined && this.folder.release(version) && !this.isReadOnly) this.compactor.released();
         view = undefined;
       },
     };
+  }
+
+  /** Drops the tables inside a range, and writes those at its edges again. A few keys get tombstones instead. */
+  dropRange(range: ForwardRange): Promise<void> {
+    const bounds = boundsOf(range);
+    const dropped = this.dropped.then(() => this.drop(bounds));
+    this.dropped = dropped.catch(() => undefined);
+    return dropped;
   }
 
   async approximateBytes(range: KeyRange): Promise<number> {
@@ -236,6 +264,7 @@ export class TableStore implements Store {
       await this.seal();
     } finally {
       await stopped;
+      await this.dropped;
       await this.folder.close();
     }
   }
@@ -243,7 +272,66 @@ export class TableStore implements Store {
   private read(range: KeyRange, held: () => View): RangeRead {
     held();
     if (++this.rangeCount % RANGES_PER_CHECK === 0 && !this.isReadOnly) this.compactor.wake();
-    return new RangeRead(range, held, this.readPacer);
+    const timeOf = range.omit?.timeOf;
+    return new RangeRead(
+      range,
+      held,
+      this.readContexts.find((each) => each.timeOf === timeOf) ?? this.addReadContext(timeOf),
+    );
+  }
+
+  private addReadContext(timeOf: unknown): ReadContext {
+    const gaps = new Gaps();
+    const context: ReadContext = {
+      gaps,
+      pacer: this.readPacer,
+      gapKeysMin: Math.ceil(this.context.sizes.blockBytes / BLOCK_BYTES_PER_GAP_KEY),
+      foundGap: (bounds, { memtables, mark, moment }, time) => {
+        // Invariant `gaps-are-empty`: the memtables must still have all writes after the view.
+        const age = this.memtables.indexOf(memtables[0] as SkipList);
+        if (age < 0 || moment <= this.abortedMoment) return;
+        gaps.add(bounds, { moment, time });
+        for (const [index, memtable] of this.memtables.slice(0, age + 1).entries())
+          for (const key of memtable.keysPut(bounds, index === age ? mark : 0)) gaps.put(key);
+      },
+      foundTombstones: (bounds, count) => {
+        if (!this.isReadOnly) this.compactor.foundTombstones(bounds, count);
+      },
+    };
+    this.readContexts.push({ ...context, timeOf });
+    return context;
+  }
+
+  /** Undoes the writes of a transaction, and forgets what its reads have found. */
+  private undo(mark: number, moment: number): void {
+    this.active.undo(mark);
+    for (const { gaps } of this.readContexts) gaps.forgetAfter(moment);
+    this.abortedMoment = this.latestView.moment;
+    this.latestView = new View([], [], this.abortedMoment);
+  }
+
+  private async drop(bounds: Bounds): Promise<void> {
+    this.checkUsable();
+    const keys = this.fewKeysIn(bounds);
+    if (keys !== undefined) return this.transaction((transaction) => keys.forEach((key) => transaction.remove(key)));
+    if (this.isReadOnly) throw new SynodError('failed-precondition', 'a read-only store cannot drop a range');
+    // Invariant `store-is-a-prefix`: earlier transactions become durable first.
+    await this.seal();
+    await this.compactor.drop(bounds).catch((error: unknown) => {
+      throw isDamage(error) ? error : this.fail(error);
+    });
+  }
+
+  /** Returns the keys of a range; undefined if reading them takes more than a step. */
+  private fewKeysIn(bounds: Bounds): Buffer[] | undefined {
+    const pacer = new Pacer(this.context.sizes.stepBytes / READ_STEPS, this.context.pause);
+    const keys: Buffer[] = [];
+    for (const cursor = this.view.cursor(bounds); cursor.at !== NONE; cursor.next()) {
+      const { bytes, at, hiddenBytes } = cursor;
+      if (pacer.count(recordEnd(bytes, at) - at + hiddenBytes)) return undefined;
+      if (!isRemoval(bytes, at)) keys.push(copyKey(bytes, at));
+    }
+    return keys;
   }
 
   /** Starts a new memtable. The promise resolves once all earlier memtables are written. */
@@ -259,20 +347,21 @@ export class TableStore implements Store {
 
   /** Writes all sealed memtables as one new run. */
   private async writeSealed(): Promise<void> {
-    await this.compactor.waitForRoom();
+    await this.compactor.waitForRuns();
     const sealed = this.memtables.slice(1);
     const writer = new RunWriter(this.context, this.folder.runs);
+    let run: Run;
     try {
       const cursor = new View(sealed, []).cursor(ALL_KEYS);
       while (cursor.at !== NONE) await writer.copy(cursor);
-      const run = new Run(await writer.finish());
+      run = new Run(await writer.finish());
       await this.folder.commit((runs) => [run, ...runs]);
     } catch (error) {
       await writer.settle();
       throw this.fail(error);
     }
     this.memtables = this.memtables.slice(0, -sealed.length);
-    this.compactor.wake();
+    this.compactor.added(run.shadowedBytes);
   }
 
   /** Stops the store for good, because the state of the disk is unknown after a failed write. */
@@ -290,4 +379,13 @@ export class TableStore implements Store {
     this.checkUsable();
     if (this.inTransaction) throw new SynodError('failed-precondition', 'a transaction of the store is in progress');
   }
+}
+
+function boundsOf({ start, end }: ForwardRange): Bounds {
+  return { start: Buffer.from(start), end: Buffer.from(end) };
+}
+
+function checkInside({ start, end }: Bounds, bounds: Bounds): void {
+  if (compareBytes(start, bounds.start) < 0 || compareBytes(end, bounds.end) > 0)
+    throw new SynodError('invalid-argument', 'the read reaches beyond the key range of its snapshot');
 }

@@ -3,6 +3,7 @@ import type { BlockCache } from './block-cache';
 import { mayContain } from './bloom-filter';
 import type { Faults } from './faults';
 import { compareKey, copyValue, countBelow, keyView, recordEnd, recordOffsets, type Span, valueStart } from './record';
+import { encodeShadows, Shadows } from './shadows';
 import { decodeSummary, INDEX_VALUE, type Seal, type Summary } from './table-format';
 
 /** Buffer for the block of a point read. Such reads are synchronous, so all tables can share it. */
@@ -13,6 +14,8 @@ const aheadScratch = Buffer.allocUnsafeSlow(256 << 10);
 const STEP_BLOCKS_MAX = 4;
 /** Number of blocks in the first read ahead. Each further one reads twice as many, as long as they fit into the buffer. */
 const AHEAD_BLOCKS_MIN = 4;
+/** Number of shadow marks that are assumed for a table without any. */
+const EVEN_MARKS = 16;
 
 /** Verified blocks in a shared buffer, and the reader that has fetched them. A number names the table, so that no closed table stays in memory. */
 interface Fetched extends Blocks {
@@ -47,6 +50,9 @@ export function tableName(number: number): string {
  */
 export class Table {
   readonly summary: Summary;
+  readonly shadows: Shadows;
+  /** Number of runs in use that contain the table. `TableFolder` counts. */
+  holders = 0;
   /** Offset of the last record in the index, which has the table's last key. */
   readonly lastEntry: number;
   /** Blocks of a table that this process has written, while they stay in memory. They never were on the disk, so they need no check. */
@@ -67,6 +73,7 @@ export class Table {
     const { index } = this.summary;
     this.entries = recordOffsets(index, 0, index.length);
     this.lastEntry = this.entries.at(-1) as number;
+    this.shadows = new Shadows(this.summary.shadows ?? this.evenShadows());
   }
 
   get name(): string {
@@ -141,7 +148,7 @@ export class Table {
     try {
       filled = this.file.readInto(this.startOf(blocks.low), target);
     } catch (error) {
-      throw this.faults.explain(error);
+      throw this.faults.explainRead(error, this.name);
     }
     this.verifyBlocks(blocks, filled === size ? target : target.subarray(0, filled));
     return target;
@@ -176,6 +183,18 @@ export class Table {
   verifySummary(bytes: Buffer): void {
     if (bytes.length !== this.entry.summaryBytes || crc32(bytes) !== this.entry.checksum)
       throw this.faults.corrupt(`the index of ${this.name} has a wrong checksum`);
+  }
+
+  /** Spreads the garbage evenly over a table that does not record its location. */
+  private evenShadows(): Buffer {
+    const { index, shadowedBytes } = this.summary;
+    const count = shadowedBytes === 0 ? 0 : Math.min(EVEN_MARKS, this.blockCount);
+    return encodeShadows(
+      Array.from({ length: count }, (_, mark) => ({
+        key: keyView(index, this.entries[Math.floor((mark * this.blockCount) / count)] as number),
+        bytes: Math.ceil(((mark + 1) * shadowedBytes) / count),
+      })),
+    );
   }
 
   private readBlock(block: number, reader: symbol | undefined): Buffer {

@@ -5,7 +5,11 @@ import { type Entry, type PointReader, type PointSnapshot, type PointStore, Syno
 import { Dice, ModelRows } from './model-rows';
 
 /** Engine under test, on real files. */
-export type Engine = PointStore & { scrub(pause: () => Promise<void>): Promise<void>; settle(): Promise<void> };
+export type Engine = PointStore &
+  Required<Pick<PointStore, 'dropRange'>> & {
+    scrub(pause: () => Promise<void>): Promise<void>;
+    settle(): Promise<void>;
+  };
 
 export interface ModelRunOptions {
   readonly open: () => Promise<Engine>;
@@ -18,16 +22,23 @@ export interface ModelRunOptions {
   readonly batch: number;
   /** Number of times that the engine is reopened. Each time, one bit is flipped for a while. */
   readonly flips: number;
+  /** Reports whether the disk is down to its reserve. The run then only removes keys, as a node does, until there is room again. */
+  readonly isFull?: () => Promise<boolean>;
 }
 
 /** Snapshot that stays open, with an iterator that stays open. */
 interface Reader {
   readonly snapshot: PointSnapshot;
   readonly model: ModelRows;
+  /** Keys that the snapshot covers: from `low` up to, but excluding, `high`. */
+  readonly low: number;
+  readonly high: number;
   scan?: { actual: AsyncIterator<Entry> | Iterator<Entry>; expected: Iterator<Entry, undefined> } | undefined;
 }
 
 const READERS_MAX = 4;
+/** Number of parts in which the keys are removed from a full disk. */
+const PARTS = 16;
 const PLACES = ['key', 'value', 'index', 'anywhere'] as const;
 
 /**
@@ -35,7 +46,7 @@ const PLACES = ['key', 'value', 'index', 'anywhere'] as const;
  * `corrupt`. At no time may it give a wrong one.
  */
 export class ModelRun {
-  readonly counts = { writes: 0, answers: 0, refusals: 0, flips: 0 };
+  readonly counts = { writes: 0, answers: 0, refusals: 0, flips: 0, drops: 0, fullDisks: 0 };
   private readonly dice: Dice;
   private readonly model: ModelRows;
   private readonly readers: Reader[] = [];
@@ -68,15 +79,56 @@ export class ModelRun {
 
   private async step(): Promise<void> {
     const { dice, readers, store } = this;
+    if ((await this.options.isFull?.()) === true) await this.makeRoom();
+    if (!this.isDamaged && dice.below(48) === 0) await this.drop();
     this.write();
     for (let i = 0; i < 8; i++) this.checkKey(store, this.model, dice.below(this.options.keys));
-    if (readers.length < READERS_MAX && dice.below(4) === 0)
-      readers.push({ snapshot: store.snapshot(), model: this.model.copy() });
+    if (readers.length < READERS_MAX && dice.below(4) === 0) readers.push(this.openReader());
+    const present = this.openReader(this.model);
+    await this.read(present);
+    await release(present);
     for (const reader of readers) await this.read(reader);
     // The oldest snapshot lives through many compactions.
     const ending = dice.below(64) === 0 ? 0 : 1 + dice.below(4 * READERS_MAX);
     for (const reader of readers.splice(ending, 1)) await release(reader);
     await (dice.below(16) === 0 || store.pendingBytes > 16 << 20 ? store.flush() : nextTurn());
+  }
+
+  /** Takes a snapshot of all keys, or of a range. */
+  private openReader(model = this.model.copy()): Reader {
+    const { dice, options, store } = this;
+    if (dice.below(2) === 0) return { snapshot: store.snapshot(), model, low: 0, high: options.keys };
+    const low = dice.below(options.keys);
+    const high = low + 1 + dice.below(options.keys - low);
+    return { snapshot: store.snapshot(model.scan(low, high, false).range), model, low, high };
+  }
+
+  private async drop(): Promise<void> {
+    const { dice, model, options } = this;
+    const low = dice.below(options.keys);
+    const high = low + dice.below(options.keys / 8);
+    await this.store.dropRange(model.scan(low, high, false).range);
+    model.versions.fill(0, low, high);
+    this.counts.drops++;
+  }
+
+  /** Removes scattered keys, and ends the snapshots one by one, until the disk has room. */
+  private async makeRoom(): Promise<void> {
+    const { model, options, store } = this;
+    const first = this.counts.fullDisks++;
+    for (let part = 0; (await options.isFull?.()) === true; part++) {
+      if (part === PARTS) throw new Error('the disk stays full although all keys are removed');
+      store.transaction((transaction) => {
+        for (let index = (first + part) % PARTS; index < options.keys; index += PARTS) {
+          transaction.remove(ModelRows.key(index));
+          model.versions[index] = 0;
+        }
+      });
+      await store.flush();
+      for (const reader of this.readers) await this.read(reader);
+      for (const reader of this.readers.splice(0, 1)) await release(reader);
+      await store.settle();
+    }
   }
 
   /** Commits or aborts one transaction: on random keys, on a few hot keys, or on consecutive keys. */
@@ -106,9 +158,9 @@ export class ModelRun {
 
   private async read(reader: Reader): Promise<void> {
     const { dice, options } = this;
-    this.checkKey(reader.snapshot, reader.model, dice.below(options.keys));
-    const low = dice.below(options.keys);
-    const high = Math.min(options.keys, low + dice.below(dice.below(2) === 0 ? 50 : options.keys));
+    this.checkKey(reader.snapshot, reader.model, reader.low + dice.below(reader.high - reader.low));
+    const low = reader.low + dice.below(reader.high - reader.low);
+    const high = Math.min(reader.high, low + dice.below(dice.below(2) === 0 ? 50 : options.keys));
     reader.scan ??= scanOf(reader, low, high, dice.below(2) === 0);
     await this.advance(reader, 1 + dice.below(100));
   }
@@ -139,7 +191,7 @@ export class ModelRun {
   private async checkAll(): Promise<void> {
     const { keys } = this.options;
     for (let index = 0; index < keys; index++) this.checkKey(this.store, this.model, index);
-    const reader: Reader = { snapshot: this.store.snapshot(), model: this.model };
+    const reader: Reader = { snapshot: this.store.snapshot(), model: this.model, low: 0, high: keys };
     for (const reverse of [false, true]) {
       reader.scan = scanOf(reader, 0, keys, reverse);
       await this.advance(reader, Infinity);

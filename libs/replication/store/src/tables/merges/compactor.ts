@@ -1,0 +1,187 @@
+import { type Cancel, SynodError, type Timers } from '@synod/runtime';
+import type { Bounds } from '../record';
+import type { WriterContext } from '../run-writer';
+import { Compaction, type Merge } from './compaction';
+import { garbageOf } from './garbage-policy';
+import { type Conditions, type Plan, Planner, SPARE_TABLES, WORKSPACE_TABLES } from './planner';
+import { RangeMerge } from './range-merge';
+
+/** Number of runs at which flushes wait for merges. A read may have to look into every run. */
+const RUNS_MAX = 24;
+/** Number of runs from which merges take several steps in each turn of the event loop, and the number of those steps. */
+const HURRY = { runs: 16, steps: 4 };
+const ROOM_POLL_US = 50_000;
+/** A store is quiet after it has gained less than this share of a table in garbage for this time. */
+const QUIET = { tables: 1 / 4, us: 10_000_000 };
+
+export interface CompactorOptions extends Omit<WriterContext, 'roomFor'> {
+  readonly timers: Timers;
+  readonly freeBytes: () => Promise<number>;
+  readonly reserveBytes: number;
+  /** Called if the disk fails. */
+  readonly failed: (error: unknown) => void;
+}
+
+/** Ends a merge that has to give way. The store stays as the merge's last commit has left it. */
+class Interruption extends Error {}
+
+/**
+ * Runs the merges that the planner chooses, and shares the free space between merges and flushes. Merges of new, small runs go on beside
+ * a long merge of old runs. A merge never waits for space: it gives up, and removes its unfinished tables.
+ */
+export class Compactor {
+  /** Merges that hold runs, with the space that they claim. One that has met damage stays here, so that its runs are not tried again. */
+  private readonly merges = new Map<Merge, number>();
+  private readonly running = new Set<Promise<void>>();
+  private readonly context: WriterContext;
+  private readonly planner: Planner;
+  private load: Conditions['load'] = 'busy';
+  /** Garbage that flushes have added since `quietTimer` was set. */
+  private recentBytes = 0;
+  private quietTimer: Cancel | undefined;
+  private stepCount = 0;
+  private isDropping = false;
+  private stopped = false;
+
+  constructor(private readonly options: CompactorOptions) {
+    const { folder, sizes, freeBytes, reserveBytes } = options;
+    this.planner = new Planner(folder, sizes.tableBytes, reserveBytes);
+    const pause = async (): Promise<void> => {
+      if (folder.runs.length < HURRY.runs || ++this.stepCount % HURRY.steps === 0) await options.pause();
+      if (this.stopped || this.isDropping) throw new Interruption();
+    };
+    const roomFor = async (bytes: number): Promise<void> => {
+      const fits = async (): Promise<boolean> => (await freeBytes()) >= bytes + SPARE_TABLES * sizes.tableBytes;
+      if (!(await fits()) && !(await folder.settle().then(fits))) throw new Interruption();
+    };
+    this.context = { folder, sizes, pause, roomFor };
+  }
+
+  /** Starts the next merge that the store needs. */
+  wake(): void {
+    this.track(this.mergeOnce());
+  }
+
+  /** Takes note of a flush, or of the start of the store. */
+  added(garbageBytes: number): void {
+    const { folder, sizes, timers } = this.options;
+    const quietBytes = QUIET.tables * sizes.tableBytes;
+    this.recentBytes += garbageBytes;
+    if (this.recentBytes >= quietBytes && !this.stopped && garbageOf(folder.runs) >= quietBytes) {
+      this.recentBytes = 0;
+      this.load = 'busy';
+      this.quietTimer?.();
+      this.quietTimer = timers.after(QUIET.us, () => {
+        this.load = 'quiet';
+        this.wake();
+      });
+    }
+    this.wake();
+  }
+
+  /** Takes note that the release of a snapshot has freed tables. */
+  released(): void {
+    this.track(this.options.folder.settle().then(() => this.wake()));
+  }
+
+  foundTombstones(bounds: Bounds, count: number): void {
+    if (this.planner.countTombstones(bounds, count)) this.wake();
+  }
+
+  /** Waits while there are too many runs, and merges can still lower their number. */
+  async waitForRuns(): Promise<void> {
+    while (this.options.folder.runs.length >= RUNS_MAX && this.running.size > 0) await Promise.race(this.running);
+  }
+
+  /** Waits until a table fits on the disk. Running merges go first, because only they make room. */
+  async waitForSpace(bytes: number): Promise<void> {
+    const { freeBytes, sizes, timers } = this.options;
+    const neededBytes = (): number =>
+      bytes + (this.running.size > 0 ? WORKSPACE_TABLES : SPARE_TABLES) * sizes.tableBytes;
+    while ((await freeBytes()) < neededBytes() && !this.stopped)
+      await new Promise<void>((resolve) => timers.after(ROOM_POLL_US, resolve));
+  }
+
+  /** Cuts a range out of all runs. Interrupts the running merges. Calls must not overlap. */
+  async drop(bounds: Bounds): Promise<void> {
+    const { folder, sizes, pause } = this.options;
+    const context = { folder, sizes, pause, roomFor: (bytes: number) => this.waitForSpace(bytes) };
+    this.isDropping = true;
+    try {
+      await this.settle();
+      // The oldest run goes first, so that no replaced value shows again. A commit for each run keeps the need for space small.
+      for (const run of folder.runs.toReversed()) await this.execute(new RangeMerge(context, [run], bounds, 'dropped'));
+    } finally {
+      this.isDropping = false;
+      this.released();
+    }
+  }
+
+  /** Waits until no merge is running or needed. */
+  async settle(): Promise<void> {
+    while (this.running.size > 0) await Promise.all(this.running);
+  }
+
+  /** Aborts all merges, and waits for their last writes. */
+  stop(): Promise<void> {
+    this.stopped = true;
+    this.quietTimer?.();
+    return this.settle();
+  }
+
+  private track(work: Promise<void>): void {
+    const tracked = work.finally(() => this.running.delete(tracked));
+    this.running.add(tracked);
+  }
+
+  private async mergeOnce(): Promise<void> {
+    let merge: Merge | undefined;
+    try {
+      const plan = this.choose(await this.options.freeBytes());
+      if (plan === undefined) return;
+      merge = this.mergeFor(plan);
+      this.merges.set(merge, plan.bytes);
+      await this.execute(merge);
+      this.merges.delete(merge);
+      this.released();
+    } catch (error) {
+      // Damage is reported already. The store goes on, because its owner may need it until the data is replaced.
+      if (merge !== undefined && isDamage(error)) this.merges.set(merge, 0);
+      else if (merge !== undefined && error instanceof Interruption) this.merges.delete(merge);
+      else if (!this.stopped) this.options.failed(error);
+    }
+  }
+
+  private choose(freeBytes: number): Plan | undefined {
+    if (this.stopped || this.isDropping) return undefined;
+    const merges = [...this.merges];
+    return this.planner.next({
+      // The space of tables that are being removed is no reason for haste.
+      freeBytes: merges.reduce((left, [, claimed]) => left - claimed, freeBytes + this.options.folder.leavingBytes),
+      load: this.load,
+      isHeld: (run) => merges.some(([merge]) => merge.holds(run)),
+    });
+  }
+
+  private mergeFor({ inputs, bounds }: Plan): Merge {
+    if (bounds !== undefined) return new RangeMerge(this.context, inputs, bounds, 'merged');
+    return new Compaction(this.context, inputs, async (rest) =>
+      this.planner.mayReplace({ inputs: rest }, await this.options.freeBytes()),
+    );
+  }
+
+  private async execute(merge: Merge): Promise<void> {
+    try {
+      await merge.run();
+    } catch (error) {
+      for (const writer of merge.writers) await writer.settle();
+      // After any other error, the manifest on disk may name the new tables.
+      if (error instanceof Interruption || isDamage(error)) for (const writer of merge.writers) await writer.discard();
+      throw error;
+    }
+  }
+}
+
+export function isDamage(error: unknown): boolean {
+  return error instanceof SynodError && error.kind === 'corrupt';
+}

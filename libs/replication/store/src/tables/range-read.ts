@@ -1,0 +1,187 @@
+import { compareBytes, type Entry, type KeyRange, successor } from '@synod/runtime';
+import type { Gaps } from './gaps';
+import type { MergingCursor } from './merging-cursor';
+import type { Pacer } from './pacer';
+import { type Bounds, copyKey, copyValue, keyView, NONE, type Span } from './record';
+import type { View } from './view';
+
+/** Number of deleted keys after which a long streak is recorded, so that other reads profit before this one ends. */
+const STREAK_KEYS_MAX = 8_192;
+const NO_BYTES = Buffer.alloc(0);
+
+/** Parts of the store that a range read uses. */
+export interface ReadContext {
+  readonly pacer: Pacer;
+  /** Gaps for the kind of deletions that the read omits. */
+  readonly gaps: Gaps;
+  /** Number of consecutive deleted keys that cost as much as a jump. */
+  readonly gapKeysMin: number;
+  /** Reports a range in which a view has only keys that were deleted up to `time`. */
+  foundGap(bounds: Bounds, view: View, time: bigint): void;
+  /** Reports a range in which a read has passed more tombstones than entries. */
+  foundTombstones(bounds: Bounds, count: number): void;
+}
+
+/** Entries of a range. `for … of` reads them without a break. `for await` lets other work run now and then. */
+export class RangeRead implements Iterable<Entry>, AsyncIterable<Entry> {
+  private readonly range: Range;
+
+  /** @param held returns the view, or throws if its files may be gone. A transaction has a new view after each write. */
+  constructor(
+    { start, end, reverse = false, limit = Infinity, omit }: KeyRange,
+    private readonly held: () => View,
+    private readonly context: ReadContext,
+  ) {
+    // The caller may reuse its buffers while the read lasts.
+    this.range = { start: Buffer.from(start), end: Buffer.from(end), reverse, limit, omit };
+  }
+
+  [Symbol.iterator](): Iterator<Entry> {
+    const walk = new Walk(this.range, this.held, this.context);
+    const next = (): IteratorResult<Entry> => {
+      while (walk.step()) if (walk.entry !== undefined) return { done: false, value: walk.entry };
+      return walk.end();
+    };
+    return { next, return: () => walk.end() };
+  }
+
+  // An async generator would cost several promises for each entry.
+  [Symbol.asyncIterator](): AsyncIterator<Entry> {
+    const walk = new Walk(this.range, this.held, this.context);
+    const { pacer } = this.context;
+    const next = async (): Promise<IteratorResult<Entry>> => {
+      while (walk.step()) {
+        if (pacer.count(walk.stepBytes)) await pacer.pause();
+        if (walk.entry !== undefined) return { done: false, value: walk.entry };
+      }
+      return walk.end();
+    };
+    return { next, return: () => Promise.resolve(walk.end()) };
+  }
+}
+
+interface Range extends Bounds {
+  readonly reverse: boolean;
+  readonly limit: number;
+  readonly omit: KeyRange['omit'];
+}
+
+/** Consecutive deleted keys that a walk has passed. */
+interface Streak {
+  /** Bound at which the streak begins, in the direction of the walk. */
+  readonly from: Uint8Array;
+  count: number;
+  /** Time of the latest deletion. */
+  time: bigint;
+}
+
+/** One pass over a range. It jumps over the known gaps, and reports the new ones. */
+class Walk {
+  /** Entry of the latest step; undefined for a tombstone. */
+  entry: Entry | undefined;
+  /** Size of the records that the latest step has read. */
+  stepBytes = 0;
+  private view!: View;
+  private cursor: MergingCursor | undefined;
+  /** Bound at which the cursor began. */
+  private origin: Uint8Array;
+  /** Latest record that the cursor has shown. */
+  private bytes: Buffer = NO_BYTES;
+  private at = NONE;
+  private streak: Streak | undefined;
+  private entryCount = 0;
+  private tombstoneCount = 0;
+  private hasEnded = false;
+
+  constructor(
+    private readonly range: Range,
+    private readonly held: () => View,
+    private readonly context: ReadContext,
+  ) {
+    this.origin = range.reverse ? range.end : range.start;
+  }
+
+  /** Moves to the next key. Returns false at the end. */
+  step(): boolean {
+    if (this.hasEnded || this.entryCount >= this.range.limit) return false;
+    const cursor = this.advance();
+    const { bytes, at } = cursor;
+    if (at === NONE) return false;
+    const value = copyValue(bytes, at);
+    const { omit } = this.range;
+    const deletedAt = value === null ? 0n : omit?.timeOf(value);
+    if (deletedAt === undefined || deletedAt > (omit?.through ?? 0n)) this.endStreak(this.context.gapKeysMin);
+    else {
+      const streak = (this.streak ??= { from: this.position(), count: 0, time: 0n });
+      streak.count++;
+      if (deletedAt > streak.time) streak.time = deletedAt;
+    }
+    this.bytes = bytes;
+    this.at = at;
+    this.entry = value === null ? undefined : { key: copyKey(bytes, at), value };
+    this.stepBytes = cursor.hiddenBytes + (value?.length ?? 0);
+    if (value === null) this.tombstoneCount++;
+    else this.entryCount++;
+    return true;
+  }
+
+  end(): IteratorReturnResult<undefined> {
+    const { range, context, tombstoneCount } = this;
+    this.endStreak(context.gapKeysMin);
+    if (!this.hasEnded && tombstoneCount >= Math.max(context.gapKeysMin, this.entryCount))
+      context.foundTombstones(this.passedSince(range.reverse ? range.end : range.start), tombstoneCount);
+    this.hasEnded = true;
+    return { done: true, value: undefined };
+  }
+
+  private advance(): MergingCursor {
+    const { cursor, view: earlier } = this;
+    const view = this.held();
+    if (view !== earlier) this.endStreak(this.context.gapKeysMin);
+    this.view = view;
+    if (cursor === undefined || (view !== earlier && earlier.isOutdatedIn(this.restFrom(this.position()))))
+      return this.seek(this.beyondGaps() ?? this.position());
+    if (this.streak !== undefined && this.streak.count % this.context.gapKeysMin === 0) {
+      const beyond = this.beyondGaps();
+      if (beyond !== undefined || this.streak.count >= STREAK_KEYS_MAX) this.endStreak(1);
+      if (beyond !== undefined) return this.seek(beyond);
+    }
+    cursor.next();
+    return cursor;
+  }
+
+  private seek(bound: Uint8Array): MergingCursor {
+    const { start, end } = this.range;
+    this.origin = compareBytes(bound, start) < 0 ? start : compareBytes(bound, end) > 0 ? end : bound;
+    this.at = NONE;
+    return (this.cursor = this.view.cursor(this.restFrom(this.origin)));
+  }
+
+  private beyondGaps(): Uint8Array | undefined {
+    const { reverse, omit } = this.range;
+    const reader = { moment: this.view.moment, time: omit?.through ?? 0n };
+    return this.context.gaps.skip(this.position(), reverse ? -1 : 1, reader);
+  }
+
+  private endStreak(countMin: number): void {
+    const { streak } = this;
+    if (streak === undefined) return;
+    this.streak = undefined;
+    if (streak.count >= countMin) this.context.foundGap(this.passedSince(streak.from), this.view, streak.time);
+  }
+
+  /** Returns the bound between the keys that are passed and those that are left. */
+  private position(): Uint8Array {
+    if (this.at === NONE) return this.origin;
+    return this.range.reverse ? copyKey(this.bytes, this.at) : successor(keyView(this.bytes, this.at));
+  }
+
+  private passedSince(from: Uint8Array): Bounds {
+    return this.range.reverse ? { start: this.position(), end: from } : { start: from, end: this.position() };
+  }
+
+  private restFrom(bound: Uint8Array): Span {
+    const { start, end, reverse } = this.range;
+    return reverse ? { start, end: bound, reverse } : { start: bound, end, reverse };
+  }
+}
