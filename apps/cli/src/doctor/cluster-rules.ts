@@ -20,6 +20,8 @@ const DAY_MS = 86_400_000;
 const EXPIRY_DAYS = { warning: 30, problem: 7 };
 /** Warning threshold for clock skew. It allows for a busy node, whose `Date` header may be a second or two old. */
 const SKEW_MS = 3_000;
+/** Threshold for the cluster's time. Each change of the consensus leader may move it three seconds ahead for a while. */
+const CLUSTER_SKEW_MS = 60_000;
 
 const RESCUE = `stop the storage nodes and run "${SYNOD} backup save FOLDER --data-dir DIR"; see "Disaster recovery" in docs/operations.md.`;
 
@@ -41,6 +43,7 @@ export const CLUSTER_RULES: readonly ((facts: Facts) => Finding[])[] = [
   certificates,
   releases,
   clocks,
+  clusterTime,
 ];
 
 function ofStore(rule: (store: StoreState, facts: Facts) => Finding[]): (facts: Facts) => Finding[] {
@@ -210,13 +213,40 @@ function releases({ nodes }: Facts): Finding[] {
   return [warning('mixed-releases', what, 'Complete the upgrade; see docs/upgrades.md.')];
 }
 
-/** Compares all clocks with their median, so that one wrong clock does not make the others look wrong. */
-function clocks({ nodes }: Facts): Finding[] {
+/** Compares the time of new timestamps with the clocks. Deadlines of keys and delayed messages follow that time. */
+function clusterTime(facts: Facts): Finding[] {
+  if (facts.timestampAheadMs === undefined) return [];
+  const offsetMs = facts.timestampAheadMs - clockReadings(facts).medianMs;
+  if (Math.abs(offsetMs) <= CLUSTER_SKEW_MS) return [];
+  const what = `The cluster's time is ${durationText(Math.round(Math.abs(offsetMs) / 1_000) * 1_000)}`;
+  return [
+    offsetMs > 0
+      ? problem(
+          'cluster-time',
+          `${what} ahead of the clocks. Keys may have expired early, and delayed messages may have run early.`,
+          'Correct the clocks of the consensus members. The time never goes back: it runs at half speed until the clocks have caught up.',
+        )
+      : problem(
+          'cluster-time',
+          `${what} behind the clocks, so deadlines and schedules are late.`,
+          'Correct the clock of the consensus leader, and restart that member.',
+        ),
+  ];
+}
+
+/** Returns the offsets of all clocks from this machine's, and their median. */
+function clockReadings({ nodes }: Facts): { readings: { name: string; clockAheadMs: number }[]; medianMs: number } {
   const readings = [
     ...nodes.flatMap(({ nodeId, clockAheadMs }) => (clockAheadMs === undefined ? [] : { name: nodeId, clockAheadMs })),
     { name: 'this machine', clockAheadMs: 0 },
   ];
   const medianMs = readings.map(({ clockAheadMs }) => clockAheadMs).sort((a, b) => a - b)[readings.length >> 1] ?? 0;
+  return { readings, medianMs };
+}
+
+/** Compares all clocks with their median, so that one wrong clock does not make the others look wrong. */
+function clocks(facts: Facts): Finding[] {
+  const { readings, medianMs } = clockReadings(facts);
   return readings
     .map(({ name, clockAheadMs }) => ({ name, offsetMs: clockAheadMs - medianMs }))
     .filter(({ offsetMs }) => Math.abs(offsetMs) > SKEW_MS)

@@ -2,6 +2,7 @@ import { CertsFolder } from '@synod/certificates';
 import { type Client, NodeClient, openClient, tlsMismatch } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import {
+  LOGICAL_BITS,
   nodeCodec,
   nodeKey,
   nodesPrefix,
@@ -19,6 +20,7 @@ import { type LocalCluster, logFileOf, plannedNodes } from './local-cluster';
 
 const KV = serviceDefinition('etcdserverpb.KV');
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
+const ORACLE = serviceDefinition('synod.consensus.v1.TimestampOracle');
 
 /** Collects the facts of a cluster, as far as the cluster still answers. Changes nothing. */
 export function collect(target: Target, local: LocalCluster | undefined): Promise<Facts> {
@@ -33,6 +35,10 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
           ? undefined
           : await examiner.attempt({ nodeId: member }, 'list of nodes', () => viewOf(member, channels, token));
       const coordination = client === undefined ? failure : await readState(client);
+      const timestampAheadMs =
+        member === undefined || coordination.state !== 'available'
+          ? undefined
+          : await examiner.attempt({ nodeId: member }, 'timestamp', () => timestampOffsetMs(member, channels, token));
       const known = distinct([
         ...(local === undefined ? [] : plannedNodes(local)),
         ...(view ?? []),
@@ -55,7 +61,14 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
       const certificates = await examiner.attempt({ nodeId: 'this machine' }, 'certificates', () =>
         Promise.resolve().then(() => (certsDir === undefined ? [] : new CertsFolder(certsDir).list())),
       );
-      return { nowMs: Date.now(), coordination, nodes, certificates: certificates ?? [], gaps: examiner.gaps };
+      return {
+        nowMs: Date.now(),
+        timestampAheadMs,
+        coordination,
+        nodes,
+        certificates: certificates ?? [],
+        gaps: examiner.gaps,
+      };
     } finally {
       await client?.close();
     }
@@ -106,6 +119,15 @@ async function viewOf(member: string, channels: Channels, token: string | undefi
   });
   const names = members.map(({ name, peerURLs }) => name || peerURLs.join(','));
   return [...registered, ...names.map((nodeId) => ({ service: 'consensus', nodeId }) as const)];
+}
+
+/** Takes a timestamp, and returns its distance from the time of the call on this machine's clock. */
+async function timestampOffsetMs(member: string, channels: Channels, token: string | undefined): Promise<number> {
+  const options = { deadlineMs: DEADLINE_MS, idempotent: true, metadata: token === undefined ? {} : { token } };
+  const askedMs = Date.now();
+  const { timestamp } = await channels.callUnary(member, ORACLE.GetTimestamp, {}, options);
+  const timeMs = Number(BigInt(timestamp) >> LOGICAL_BITS);
+  return timeMs < askedMs ? timeMs - askedMs : Math.max(0, timeMs - Date.now());
 }
 
 async function readState({ etcd: coordination }: Client): Promise<Coordination> {

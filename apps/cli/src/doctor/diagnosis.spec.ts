@@ -68,6 +68,7 @@ it.each<[string, Facts]>([
   ['a few slow syncs among many', withSyncs(99_900, 100_000)],
   ['a commit in progress', withMetrics('synod_transactions_in_doubt{group="1"} 4')],
   ['a clock that is two seconds off', aCluster(/-1/, { clockAheadMs: 2_000 })],
+  ['timestamps after a few elections', { ...aCluster(), timestampAheadMs: 9_000 }],
   ['an old error', withError(16)],
 ])('the doctor finds nothing in %s', (_, facts) => {
   expect(summary(facts)).toEqual([]);
@@ -116,6 +117,8 @@ it.each<[string, Facts]>([
     'warning mixed-releases: The nodes run different releases: 0.3.0 (consensus-1);',
     aCluster(/consensus-1/, { release: '0.3.0' }),
   ],
+  ["problem cluster-time: The cluster's time is 5m ahead", { ...aCluster(), timestampAheadMs: 300_000 }],
+  ["problem cluster-time: The cluster's time is 5m behind", { ...aCluster(), timestampAheadMs: -300_000 }],
   ['warning clock-skew: The clock of consensus-1 is 1m behind', aCluster(/consensus-1/, { clockAheadMs: -60_000 })],
   ['warning clock-skew: The clock of this machine is 1m behind', aCluster(/./, { clockAheadMs: 60_000 })],
   ['warning moves-paused', withStore({ ...aStore(), settings: { ...aStore().settings, paused: true } })],

@@ -47,6 +47,8 @@ export type Coordination =
 export interface Facts {
   /** Time on this machine's clock, in milliseconds since 1970. */
   readonly nowMs: number;
+  /** Minimum time by which a new timestamp is ahead of this machine's clock. Negative if it is behind; absent if there was none. */
+  readonly timestampAheadMs?: number | undefined;
   readonly coordination: Coordination;
   readonly nodes: readonly NodeFacts[];
   /** Certificates in this machine's certificate folder. */
