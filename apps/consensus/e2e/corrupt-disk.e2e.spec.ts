@@ -18,7 +18,6 @@ import { callerOver, leaderAmong } from './caller';
 import { TestCluster, type TestMember } from './test-cluster';
 
 const KV = serviceDefinition('etcdserverpb.KV');
-const MAINTENANCE = serviceDefinition('etcdserverpb.Maintenance');
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
 
 const channels = new GrpcChannels();
@@ -47,31 +46,28 @@ function corruptLog({ folder }: TestMember): string {
   return `wal/${fullest}`;
 }
 
-const storeOf = ({ folder }: TestMember): string => path.join(folder, 'store', 'data.mdb');
-
-const PAGE_BYTES = 4_096;
-
-/**
- * Finds all copies of the value of key `w/3` in a store file.
- * @returns the offsets of the copies
- */
-function offsetsOfOldValue(store: string): number[] {
-  const content = readFileSync(store);
-  const value = Buffer.alloc(900, 'x');
-  const offsets: number[] = [];
-  for (let at = content.indexOf('w/3'); at >= 0; at = content.indexOf('w/3', at + 1)) {
-    const offset = content.indexOf(value, at);
-    const isLonger = /\d/.test(String.fromCharCode(content[at + 3]!));
-    if (!isLonger && offset >= 0 && offset < at + 100) offsets.push(offset);
-  }
-  expect(offsets).not.toEqual([]);
-  return offsets;
+function tablesOf({ folder }: TestMember): string[] {
+  const tables = path.join(folder, 'tables');
+  return readdirSync(tables).flatMap((name) => (name.endsWith('.table') ? path.join(tables, name) : []));
 }
 
-function overwrite(file: string, offset: number, bytes: Buffer): void {
-  const descriptor = openSync(file, 'r+');
-  writeSync(descriptor, bytes, 0, bytes.length, offset);
-  closeSync(descriptor);
+/** Flips one bit of a text in each table that holds it. @returns the number of such tables */
+function flipText(member: TestMember, text: string): number {
+  let count = 0;
+  for (const table of tablesOf(member)) {
+    try {
+      const offset = readFileSync(table).indexOf(text);
+      if (offset < 0) continue;
+      const descriptor = openSync(table, 'r+');
+      writeSync(descriptor, Buffer.of(text.charCodeAt(0) ^ 1), 0, 1, offset);
+      closeSync(descriptor);
+      count++;
+    } catch (error) {
+      // A running member may have merged the table meanwhile.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    }
+  }
+  return count;
 }
 
 /** Returns a digest of all files in a data folder, except the lock file. */
@@ -115,7 +111,7 @@ describe('a member with a corrupt disk', () => {
   let writer: Promise<void>;
 
   beforeAll(async () => {
-    cluster = await TestCluster.start(3);
+    cluster = await TestCluster.start(3, ['--state-check-seconds', '1']);
     const put = async (member: TestMember): Promise<boolean> => {
       const request = { key: bytes(`w/${written}`), value: Buffer.alloc(1_000, 'x') };
       return succeeds(call(member, KV.Put, request));
@@ -154,8 +150,23 @@ describe('a member with a corrupt disk', () => {
     const acknowledged = written;
     expect(await keysAt(member)).toBeGreaterThanOrEqual(acknowledged);
     expect(await idOf(member, member.id)).not.toBe(before);
-    expect(readdirSync(path.join(member.folder, quarantine)).sort()).toEqual(['VERSION', 'founding', 'store', 'wal']);
+    expect(readdirSync(path.join(member.folder, quarantine)).sort()).toEqual(['VERSION', 'founding', 'tables', 'wal']);
   }
+
+  it('recovers from a flipped bit in a value, although it has run since the cluster was created', async () => {
+    // The first member of the list waits least before it withdraws.
+    const member = cluster.members[0]!;
+    const before = await idOf(member, member.id);
+    await eventually('the member to find the damage', () => {
+      flipText(member, 'x'.repeat(1_000));
+      return member.log.includes('the data folder is corrupt');
+    });
+    const atDamage = written;
+    await expectRecovered(member, before, 'harmed-1');
+    expect(written).toBeGreaterThan(atDamage);
+    const { kvs } = await call(member, KV.Range, { key: bytes('w/'), rangeEnd: bytes('w0'), limit: '1000' });
+    expect(new Set(kvs.map(({ value }) => value.toString()))).toEqual(new Set(['x'.repeat(1_000)]));
+  });
 
   it('recovers by itself when a byte of its log has changed, under load', async () => {
     const { member: corrupt } = await nextToCorrupt();
@@ -186,39 +197,17 @@ describe('a member with a corrupt disk', () => {
     return { member: member!, quarantine: `harmed-${quarantines(member!) + 1}` };
   }
 
-  // LMDB crashes the process when it opens a truncated store, so the member must check the file first.
   it('recovers when its store is truncated, unless the repair is disabled', async () => {
     const { member, quarantine } = await nextToCorrupt();
     const before = await idOf(member, member.id);
     await member.kill('SIGKILL');
-    const store = storeOf(member);
-    truncateSync(store, statSync(store).size >> 1);
+    for (const table of tablesOf(member)) truncateSync(table, statSync(table).size >> 1);
     const digest = digestOf(member.folder);
     member.start(['--repair-from-peers=false']);
     expect(await member.ended()).toBe(1);
-    expect(member.log).toMatch(/store\/data\.mdb is corrupt at offset \d+/);
+    expect(member.log).toMatch(/error: store: .*\.table/);
     expect(digestOf(member.folder)).toBe(digest);
     member.start();
-    await expectRecovered(member, before, quarantine);
-  });
-
-  it('recovers without a restart when a page of its store becomes corrupt', async () => {
-    const { member, quarantine } = await nextToCorrupt();
-    const before = await idOf(member, member.id);
-    await member.kill('SIGTERM');
-    // Let the first scrub start after one second. By default it starts after ten.
-    member.start(['--state-check-seconds', '1']);
-    await member.ready();
-    // A leader compares the states 10 s after its election, and LMDB ends a process that meets the page before the scrubber. A new leader
-    // keeps this comparison out of the second before the scrub.
-    const leader = await leaderAmong(call, cluster.members);
-    const successor = cluster.members.find((each) => each !== leader && each !== member)!;
-    await call(leader, MAINTENANCE.MoveLeader, { targetID: (await idOf(leader, successor.id))! });
-    const store = storeOf(member);
-    for (const offset of offsetsOfOldValue(store)) {
-      overwrite(store, offset - (offset % PAGE_BYTES), Buffer.alloc(PAGE_BYTES));
-    }
-    expect(await member.logged('withdraws')).toMatch(/store\/data\.mdb is corrupt at offset \d+/);
     await expectRecovered(member, before, quarantine);
   });
 
@@ -244,6 +233,24 @@ it('a single member with a corrupt log does not start, names the offset, and cha
     expect(await alone.ended()).toBe(1);
     expect(alone.log).toMatch(new RegExp(`error: write-ahead log: ${file} is corrupt at offset \\d+`));
     expect(digestOf(alone.folder)).toBe(digest);
+  } finally {
+    await cluster.destroy();
+  }
+});
+
+it('a single member refuses a key in a damaged block, and serves the others', async () => {
+  const cluster = await TestCluster.start(1);
+  const [alone] = cluster.members as [TestMember];
+  try {
+    for (const key of ['a', 'b', 'c']) await call(alone, KV.Put, { key: bytes(key), value: Buffer.alloc(20_000, key) });
+    await alone.kill('SIGTERM');
+    expect(flipText(alone, 'b'.repeat(20_000))).toBeGreaterThan(0);
+    alone.start();
+    await alone.ready();
+    await eventually('an intact key to be read', () => succeeds(call(alone, KV.Range, { key: bytes('a') })));
+    const damaged = channels.callUnary(alone.address, KV.Range, { key: bytes('b') }, { deadlineMs: 20_000 });
+    await expect(damaged).rejects.toThrow(/store: .*\.table/);
+    await call(alone, KV.Put, { key: bytes('d') });
   } finally {
     await cluster.destroy();
   }

@@ -127,7 +127,7 @@ describe('after the loss of two members out of three, with authentication enable
     being({ service: 'storage-shard' });
     expect(await complaint(copy)).toMatch(/^FOLDER is a data folder of storage-shard, not of consensus/);
     being({ format: 9 });
-    expect(await complaint(copy)).toBe('FOLDER has format 9, this release reads 1; start the release that wrote it');
+    expect(await complaint(copy)).toBe('FOLDER has format 9, this release reads 2; start the release that wrote it');
     being({ settingAside: 'harmed-1' });
     expect(await complaint(copy)).toMatch(/^FOLDER is being quarantined: some of its files are in FOLDER.harmed-1/);
     being({});
@@ -143,13 +143,12 @@ describe('after the loss of two members out of three, with authentication enable
     expect(await complaint(copy, true)).toBe('saved');
     expect((await snapshotStatus(fileOf('never'))).compacted).toBe((await snapshotStatus(served)).compacted);
 
-    const store = path.join(copy, 'store/data.mdb');
-    writeFileSync(store, readFileSync(store).subarray(0, 6_000));
-    expect(await complaint(copy, true)).toMatch(/^store: FOLDER.store.data\.mdb is corrupt at offset \d+/);
-    rmSync(store);
-    expect(await complaint(copy)).toBe(
-      'FOLDER/store contains no store: the member applied nothing, or the file is lost',
-    );
+    const tables = path.join(copy, 'tables');
+    for (const name of readdirSync(tables).filter((each) => each.endsWith('.table')))
+      writeFileSync(path.join(tables, name), readFileSync(path.join(tables, name)).subarray(1));
+    expect(await complaint(copy, true)).toMatch(/^store: FOLDER.tables: .*\.table/);
+    rmSync(tables, { recursive: true });
+    expect(await complaint(copy)).toMatch(/^store: FOLDER.tables: .* is missing/);
   });
 });
 

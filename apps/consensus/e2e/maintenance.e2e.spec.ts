@@ -6,7 +6,8 @@ import path from 'node:path';
 import { serviceDefinition } from '@synod/messages';
 import { eventually, freePorts, whereInstalled } from '@synod/harness';
 import { GrpcChannels } from '@synod/rpc';
-import { openStore } from '@synod/store';
+import { TableStore } from '@synod/store';
+import { tablesIn } from '../src/disk/tables-folder';
 import { spaceOf } from '@synod/runtime';
 import { restoreSnapshot } from '../src/snapshot/snapshot-restore';
 import { snapshotStatus } from '../src/snapshot/snapshot-status';
@@ -309,7 +310,7 @@ it('a cluster at its quota rejects puts, accepts deletions, and recovers by itse
   await eventually('the alarm to end', async () => (await alarmsOf()) === 0);
 });
 
-it('a member with a corrupt store is detected and named', async () => {
+it('a member with a wrong value under right checksums stops, and the others go on', async () => {
   // Corrupt the first member in the list. Corrupt members recover in the order of the list, so the first one does not wait.
   const [wrong, , sound] = cluster.members;
   // A slow member may have raised the alarm of the previous test late, for a moment.
@@ -317,7 +318,7 @@ it('a member with a corrupt store is detected and named', async () => {
   await eventually('a put', async () => (await outcomeOf(call(sound, KV.Put, rotten))) === 'done');
   await call(wrong, KV.Range, ALL);
   await wrong?.kill('SIGTERM');
-  const store = await openStore({ folder: path.join(wrong?.folder ?? '', 'store') });
+  const store = await TableStore.open(tablesIn(wrong?.folder ?? ''));
   store.transaction((transaction) => {
     for (const { key, value } of transaction.range({ start: bytes('\x01v'), end: bytes('\x01w') })) {
       const at = value.indexOf('sound');
@@ -334,19 +335,14 @@ it('a member with a corrupt store is detected and named', async () => {
 
   // Without the initial check, the member starts, and the leader finds the difference later.
   wrong?.start([...flags, '--repair-from-peers=false']);
-  await wrong?.ready();
+  expect(await wrong?.ended()).toBe(1);
+  expect(wrong?.log).toContain('holds another state than a majority');
   const alarms = async () => (await call(sound, MAINTENANCE.Alarm, { action: 'GET' })).alarms;
-  await eventually('an alarm', async () => (await alarms()).length > 0);
-  const { header } = await call(wrong, MAINTENANCE.Status, {});
-  expect(await alarms()).toEqual([{ memberID: header?.memberId, alarm: 'CORRUPT' }]);
-  expect(await outcomeOf(call(sound, KV.Put, { key: bytes('k') }))).toBe('etcdserver: corrupt cluster');
-  expect((await call(sound, MAINTENANCE.Status, {})).errors).toEqual([`memberID:${header?.memberId} alarm:CORRUPT `]);
+  expect(await alarms()).toEqual([]);
+  expect(await outcomeOf(call(sound, KV.Put, { key: bytes('k') }))).toBe('done');
 
-  // By default, a corrupt member moves its data to quarantine and rejoins with an empty folder, in the same process. Then the cluster
-  // accepts changes again.
-  await wrong?.kill('SIGKILL');
+  // By default, a corrupt member moves its data to quarantine and rejoins with an empty folder.
   wrong?.start(flags);
-  expect(await wrong?.logged('withdraws')).toContain('holds another state than a majority');
   await wrong?.logged('moved the old contents of the data folder to quarantine');
   await wrong?.logged('votes again after the loss of its data folder');
   await eventually('no alarm', async () => (await alarms()).length === 0);

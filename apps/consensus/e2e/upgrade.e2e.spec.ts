@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { serviceDefinition } from '@synod/messages';
 import { eventually, succeeds } from '@synod/harness';
 import { GrpcChannels } from '@synod/rpc';
+import { revertFolder } from '../src/disk/lmdb-folder';
 import { Keeper, keptFolders, SMALL_LOG, unpack, type KeptFolders } from './kept-folders';
 import { unpackRelease } from './kept-release';
 import { TestCluster, type TestMember } from './test-cluster';
@@ -75,6 +76,7 @@ class Writer {
 async function roll(writer: Writer, program: string, members = cluster.members): Promise<void> {
   for (const member of members) {
     await member.kill('SIGTERM');
+    if (program === OTHER) expect(await revertFolder(member.folder)).toBe(true);
     member.program = program;
     member.start(SMALL_LOG);
     const leftOut = cluster.members.map((each) => each.logged('not talking to a member'));
@@ -135,6 +137,7 @@ it.each(KEPT)(
 
     // From now on, the older release rejects the data of a member, and leaves them intact.
     await third.kill('SIGTERM');
+    await revertFolder(third.folder);
     third.program = OTHER;
     third.start(SMALL_LOG);
     expect(await third.ended()).toBe(1);

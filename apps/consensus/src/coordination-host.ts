@@ -12,6 +12,7 @@ import { AbsentMembers } from './alarms/absent-members';
 import { Alarms } from './alarms/alarms';
 import { CorruptionAlarm } from './alarms/corruption-alarm';
 import { LeaderWatch } from './requests/leader-watch';
+import { LiveBytes } from './alarms/live-bytes';
 import { Quota, type QuotaLimits, type StorageGauge } from './alarms/quota';
 import { AuthBootstrap } from './leader/auth-bootstrap';
 import { AutoCompaction } from './leader/auto-compaction';
@@ -23,6 +24,7 @@ import type { Retention } from './leader/retention';
 import { Separation } from './leader/separation';
 import { DIGEST_PERIOD_US, StateDigests } from './leader/state-digests';
 import { StateReporter } from './leader/state-reporter';
+import { VerifiedPosition } from './leader/verified-position';
 import type { MemberOperation } from './membership/member-changes';
 import type { Membership } from './membership/membership';
 import { AppliedWaits } from './requests/applied-waits';
@@ -48,6 +50,7 @@ import {
   type Revision,
   type TxnRequest,
 } from './state/requests';
+import { usesReservedOnly } from './state/reserved';
 import type { ApplyResult, DeleteRangeResult, PutResult, RangeResult, TxnResult, VersionPlace } from './state/results';
 import type { EtcdStateMachine } from './state/state-machine';
 import { Watches } from './watch/watches';
@@ -109,6 +112,7 @@ export class CoordinationHost {
   readonly watches: Watches;
   readonly snapshots: SnapshotViews;
   readonly alarms: Alarms;
+  readonly digests: StateDigests;
   readonly gatekeeper: Gatekeeper;
   readonly leases: Leases;
   readonly leaderWatch: LeaderWatch;
@@ -155,7 +159,16 @@ export class CoordinationHost {
       isMember: (member) => members.includes(member),
       differs: () => options.stateDiffers?.(),
     });
-    const digests = new StateDigests(ports, group, maintenance.digestPeriodUs ?? DIGEST_PERIOD_US, members, corruption);
+    this.digests = new StateDigests(ports, {
+      nodeId,
+      group,
+      members,
+      electionTimeoutUs,
+      periodUs: maintenance.digestPeriodUs ?? DIGEST_PERIOD_US,
+      alarm: corruption,
+      verified: new VerifiedPosition(keySpaces, store, commands),
+    });
+    const { digests } = this;
     this.leaderOperations = new LeaderOperations(group, keySpaces, store, lessor, digests, members, separation);
 
     // A write passes through these parts on its way into the log.
@@ -165,7 +178,8 @@ export class CoordinationHost {
     const identification = security ? 'secure' : options.certificatesName ? 'certificates' : 'tokens';
     this.gatekeeper = new Gatekeeper(authorities, store, tokens, readBarrier, identification);
     const { storage, retention } = maintenance;
-    this.quota = storage && new Quota(ports, storage.gauge, storage.limits, alarms, self);
+    const live = new LiveBytes(keySpaces, store, ports.timers);
+    this.quota = storage && new Quota(ports, storage.gauge, live, storage.limits, alarms, self);
     const { access, gate, gatekeeper, quota } = this;
     this.proposals = new Proposals({ access, gate, gatekeeper, limits, alarms, quota });
     const { proposals } = this;
@@ -180,7 +194,7 @@ export class CoordinationHost {
       this.watches,
       lessor,
       digests,
-      new StateReporter(nodeId, (report) => access.ask({ kind: 'report-state', report })),
+      new StateReporter(nodeId, group, (report) => access.ask({ kind: 'report-state', report })),
       new CompactionSteps(ports.timers, keySpace, store, commands),
       this.waits,
       this.leaderWatch,
@@ -236,7 +250,7 @@ export class CoordinationHost {
     checkOperation(request, 'client', this.limits);
     if (!serializable) await this.gate.pass();
     if (this.gatekeeper.enabled) await this.demandOperation(request, caller);
-    return granted(readRange(this.keySpaceOf(request), this.options.store, request));
+    return granted(readRange(this.keySpaceOf(request, serializable), this.options.store, request));
   }
 
   async put(request: PutRequest, caller: Caller): Promise<PutResult> {
@@ -264,7 +278,7 @@ export class CoordinationHost {
     if (!isReadOnly(request)) return resultOf('txn', await this.proposals.propose(request, caller));
     if (!serializable) await this.gate.pass();
     if (this.gatekeeper.enabled) await this.demandOperation(request, caller);
-    return granted(readTxn(this.keySpaceOf(request), this.options.store, request));
+    return granted(readTxn(this.keySpaceOf(request, serializable), this.options.store, request));
   }
 
   /**
@@ -338,7 +352,9 @@ export class CoordinationHost {
     }
   }
 
-  private keySpaceOf(request: RangeRequest | TxnRequest): KeySpace {
+  private keySpaceOf(request: RangeRequest | TxnRequest, serializable: boolean): KeySpace {
+    // An operator needs serializable reads to compare the members, and the internal keys to see the state of the cluster.
+    if (this.alarms.isDisputed && !serializable && !usesReservedOnly(request)) throw new EtcdError('corrupt');
     return this.machine.keySpaces.usedBy(this.options.store, request);
   }
 

@@ -1,10 +1,17 @@
-import { FORMATS } from '@synod/runtime';
+import { FORMATS, OLDEST_FORMATS } from '@synod/runtime';
 
 /** Contents of a data folder's VERSION file: the service name and the on-disk format version. */
-export const DATA_FOLDER = { service: 'consensus', format: FORMATS.consensusFolder } as const;
+export const DATA_FOLDER = {
+  service: 'consensus',
+  format: FORMATS.consensusFolder,
+  oldestFormat: OLDEST_FORMATS.consensusFolder,
+} as const;
 
 /** Subfolder of the data folder that holds the write-ahead log. */
 export const WAL_FOLDER = 'wal';
+
+/** Subfolder of the data folder that holds the store. */
+export const TABLES_FOLDER = 'tables';
 
 /** First byte of the keys under which the coordination service stores its data. */
 export const STORE_PREFIX = Buffer.from([1]);

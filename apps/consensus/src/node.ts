@@ -106,6 +106,7 @@ export class ConsensusNode {
       clientTransport,
       peerTransport,
       guard: security && new TimestampGuard(ports.clock, this.host, security),
+      confirm: (key) => this.host.digests.confirm(machine.keySpaces.rowsOf(options.store, key)),
       otherLeader: () => this.otherLeader,
       clientAddress: (member) => this.clientAddress(member),
       peerAddresses: membership.addresses,
@@ -233,7 +234,7 @@ export class ConsensusNode {
   }
 
   /** Transfers leadership to another connected member, so that the cluster need not wait for an election timeout. */
-  private async transferLeadership(): Promise<void> {
+  async transferLeadership(): Promise<void> {
     const { group } = this.host;
     for (const { nodeId } of group.status().members) {
       if (!this.host.isLeader) return;

@@ -1,17 +1,15 @@
-import { reportQuarantine, Scrubber, SelfRepair } from '@synod/membership';
+import { reportQuarantine, type SelfRepair } from '@synod/membership';
 import { formatUrl } from '@synod/rpc';
-import { type Disk, type Log, openDisk, type SynodError } from '@synod/runtime';
+import { type Disk, type Log, openDisk, type Store } from '@synod/runtime';
 import {
   type NodeOptions,
   openNode,
   type OpenNode,
-  RestartRequested,
   type Running,
   type ServiceContext,
   ServiceLog,
   timedDisk,
 } from '@synod/service-kit';
-import type { LmdbStore } from '@synod/store';
 import { AuditLog } from './auth/security';
 import { BackgroundTasks } from './background-task';
 import { type ConsensusConfig, readConfig } from './config/config';
@@ -23,11 +21,14 @@ import { diskLatencies, exposeAsEtcd } from './metrics/etcd-metrics';
 import { checkInitialState } from './health/initial-check';
 import { LeaderChanges } from './metrics/leader-changes';
 import { exposeNode, firstSyncHistogram } from './metrics/node-metrics';
+import { DamageWatch } from './disk/damage-watch';
 import { NodeStorage } from './disk/node-storage';
 import { QuorumProbe } from './health/quorum-probe';
 import { ClusterPlanner } from './leader/cluster-planner';
 import { MemberServers } from './member-servers';
 import { ConsensusNode } from './node';
+
+export { revertFolder } from './disk/lmdb-folder';
 
 /** Starts one member of the coordination service. The service is a Paxos group that serves the etcd v3 API. */
 export async function startConsensus(context: ServiceContext): Promise<Running> {
@@ -44,29 +45,24 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
 
     const storage = new NodeStorage(data, config);
     await checkFolder(node, storage, disk, servers);
-    const store = await storage.openStore((seconds) => latencies.store.observe(seconds));
-    const repair = new SelfRepair({
-      checkRepairable: () => storage.checkRepairable(),
-      record: (found) => data.recordCorruption(found),
-      restart: () => node.end(new RestartRequested('the data folder is corrupt')),
-      ports,
-    });
-    node.onStop('storage', () => closeStore(store, repair, log));
-
     const { quotaBytes, diskReserveBytes: reserveBytes, retention, stateCheckUs: periodUs } = config;
-    const gauge = { usage: () => store.usage(), freeBytes: () => storage.freeBytes() };
+    const damage = new DamageWatch({ folder: storage, periodUs, end: node.end, ports });
+    const store = await storage.openStore(damage.found, (seconds) => latencies.store.observe(seconds));
+    node.onStop('storage', () => closeStore(store, damage.repair, log));
+
+    const gauge = storage.gaugeOf(store);
     const security =
       config.certsDir === undefined ? undefined : { audit: auditLog(config, outputs), refusals: node.refusals };
     const member = await ConsensusNode.start({
       ...nodeSettings(config),
       ...storage.identity,
       ...servers.transports,
-      ports,
+      ports: { ...ports, timers: damage.timers },
       store,
       security,
       maintenance: { storage: { gauge, limits: { quotaBytes, reserveBytes } }, retention, digestPeriodUs: periodUs },
-      stateDiffers: () => void repair.handleCorruption(storage.differentState),
-      failed: node.end,
+      stateDiffers: damage.differs,
+      failed: damage.failed,
     });
     node.onStop('work', () => member.stop());
     const { host, coordination, cluster } = member;
@@ -78,7 +74,6 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
       await checkInitialState(hashes, ports);
     }
 
-    repair.membership = member.membership;
     const leaderChanges = new LeaderChanges(
       () => host.group.status().leader,
       (previous) => servers.leaderChanged(member, previous),
@@ -87,17 +82,14 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
       new ClusterPlanner({ ...ports, ...security, coordination }, { ...config, clusterId: cluster.clusterId }),
       leaderChanges,
     );
-    exposeNode(metrics, member, repair);
+    exposeNode(metrics, member, damage.repair);
     exposeAsEtcd(metrics, member, servers.clients, leaderChanges);
     await servers.serveClients(member);
 
-    const found = (corruption: SynodError): void => {
-      host.machine.hasCorruptPage = true;
-      void repair.handleCorruption(corruption);
-    };
     const tasks = new BackgroundTasks();
-    tasks.add(repair, probeQuorum(node, member, config), new Scrubber({ store, periodUs, found, ports }));
+    tasks.add(damage, probeQuorum(node, member, config));
     node.onStop('resign', () => tasks.stop());
+    damage.start(member, store);
   });
 }
 
@@ -119,7 +111,7 @@ function nodeOptions(config: ConsensusConfig, outputs: readonly NodeJS.WritableS
 /** Checks the files of the data folder. If they are corrupt, waits until the other members take this one back with an empty folder. */
 async function checkFolder(node: OpenNode, storage: NodeStorage, disk: Disk, servers: MemberServers): Promise<void> {
   await storage.claimLog();
-  const corruption = await storage.findCorruption(disk);
+  const corruption = await storage.findCorruption(disk, node.log);
   if (corruption !== undefined) {
     node.readiness.follow(() => 'the data folder is corrupt; waiting for the other members to take this one back');
     await storage.recover(corruption, node.ports, servers.transports.peerTransport);
@@ -149,7 +141,7 @@ function probeQuorum({ ports, readiness }: OpenNode, member: ConsensusNode, conf
   return probe;
 }
 
-async function closeStore(store: LmdbStore, repair: SelfRepair, log: Log): Promise<void> {
+async function closeStore(store: Store, repair: SelfRepair, log: Log): Promise<void> {
   for (const step of [() => store.flush(), () => store.close()]) {
     await step().catch((error: unknown) => {
       // Ignore the error if the store is corrupt: its files go to quarantine as they are.

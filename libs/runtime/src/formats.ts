@@ -10,7 +10,8 @@ export const FORMATS = {
    * 1: LMDB. 2: LevelDB. 3: may hold the commands and rows of store version 2. 4: likewise for store version 3. 5: checksummed tables.
    */
   storageFolder: 5,
-  consensusFolder: 1,
+  /** Data folder of a consensus member, which converts an older one at its first start. 1: LMDB. 2: checksummed tables. */
+  consensusFolder: 2,
   coordinatorFolder: 1,
   /** Data folder of a MapReduce master. The number also covers the job journal, which carries no number of its own. */
   masterFolder: 1,
@@ -38,7 +39,7 @@ export const FORMATS = {
 } as const;
 
 /** Oldest number that this program still reads, for each format that it reads in more than one version. */
-export const OLDEST_FORMATS = { storageFolder: 1, consensusPeers: 1, backup: 1 } as const;
+export const OLDEST_FORMATS = { storageFolder: 1, consensusFolder: 1, consensusPeers: 1, backup: 1 } as const;
 
 /**
  * Store versions. The store version is a setting of the cluster: it limits the features that nodes may use, so that the nodes of an earlier

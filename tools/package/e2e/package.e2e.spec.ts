@@ -381,8 +381,9 @@ describe('without its optional native modules', () => {
   it.each([
     ['esbuild', 'synod', ['mr', 'run', path.join(folder, 'bundled-job.js'), '--input', 'store:a', '--output', 'out']],
     ['fs-native-extensions', 'synod-consensus', []],
-    ['lmdb', 'synod-consensus', []],
     ['bcrypt', 'synod-consensus', []],
+    // The case before has left the folder of a member.
+    ['lmdb', 'synod', ['upgrade', 'revert', '--data-dir', 'bcrypt']],
   ])('a program that lacks %s says so in one line', async (name, command, args) => {
     const [client, peer] = await freePorts(2);
     const node = ['--node-id', 'n1', '--data-dir', name, '--listen', `127.0.0.1:${client}`];

@@ -14,7 +14,7 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
   'put, 1 in flight': {
     client: [1.2, 2.2, 1.1, 1.1, 0, 24, 4.5],
     storage: [9.1, 13, 5.8, 9.7, 2.6, 82, 63],
-    consensus: [3.7, 8.1, 3.6, 3.6, 0.046, 17, 11],
+    consensus: [3.7, 8.1, 3.6, 3.6, 0.055, 17, 11],
     calls: 4900,
     closures: 190,
   },
@@ -49,7 +49,7 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
   'transfer, 1 in flight': {
     client: [4.9, 5.2, 4.1, 5.9, 0, 120, 29],
     storage: [24, 30, 15, 27, 5.8, 230, 310],
-    consensus: [8.4, 18, 8.3, 8.4, 0.2, 39, 39],
+    consensus: [8.4, 18, 8.3, 8.4, 0.35, 39, 39],
     coordinator: [3.7, 6.4, 4.3, 4.3, 0, 45, 15],
     calls: 13000,
     closures: 550,
@@ -73,7 +73,7 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
   'coordination.put, 16 in flight': {
     client: [0.11, 0.17, 0.093, 0.093, 0, 11, 2.6],
     consensus: [0.97, 1.5, 0.77, 0.8, 0.23, 6.8, 58],
-    calls: 880,
+    calls: 1250,
     closures: 41,
   },
 };

@@ -82,6 +82,7 @@ export const CONSENSUS_STATES: readonly string[] = [
   'removed-member-stopped',
   'blank-disk-recovered',
   'corruption-detected',
+  'member-found-damaged-block',
   'corrupt-disk-recovered',
   'lease-checkpointed',
   'lease-expired',

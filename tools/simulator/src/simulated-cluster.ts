@@ -4,6 +4,7 @@ import { EtcdCoordination, type EtcdOptions, StoreAdmin } from '@synod/metadata'
 import { type LogLimits } from '@synod/groups';
 import { stateDigest } from '@synod/groups/testing';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
+import { TableStore } from '@synod/store';
 import { type StoreReader, STORE_VERSION, storeSupports } from '@synod/runtime';
 import { Passwords } from '../../../apps/consensus/src/auth/passwords';
 import { ClusterPlanner } from '../../../apps/consensus/src/leader/cluster-planner';
@@ -18,7 +19,7 @@ import { ReplicaWatcher } from './replica-watcher';
 import { withLateTimestamps, withRequestFaults, withSecondCoordinator } from './request-faults';
 import { simulatedChannels, simulatedServer } from './simulated-calls';
 import { SimulatedUsers } from './simulated-users';
-import { type OpenEngine, openEngine } from './storage-engine';
+import { type OpenEngine, openEngine, TABLES_FOLDER } from './storage-engine';
 import type { ClientHost } from './workload/workload';
 
 export interface ClusterShape {
@@ -214,7 +215,9 @@ export class SimulatedCluster {
   }
 
   private async startConsensus(name: string, ports: NodePorts): Promise<ConsensusNode> {
-    this.stores.set(name, ports.store);
+    const mode = this.joined.has(name) ? 'existing' : 'create';
+    const tables = await TableStore.open({ ...ports, folder: TABLES_FOLDER, mode });
+    this.stores.set(name, tables);
     const node = await ConsensusNode.start({
       nodeId: name,
       incarnation: `${name}-disk`,
@@ -222,7 +225,7 @@ export class SimulatedCluster {
       initialMembers: this.consensus.map((member) => ({ nodeId: member.name, address: addressOf(member.name) })),
       advertised: { address: addressOf(name) },
       ports,
-      store: ports.store,
+      store: tables,
       peerTransport: ports.transport,
       clientTransport: ports.transport,
       failed: (error) => this.world.fail(error),

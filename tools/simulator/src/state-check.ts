@@ -1,10 +1,13 @@
 import type { World } from '@synod/simulation';
+import { isSuspended } from '../../../apps/consensus/src/alarms/alarms';
 import type { CoordinationHost } from '../../../apps/consensus/src/coordination-host';
 import { Broken } from './broken';
 
 /** Checks the invariant `replicas-are-equal`: no member has raised a corruption alarm. Members raise this alarm when their state digests differ. */
 export function checkStates(hosts: readonly Pick<CoordinationHost, 'alarms'>[]): void {
-  const corrupt = hosts.flatMap(({ alarms }) => alarms.raised).find(({ type }) => type === 'corrupt');
+  const corrupt = hosts
+    .flatMap(({ alarms }) => alarms.stored)
+    .find((alarm) => alarm.type === 'corrupt' || isSuspended(alarm));
   if (corrupt === undefined) return;
   throw new Broken('invariant', 'replicas-are-equal', `the state of member ${corrupt.member} differs from the others'`);
 }

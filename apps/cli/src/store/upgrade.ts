@@ -1,3 +1,5 @@
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
 import { Command } from 'commander';
 import { readStoreState, STORE_VERSION } from '@synod/metadata';
 import { table } from '../format';
@@ -18,8 +20,10 @@ export function upgradeCommand(): Command {
     )
     .addCommand(
       new Command('revert')
-        .description('Convert the folder of a stopped storage node back, so that the previous release opens it.')
-        .requiredOption('--data-dir <folder>', 'data folder of the storage node')
+        .description(
+          'Convert the folder of a stopped consensus member or storage node back, so that the previous release opens it.',
+        )
+        .requiredOption('--data-dir <folder>', 'data folder of the node')
         .action(revert),
     );
 }
@@ -47,7 +51,16 @@ async function finalize(options: EndpointOptions): Promise<void> {
 }
 
 async function revert({ dataDir }: { readonly dataDir: string }): Promise<void> {
-  const { revertFolder } = await import('@synod/storage-shard');
+  const { revertFolder } = await ((await isOfMember(dataDir))
+    ? import('@synod/consensus')
+    : import('@synod/storage-shard'));
   const outcome = (await revertFolder(dataDir)) ? 'is reverted' : 'needs no revert';
   process.stdout.write(`${dataDir} ${outcome}; start the node with the previous release\n`);
+}
+
+/** Reports whether a folder belongs to a consensus member. If `VERSION` cannot be read, the revert explains why. */
+function isOfMember(dataDir: string): Promise<boolean> {
+  return readFile(path.join(dataDir, 'VERSION'), 'utf8')
+    .then((text) => (JSON.parse(text) as { service?: unknown }).service === 'consensus')
+    .catch(() => false);
 }

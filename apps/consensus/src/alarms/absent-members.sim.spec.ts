@@ -3,7 +3,7 @@ import { ConsensusNode } from '../node';
 import { EtcdError } from '../state/errors';
 import type { Alarm } from '../state/requests';
 import { put } from '../testing/state-bench';
-import { ABSENT_AFTER_ELECTIONS } from './absent-members';
+import { ABSENT_AFTER_ELECTIONS, STOPS_WITHIN_ELECTIONS } from './absent-members';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const SECOND_US = 1_000_000;
@@ -171,7 +171,7 @@ describe('the NOSPACE alarm of a member', () => {
 });
 
 describe('a CORRUPT alarm', () => {
-  it('is suspended while its member is dead, and a later leader raises it again when the member returns', async () => {
+  it('is suspended while its member is dead, and a later leader raises it again if the member returns and does not stop', async () => {
     const cluster = await Cluster.start();
     await cluster.raise('n3', { type: 'corrupt', automatic: true });
     expect(await cluster.alarmsDuring(15)).toContain('n3 corrupt');
@@ -181,7 +181,7 @@ describe('a CORRUPT alarm', () => {
     expect([cluster.alarms, await cluster.put()]).toEqual([[], 'done']);
     cluster.machine('n1').kill('power');
     cluster.machine('n3').start();
-    await cluster.pass(8);
+    await cluster.pass(8 + STOPS_WITHIN_ELECTIONS);
     expect([cluster.alarms, await cluster.put()]).toEqual([['n3 corrupt'], 'corrupt']);
   });
 

@@ -7,6 +7,8 @@ import { type Alarms, isSuspended, suspended } from './alarms';
 
 /** Number of election timeouts after which a member that does not follow the log counts as absent. A quick restart takes less. */
 export const ABSENT_AFTER_ELECTIONS = 5;
+/** Number of election timeouts that a marked member gets to stop. */
+export const STOPS_WITHIN_ELECTIONS = 5;
 
 export interface AbsentMembersOptions {
   readonly alarms: Pick<Alarms, 'stored'>;
@@ -21,6 +23,8 @@ interface Attendance {
   readonly instance: number | undefined;
   /** Number of consecutive checks at which the member had not followed the log. */
   readonly missedCount: number;
+  /** Number of consecutive checks at which the member had followed the log. */
+  readonly followedCount: number;
 }
 
 /**
@@ -28,7 +32,8 @@ interface Attendance {
  * absent member cannot clear it. Invariant `absent-member-blocks-nothing`.
  *
  * - NOSPACE is cleared. A member that returns without space raises it again. The other members enforce their own quotas.
- * - CORRUPT is suspended, and is raised again when the member returns, because the member cannot find the difference alone.
+ * - CORRUPT is replaced by a mark. A marked member stops by itself, but one of an earlier release may go on serving its wrong state.
+ *   CORRUPT is raised for as long as such a member follows the log.
  * - An alarm that an operator raised stays, and so does a CORRUPT alarm that names no member.
  *
  * Differs from etcd, where every alarm stays until an operator clears it.
@@ -88,7 +93,11 @@ export class AbsentMembers implements BackgroundTask {
     const before = this.attendance.get(member);
     const progress = this.options.members.progressOf(member);
     const follows = progress !== undefined && (progress.hasAll || progress.instance > (before?.instance ?? Infinity));
-    return { instance: progress?.instance, missedCount: follows ? 0 : (before?.missedCount ?? 0) + 1 };
+    return {
+      instance: progress?.instance,
+      missedCount: follows ? 0 : (before?.missedCount ?? 0) + 1,
+      followedCount: follows ? (before?.followedCount ?? 0) + 1 : 0,
+    };
   }
 
   private changesFor(alarm: Alarm): AlarmChange[] {
@@ -99,10 +108,10 @@ export class AbsentMembers implements BackgroundTask {
       probes.sometimes('alarm-of-removed-member-cleared');
       return [change('clear', alarm)];
     }
-    const missedCount = this.attendance.get(alarm.member)?.missedCount ?? 0;
+    const { missedCount = 0, followedCount = 0 } = this.attendance.get(alarm.member) ?? {};
     if (isSuspended(alarm)) {
-      if (missedCount > 0) return [];
-      log.warn('the member whose state differs is back; raising the CORRUPT alarm again', { member: fields.member });
+      if (followedCount < STOPS_WITHIN_ELECTIONS) return [];
+      log.warn('the member whose state differs does not stop; raising the CORRUPT alarm', { member: fields.member });
       return [change('raise', { ...alarm, type: 'corrupt' }), change('clear', alarm)];
     }
     if (missedCount < ABSENT_AFTER_ELECTIONS) return [];

@@ -8,7 +8,7 @@ import type { Alarm, AlarmChange, Revision } from '../state/requests';
 import type { ApplyResult } from '../state/results';
 
 /**
- * Returns the mark that replaces a member's CORRUPT alarm while the member is absent. The mark is an automatic alarm without a type: every
+ * Returns the mark of an outvoted member, which makes that member replace its data. The mark is an automatic alarm without a type: every
  * release can store it, and it forbids nothing.
  */
 export function suspended(member: bigint): Alarm {
@@ -43,6 +43,11 @@ export class Alarms implements BackgroundTask {
   /** Active and suspended alarms according to this member's state. */
   get stored(): readonly Alarm[] {
     return (this.cached ??= this.keySpace.meta(this.store).alarms);
+  }
+
+  /** Whether the members' states differ, and no majority shows which is right. */
+  get isDisputed(): boolean {
+    return this.stored.some(({ type, member, automatic }) => type === 'corrupt' && member === 0n && automatic);
   }
 
   isRaised(type: Alarm['type']): boolean {

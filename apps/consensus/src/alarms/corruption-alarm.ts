@@ -1,9 +1,7 @@
-import { type Clock, Ticker, type Timers } from '@synod/runtime';
+import type { Cancel, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
-import { type Alarms, isSuspended } from './alarms';
-
-/** Maximum time between a change of the state and the check for a corruption alarm about this member. */
-const CHECK_US = 1_000_000;
+import type { Alarm } from '../state/requests';
+import { type Alarms, isSuspended, suspended } from './alarms';
 
 export interface CorruptionAlarmOptions {
   readonly alarms: Alarms;
@@ -16,22 +14,22 @@ export interface CorruptionAlarmOptions {
 }
 
 /**
- * Raises a CORRUPT alarm when the members' states differ, and starts the repair if the alarm names this member.
+ * Records in the log that the members' states differ, and starts the repair if the record names this member.
  *
- * If a majority agrees on one state, the alarm names the member whose state differs. That member leaves the cluster, and rejoins as a new
- * replica with the majority's state. The leader then clears the alarm (see `AbsentMembers`).
+ * If a majority agrees on one state, the member whose state differs gets a mark, which forbids nothing. That member stops as soon as it
+ * applies the mark, and rejoins as a new replica with the majority's state. The leader then clears the mark (see `AbsentMembers`).
  *
- * If no majority agrees, the correct state is unknown. In that case the alarm names no member, and stays until an operator clears it.
+ * If no majority agrees, the correct state is unknown. In that case a CORRUPT alarm names no member, and stays until an operator clears it.
  */
 export class CorruptionAlarm implements BackgroundTask {
-  private readonly ticker: Ticker;
+  private readonly cancel: Cancel;
+  private stopped = false;
 
   constructor(
-    ports: { readonly clock: Clock; readonly timers: Timers },
+    ports: { readonly timers: Timers },
     private readonly options: CorruptionAlarmOptions,
   ) {
-    this.ticker = new Ticker(ports, { busyUs: CHECK_US }, () => this.check());
-    this.ticker.wake();
+    this.cancel = ports.timers.after(0, () => this.check());
   }
 
   /**
@@ -42,35 +40,33 @@ export class CorruptionAlarm implements BackgroundTask {
     const { alarms, isMember } = this.options;
     // Raise no alarm for a member that was replaced in the meantime: its wrong state no longer exists.
     if (member !== 0n && !isMember(member)) return;
-    if (alarms.raised.some((alarm) => alarm.type === 'corrupt' && alarm.member === member)) return;
-    await alarms.changeAutomatically('raise', { member, type: 'corrupt' });
+    if (alarms.stored.some((alarm) => alarm.member === member && isVerdict(alarm))) return;
+    await alarms.changeAutomatically('raise', member === 0n ? { member, type: 'corrupt' } : suspended(member));
   }
 
   applied(): void {
-    this.ticker.wake();
+    this.check();
   }
 
   reloaded(): void {
-    this.ticker.wake();
+    this.check();
   }
 
   stop(): void {
-    this.ticker.stop();
+    this.stopped = true;
+    this.cancel();
   }
 
-  private check(): boolean {
+  private check(): void {
     const { alarms, self, differs } = this.options;
-    const named = alarms.stored.some(
-      (alarm) =>
-        alarm.automatic &&
-        alarm.member !== 0n &&
-        alarm.member === self() &&
-        (alarm.type === 'corrupt' || isSuspended(alarm)),
-    );
-    if (named) {
-      this.stop();
-      differs();
-    }
-    return false;
+    const named = alarms.stored.some((alarm) => isVerdict(alarm) && alarm.member !== 0n && alarm.member === self());
+    if (!named || this.stopped) return;
+    this.stop();
+    differs();
   }
+}
+
+/** Reports whether an alarm is the result of a corruption check. */
+function isVerdict(alarm: Alarm): boolean {
+  return alarm.automatic && (alarm.type === 'corrupt' || isSuspended(alarm));
 }

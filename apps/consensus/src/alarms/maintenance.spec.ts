@@ -1,3 +1,4 @@
+import { crc32 } from '@synod/runtime';
 import { DIGEST_PERIOD_US } from '../leader/state-digests';
 import { hashHistory, hashState } from '../snapshot/snapshot-hash';
 import { snapshotFile } from '../snapshot/snapshot-file';
@@ -170,32 +171,80 @@ describe('storage', () => {
 });
 
 describe('the comparison of states', () => {
-  async function corrupted(name: string, names = NAMES): Promise<Bench> {
+  async function filled(): Promise<Bench> {
     const bench = await Bench.led(60 * SECOND);
-    for (let index = 0; index < 1_200; index++) await bench.put(names[index % names.length]!, `k${index}`);
-    const { store } = bench.member(name);
-    store.transaction((transaction) => {
-      for (const { key, value } of store.range({ start: Buffer.from([1]), end: Buffer.from([2]) })) {
-        // Change one bit in the value of a recent version.
-        if (!value.includes('k1100')) continue;
-        const changed = Buffer.from(value);
-        changed[changed.length - 1]! ^= 1;
-        transaction.put(key, changed);
-        return;
-      }
-      throw new Error('there is no such record');
-    });
-    await bench.time.advance(65 * SECOND);
+    for (let index = 0; index < 1_200; index++) await bench.put(NAMES[index % 3]!, `k${index}`, 'right');
     return bench;
   }
 
+  /** Flips the bits of `mask` at the end of the value of a key. */
+  function damage(bench: Bench, name: string, userKey = 'k1100', mask = [1]): void {
+    const { store } = bench.member(name);
+    const rows = [...store.range({ start: Buffer.of(1), end: Buffer.of(2) })];
+    const { key, value } = rows.find((row) => row.value.includes(userKey))!;
+    for (const [index, bits] of mask.entries()) value[value.length - mask.length + index]! ^= bits;
+    store.transaction((transaction) => transaction.put(key, value));
+  }
+
+  function markAsCopy(bench: Bench, name: string): void {
+    const { group } = bench.member(name);
+    group.snapshotThrough = group.status().appliedThrough;
+    group.tasks.reloaded();
+  }
+
+  const outvoted = (bench: Bench): string[] => NAMES.filter((name) => bench.member(name).group.differs);
+
+  it.each(['n3', 'n1'])('finds one flipped bit at %s and stops that member, while the others write', async (name) => {
+    const bench = await filled();
+    damage(bench, name);
+    await bench.time.advance(15 * SECOND);
+    expect(outvoted(bench)).toEqual([name]);
+    await bench.lead('n2');
+    expect([await bench.put('n2'), bench.member('n2').host.alarms.raised]).toEqual(['done', []]);
+  });
+
+  it('finds a change that leaves every CRC-32 as it was', async () => {
+    const polynomial = [0x41, 0x06, 0x71, 0xdb, 0x01];
+    expect(crc32(Buffer.from(polynomial))).toBe(crc32(Buffer.alloc(5)));
+    const bench = await filled();
+    damage(bench, 'n3', 'k1100', polynomial);
+    await bench.time.advance(15 * SECOND);
+    expect(outvoted(bench)).toEqual(['n3']);
+  });
+
+  // Invariant `a-copy-is-no-witness`.
+  it('does not let a wrong member and its copy outvote the right one, and serves no key meanwhile', async () => {
+    const bench = await filled();
+    for (const name of ['n1', 'n2']) damage(bench, name);
+    markAsCopy(bench, 'n2');
+    await bench.time.advance(150 * SECOND);
+    expect(outvoted(bench)).toEqual([]);
+    expect(bench.host.alarms.raised).toEqual([{ member: 0n, type: 'corrupt', automatic: true }]);
+    expect(await bench.outcomeOf('n1', (host) => host.range(get('k1100')))).toBe('corrupt');
+    expect(await bench.outcomeOf('n3', (host) => host.range(get('k1100'), true))).toBe('done');
+  });
+
+  it('compares a new copy soon and then gives it a vote, also under later leaders', async () => {
+    const bench = await filled();
+    await bench.time.advance(15 * SECOND);
+    markAsCopy(bench, 'n2');
+    await bench.time.advance(15 * SECOND);
+    await bench.lead('n2');
+    damage(bench, 'n3');
+    await bench.time.advance(15 * SECOND);
+    expect(outvoted(bench)).toEqual(['n3']);
+  });
+
   it.each([
-    ['a follower', 'n3', 3n],
-    ['the leader', 'n1', 1n],
-  ])('finds one flipped bit at %s, and names it', async (_, name, member) => {
-    const bench = await corrupted(name);
-    expect(bench.host.alarms.raised).toEqual([{ member, type: 'corrupt', automatic: true }]);
-    expect(await bench.put('n2')).toBe('corrupt');
+    ['n3', 'confirmed'],
+    ['n1', 'differs'],
+  ])('of one key, which is wrong at %s, tells the leader n1: %s', async (name, outcome) => {
+    const bench = await Bench.led();
+    const key = '\0synod/oracle';
+    await bench.outcomeOf('n1', (host) => host.put(put(key, '1'), 'service'));
+    damage(bench, name, key);
+    const rows = bench.host.machine.keySpaces.rowsOf(bench.member('n1').store, Buffer.from(key));
+    expect(await bench.time.until(bench.host.digests.confirm(rows))).toBe(outcome);
   });
 
   it('finds a difference between two members while the third is down, and names neither of them', async () => {

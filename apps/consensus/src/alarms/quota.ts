@@ -3,17 +3,18 @@ import { type Clock, type Log, Ticker, type Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import { EtcdError } from '../state/errors';
 import type { Alarms } from './alarms';
+import type { LiveBytes } from './live-bytes';
 
 /** Interface that measures a member's storage. */
 export interface StorageGauge {
-  /** Returns the size of the store's file, and the number of bytes in use in this file. */
-  usage(): { readonly fileBytes: number; readonly inUseBytes: number };
+  /** Returns the size of the store's files, and the number of bytes that count against the quota. */
+  usage(liveBytes: number): { readonly fileBytes: number; readonly inUseBytes: number };
   /** Returns the free bytes on the data folder's file system. */
   freeBytes(): Promise<number>;
 }
 
 export interface QuotaLimits {
-  /** Maximum number of bytes in use in the store; Infinity if there is no quota. */
+  /** Maximum number of live bytes in the store; Infinity if there is no quota. */
   readonly quotaBytes: number;
   /** Reserved space on the file system, in bytes. Requests that add data must not use this space. */
   readonly reserveBytes: number;
@@ -51,13 +52,15 @@ export class Quota implements BackgroundTask {
   constructor(
     private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log },
     private readonly gauge: StorageGauge,
+    private readonly live: LiveBytes,
     private readonly limits: QuotaLimits,
     private readonly alarms: Alarms,
     /** Returns this member's etcd member id, which identifies it in alarms; 0n while it is not a member. */
     private readonly self: () => bigint,
   ) {
     this.reserve = new DiskReserve(gauge, limits.reserveBytes, ports.log);
-    this.usage = gauge.usage();
+    live.recount();
+    this.usage = gauge.usage(live.value);
     this.ticker = new Ticker(ports, MEASURE_PERIODS, () => {
       if (!this.measuring) void this.measure();
       return false;
@@ -66,7 +69,7 @@ export class Quota implements BackgroundTask {
     void this.measure();
   }
 
-  /** Total size and used size of the store file, as last measured. */
+  /** Size of the store's files and of its live data, as last measured. */
   get stored(): { readonly fileBytes: number; readonly inUseBytes: number } {
     return this.usage;
   }
@@ -96,11 +99,13 @@ export class Quota implements BackgroundTask {
   }
 
   reloaded(): void {
+    this.live.recount();
     this.ticker.wake();
   }
 
   stop(): void {
     this.stopped = true;
+    this.live.stop();
     this.ticker.stop();
   }
 
@@ -113,6 +118,7 @@ export class Quota implements BackgroundTask {
   }
 
   private get hasRoomAgain(): boolean {
+    if (!this.live.isCounted) return false;
     return this.usage.inUseBytes < RESUME_QUOTA_PART * this.limits.quotaBytes && this.reserve.hasRoomAgain;
   }
 
@@ -122,7 +128,7 @@ export class Quota implements BackgroundTask {
     this.measuring = false;
     if (this.stopped) return;
     const before = this.usage;
-    this.usage = this.gauge.usage();
+    this.usage = this.gauge.usage(this.live.value);
     this.admittedBytes = 0;
     if (this.isFull(1)) this.change('raise');
     else if (this.hasRoomAgain) this.change('clear');

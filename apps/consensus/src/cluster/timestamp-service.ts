@@ -1,4 +1,4 @@
-import { type CoordinationEntry, oracleKey, TimestampOracle } from '@synod/metadata';
+import { type Confirmation, type CoordinationEntry, oracleKey, TimestampOracle } from '@synod/metadata';
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
 import type { NodeId, ReconfigurableGroup } from '@synod/groups';
 import {
@@ -35,6 +35,8 @@ export interface TimestampServiceOptions {
   readonly peerTransport: Transport;
   /** Access check and rate limit for callers that request timestamps. Present only in a secure cluster. */
   readonly guard?: TimestampGuard | undefined;
+  /** Compares this member's records of an internal key with those of the other members. */
+  readonly confirm: (key: Buffer) => Promise<Confirmation>;
   /** Returns the leader if it is known and is another member; undefined otherwise. */
   readonly otherLeader: () => NodeId | undefined;
   /** Returns the address at which clients can reach a member. */
@@ -53,7 +55,12 @@ export class TimestampService implements BackgroundTask {
 
   constructor(private readonly options: TimestampServiceOptions) {
     const { ports, coordination } = options;
-    this.oracle = new TimestampOracle({ ...ports, coordination, readByQuorum: () => this.readByQuorum() });
+    this.oracle = new TimestampOracle({
+      ...ports,
+      coordination,
+      readByQuorum: () => this.readByQuorum(),
+      confirmRecord: () => options.confirm(oracleKey()),
+    });
   }
 
   /** Whether this member issues the timestamps. May still be true for a short time after another member has taken over. */

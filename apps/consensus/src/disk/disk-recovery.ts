@@ -1,6 +1,7 @@
 import { invariant } from '@synod/invariant';
 import type { NodeId } from '@synod/groups';
 import { type Disk, type Log, type Random, SynodError, type Timers, type Transport } from '@synod/runtime';
+import { TableStore, type TableStoreOptions } from '@synod/store';
 import { replay } from '@synod/wal';
 import { awaitRoom, type CorruptFolder, notRepaired } from '@synod/membership';
 import { WAL_FOLDER } from '../data-format';
@@ -12,7 +13,7 @@ export interface FolderContents {
   readonly disk: Disk;
   /** Corruption report saved in the data folder by an earlier run. */
   readonly recorded?: string;
-  /** Checks the store. Rejects with `corrupt` if a page is corrupt. */
+  /** Checks the store. Rejects with `corrupt` if it is damaged. */
   readonly checkStore: () => Promise<void>;
 }
 
@@ -44,6 +45,15 @@ export async function findCorruption({ disk, recorded, checkStore }: FolderConte
     if (error instanceof SynodError && error.kind === 'corrupt') return error;
     throw error;
   }
+}
+
+/**
+ * Verifies every byte of a store that is not open, and changes nothing.
+ * @throws {SynodError} `corrupt`, with the location of the damage
+ */
+export async function checkTables(options: TableStoreOptions): Promise<void> {
+  const store = await TableStore.open({ ...options, mode: 'read-only' });
+  await store.scrub(() => Promise.resolve()).finally(() => store.close());
 }
 
 /**

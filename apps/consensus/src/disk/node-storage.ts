@@ -1,31 +1,23 @@
 import path from 'node:path';
-import { type Disk, type Log, type Random, SynodError, type Timers, type Transport } from '@synod/runtime';
+import { type Disk, type Log, type Random, SynodError, systemClock, type Timers, type Transport } from '@synod/runtime';
 import type { DataFolder } from '@synod/service-kit';
-import { checkStorePages, type LmdbStore, openStore } from '@synod/store';
+import { TableStore } from '@synod/store';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
 import type { ConsensusConfig } from '../config/config';
 import type { ConsensusNodeOptions } from '../node-options';
-import { checkRepairable, findCorruption, recoverDisk } from './disk-recovery';
-import { WAL_FOLDER } from '../data-format';
+import { checkRepairable, checkTables, findCorruption, recoverDisk } from './disk-recovery';
+import type { StorageGauge } from '../alarms/quota';
+import { TABLES_FOLDER, WAL_FOLDER } from '../data-format';
+import { convertFolder, LMDB_FOLDER, LMDB_FORMAT } from './lmdb-folder';
 import { claimLogFolder } from './log-folder';
+import { ALL_ROWS, tablesIn } from './tables-folder';
 
 /** Manages this node's data folder. Detects corrupt files before use and restores their data from the other members. */
 export class NodeStorage {
-  private readonly storeFolder: string;
-  private readonly corrupt: CorruptFolder;
-
   constructor(
     private readonly data: DataFolder,
     private readonly config: ConsensusConfig,
-  ) {
-    this.storeFolder = path.join(data.folder, 'store');
-    const { diskReserveBytes: reserveBytes } = config;
-    this.corrupt = corruptFolder(data, {
-      storeFolder: this.storeFolder,
-      freeBytes: () => this.freeBytes(),
-      reserveBytes,
-    });
-  }
+  ) {}
 
   /** Identity of this node as recorded in its data folder: the folder's random id (incarnation), and the node's cluster membership. */
   get identity(): Pick<ConsensusNodeOptions, 'incarnation' | 'joined' | 'returnsTo'> {
@@ -33,18 +25,47 @@ export class NodeStorage {
     return { incarnation, joined: clusterId !== undefined, ...(returnsTo === undefined ? {} : { returnsTo }) };
   }
 
-  /**
-   * Opens the node's LMDB store.
-   * @param written called after each durable write, with its duration in seconds
-   */
-  openStore(written: (seconds: number) => void): Promise<LmdbStore> {
-    return openStore({ folder: this.storeFolder, written });
+  /** Whether the settings let this member replace its data with a copy from other members. */
+  get repairsFromPeers(): boolean {
+    return this.config.repairFromPeers && this.config.initialMembers.length > 1;
   }
 
-  /** Corruption error for a store that has diverged from the majority of members. */
-  get differentState(): SynodError {
-    const text = 'holds another state than a majority of the members does at the same place in the log';
-    return new SynodError('corrupt', `store: ${this.storeFolder} ${text}`);
+  /**
+   * Opens the store of a folder that `findCorruption` has checked.
+   * @param flushed called after each flush that wrote something, with its duration in seconds
+   */
+  async openStore(onCorruption: (found: SynodError) => void, flushed: (seconds: number) => void): Promise<TableStore> {
+    const store = await TableStore.open({
+      ...tablesIn(this.data.folder),
+      mode: this.identity.joined ? 'existing' : 'create',
+      // If the space cannot be measured, the next write reports what is wrong with the disk.
+      freeBytes: () => freeBytesOf([this.data.folder]).catch(() => Infinity),
+      onCorruption,
+    });
+    const flush = store.flush.bind(store);
+    store.flush = async () => {
+      const [startUs, { pendingBytes }] = [systemClock.monotonicUs(), store];
+      await flush();
+      if (pendingBytes > 0) flushed((systemClock.monotonicUs() - startUs) / 1_000_000);
+    };
+    return store;
+  }
+
+  /** Returns the gauge of the quota. It measures the tables whenever it measures the free space. */
+  gaugeOf(store: TableStore): StorageGauge {
+    let tableBytes = 0;
+    return {
+      usage: (liveBytes) => ({ fileBytes: Math.max(tableBytes, liveBytes), inUseBytes: liveBytes }),
+      freeBytes: async () => {
+        tableBytes = Math.round(await store.approximateBytes(ALL_ROWS));
+        return this.freeBytes();
+      },
+    };
+  }
+
+  /** Records damage in the folder, so that the next start replaces the data. */
+  recordCorruption(description: string): Promise<void> {
+    return this.data.recordCorruption(description);
   }
 
   /** Returns the free bytes on the data folder's disk or on the log's disk, whichever is smaller. */
@@ -57,10 +78,17 @@ export class NodeStorage {
     return claimLogFolder(this.data, this.config.walDir);
   }
 
-  /** Checks all files of the data folder. @returns the corruption and its location; undefined if everything is intact */
-  findCorruption(disk: Disk): Promise<SynodError | undefined> {
+  /**
+   * Checks the files of the data folder, and converts a folder of an older format.
+   * @returns the corruption and its location; undefined if there is none
+   */
+  findCorruption(disk: Disk, log: Log): Promise<SynodError | undefined> {
     const { harm } = this.data.version;
-    const checkStore = (): Promise<void> => checkStorePages(this.storeFolder);
+    const checkStore = async (): Promise<void> => {
+      await convertFolder(this.data, log);
+      // A member that nobody can repair starts in spite of a damaged block, and serves the other keys.
+      if (this.repairsFromPeers && this.identity.joined) await checkTables(tablesIn(this.data.folder));
+    };
     return findCorruption({ disk, checkStore, ...(harm === undefined ? {} : { recorded: harm }) });
   }
 
@@ -76,6 +104,7 @@ export class NodeStorage {
     const { nodeId, initialMembers, initialClusterToken: token, repairFromPeers } = this.config;
     if (!repairFromPeers) throw corruption;
     await recoverDisk(corruption, { nodeId, initialMembers, token, folder: this.corrupt, peerTransport, ports });
+    await convertFolder(this.data, ports.log);
     await this.claimLog();
   }
 
@@ -87,5 +116,14 @@ export class NodeStorage {
     const { initialMembers, repairFromPeers } = this.config;
     if (!repairFromPeers) throw new SynodError('failed-precondition', '--repair-from-peers is off');
     await checkRepairable(initialMembers, this.corrupt);
+  }
+
+  private get corrupt(): CorruptFolder {
+    const { data, config } = this;
+    return corruptFolder(data, {
+      storeFolder: path.join(data.folder, data.version.format === LMDB_FORMAT ? LMDB_FOLDER : TABLES_FOLDER),
+      freeBytes: () => this.freeBytes(),
+      reserveBytes: config.diskReserveBytes,
+    });
   }
 }

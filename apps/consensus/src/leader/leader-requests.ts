@@ -80,8 +80,12 @@ function requestToWire({ id, body }: Numbered<LeaderRequest>): consensusV1.Leade
     case 'change-members':
       return { id, changeMembers: operationToWire(body.operation) };
     case 'report-state': {
-      const { nodeId, position, hash } = body.report;
-      return { id, reportState: { nodeId, ...position, hash: hash.toString() } };
+      const { nodeId, position, hash, strongHash, snapshotThrough } = body.report;
+      const optional = {
+        ...(strongHash === undefined ? {} : { strongHash: strongHash.toString() }),
+        ...(snapshotThrough === undefined ? {} : { snapshotThrough }),
+      };
+      return { id, reportState: { nodeId, ...position, hash: hash.toString(), ...optional } };
     }
   }
 }
@@ -107,8 +111,17 @@ function requestBodyFromWire(message: consensusV1.LeaderRequest__Output): Leader
       return { kind: 'change-members', operation: operationFromWire(changeMembers) };
     }
     case 'reportState': {
-      const { nodeId, instance, index, hash } = required(message.reportState, 'report_state');
-      const report = { nodeId, position: { instance: Number(instance), index }, hash: BigInt(hash) };
+      const { nodeId, instance, index, hash, strongHash, snapshotThrough } = required(
+        message.reportState,
+        'report_state',
+      );
+      const report = {
+        nodeId,
+        position: { instance: Number(instance), index },
+        hash: BigInt(hash),
+        strongHash: strongHash === undefined ? undefined : BigInt(strongHash),
+        snapshotThrough: snapshotThrough === undefined ? undefined : Number(snapshotThrough),
+      };
       return { kind: 'report-state', report };
     }
     case undefined:

@@ -1,7 +1,7 @@
-import type { NodeId } from '@synod/groups';
+import type { Group, NodeId } from '@synod/groups';
 import type { BackgroundTask } from '../background-task';
 import type { Applied, StateCheck } from '../state/state-machine';
-import type { StateReport } from './state-digests';
+import { COPY_NOTICE, type StateReport } from './state-digests';
 
 /** Maximum number of state-hash reports in flight to the leader. */
 const REPORTS_INFLIGHT_MAX = 16;
@@ -12,6 +12,7 @@ export class StateReporter implements BackgroundTask {
 
   constructor(
     private readonly nodeId: NodeId,
+    private readonly group: Pick<Group<unknown>, 'status'>,
     private readonly report: (report: StateReport) => Promise<unknown>,
   ) {}
 
@@ -19,13 +20,18 @@ export class StateReporter implements BackgroundTask {
     for (const check of checks) void this.send(check);
   }
 
+  reloaded(): void {
+    void this.send({ position: COPY_NOTICE, hash: 0n, strongHash: 0n });
+  }
+
   /** Sends this member's state hash to the leader for the corruption check. Does not retry. */
-  private async send({ position, hash }: StateCheck): Promise<void> {
+  private async send(check: StateCheck): Promise<void> {
     // A member that replays its log applies many old checks at once. The leader no longer waits for their hashes, so drop the reports above
     // the limit.
     if (this.inflight >= REPORTS_INFLIGHT_MAX) return;
     this.inflight++;
-    await this.report({ nodeId: this.nodeId, position, hash }).catch(() => undefined);
+    const { snapshotThrough } = this.group.status();
+    await this.report({ ...check, nodeId: this.nodeId, snapshotThrough }).catch(() => undefined);
     this.inflight--;
   }
 }

@@ -33,7 +33,7 @@ export function maintenanceService(member: ServedMember): Required<ServiceHandle
         const result = await host.alarms.change(whole, callerOf(context));
         return { header: header(result.revision), alarms: result.alarms.map(encode) };
       }),
-    // Defragmentation does nothing. The store reuses free pages, and the quota counts only pages in use.
+    // Defragmentation does nothing. The store merges its tables by itself, and the quota counts only live bytes.
     Defragment: (_, context) => member.answer(context, () => ({ header: header() })),
     Hash: (_, context) =>
       member.answer(context, async () => {
@@ -61,7 +61,7 @@ export function maintenanceService(member: ServedMember): Required<ServiceHandle
       }),
     Downgrade: ({ action, version }, context) =>
       member.answer(context, () => {
-        // The disk formats have only one version. So a downgrade is never possible, and there is none to cancel.
+        // `synod upgrade revert` steps back one stopped member at a time. The cluster has no downgrade to start or to cancel.
         if (action === 'CANCEL') throw new EtcdError('no-downgrade');
         throw new EtcdError(/^\d+\.\d+(\.\d+)?$/.test(version) ? 'downgrade-version' : 'downgrade-version-format');
       }),

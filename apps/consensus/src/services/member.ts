@@ -1,6 +1,7 @@
 import { type etcdserverpb, wireInt64 } from '@synod/messages';
 import { type CallContext, status, StatusError } from '@synod/rpc';
 import type { GroupMember } from '@synod/groups';
+import { SynodError } from '@synod/runtime';
 import type { CoordinationHost } from '../coordination-host';
 import { clusterNumber, memberNumber } from '../membership/member-ids';
 import type { ConsensusNode } from '../node';
@@ -100,6 +101,9 @@ export function wantsLeader(context: CallContext): boolean {
 }
 
 export function asStatus(error: unknown): unknown {
+  // The damage is on this member's disk alone, so the client should ask another member.
+  if (error instanceof SynodError && error.kind === 'corrupt')
+    return new StatusError(status.UNAVAILABLE, error.message);
   return error instanceof EtcdError ? new StatusError(status[error.status], error.message) : error;
 }
 

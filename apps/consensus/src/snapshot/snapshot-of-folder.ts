@@ -1,11 +1,12 @@
-import { constants } from 'node:fs';
-import { copyFile, mkdtemp, open, rm } from 'node:fs/promises';
+import { mkdtemp, open, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { readOfflineGroup, type OfflineGroup } from '@synod/groups';
 import { type Disk, FolderInUse, openDisk, RELEASE, type Store, SynodError } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
-import { checkStorePages, openStore } from '@synod/store';
+import { TableStore } from '@synod/store';
 import { DATA_FOLDER, STORE_PREFIX, WAL_FOLDER } from '../data-format';
+import { LMDB_FORMAT, openLmdbCopy } from '../disk/lmdb-folder';
+import { tablesIn } from '../disk/tables-folder';
 import { CONSENSUS_GROUP } from '../membership/bootstrap-protocol';
 import { BootstrapStore, type BootstrapRecord } from '../membership/bootstrap-store';
 import { snapshotFile } from './snapshot-file';
@@ -15,7 +16,7 @@ import { StateSnapshot } from './state-snapshot';
 export interface FolderSnapshotOptions {
   /** Data folder of a stopped member. */
   readonly folder: string;
-  /** Output path of the snapshot; must be an existing empty file. Its folder also holds a temporary copy of the store. */
+  /** Output path of the snapshot; must be an existing empty file. Its folder also holds a temporary copy of an LMDB store. */
   readonly file: string;
   /** Whether to build the snapshot from the store alone, without replaying the log. */
   readonly withoutLog: boolean;
@@ -42,8 +43,6 @@ export interface FolderSnapshot {
   readonly sizeBytes: number;
 }
 
-const STORE_FILE = 'data.mdb';
-
 /**
  * Writes a snapshot file from the data folder of a stopped member. Use this function after a cluster has lost the majority of its members.
  *
@@ -61,12 +60,12 @@ export async function snapshotOfFolder({ folder, file, withoutLog }: FolderSnaps
         `${data.folder} contains no state: its member never joined a cluster`,
       );
     }
-    const storeFolder = path.join(data.folder, 'store');
-    await checkStorePages(storeFolder);
     const scratch = await mkdtemp(`${file}.store-`);
     try {
-      await copyStore(storeFolder, scratch);
-      const store = await openStore({ folder: scratch });
+      const store =
+        data.version.format === LMDB_FORMAT
+          ? await openLmdbCopy(data.folder, scratch)
+          : await TableStore.open({ ...tablesIn(data.folder), mode: 'read-only' });
       try {
         const group = await readGroup(store, withoutLog ? undefined : disk);
         const { nodeId: member, harm: corruption } = data.version;
@@ -93,18 +92,6 @@ async function borrow(folder: string): Promise<DataFolder> {
       `${path.resolve(folder)} belongs to a running member: save from that member with --endpoints, or stop it first (${error.message})`,
       { cause: error },
     );
-  }
-}
-
-/** Copies the store file, so that LMDB opens only the copy. LMDB changes a file when it opens it, and a corrupt file can crash LMDB. */
-async function copyStore(from: string, to: string): Promise<void> {
-  try {
-    await copyFile(path.join(from, STORE_FILE), path.join(to, STORE_FILE), constants.COPYFILE_FICLONE);
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code !== 'ENOENT') throw cause;
-    throw new SynodError('corrupt', `${from} contains no store: the member applied nothing, or the file is lost`, {
-      cause,
-    });
   }
 }
 
@@ -161,7 +148,7 @@ async function write(
   }
 }
 
-/** Applies log entries to a temporary copy of the member's store, then opens a snapshot of the result. */
+/** Applies log entries without changing the member's files, then opens a snapshot of the result. */
 function openSnapshot(store: Store, prefix: Buffer, entries: OfflineGroup['entries']): StateSnapshot {
   const machine = new EtcdStateMachine(STORE_PREFIX);
   machine.load(prefix);

@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import { copyFile, mkdir, mkdtemp, open, rename, rm, stat } from 'node:fs/promises';
+import { copyFile, mkdir, mkdtemp, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { NO_BALLOT } from '@synod/paxos';
 import { type Member, type NodeId, writeBootstrapLog, writeGroupState } from '@synod/groups';
 import { openDisk, type Store, SynodError } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
-import { openStore } from '@synod/store';
-import { DATA_FOLDER, STORE_PREFIX, WAL_FOLDER } from '../data-format';
+import { TableStore } from '@synod/store';
+import { DATA_FOLDER, STORE_PREFIX, TABLES_FOLDER, WAL_FOLDER } from '../data-format';
+import { tablesIn } from '../disk/tables-folder';
 import { CONSENSUS_GROUP } from '../membership/bootstrap-protocol';
 import { BootstrapStore } from '../membership/bootstrap-store';
 import { KeySpaces } from '../state/key-spaces';
@@ -42,7 +43,8 @@ export interface Restored {
   readonly folders: readonly string[];
 }
 
-const STORE_FILE = 'data.mdb';
+/** Amount of restored data that may wait in memory for the disk, in bytes. */
+const FLUSH_BYTES = 16 << 20;
 /** Log position that a restored store records as already applied. It is not 0, because 0 marks an empty store. */
 const RESTORED_THROUGH = 1;
 
@@ -85,13 +87,15 @@ async function fill(
     members.push({ replicaId: index + 1, nodeId, incarnation: data.version.incarnation });
     await data.release();
   }
-  const storeOf = (nodeId: NodeId): string => path.join(draft, nodeId, 'store');
+  const storeOf = (nodeId: NodeId): string => path.join(draft, nodeId, TABLES_FOLDER);
   const [first = '', ...others] = names;
-  const loaded = await load(storeOf(first), source, options);
+  const loaded = await load(path.join(draft, first), source, options);
   for (const nodeId of others) {
     await mkdir(storeOf(nodeId));
-    await copyFile(path.join(storeOf(first), STORE_FILE), path.join(storeOf(nodeId), STORE_FILE));
-    await sync(path.join(storeOf(nodeId), STORE_FILE));
+    for (const name of await readdir(storeOf(first))) {
+      await copyFile(path.join(storeOf(first), name), path.join(storeOf(nodeId), name));
+      await sync(path.join(storeOf(nodeId), name));
+    }
     await sync(storeOf(nodeId));
   }
   for (const nodeId of names) {
@@ -107,13 +111,12 @@ async function load(
   source: SnapshotSource,
   { bumpRevision, markCompacted }: RestoreOptions,
 ): Promise<Pick<Restored, 'revision' | 'records' | 'leftOut'>> {
-  const store = await openStore({ folder });
+  const store = await TableStore.open(tablesIn(folder));
   try {
     let records = 0;
     for await (const step of source.restore()) {
       records += store.transaction(step);
-      // Flush after each step. Otherwise a large snapshot would need much memory.
-      await store.flush();
+      if (store.pendingBytes >= FLUSH_BYTES) await store.flush();
     }
     const revision = adaptMeta(store, bumpRevision, markCompacted);
     return { revision: revision.toString(), records, leftOut: source.leftOut };

@@ -4,7 +4,7 @@ import { EtcdError } from '../state/errors';
 import type { KeySpace } from '../state/key-space';
 import { StateSnapshot } from './state-snapshot';
 
-/** Maximum number of open snapshots. While a snapshot is open, the store cannot reuse freed pages, so its file grows. */
+/** Maximum number of open snapshots. While a snapshot is open, the store cannot remove the tables that it has merged. */
 const VIEWS_MAX = 4;
 
 /** Opens snapshots of this member's state. A snapshot stays consistent even if reading it takes many event-loop turns. */

@@ -76,6 +76,9 @@ const ATTACHED = Buffer.from('a');
 /** Prefix byte of the records in Synod's internal key space; see `KeySpaces`. */
 export const CLUSTER = Buffer.from('c');
 
+/** Size that the quota counts for each record beside its variable part: about that of its fixed fields. */
+const RECORD_BYTES = 32;
+
 /**
  * Layout of the coordination store in a node's ordered store. Each record's key starts with the group's prefix, followed by:
  *
@@ -92,6 +95,8 @@ export const CLUSTER = Buffer.from('c');
  * (etcd keeps an index of all revisions in memory instead: mvcc/key_index.go.)
  */
 export class KeySpace {
+  /** Sum of the changes that this object has made to the live bytes; see `liveBytesOf`. */
+  addedBytes = 0;
   private metaKey!: Buffer;
   private latestKeys!: KeyBuffer;
   private versionKeys!: KeyBuffer;
@@ -165,6 +170,7 @@ export class KeySpace {
   }
 
   removeLatest(transaction: StoreTransaction, key: Buffer): void {
+    this.addedBytes -= RECORD_BYTES + key.length;
     transaction.remove(this.latestKeys.withKey(key));
   }
 
@@ -184,12 +190,19 @@ export class KeySpace {
 
   /** Adds a version to the history, and makes it the newest version of its key. */
   addVersion(transaction: StoreTransaction, version: Version): void {
-    transaction.put(this.versionKeys.withPlace(version.place), encodeVersion(version));
+    const encoded = encodeVersion(version);
+    this.addedBytes += RECORD_BYTES + encoded.length;
+    if (version.previous === undefined) this.addedBytes += RECORD_BYTES + version.key.length;
+    transaction.put(this.versionKeys.withPlace(version.place), encoded);
     transaction.put(this.latestKeys.withKey(version.key), encodeLatest(version));
   }
 
   removeVersion(transaction: StoreTransaction, place: VersionPlace): void {
-    transaction.remove(this.versionKeys.withPlace(place));
+    const key = this.versionKeys.withPlace(place);
+    const encoded = transaction.get(key);
+    if (encoded === undefined) return;
+    this.addedBytes -= RECORD_BYTES + encoded.length;
+    transaction.remove(key);
   }
 
   lease(reader: StoreReader, id: LeaseId): Lease | undefined {
@@ -208,10 +221,12 @@ export class KeySpace {
   setLease(transaction: StoreTransaction, { id, ttlSeconds, remainingSeconds }: Lease): void {
     // Leave out the remaining time if it equals the time to live, so that the record is the same as in releases without checkpoints.
     const fields = remainingSeconds === ttlSeconds ? [ttlSeconds] : [ttlSeconds, remainingSeconds];
+    if (this.lease(transaction, id) === undefined) this.addedBytes += RECORD_BYTES;
     transaction.put(this.at(LEASE, int64(id)), Buffer.concat(fields.map(int64)));
   }
 
   removeLease(transaction: StoreTransaction, id: LeaseId): void {
+    this.addedBytes -= RECORD_BYTES;
     transaction.remove(this.at(LEASE, int64(id)));
   }
 
@@ -224,10 +239,12 @@ export class KeySpace {
   }
 
   attach(transaction: StoreTransaction, id: LeaseId, key: Buffer): void {
+    this.addedBytes += RECORD_BYTES + key.length;
     transaction.put(this.at(ATTACHED, int64(id), key), NOTHING);
   }
 
   detach(transaction: StoreTransaction, id: LeaseId, key: Buffer): void {
+    this.addedBytes -= RECORD_BYTES + key.length;
     transaction.remove(this.at(ATTACHED, int64(id), key));
   }
 
@@ -237,6 +254,13 @@ export class KeySpace {
     for (const { key, value } of reader.range({ start: this.at(start), end })) {
       yield { key: key.subarray(this.prefix.length), value };
     }
+  }
+
+  /** Returns the keys, without `prefix`, of the records that a read of a key uses. */
+  rowsOf(reader: StoreReader, key: Buffer): Buffer[] {
+    const latest = this.latest(reader, key);
+    const rows = [this.latestKeys.withKey(key), ...(latest ? [this.versionKeys.withPlace(latest.place)] : [])];
+    return rows.map((row) => Buffer.from(row.subarray(this.prefix.length)));
   }
 
   private at(...parts: Buffer[]): Buffer {
@@ -268,6 +292,24 @@ export function keyOfRecord({ key, value }: Entry): Buffer | undefined {
       return decodeVersion({ revision: 0n, sub: 0 }, value).key;
     default:
       return undefined;
+  }
+}
+
+/** Returns the size that the quota counts for a record of either key space. Counters, users and roles do not count. */
+export function liveBytesOf({ key, value }: Entry): number {
+  switch (key[0]) {
+    case CLUSTER[0]:
+      return liveBytesOf({ key: key.subarray(1), value });
+    case VERSION[0]:
+      return RECORD_BYTES + value.length;
+    case LATEST[0]:
+      return RECORD_BYTES + key.length - 1;
+    case ATTACHED[0]:
+      return RECORD_BYTES + key.length - (1 + 8);
+    case LEASE[0]:
+      return RECORD_BYTES;
+    default:
+      return 0;
   }
 }
 

@@ -58,6 +58,17 @@ export class KeySpaces {
     return [this.clients, this.cluster].flatMap((each) => each.attachedKeys(reader, id));
   }
 
+  /** Returns the key space that holds Synod's internal keys. */
+  internal(reader: StoreReader): KeySpace {
+    return this.areSeparate(reader) ? this.cluster : this.clients;
+  }
+
+  /** Returns the keys, without the group's prefix, of the records that a read of an internal key uses. */
+  rowsOf(reader: StoreReader, key: Buffer): Buffer[] {
+    const rows = this.internal(reader).rowsOf(reader, key);
+    return this.areSeparate(reader) ? rows.map((row) => Buffer.concat([CLUSTER, row])) : rows;
+  }
+
   /** Writes the cached counters of both key spaces to the store. */
   writeMeta(transaction: StoreTransaction): void {
     this.clients.writeMeta(transaction);

@@ -1,3 +1,4 @@
+import type { Position } from '@synod/groups';
 import type { EtcdErrorName } from './errors';
 import type { Alarm, KeyValue, LeaseId, Revision } from './requests';
 
@@ -53,7 +54,13 @@ export type ApplyResult =
   /** Result of an alarm command: the alarms that it raised or cleared. The list is empty if a command to clear an alarm had no effect. */
   | { readonly kind: 'alarms'; readonly revision: Revision; readonly alarms: readonly Alarm[] }
   /** Result of the `check-state` command, which hashes one key range of the state. `next` is the first key after this range. */
-  | { readonly kind: 'state-checked'; readonly revision: Revision; readonly next: Buffer | undefined }
+  | {
+      readonly kind: 'state-checked';
+      readonly revision: Revision;
+      readonly next: Buffer | undefined;
+      /** Position of the check; absent if this member could not read the range. It is never sent to another member. */
+      readonly position?: Position;
+    }
   /** Result of moving Synod's internal keys into their own key space. */
   | { readonly kind: 'separated'; readonly revision: Revision }
   /** Result of a command that changed users or roles. */

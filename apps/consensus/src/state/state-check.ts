@@ -1,4 +1,5 @@
-import type { StoreTransaction } from '@synod/runtime';
+import { createHash } from 'node:crypto';
+import { type StoreTransaction, SynodError } from '@synod/runtime';
 import { hashRecord, SetHash } from '@synod/membership';
 import type { KeySpace } from './key-space';
 
@@ -6,7 +7,10 @@ import type { KeySpace } from './key-space';
 const STEP_BYTES_MAX = 128 * 1024;
 
 export interface CheckedStretch {
+  /** Hash made of CRC-32, which all releases compute. */
   readonly hash: bigint;
+  /** First 64 bits of a SHA-256. A change that passes the CRC-32 of its block may pass `hash` too, but not this one. */
+  readonly strongHash: bigint;
   /** Key at which the state check resumes; undefined if all keys have been checked. */
   readonly next: Buffer | undefined;
 }
@@ -14,20 +18,31 @@ export interface CheckedStretch {
 /**
  * Hashes a part of the replicated state.
  * Invariant `replicas-are-equal`: all members get the same hash at the same log position.
+ * @returns undefined if the part has a damaged block, which the store reports itself
  */
 export function checkState(
   keySpace: KeySpace,
   transaction: StoreTransaction,
   start: Buffer,
   entries: number,
-): CheckedStretch {
-  const hash = new SetHash();
+): CheckedStretch | undefined {
+  const [hash, strong] = [new SetHash(), createHash('sha256')];
   let left = entries;
   let bytes = 0;
-  for (const { key, value } of keySpace.records(transaction, start)) {
-    if (left-- === 0 || bytes >= STEP_BYTES_MAX) return { hash: hash.value, next: key };
-    hash.add(hashRecord(key, value));
-    bytes += key.length + value.length;
+  let next: Buffer | undefined;
+  try {
+    for (const { key, value } of keySpace.records(transaction, start)) {
+      if (left-- === 0 || bytes >= STEP_BYTES_MAX) {
+        next = key;
+        break;
+      }
+      hash.add(hashRecord(key, value));
+      strong.update(`${key.length},${value.length},`).update(key).update(value);
+      bytes += key.length + value.length;
+    }
+  } catch (error) {
+    if (error instanceof SynodError && error.kind === 'corrupt') return undefined;
+    throw error;
   }
-  return { hash: hash.value, next: undefined };
+  return { hash: hash.value, strongHash: strong.digest().readBigUInt64BE(), next };
 }

@@ -345,20 +345,20 @@ it('the state hash does not depend on the commands that share a transaction with
   expect(applyAtOnce(commands).hashes).toEqual(apart.checks.map(({ hash }) => hash));
 });
 
-it('a check reads no range of a store that has a corrupt page', () => {
+it('a check that meets a damaged block reports no hash, and does not stop the log', () => {
   const store = new MemoryStore();
-  const machine = new EtcdStateMachine(PREFIX);
+  const applied = jest.fn();
+  const machine = new EtcdStateMachine(PREFIX, applied);
   const check = encodeCommand({ kind: 'check-state', start: Buffer.alloc(0), entries: 100 }, NOBODY);
-  const rangesRead = (instance: number) =>
-    store.transaction((transaction) => {
-      const range = jest.spyOn(transaction, 'range').mockClear();
-      machine.apply(transaction, check, { instance, index: 0 });
-      machine.finish(transaction);
-      return range.mock.calls.length;
+  store.transaction((transaction) => {
+    jest.spyOn(transaction, 'range').mockImplementation(() => {
+      throw new SynodError('corrupt', 'a block is damaged');
     });
-  expect(rangesRead(1)).toBeGreaterThan(0);
-  machine.hasCorruptPage = true;
-  expect(rangesRead(2)).toBe(0);
+    machine.apply(transaction, check, { instance: 1, index: 0 });
+    machine.finish(transaction);
+  });
+  machine.committed(store);
+  expect(applied).toHaveBeenCalledWith(expect.objectContaining({ checks: [] }), store);
 });
 
 it('a transaction that does not write its counters is detected', () => {

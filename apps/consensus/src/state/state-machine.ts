@@ -40,6 +40,7 @@ export interface Applied {
 export interface StateCheck {
   readonly position: Position;
   readonly hash: bigint;
+  readonly strongHash: bigint;
 }
 
 export type LeaseChange =
@@ -58,8 +59,6 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
   private clusterChanges: Change[] = [];
   private separated = false;
   private leases: LeaseChange[] = [];
-  /** Whether the store is known to have a corrupt page. LMDB ends the process if it reads that page, so checks then hash nothing. */
-  hasCorruptPage = false;
   private checks: StateCheck[] = [];
   private tokens: TokenEvent[] = [];
   private authChanged = false;
@@ -147,10 +146,10 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
         // Write the counters before hashing. Otherwise the hash would depend on the number of commands in this store transaction.
         this.keySpaces.writeMeta(transaction);
         const { revision } = this.keySpace.meta(transaction);
-        if (this.hasCorruptPage) return { kind: 'state-checked', revision, next: undefined };
-        const { hash, next } = checkState(this.keySpace, transaction, command.start, command.entries);
-        this.checks.push({ position, hash });
-        return { kind: 'state-checked', revision, next };
+        const checked = checkState(this.keySpace, transaction, command.start, command.entries);
+        if (checked === undefined) return { kind: 'state-checked', revision, next: undefined };
+        this.checks.push({ position, hash: checked.hash, strongHash: checked.strongHash });
+        return { kind: 'state-checked', revision, next: checked.next, position };
       }
       default:
         return this.administer(transaction, command);

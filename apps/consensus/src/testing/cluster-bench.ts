@@ -23,6 +23,9 @@ class MemberGroup implements Group<ApplyResult> {
   readonly bootstrap = { group: 'consensus', members: [] };
   readonly awaitsRebuild = false;
   paused = false;
+  snapshotThrough = 0;
+  /** Whether the member has learned that a majority holds another state. It then stops applying the log. */
+  differs = false;
   /** If true, the next proposal is appended to the log, but its proposer gets the result `unknown`. */
   loseNextAnswer = false;
   private appliedThrough = 0;
@@ -49,7 +52,7 @@ class MemberGroup implements Group<ApplyResult> {
       chosenThrough: this.log.commands.length,
       appliedThrough: this.appliedThrough,
       truncatedThrough: 0,
-      snapshotThrough: 0,
+      snapshotThrough: this.snapshotThrough,
       members: this.names.map((nodeId, index) => ({ replicaId: index + 1, nodeId, incarnation: nodeId })),
     };
   }
@@ -202,6 +205,7 @@ export class ClusterBench {
         numberOf: (member) => BigInt(member.slice(1)),
         includes: () => true,
         progressOf: (member) => {
+          if (this.member(`n${member}`).group.differs) return undefined;
           const instance = this.member(`n${member}`).group.status().appliedThrough;
           return { instance, hasAll: instance === this.log.commands.length };
         },
@@ -209,6 +213,7 @@ export class ClusterBench {
         change: () => Promise.reject(new SynodError('unimplemented', 'the members of this cluster are fixed')),
       },
       link,
+      stateDiffers: () => void (group.differs = group.paused = true),
       maintenance: this.maintenance(name),
       tokens: this.tokens,
       security: this.security,

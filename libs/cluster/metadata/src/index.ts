@@ -41,7 +41,14 @@ export { RangeMirror } from './range-mirror';
 export { NodeDirectory, Registration } from './registry';
 export { PlacementView, type BootstrappedCluster } from './placement';
 export { initialPlacements, Planner, PLANNER_DEFAULTS, type PlannerOptions, type PlannerStatus } from './planner';
-export { deadlineAt, LOGICAL_BITS, TimestampOracle, type OracleOptions, type TimestampRange } from './oracle';
+export {
+  deadlineAt,
+  LOGICAL_BITS,
+  type Confirmation,
+  TimestampOracle,
+  type OracleOptions,
+  type TimestampRange,
+} from './oracle';
 
 // Changing shape of the store: settings, storage nodes, members of shards, and moves.
 export {

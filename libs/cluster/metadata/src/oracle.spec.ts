@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { ManualTime } from './testing/manual-time';
 import { MemoryCoordination } from './testing/memory-coordination';
 import { oracleCodec, oracleKey } from './metadata';
-import { LOGICAL_BITS, ORACLE_DEFAULTS, TimestampOracle, TIMESTAMPS_MAX } from './oracle';
+import { type Confirmation, LOGICAL_BITS, ORACLE_DEFAULTS, TimestampOracle, TIMESTAMPS_MAX } from './oracle';
 import type { Coordination } from './port';
 
 /** Request and response latencies of one call, in microseconds. */
@@ -38,6 +38,7 @@ class Bench {
   readonly store = new MemoryCoordination();
   readonly time = new ManualTime();
   readonly warnings: string[] = [];
+  confirmation: Confirmation = 'confirmed';
   private names = 0;
 
   oracle(delays: (call: string) => Delays = () => [0, 0]): TimestampOracle {
@@ -48,7 +49,15 @@ class Bench {
     const coordination = slowLine(this.store, this.time, delays);
     const log = { ...silentLog, warn: (message: string) => this.warnings.push(message) };
     const readByQuorum = async () => (await coordination.range(oracleKey())).entries[0];
-    return new TimestampOracle({ coordination, readByQuorum, clock: this.time, timers: this.time, random, log });
+    return new TimestampOracle({
+      coordination,
+      readByQuorum,
+      confirmRecord: () => Promise.resolve(this.confirmation),
+      clock: this.time,
+      timers: this.time,
+      random,
+      log,
+    });
   }
 
   async started(delays?: (call: string) => Delays): Promise<TimestampOracle> {
@@ -332,3 +341,23 @@ describe('two oracles', () => {
 it('hands out far less than a window between two writes of the bound', () => {
   expect(BigInt(ORACLE_DEFAULTS.windowMs) << LOGICAL_BITS).toBeGreaterThan(BigInt(TIMESTAMPS_MAX) * 1_000n);
 });
+
+it.each([
+  ['differs', 0, false],
+  ['unknown', 86_400_000, false],
+  ['unknown', 0, true],
+  ['confirmed', 86_400_000, true],
+] as const)(
+  'with a record that is %s and %d ms ahead, a new oracle takes over: %s',
+  async (confirmation, aheadMs, holds) => {
+    const bench = new Bench();
+    const bound = BigInt(bench.time.wallMs() + aheadMs) << LOGICAL_BITS;
+    const value = oracleCodec.encode({ holder: 'earlier', bound });
+    await bench.store.transaction({ compare: [], success: [{ kind: 'put', key: oracleKey(), value }], failure: [] });
+    bench.confirmation = confirmation;
+    const oracle = bench.oracle();
+    oracle.start();
+    await bench.time.advance(1_000_000);
+    expect([oracle.holds, bench.bound > bound]).toEqual([holds, holds]);
+  },
+);

@@ -42,6 +42,9 @@ const RETAKE_SPREAD_US = 200_000;
  */
 const LEAD_MAX_MS = 5_000;
 
+/** Result of comparing one member's record with those of the others. `unknown` means that too few of them have answered. */
+export type Confirmation = 'confirmed' | 'differs' | 'unknown';
+
 interface Request {
   readonly count: number;
   readonly resolve: (range: TimestampRange) => void;
@@ -88,6 +91,11 @@ export class TimestampOracle {
        * read must not rely on a leader lease. With a lease, a wrong clock could make timestamps go backwards.
        */
       readonly readByQuorum: () => Promise<CoordinationEntry | undefined>;
+      /**
+       * Compares this member's copy of the record with those of a majority. A transaction that compares the value cannot do that: each
+       * member evaluates it on its own state, so it succeeds on the member whose value is wrong.
+       */
+      readonly confirmRecord: () => Promise<Confirmation>;
       readonly clock: Clock;
       readonly timers: Timers;
       readonly random: Random;
@@ -260,10 +268,17 @@ export class TimestampOracle {
       const { entries } = await coordination.range(key);
       if (this.run !== run) return;
       const entry = entries[0];
+      const confirmation = await this.ports.confirmRecord();
+      if (this.run !== run) return;
+      if (confirmation === 'differs') throw new SynodError('corrupt', 'other members hold another record');
       const oldBound = entry === undefined ? 0n : oracleCodec.decode(entry).bound;
       const startedWallMs = clock.wallMs();
       const wall = BigInt(startedWallMs) << LOGICAL_BITS;
       const base = oldBound > wall ? oldBound : wall;
+      const skewMs = Number((base - wall) >> LOGICAL_BITS);
+      // A jump of the cluster's time cannot be undone. Only a harmless bound is used while the other members lag behind.
+      if (confirmation === 'unknown' && skewMs > LEAD_MAX_MS)
+        throw new SynodError('unavailable', `no majority has confirmed a record that is ${skewMs} ms ahead`);
       const record: OracleRecord = { holder: random.bytes(12).toString('hex'), bound: base + this.windowSize() };
       const startedUs = clock.monotonicUs();
       const result = await coordination.transaction({
@@ -273,7 +288,6 @@ export class TimestampOracle {
       });
       if (this.run !== run) return;
       if (!result.succeeded) return this.retake();
-      const skewMs = Number((base - wall) >> LOGICAL_BITS);
       if (skewMs > LEAD_MAX_MS) log.warn('timestamps run ahead of the wall clock; check its setting', { skewMs });
       const { revision: modRevision } = result;
       const baseMs = Number(base >> LOGICAL_BITS);

@@ -171,7 +171,7 @@ class DiskPort implements Disk {
   async open(name: string, options: OpenOptions = {}): Promise<DiskFile> {
     const { parts, leaf } = splitName(name);
     const { create = false, durable = false } = options;
-    return this.disk.call(this.inc, 'write', () => {
+    return this.disk.call(this.inc, create || durable ? 'write' : 'read', () => {
       const folder = this.folderOf(parts, name);
       const entry = folder.seen.get(leaf);
       if (entry instanceof Folder) throw errno('EISDIR', name);

@@ -19,3 +19,12 @@ export function corruptLog(node: SimNode<unknown>, folder: string, draws: Draws)
   newest.rot(draws.between(SEGMENT_HEADER_BYTES, end - 1));
   return true;
 }
+
+/** Flips bits at a few places in the synced part of each table. The machine may be running. */
+export function corruptTables(node: SimNode<unknown>, folder: string, draws: Draws): void {
+  for (const [name, file] of node.disk.folders.folder([folder])?.seen ?? []) {
+    if (!name.endsWith('.table') || !(file instanceof SimFile)) continue;
+    const { length } = file.readSynced(0, file.size);
+    for (let count = length === 0 ? 0 : draws.between(1, 4); count > 0; count--) file.rot(draws.below(length));
+  }
+}

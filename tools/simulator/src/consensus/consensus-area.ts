@@ -307,6 +307,7 @@ function drawHabits(seed: number, { initialMembers }: ConsensusShape, quiet: boo
     'move-leader',
     'blank-disk',
     'bit-rot',
+    'table-rot',
   ];
   const actions = quiet || draws.chance(1, 4) ? [] : draws.shuffled(all).slice(0, draws.between(1, all.length));
   return { voters: initialMembers, pauseUsMax: draws.logUniform(200_000, 2_000_000), actions };

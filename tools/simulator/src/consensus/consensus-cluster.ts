@@ -1,16 +1,19 @@
 import { type LeaseOptions, type LogLimits, type ReplicationTimes } from '@synod/groups';
 import { stateDigest } from '@synod/groups/testing';
 import { SynodError } from '@synod/runtime';
+import { RestartRequested } from '@synod/service-kit';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import type { CorruptFolder } from '@synod/membership';
-import { STORE_PREFIX, WAL_FOLDER } from '../../../../apps/consensus/src/data-format';
+import { STORE_PREFIX, TABLES_FOLDER, WAL_FOLDER } from '../../../../apps/consensus/src/data-format';
 import type { InitialMember } from '../../../../apps/consensus/src/membership/bootstrap';
 import type { QuotaLimits } from '../../../../apps/consensus/src/alarms/quota';
 import { ConsensusNode } from '../../../../apps/consensus/src/node';
-import { findCorruption, recoverDisk } from '../../../../apps/consensus/src/disk/disk-recovery';
+import { DamageWatch } from '../../../../apps/consensus/src/disk/damage-watch';
+import { checkTables, findCorruption, recoverDisk } from '../../../../apps/consensus/src/disk/disk-recovery';
 import { Broken } from '../broken';
 import { ReplicaWatcher } from '../replica-watcher';
 import { checkStates } from '../state-check';
+import { openEngine } from '../storage-engine';
 import { isOfFailingDisk } from './failing-disks';
 import { addressOf, Machine } from './machine';
 import { MemberClient } from './member-client';
@@ -95,10 +98,10 @@ export class ConsensusCluster {
   /** Returns the log positions at which the members' states differ. A correct cluster has none. */
   diverged(): string[] {
     const digests = new Map<number, Set<string>>();
-    for (const { member, node } of this.machines) {
+    for (const { member, store } of this.machines) {
       const status = member?.host.group.status();
-      if (status === undefined) continue;
-      const digest = stateDigest(node.store.view(), status.group, STORE_PREFIX);
+      if (status === undefined || store === undefined) continue;
+      const digest = stateDigest(store, status.group, STORE_PREFIX);
       digests.set(status.appliedThrough, (digests.get(status.appliedThrough) ?? new Set()).add(digest));
     }
     return [...digests].filter(([, states]) => states.size > 1).map(([at]) => `instance ${at}`);
@@ -115,8 +118,14 @@ export class ConsensusCluster {
     const known = joins ? this.machines : this.initialMachines;
     const initialMembers = known.map((each) => ({ nodeId: each.name, address: each.address }));
     try {
-      const corruption = await findCorruption({ disk: ports.disk, checkStore: () => Promise.resolve() });
-      if (corruption !== undefined) await this.recoverFolder(machine, corruption, initialMembers, ports);
+      await this.checkFolder(machine, initialMembers, ports);
+      const damage = this.watchDamage(machine, ports);
+      const draws = this.world.draws('engine', `${name}#${machine.node.incarnation?.number}`);
+      const { tables, reader } = await openEngine({ ports, clusterId }, draws, (corruption) => {
+        this.world.probes.sometimes('member-found-damaged-block');
+        damage.found(corruption);
+      });
+      machine.store = reader;
       const node = await ConsensusNode.start({
         nodeId: name,
         incarnation,
@@ -125,11 +134,11 @@ export class ConsensusCluster {
         ...(returnsTo === undefined ? {} : { returnsTo }),
         initialMembers,
         advertised: { address: addressOf(name) },
-        ports,
-        store: ports.store,
+        ports: { ...ports, timers: damage.timers },
+        store: tables,
         peerTransport: ports.transport,
         clientTransport: ports.transport,
-        failed: (error) => this.ended(machine, error),
+        failed: (error) => (isOfFailingDisk(error) ? this.ended(machine, error) : damage.failed(error)),
         observer: this.watcher,
         times: this.shape.times,
         logLimits: this.shape.logLimits,
@@ -142,11 +151,52 @@ export class ConsensusCluster {
       this.checkDamage(machine, node);
       machine.clusterId = node.cluster.clusterId;
       machine.returnsTo = undefined;
+      machine.replicaId = node.host.group.status().replicaId;
+      damage.start(node, tables);
       return node;
     } catch (error) {
       this.ended(machine, error);
       return undefined;
     }
+  }
+
+  /** Verifies the files of a starting member. Never resolves if they are corrupt. */
+  private async checkFolder(
+    machine: Machine,
+    initialMembers: readonly InitialMember[],
+    ports: NodePorts,
+  ): Promise<void> {
+    const { recorded, clusterId } = machine;
+    const checkStore = async (): Promise<void> => {
+      if (clusterId !== undefined) await checkTables({ ...ports, folder: TABLES_FOLDER });
+    };
+    const corruption = await findCorruption({
+      disk: ports.disk,
+      checkStore,
+      ...(recorded === undefined ? {} : { recorded }),
+    });
+    if (machine.damage === 'rotten') {
+      machine.damage = corruption && 'corrupt';
+      if (corruption !== undefined) machine.lostReplica = machine.replicaId;
+    }
+    if (corruption !== undefined) await this.recoverFolder(machine, corruption, initialMembers, ports);
+  }
+
+  private watchDamage(machine: Machine, ports: NodePorts): DamageWatch {
+    const folder = {
+      repairsFromPeers: true,
+      checkRepairable: () => Promise.resolve(),
+      recordCorruption: (finding: string) => Promise.resolve(void (machine.recorded = finding)),
+    };
+    const end = (error: unknown): void => {
+      if (!(error instanceof RestartRequested)) return this.ended(machine, error);
+      this.world.probes.sometimes('damaged-member-restarted');
+      ports.timers.after(0, () => {
+        machine.node.kill('process');
+        machine.node.start();
+      });
+    };
+    return new DamageWatch({ folder, periodUs: AUDIT_PERIOD_US, end, ports });
   }
 
   /** Quarantines a corrupt data folder and restarts the simulated process with an empty one. Never resolves. */
@@ -224,7 +274,9 @@ export class ConsensusCluster {
     { kind, message }: SynodError,
   ): string | undefined {
     if (damage === 'corrupt')
-      return kind === 'corrupt' && message.includes(WAL_FOLDER) ? 'corrupt-disk-rejected' : undefined;
+      return kind === 'corrupt' && [WAL_FOLDER, TABLES_FOLDER].some((name) => message.includes(name))
+        ? 'corrupt-disk-rejected'
+        : undefined;
     if (kind !== 'failed-precondition') return undefined;
     if (removalAsked && message.includes('was removed')) return 'removed-member-stopped';
     if (damage === 'blank') return 'blank-disk-rejected';

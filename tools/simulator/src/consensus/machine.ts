@@ -1,3 +1,4 @@
+import type { StoreReader } from '@synod/runtime';
 import type { SimNode } from '@synod/simulation';
 import type { ConsensusNode } from '../../../../apps/consensus/src/node';
 import { SimGauge } from './sim-gauge';
@@ -14,8 +15,14 @@ export class Machine {
   clusterId: string | undefined;
   /** Id of the cluster that the member must rejoin after its corrupt data folder has been quarantined. */
   returnsTo: string | undefined;
-  /** Unrepaired disk damage: a blank replacement disk or a corrupt log. */
-  damage: 'blank' | 'corrupt' | undefined;
+  /** Unrepaired disk damage: a blank replacement disk, a corrupt folder, or flipped bits in tables that a merge may still replace. */
+  damage: 'blank' | 'corrupt' | 'rotten' | undefined;
+  /** Corruption that the member has recorded in its data folder. */
+  recorded: string | undefined;
+  /** Store of the latest process. */
+  store: StoreReader | undefined;
+  /** Id of the latest process's replica. */
+  replicaId: number | undefined;
   /** Id of the replica whose data was lost or corrupted. No process may act as this replica again. */
   lostReplica: number | undefined;
   /** Whether the operator has requested this member's removal. If so, the member's process is allowed to exit. */
@@ -62,7 +69,7 @@ export class Machine {
     this.incarnation = `${this.name}-disk-${this.folder}`;
     this.joins = joins;
     this.removalAsked = this.ended = false;
-    this.damage = this.clusterId = this.returnsTo = this.failing = undefined;
+    this.damage = this.recorded = this.clusterId = this.returnsTo = this.failing = undefined;
   }
 
   /** Makes the machine idle, with an empty disk. */

@@ -62,6 +62,9 @@ export class MemberClient implements CoordinationClient {
           work(host).then(
             (answer) => back(() => resolve(answer)),
             (error: Error) => {
+              // The gRPC layer reports a damaged block as `unavailable`.
+              if (error instanceof SynodError && error.kind === 'corrupt')
+                return back(() => reject(new SynodError(lost, error.message)));
               // A client's abort signal can wake work in a killed process. Such a process answers nothing.
               if (!(error instanceof ProcessGone)) back(() => reject(error));
             },

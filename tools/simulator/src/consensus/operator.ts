@@ -2,9 +2,9 @@ import { SynodError } from '@synod/runtime';
 import type { Draws, World } from '@synod/simulation';
 import type { GroupMember } from '@synod/groups';
 import type { MemberOperation } from '../../../../apps/consensus/src/membership/member-changes';
-import { WAL_FOLDER } from '../../../../apps/consensus/src/data-format';
+import { TABLES_FOLDER, WAL_FOLDER } from '../../../../apps/consensus/src/data-format';
 import { EtcdError } from '../../../../apps/consensus/src/state/errors';
-import { corruptLog } from './bit-rot';
+import { corruptLog, corruptTables } from './bit-rot';
 import type { ConsensusCluster } from './consensus-cluster';
 import type { Machine } from './machine';
 import type { MemberClient } from './member-client';
@@ -20,7 +20,8 @@ export interface OperatorHabits {
   readonly actions: readonly OperatorAction[];
 }
 
-export type OperatorAction = 'grow' | 'outgrow' | 'remove' | 'remove-leader' | 'move-leader' | 'blank-disk' | 'bit-rot';
+export type OperatorAction =
+  'grow' | 'outgrow' | 'remove' | 'remove-leader' | 'move-leader' | 'blank-disk' | 'bit-rot' | 'table-rot';
 
 /** Minimum number of voters that the cluster must have before the simulated operator may destroy a disk. */
 const VOTERS_MIN = 3;
@@ -138,7 +139,11 @@ export class Operator {
    */
   private repair(lost: GroupMember): Promise<void> | void {
     const machine = this.machineOf(lost);
-    if (this.draws.chance(1, 6)) return this.remove(lost);
+    if (machine.damage === 'rotten') {
+      if (this.perturbs) return;
+      // A start verifies all tables, and so shows whether the damage is still there.
+      machine.node.kill('process');
+    } else if (this.draws.chance(1, 6)) return this.remove(lost);
     machine.ended = false;
     machine.node.start();
   }
@@ -167,6 +172,11 @@ export class Operator {
         this.world.probes.sometimes('disk-replaced');
         this.machineOf(victim).loseDisk(victim.replicaId);
         this.machineOf(victim).node.start();
+        return;
+      case 'table-rot':
+        if (!this.canLoseDisk(voters)) return;
+        corruptTables(this.machineOf(victim).node, TABLES_FOLDER, this.draws);
+        this.machineOf(victim).damage = 'rotten';
         return;
       case 'bit-rot':
         if (this.canLoseDisk(voters)) this.rot(this.machineOf(victim), victim.replicaId);

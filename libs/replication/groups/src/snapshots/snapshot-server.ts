@@ -1,12 +1,13 @@
-import type {
-  Cancel,
-  Connection,
-  ConnectionHandler,
-  Random,
-  PointStore,
-  PointSnapshot,
-  Timers,
-  Transport,
+import {
+  type Cancel,
+  type Connection,
+  type ConnectionHandler,
+  type Random,
+  type PointStore,
+  type PointSnapshot,
+  SynodError,
+  type Timers,
+  type Transport,
 } from '@synod/runtime';
 import { initialConfiguration, type ReplicaId } from '@synod/paxos';
 import type { GroupConfiguration, GroupId, Member } from '../api';
@@ -101,6 +102,11 @@ export class SnapshotServer {
     } catch (error) {
       // Releasing a snapshot makes its running reads fail.
       if (isReleased()) return EXPIRED;
+      // The store has reported the damage. This node may still be needed for a quorum, and another member can send the snapshot.
+      if (error instanceof SynodError && error.kind === 'corrupt') {
+        this.release(snapshot.snapshotId);
+        return { kind: 'refused', reason: error.message };
+      }
       throw error;
     }
   }
