@@ -68,9 +68,10 @@ describe('a wrong row of a leader', () => {
     bench.node('s2').kill('process');
     await bench.write(12);
     await bench.pass(2);
-    bench.node('s3').kill('process');
-    bench.node('s2').start();
-    await bench.pass(3);
+    // A restart deletes the archive from which s2 would catch up.
+    for (const name of ['s1', 's3']) bench.node(name).kill('process');
+    for (const name of ['s1', 's2']) bench.node(name).start();
+    await bench.until(() => bench.world.probes.counts().has('snapshot-installed'));
     bench.node('s3').start();
     await bench.ready();
     expect(wrong(bench)).toEqual(['s1', 's2']);
@@ -113,8 +114,8 @@ it('a new leader continues the pass of its predecessor', async () => {
   pad(bench, 2);
   plant(bench, 's3');
   const nextPart = async (name: string): Promise<void> => {
-    const propose = jest.spyOn(bench.node(name).host!.groups.get(0)!, 'propose');
-    await bench.until(() => propose.mock.calls.some(([command]) => command[0] === DIGEST_KIND));
+    const propose = jest.spyOn(bench.node(name).host!.groups.get(0)!, 'proposeAll');
+    await bench.until(() => propose.mock.calls.some(([[command]]) => command?.[0] === DIGEST_KIND));
     propose.mockRestore();
     await bench.pass(0.1);
   };

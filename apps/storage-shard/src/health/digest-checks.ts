@@ -17,6 +17,10 @@ const STEP_PAUSE_US = 250_000;
 const RETRY_US = 1_000_000;
 /** Number of times that `compareAll` tries a part before it goes on without a voter. */
 const TRIES_MAX = 3;
+/** Number of parts that a comparison at full speed covers with one exchange, which takes two round trips. */
+const PARTS_AT_ONCE = 8;
+/** Ratio of a move's pause after an exchange to the time for which the hashing has competed with clients' writes. */
+const YIELD_RATIO = 3;
 
 /** Progress of a comparison of a shard's voters. */
 interface Pass {
@@ -28,6 +32,8 @@ interface Pass {
   /** Whether all voters took part in every key range before `start`. */
   readonly allAnswered: boolean;
   readonly proof?: Proof;
+  /** Number of parts that are still to be compared one by one, because their common digest did not match. */
+  readonly singleCount?: number;
   /** Digests of the most recently compared key range. Present only if all these digests were equal. */
   readonly agreed?: PartDigests | undefined;
 }
@@ -101,7 +107,7 @@ export class DigestChecks implements BackgroundTask {
   }
 
   /**
-   * Compares all rows of all voters, without a rate limit. Retries each key range until the voters' digests match.
+   * Compares all rows of all voters, at full speed unless clients write to the shard. Retries each key range until the voters' digests match.
    * @param leaving id of the replica that the replica move will remove
    * @returns true once all key ranges have matched; false as soon as `isWanted` returns false or rows are disputed
    */
@@ -113,6 +119,8 @@ export class DigestChecks implements BackgroundTask {
       const next = await this.checkPart(pass, pass.start);
       if (next?.agreed !== undefined && this.canSpare(shard, leaving, next.agreed)) pass = next;
       else if (goesOn()) await this.pause(RETRY_US);
+      const contendedUs = next?.agreed?.contendedUs ?? 0;
+      if (contendedUs > 0 && pass.start !== undefined) await this.pause(YIELD_RATIO * contendedUs);
     }
     this.moving.delete(shard);
     return pass.start === undefined && goesOn();
@@ -163,7 +171,7 @@ export class DigestChecks implements BackgroundTask {
   private async comparePart(pass: Pass, start: Buffer, disputes: DisputeKeeper): Promise<Pass | undefined> {
     const { shard } = pass;
     const afterUpgrade = this.node.routing.store.supports('comparison-after-upgrade');
-    const part = await this.exchange.collect(shard, start);
+    const { part, singleCount } = await this.collect(pass, start);
     if (part === undefined || part.digests.length < 2) return undefined;
     const { digests, voterCount } = part;
     const proof = pass.proof ?? {
@@ -184,7 +192,7 @@ export class DigestChecks implements BackgroundTask {
       // Equal replicas prove nothing during a dispute. A snapshot may have replaced the right copy.
       const equal = pass.equal && allAnswered && disputes.dispute === undefined;
       if (equal && part.next === undefined) this.proofs.add(shard, proof);
-      return { shard, start: part.next, equal, allAnswered, proof, agreed: part };
+      return { shard, start: part.next, equal, allAnswered, proof, singleCount, agreed: part };
     }
     let { next } = part;
     // After an upgrade, every replica may have a few wrong rows. Removing the first odd replica would leave no majority for the others.
@@ -194,7 +202,21 @@ export class DigestChecks implements BackgroundTask {
       next = await disputes.record(() => this.list(shard, start));
     else if (verdict.kind === 'outvoted') await this.expel(shard, verdict);
     else this.warnOfStalemate(shard, part);
-    return { shard, start: next, equal: false, allAnswered, proof };
+    return { shard, start: next, equal: false, allAnswered, proof, singleCount };
+  }
+
+  /** Collects digests from `start` on. A digest of several parts counts only if it matches: a verdict needs the digests of a single part. */
+  private async collect(
+    { shard, singleCount = 0 }: Pass,
+    start: Buffer,
+  ): Promise<{ part: PartDigests | undefined; singleCount: number }> {
+    if (singleCount === 0 && this.isBusy(shard)) {
+      const part = await this.exchange.collect(shard, start, 'hashes', PARTS_AT_ONCE);
+      if (part === undefined) return { part, singleCount };
+      const isComplete = part.digests.length === part.voterCount || !this.exchange.areResponsive(shard);
+      if (isComplete && compareDigests(part.digests, part.voterCount).kind === 'equal') return { part, singleCount };
+    }
+    return { part: await this.exchange.collect(shard, start), singleCount: (singleCount || PARTS_AT_ONCE) - 1 };
   }
 
   private async list(shard: ShardId, start: Buffer): Promise<Listings> {

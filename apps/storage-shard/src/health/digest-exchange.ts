@@ -18,6 +18,8 @@ export interface PartDigests {
   /** One digest for each voter that has answered. */
   readonly digests: readonly (GroupMember & Digest)[];
   readonly voterCount: number;
+  /** Time that the leader's hashing took; 0 if the shard had no writes meanwhile. */
+  readonly contendedUs: number;
   /** First key of the next part to compare; undefined at the end of the shard. */
   readonly next: Buffer | undefined;
 }
@@ -39,19 +41,28 @@ export class DigestExchange {
    * Makes all voters hash a part of the shard, from the key `start` on. Returns undefined if the shard has only one voter, or if the digest
    * command fails.
    * @param detail `rows` to collect the hashed rows too. The caller must pause the shard's writes, because those rows are read later.
+   * @param parts number of consecutive parts that one digest covers
    */
-  async collect(shard: ShardId, start: Buffer, detail: 'hashes' | 'rows' = 'hashes'): Promise<PartDigests | undefined> {
+  async collect(
+    shard: ShardId,
+    start: Buffer,
+    detail: 'hashes' | 'rows' = 'hashes',
+    parts = 1,
+  ): Promise<PartDigests | undefined> {
     const { groups, hosts } = this.node.replicas;
     const group = groups.get(shard);
     const voters = group?.configuration.members.filter(({ learner }) => !learner || this.includesLearner(shard)) ?? [];
     if (group === undefined || voters.length < 2) return undefined;
-    const proposed = await group.propose(digestCommand(start));
+    const proposed = await group.proposeAll(Array<Buffer>(parts).fill(digestCommand(start)));
     if (proposed.kind !== 'applied') return undefined;
     // A read makes the leader announce the chosen command now. The followers of an idle shard would otherwise wait for a tick.
     void group.readBarrier();
     const { instance } = proposed;
+    const appliedUs = this.ports.clock.monotonicUs();
     const own = await hosts.get(shard)?.digesting.digestAt(instance);
     if (own === undefined) return undefined;
+    const hasWrites = group.status().chosenThrough > instance;
+    const contendedUs = hasWrites ? this.ports.clock.monotonicUs() - appliedUs : 0;
     const digests = await Promise.all(
       voters.map(async (voter) => {
         const request = {
@@ -66,7 +77,7 @@ export class DigestExchange {
         return answer?.kind === 'digest' ? { ...voter, ...answer } : [];
       }),
     );
-    return { digests: digests.flat(), voterCount: voters.length, next: own.next };
+    return { digests: digests.flat(), voterCount: voters.length, next: own.next, contendedUs };
   }
 
   /**

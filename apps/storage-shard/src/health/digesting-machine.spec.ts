@@ -55,3 +55,12 @@ it('a large shard is hashed in parts that end at the same row on every replica',
   const rest = await digestAfter('p', [...before, digestCommand(Buffer.from('c')), 'a']);
   expect(rest).toEqual(await digestAfter('p', ['c=1', 'd=1', digestCommand(Buffer.from('c'))]));
 });
+
+it('a repeated command hashes several parts, and never agrees with a replica that hashes one', async () => {
+  const rows = [...'abcdef'].map((key) => `${key}=${LARGE}`);
+  const two = await digestAfter('p', rows, [DIGEST, DIGEST]);
+  expect(two.next?.toString()).toBe('d\0');
+  expect(await digestAfter('p', [...rows, 'cc=1', DIGEST, DIGEST])).not.toEqual(two);
+  const { hash } = await digestAfter('p', rows.slice(0, 2), [DIGEST]);
+  expect((await digestAfter('p', rows.slice(0, 2), [DIGEST, DIGEST])).hash).not.toBe(hash);
+});

@@ -17,12 +17,14 @@ export function digestCommand(start: Buffer): Buffer {
  *
  * Several commands share one store transaction, and hashing can start only after the transaction ends. If a command after the `digest`
  * command overwrites a row, this class saves the old value for the hash.
+ *
+ * A log entry that repeats the command gets one digest of as many consecutive parts. An earlier release hashes only the first part.
  */
 export class DigestingMachine implements StateMachine<ShardResult> {
   private prefix!: Buffer;
   private store!: PointStore;
   /** Pending `digest` command. Its hashing starts when the current store transaction ends. */
-  private pending: { instance: number; start: Buffer; earlier: EarlierValues } | undefined;
+  private pending: { instance: number; start: Buffer; parts: number; earlier: EarlierValues } | undefined;
   private latest: { instance: number; digest: Promise<RowsDigest> } | undefined;
 
   constructor(private readonly inner: StateMachine<ShardResult>) {}
@@ -65,7 +67,8 @@ export class DigestingMachine implements StateMachine<ShardResult> {
     if (command[0] !== DIGEST_KIND) return this.inner.apply(this.remembering(transaction), command, position);
     // The digest must include the writes that earlier commands have put off.
     this.inner.finish?.(transaction);
-    this.pending = { instance: position.instance, start: Buffer.from(command.subarray(1)), earlier: new Map() };
+    const parts = this.pending?.instance === position.instance ? this.pending.parts + 1 : 1;
+    this.pending = { parts, instance: position.instance, start: Buffer.from(command.subarray(1)), earlier: new Map() };
     return { kind: 'digesting' };
   }
 
@@ -75,8 +78,10 @@ export class DigestingMachine implements StateMachine<ShardResult> {
 
   committed(reader: PointReader): void {
     if (this.pending !== undefined) {
-      const { instance, start, earlier } = this.pending;
-      const digest = withSnapshot(this.store, (snapshot) => digestRows(snapshot, earlier, this.prefix, start));
+      const { instance, start, parts, earlier } = this.pending;
+      const digest = withSnapshot(this.store, (snapshot) =>
+        digestParts(start, parts, (from) => digestRows(snapshot, earlier, this.prefix, from)),
+      );
       // Nobody asks for the digests of a replayed log. The store reports corruption by itself.
       digest.catch(() => undefined);
       this.latest = { instance, digest };
@@ -99,4 +104,20 @@ export class DigestingMachine implements StateMachine<ShardResult> {
       remove: (key) => transaction.remove(remember(key)),
     };
   }
+}
+
+/** Combines the digests of up to `count` consecutive parts. The digest of a single part stays as it is. */
+async function digestParts(
+  start: Buffer,
+  count: number,
+  digest: (from: Buffer) => Promise<RowsDigest>,
+): Promise<RowsDigest> {
+  let { hash, next } = await digest(start);
+  for (let done = 1; done < count && next !== undefined; done++) {
+    const part = await digest(next);
+    // Even an empty part changes the hash, so that a replica that has hashed fewer parts never agrees.
+    hash = BigInt.asUintN(64, hash * 0x9e3779b97f4a7c15n + part.hash + 1n);
+    next = part.next;
+  }
+  return { hash, next };
 }
