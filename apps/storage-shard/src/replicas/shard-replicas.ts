@@ -25,6 +25,7 @@ const LOG_LIMITS: LogLimits = {
   ...DEFAULT_LOG_LIMITS,
   tailInstances: 1_000,
   tailBytes: 2 << 20,
+  tailFlushes: 2,
   behindBytes: 64 << 20,
 };
 
@@ -64,7 +65,7 @@ export class ShardReplicas {
   /** Opens the node's log and replays its records. */
   async open(clusterId: string): Promise<void> {
     const { nodeId, incarnation, advertised, ports, store, peerTransport, failed, times, observer } = this.options;
-    const { bulkTransport = peerTransport, logLimits = LOG_LIMITS } = this.options;
+    const { bulkTransport = peerTransport, logLimits = LOG_LIMITS, space } = this.options;
     this.opened = await ReplicaHost.open({
       identity: { clusterId, nodeId, incarnation, address: advertised.peerAddress },
       ports: { ...ports, transport: peerTransport, bulkTransport },
@@ -76,6 +77,8 @@ export class ShardReplicas {
       moves: {
         prefixOf: (group) => prefixOf(shardOfGroup(group) as ShardId),
         pace: (group, bytes) => this.throttle.pace(shardOfGroup(group) as ShardId, bytes),
+        bytesPerSecond: (group) => this.throttle.limitOf(shardOfGroup(group) as ShardId),
+        spareBytes: async () => (space ? (await space.freeBytes().catch(() => 0)) - space.reserveBytes : Infinity),
       },
       walFolder: WAL_FOLDER,
       failed,

@@ -42,6 +42,11 @@ export class Throttle implements BackgroundTask {
     }
   }
 
+  /** Returns the rate limit for a shard's snapshot, in bytes per second. */
+  limitOf(shard: ShardId): number {
+    return this.isLearner(shard) ? this.routing.store.settings.moveBytesPerSecond : Infinity;
+  }
+
   stop(): void {
     this.stopped = true;
   }

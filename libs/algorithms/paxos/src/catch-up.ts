@@ -3,6 +3,9 @@ import type { Membership } from './membership';
 import type { ReplicaLimits } from './options';
 import type { Outbox } from './outbox';
 
+/** Largest factor by which slow answers lengthen the timeout of a request. */
+const PATIENCE_MAX = 16;
+
 /** Catch-up request that a peer has not answered yet. */
 interface PendingRequest {
   readonly peer: ReplicaId;
@@ -23,6 +26,8 @@ export class CatchUp {
   /** Peer that last reported `highestChosen`. If this replica is far behind, the peer may be missing from its member list. */
   private reporter: ReplicaId | undefined;
   private pending: PendingRequest | undefined;
+  /** Factor of the timeout. It returns to 1 when this replica has caught up, or when a peer lacks the values. */
+  private patience = 1;
 
   constructor(
     private readonly membership: Pick<Membership, 'current'>,
@@ -46,6 +51,7 @@ export class CatchUp {
   request(knownThrough: Instance): void {
     if (!this.isBehind(knownThrough)) {
       this.pending = undefined;
+      this.patience = 1;
       return;
     }
     const peer = this.holder ?? this.membership.current.others[0];
@@ -61,9 +67,19 @@ export class CatchUp {
     this.holder = theirs > knownThrough ? from : this.peerAfter(from);
   }
 
+  /** Handles a page that has arrived twice. The timeout was too short, and would make the peers send every page several times. */
+  repeated(): void {
+    this.patience = Math.min(2 * this.patience, PATIENCE_MAX);
+  }
+
+  /** Handles the answer `needs-snapshot`. No page is on its way, so the next peer is asked after the usual timeout. */
+  refused(): void {
+    this.patience = 1;
+  }
+
   /** Advances the pending request's timeout by one tick. Switches to another peer when it expires. */
   tick(): void {
-    if (this.pending === undefined || ++this.pending.ticks < this.limits.retransmitTicks) return;
+    if (this.pending === undefined || ++this.pending.ticks < this.patience * this.limits.retransmitTicks) return;
     this.holder = this.peerAfter(this.pending.peer);
     this.pending = undefined;
   }

@@ -132,18 +132,30 @@ export class Learner {
    * @param flushedThrough last instance whose effects are durable in the store
    */
   truncate(flushedThrough: Instance): void {
+    const { through, tailBytes } = this.planTruncation(flushedThrough);
+    this.tailBytes = tailBytes;
+    if (through > this.truncatedThrough_) this.forget(through);
+  }
+
+  private planTruncation(flushedThrough: Instance): { readonly through: Instance; readonly tailBytes: number } {
     const { chosenThrough, limits } = this;
+    let { tailBytes } = this;
     invariant(flushedThrough <= chosenThrough, 'truncated-is-applied', () => `${flushedThrough} over ${chosenThrough}`);
     let through = this.truncatedThrough_;
     while (
       through < flushedThrough &&
-      (chosenThrough - through > limits.tailInstances || this.tailBytes > limits.tailBytes)
+      (chosenThrough - through > limits.tailInstances || tailBytes > limits.tailBytes)
     ) {
       const value = this.values.get(++through);
       invariant(value !== undefined, 'chosen-once-in-order', () => `${through} has no value`);
-      this.tailBytes -= valueBytes(value);
+      tailBytes -= valueBytes(value);
     }
-    if (through > this.truncatedThrough_) this.forget(through);
+    return { through, tailBytes };
+  }
+
+  /** Returns the last instance that `truncate` would remove now. */
+  truncationPoint(flushedThrough: Instance): Instance {
+    return this.planTruncation(flushedThrough).through;
   }
 
   /**

@@ -9,7 +9,7 @@ import { LeaseGrants } from './lease-grants';
 import { changeIn, changeTo, type Configuration } from './configuration';
 import type { Members } from './members';
 import { Membership } from './membership';
-import type { Message, ReleasedLeases, Value } from './messages';
+import type { Message, ReleasedLeases, Value, ChosenEntry } from './messages';
 import { type Messaging, DEFAULT_LIMITS, type LeaseTerms, type ReplicaLimits, type ReplicaOptions } from './options';
 import { Outbox } from './outbox';
 import { PhaseOne, type PhaseOneResult } from './phase-one';
@@ -218,6 +218,16 @@ export class Replica {
     return this.current.kind === 'leading' ? this.current.progressOf(member) : undefined;
   }
 
+  /** Returns the last instance that the input `truncate` would remove from memory now. */
+  truncationPoint(flushedThrough: Instance): Instance {
+    return this.learner.truncationPoint(flushedThrough);
+  }
+
+  /** Returns one page of the delivered values that are still in memory. */
+  page(firstInstance: Instance): ChosenEntry[] {
+    return this.learner.page(firstInstance);
+  }
+
   /** Member that was the first to confirm this leader's latest reads; undefined unless the leader asked all members. */
   get quickestMember(): ReplicaId | undefined {
     return this.current.kind === 'leading' ? this.current.reads.winner : undefined;
@@ -420,6 +430,7 @@ export class Replica {
   /** Requests a snapshot, because a peer has deleted values that this replica needs. */
   private receiveNeedsSnapshot(from: ReplicaId, truncatedThrough: Instance): void {
     if (truncatedThrough <= this.learner.knownThrough || this.awaitsRebuild) return;
+    this.catchUp.refused();
     this.outbox.needsSnapshot(from);
     this.outbox.reached('paxos.snapshot-needed');
   }
@@ -586,6 +597,7 @@ export class Replica {
     const through = this.current.kind === 'leading' ? this.current.catchUpThrough : Infinity;
     const progress = this.learner.learn(entries, through);
     if (progress) this.outbox.reached('paxos.caught-up');
+    else if (entries.length > 0) this.catchUp.repeated();
     this.catchUp.replied(from, progress, chosenThrough, this.learner.knownThrough);
   }
 

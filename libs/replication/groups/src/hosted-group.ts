@@ -135,9 +135,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
 
   /** Records that the effects of all instances up to `through` are durable in the store. */
   flushed(through: number): void {
-    if (through <= this.flushedThrough) return;
-    this.flushedThrough = through;
-    this.push({ kind: 'truncate', flushedThrough: through });
+    this.flushedThrough = Math.max(this.flushedThrough, through);
   }
 
   /** Switches the running group to a received snapshot. The caller must first install the snapshot in the store. */

@@ -62,10 +62,15 @@ export interface LogLimits {
    * need more syncs.
    */
   readonly segmentBytes: number;
-  /** Maximum number of applied instances that a group keeps in memory for lagging members. A member that lags further receives a snapshot. */
+  /** Maximum number of applied instances that a group keeps in memory for lagging members. A member that lags further needs an archive or a snapshot. */
   readonly tailInstances: number;
   /** Size limit for a group's in-memory cache of applied log entries, in bytes. */
   readonly tailBytes: number;
+  /**
+   * Number of flushes for which a flushed entry stays in memory, whatever the two limits above say. A member that crashes needs the entries
+   * since its last flush, and its silence shows only after an election timeout. Default: 0.
+   */
+  readonly tailFlushes?: number;
   /** Maximum size of the votes that a lagging replica keeps in memory, in bytes. */
   readonly behindBytes?: number;
   /** Maximum size of the data that waits for the node's disk, in bytes. Default: `DEFAULT_BACKLOG_BYTES`. */
@@ -123,6 +128,10 @@ export interface MoveOptions {
   readonly prefixOf: (group: GroupId) => Buffer;
   /** Throttles the transfer of a group's snapshot: records the received bytes, and waits until the rate limit allows more. */
   readonly pace: (group: GroupId, bytes: number) => Promise<void>;
+  /** Returns the rate limit that `pace` enforces for a group; Infinity if there is none. */
+  readonly bytesPerSecond: (group: GroupId) => number;
+  /** Returns the free space of the disk beyond its reserve. */
+  readonly spareBytes: () => Promise<number>;
 }
 
 export interface ReplicaHostOptions {
@@ -143,8 +152,8 @@ export interface ReplicaHostOptions {
   /** Supported versions of the peer protocol. Incompatible nodes refuse to connect. */
   readonly release?: PeerRelease;
   /**
-   * Options for moving replicas between nodes. If set, the host deletes the data of removed replicas. It also archives new log entries
-   * while it sends a snapshot, so that the receiver can catch up afterwards.
+   * Options for moving replicas between nodes. If set, the host deletes the data of removed replicas. It also archives the log entries
+   * that an absent member or the receiver of a snapshot will need.
    */
   readonly moves?: MoveOptions;
   readonly observer?: ReplicationObserver;

@@ -58,6 +58,8 @@ const IDLE_FLUSH_PERIODS = 10;
 export class ReplicaHost {
   private readonly groups_ = new Map<GroupId, HostedGroup<unknown>>();
   private readonly dirty = new Set<HostedGroup<unknown>>();
+  /** Latest catch-up request of each group that waits for the disk. */
+  private readonly heldRequests = new Map<HostedGroup<unknown>, Envelope>();
   private readonly recovered = new RecoveredGroups();
   private readonly peers: Peers;
   private readonly quickestPeer = new QuickestPeer();
@@ -81,7 +83,15 @@ export class ReplicaHost {
     this.logLimits = options.logLimits ?? DEFAULT_LOG_LIMITS;
     const { identity, store, ports } = options;
     this.spans = ports.tracer && new ReplicationSpans(ports.tracer);
-    this.archives = new LogArchives(store, ports.timers, (error) => this.fail(error));
+    this.archives = new LogArchives({
+      store,
+      ports,
+      groups: this.groups_,
+      tailFlushes: this.logLimits.tailFlushes ?? 0,
+      spareBytes: options.moves?.spareBytes,
+      isResponsive: ({ nodeId = '', incarnation }) => this.isResponsive(nodeId, incarnation),
+      storeFailed: (error) => this.fail(error),
+    });
     this.erasures = new Erasures(store, ports.timers, (error) => this.fail(error));
     this.peers = new Peers(options, this.times, {
       groups: this.groups_,
@@ -264,7 +274,7 @@ export class ReplicaHost {
       // The idle period serves the writers beside the log, such as snapshots, and truncations that had to wait.
       flushes: new Ticker(ports, { busyUs: flushUs, idleUs: IDLE_FLUSH_PERIODS * flushUs }, () => {
         void this.flush().catch((error: unknown) => this.fail(error));
-        return false;
+        return !this.archives.isEmpty;
       }),
     };
     this.tickers.replicas.wake();
@@ -325,7 +335,7 @@ export class ReplicaHost {
       group.flushed(through);
       if (group.durability.flushed(through)) this.reportProgress(group);
     }
-    await this.log.truncate(this.groups_);
+    await Promise.all([this.archives.truncateTails(), this.log.truncate(this.groups_)]);
   }
 
   private wake(group: HostedGroup<unknown>): void {
@@ -388,7 +398,6 @@ export class ReplicaHost {
     const { store, observer } = this.options;
     store.transaction((transaction) => {
       for (const { group, entries } of applying) {
-        this.archives.append(transaction, group.bootstrap.group, entries);
         group.apply(transaction, entries);
         putGroupState(transaction, group.stateKey, group.state);
         // Store the configuration if one of these entries changes it. The replica already uses the new configuration.
@@ -432,7 +441,19 @@ export class ReplicaHost {
   private send(group: HostedGroup<unknown>, { to, message }: Envelope): void {
     const from = group.self.replicaId;
     if (to === from) group.receive(from, message);
+    else if (message.kind === 'catch-up') this.requestPage(group, { to, message });
     else this.peers.send(group, { to, message: group.durability.withDurableProgress(message) });
+  }
+
+  /** Sends a catch-up request once the disk has room. A page that meets a full backlog is dropped, and would be sent twice. */
+  private requestPage(group: HostedGroup<unknown>, request: Envelope): void {
+    const congestion = this.backlog.congestion();
+    if (congestion === undefined) return this.peers.send(group, request);
+    this.heldRequests.set(group, request);
+    void congestion.then(() => {
+      for (const [asker, held] of this.heldRequests) if (!asker.isStopped) this.peers.send(asker, held);
+      this.heldRequests.clear();
+    });
   }
 
   /** Tells the leader how far a follower has got, without waiting for the leader to ask again. */

@@ -132,9 +132,9 @@ describe('a node that missed truncated entries', () => {
   it('a broken transfer continues where it stopped', async () => {
     const on = await behind(41);
     on.nodes[2]?.start();
-    const direction = { from: 'n3', to: 'n1' };
-    const others = { from: 'n3', to: 'n2' };
-    expect(await arrives(on, 9)).toBe(true);
+    const direction = { from: 'n1', to: 'n3' };
+    const others = { from: 'n2', to: 'n3' };
+    expect(await arrives(on, 1)).toBe(true);
     on.world.network.cut([direction, others]);
     await on.world.run(on.world.now + 6 * SECOND_US);
     on.world.network.uncut([direction, others]);

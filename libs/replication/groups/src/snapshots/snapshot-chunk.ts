@@ -2,7 +2,9 @@ import { crc32, type Entry, prefixEnd, type PointSnapshot, successor } from '@sy
 import type { SnapshotChunk, SnapshotDescriptor } from './snapshot-messages';
 
 /** Approximate size of a chunk, in bytes. Larger chunks would block the event loop for too long. */
-const CHUNK_BYTES = 256 << 10;
+export const CHUNK_BYTES = 256 << 10;
+/** Maximum number of chunks in flight. At 35 ms for a round trip, this allows 120 MB a second. */
+export const WINDOW_MAX = 16;
 
 /** Reads the next chunk of a snapshot: the entries that follow the key `after`. */
 export async function readChunk(

@@ -23,8 +23,8 @@ export function snapshotProtocol(): Protocol<SnapshotRequest, SnapshotResponse> 
 }
 
 function requestFromWire(request: peerV1.SnapshotRequest__Output): SnapshotRequest {
-  const { clusterId, group, replicaId, snapshotId, after } = request;
-  return { clusterId, group, replicaId, snapshotId, after };
+  const { clusterId, group, replicaId, snapshotId, after, window } = request;
+  return { clusterId, group, replicaId, snapshotId, after, window };
 }
 
 function responseToWire(response: SnapshotResponse): peerV1.SnapshotResponse {

@@ -18,6 +18,8 @@ const SNAPSHOT: SnapshotDescriptor = {
 };
 const silent = { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined };
 
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
 function chunk(after: string, keys: readonly string[], last = false, valueBytes = 1): SnapshotChunk {
   const entries: Entry[] = keys.map((key) => ({ key: Buffer.from(key), value: Buffer.alloc(valueBytes) }));
   const checksum = chunkChecksum(Buffer.from(after), entries);
@@ -85,15 +87,15 @@ class Bench {
 
   async flush(): Promise<void> {
     this.flushed();
-    await Promise.resolve();
-    await Promise.resolve();
+    await turn();
   }
 }
 
 describe('SnapshotFetch', () => {
-  it('the receiver requests one chunk at a time, and continues after the last key over a new connection', () => {
+  it('the receiver acknowledges each chunk, and continues after the last key over a new connection', async () => {
     const bench = new Bench();
     bench.receive(chunk('', ['a', 'b']));
+    await turn();
     bench.breakOff();
     bench.time();
     bench.receive(chunk('b', ['c'], true));
@@ -137,8 +139,10 @@ describe('SnapshotFetch', () => {
   it('the receiver waits for the store to flush before it requests more', async () => {
     const bench = new Bench();
     bench.receive(chunk('', ['a'], false, 5 << 20));
+    bench.receive(chunk('a', ['b']));
+    await turn();
     expect(bench.asked).toEqual(['>']);
     await bench.flush();
-    expect(bench.asked).toEqual(['>', 's1>a']);
+    expect(bench.asked).toEqual(['>', 's1>a', 's1>b']);
   });
 });

@@ -8,7 +8,7 @@ import {
   type Timers,
   type Transport,
 } from '@synod/runtime';
-import { chunkChecksum } from './snapshot-chunk';
+import { CHUNK_BYTES, chunkChecksum, WINDOW_MAX } from './snapshot-chunk';
 import { snapshotProtocol } from './snapshot-codec';
 import type { SnapshotChunk, SnapshotDescriptor, SnapshotRequest, SnapshotResponse } from './snapshot-messages';
 
@@ -16,6 +16,8 @@ import type { SnapshotChunk, SnapshotDescriptor, SnapshotRequest, SnapshotRespon
 const FLUSH_BYTES = 4 << 20;
 /** Maximum time to wait for a chunk. After that time, the receiver requests the chunk again over a new connection. */
 const CHUNK_TIMEOUT_US = 5_000_000;
+/** Amount that a transfer with a rate limit keeps in flight, as the time that the limit gives it. */
+const WINDOW_SECONDS = 1 / 8;
 const RETRY_US = 200_000;
 /**
  * Maximum number of consecutive snapshot requests that make no progress. At the limit, the download fails, and the replica may try another
@@ -33,13 +35,15 @@ export interface SnapshotFetchOptions {
   readonly store: PointStore;
   readonly address: string;
   /** Fields that every request contains: cluster, group, and the replica that needs the snapshot. */
-  readonly request: Omit<SnapshotRequest, 'snapshotId' | 'after'>;
+  readonly request: Omit<SnapshotRequest, 'snapshotId' | 'after' | 'window'>;
   /** Destination key prefix for the incoming snapshot. The transfer needs exclusive use of the prefix until it completes. */
   readonly prefix: Buffer;
   /** Reports whether a snapshot is newer than the state of this replica. */
   readonly isUseful: (snapshot: SnapshotDescriptor) => boolean;
   /** Records received bytes, and waits until the rate limit allows the transfer to continue. */
   readonly pace?: ((bytes: number) => Promise<void>) | undefined;
+  /** Returns the rate limit that `pace` enforces. */
+  readonly bytesPerSecond?: (() => number) | undefined;
   /** Called when the store contains the whole snapshot. The data may not be durable yet. */
   readonly complete: (snapshot: SnapshotDescriptor) => void;
   /** Called if this node cannot fetch the snapshot. */
@@ -49,7 +53,7 @@ export interface SnapshotFetchOptions {
 }
 
 /**
- * Downloads a snapshot into an unused part of the store, one chunk at a time to bound memory use. A download resumes after a broken
+ * Downloads a snapshot into an unused part of the store. A window of chunks in flight bounds the memory. A download resumes after a broken
  * connection, but is discarded after a crash.
  */
 export class SnapshotFetch {
@@ -57,6 +61,8 @@ export class SnapshotFetch {
   private snapshot: SnapshotDescriptor | undefined;
   private after: Buffer = Buffer.alloc(0);
   private unflushedBytes = 0;
+  /** Promise that resolves when the chunks so far are paid for: the rate limit has passed them, and the store has room. */
+  private paid: Promise<unknown> = Promise.resolve();
   private failedAttempts = 0;
   private cancelTimer: Cancel = () => undefined;
   private ended = false;
@@ -84,13 +90,17 @@ export class SnapshotFetch {
       },
     });
     this.connection = connection;
-    this.requestChunk();
+    this.request(this.after);
   }
 
-  private requestChunk(): void {
-    const { request } = this.options;
-    this.connection?.send({ ...request, snapshotId: this.snapshot?.snapshotId ?? '', after: this.after });
-    this.wait(CHUNK_TIMEOUT_US, () => this.retry('no chunk came in time'));
+  /** Acknowledges the chunks up to a key, and asks for more. */
+  private request(after: Buffer): void {
+    const { request, bytesPerSecond } = this.options;
+    const allowed = Math.floor(((bytesPerSecond?.() ?? Infinity) * WINDOW_SECONDS) / CHUNK_BYTES);
+    const window = Math.min(Math.max(1, allowed), WINDOW_MAX);
+    this.connection?.send({ ...request, snapshotId: this.snapshot?.snapshotId ?? '', after, window });
+    // The sender owes a chunk only if no acknowledgement is held back.
+    if (after === this.after) this.wait(CHUNK_TIMEOUT_US, () => this.retry('no chunk came in time'));
   }
 
   private receive(response: SnapshotResponse): void {
@@ -110,8 +120,7 @@ export class SnapshotFetch {
     if (response.last) {
       this.stop();
       this.options.complete(this.snapshot);
-    } else if (paced === undefined && this.unflushedBytes < FLUSH_BYTES) this.requestChunk();
-    else this.requestAfter(paced).catch(this.options.storeFailed);
+    } else this.acknowledge(paced).catch(this.options.storeFailed);
   }
 
   /** Writes a chunk to the store, and returns the chunk's size in bytes. */
@@ -129,16 +138,14 @@ export class SnapshotFetch {
     return bytes;
   }
 
-  private async requestAfter(paced: Promise<void> | undefined): Promise<void> {
-    const { connection } = this;
+  private async acknowledge(paced: Promise<void> | undefined): Promise<void> {
+    const { connection, after } = this;
     this.cancelTimer();
-    if (this.unflushedBytes >= FLUSH_BYTES) {
-      this.unflushedBytes = 0;
-      await this.options.store.flush();
-    }
-    await paced;
+    const flushed = this.unflushedBytes < FLUSH_BYTES ? undefined : this.options.store.flush();
+    if (flushed !== undefined) this.unflushedBytes = 0;
+    await (this.paid = Promise.all([this.paid, paced, flushed]).then(() => undefined));
     // If the connection broke meanwhile, `retry` requests the chunk.
-    if (!this.ended && this.connection === connection) this.requestChunk();
+    if (!this.ended && this.connection === connection) this.request(after);
   }
 
   private retry(reason: string): void {

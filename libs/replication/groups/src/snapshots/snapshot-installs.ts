@@ -14,8 +14,8 @@ import { writeConfiguration } from '../disk/stored-configurations';
  */
 const FETCHES_MAX = 2;
 /**
- * Maximum number of rejected catch-up requests before a replica that has just installed a snapshot fetches another snapshot.
- * Some rejections are normal: the replica asks each member in turn, but only the snapshot's sender has archived the missing log entries.
+ * Maximum number of rejected catch-up requests before a replica fetches a snapshot.
+ * Some rejections are normal: the replica asks each member in turn, and perhaps only one of them has archived the missing log entries.
  */
 const REFUSALS_MAX = { voter: 6, learner: 24 };
 
@@ -38,8 +38,8 @@ export class SnapshotInstalls {
   /** Groups that are installing a snapshot. */
   private readonly active = new Map<HostedGroup<unknown>, SnapshotFetch | undefined>();
   /**
-   * Number of catch-up requests that peers have rejected since the group last applied a log entry. Tracked only for groups that have
-   * installed a snapshot.
+   * Number of catch-up requests that peers have rejected since the group last applied a log entry. Tracked only if peers
+   * keep archives.
    */
   private readonly refusals = new WeakMap<HostedGroup<unknown>, { at: number; count: number }>();
   private readonly clearing = new Map<GroupId, Promise<void>>();
@@ -96,9 +96,10 @@ export class SnapshotInstalls {
   /** Records that a member refused a catch-up request. Reports whether it is still worth asking other members for the missing log entries. */
   private mayFindArchive(group: HostedGroup<unknown>): boolean {
     const earlier = this.refusals.get(group);
-    if (earlier === undefined) return false;
     const at = group.state.appliedThrough;
-    const count = earlier.at === at ? earlier.count + 1 : 1;
+    // No archive helps a new replica, or one whose state is wrong.
+    if (earlier === undefined && (this.moves === undefined || at === 0 || group.awaitsRebuild)) return false;
+    const count = earlier?.at === at ? earlier.count + 1 : 1;
     this.refusals.set(group, { at, count });
     return count <= (group.isLearner ? REFUSALS_MAX.learner : REFUSALS_MAX.voter);
   }
@@ -114,6 +115,7 @@ export class SnapshotInstalls {
       prefix: group.idlePrefix,
       isUseful: ({ appliedThrough }) => appliedThrough > group.state.appliedThrough,
       pace: moves && ((bytes) => moves.pace(id, bytes)),
+      bytesPerSecond: moves && (() => moves.bytesPerSecond(id)),
       complete: (snapshot) =>
         void this.install(group, snapshot).catch((error: unknown) => this.events.storeFailed(error)),
       failed: (reason) => {

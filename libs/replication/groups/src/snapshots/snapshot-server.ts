@@ -1,7 +1,5 @@
 import {
   type Cancel,
-  type Connection,
-  type ConnectionHandler,
   type Random,
   type PointStore,
   type PointSnapshot,
@@ -11,19 +9,20 @@ import {
 } from '@synod/runtime';
 import { initialConfiguration, type ReplicaId } from '@synod/paxos';
 import type { GroupConfiguration, GroupId, Member } from '../api';
-import { readGroupState, slotPrefix } from '../disk/group-states';
+import { readGroupState, slotPrefix, stateRange } from '../disk/group-states';
 import type { LogArchives } from '../moves/log-archives';
+import { ChunkStream } from './chunk-stream';
 import { readChunk } from './snapshot-chunk';
 import { snapshotProtocol } from './snapshot-codec';
 import type { SnapshotDescriptor, SnapshotRequest, SnapshotResponse } from './snapshot-messages';
 import { readConfiguration } from '../disk/stored-configurations';
 
-/** Maximum number of snapshots to serve at the same time. Further requests are rejected. Each open snapshot makes the store file grow. */
+/** Maximum number of snapshots to serve at the same time. Further requests are rejected. Each open snapshot keeps old tables on disk. */
 const VIEWS_MAX = 4;
 /** Idle timeout of a snapshot transfer, after which the server releases the snapshot. It leaves the receiver enough time to reconnect. */
 const IDLE_US = 30_000_000;
-/** Grace period before a fully sent snapshot is released, in case the receiver requests the last chunk again. */
-const DONE_US = 2_000_000;
+/** Grace period before a fully sent snapshot is released. A receiver that has lost the last chunks asks again after its timeout. */
+const DONE_US = 12_000_000;
 
 const EXPIRED: SnapshotResponse = { kind: 'refused', reason: 'the snapshot has expired' };
 
@@ -52,8 +51,8 @@ interface Served {
 }
 
 /**
- * Serves group snapshots to lagging members, one chunk per request. Invariant `snapshot-is-of-its-index`: a snapshot's applied index,
- * configuration and state all come from the same view of the store.
+ * Serves group snapshots to lagging members. Invariant `snapshot-is-of-its-index`: a snapshot's applied index,
+ * configuration and state are all read in the same turn.
  */
 export class SnapshotServer {
   private readonly served = new Map<string, Served>();
@@ -64,9 +63,12 @@ export class SnapshotServer {
     private readonly store: PointStore,
     private readonly archives: Pick<LogArchives, 'keep'>,
     private readonly groupOf: (group: GroupId) => ServedGroup | undefined,
-    private readonly storeFailed: (error: unknown) => void,
+    storeFailed: (error: unknown) => void,
   ) {
-    ports.transport.serve(snapshotProtocol(), (connection) => this.accept(connection));
+    ports.transport.serve(
+      snapshotProtocol(),
+      (connection) => new ChunkStream(connection, ports.timers, (request) => this.answer(request), storeFailed),
+    );
   }
 
   sentBytes(group: GroupId, replicaId: ReplicaId): number | undefined {
@@ -76,13 +78,6 @@ export class SnapshotServer {
 
   stop(): void {
     for (const id of [...this.served.keys()]) this.release(id);
-  }
-
-  private accept(connection: Connection<SnapshotResponse>): ConnectionHandler<SnapshotRequest> {
-    const receive = (request: SnapshotRequest): void =>
-      void this.answer(request).then((response) => connection.send(response), this.storeFailed);
-    // Keep the snapshots when a connection closes, because the receiver may reconnect and continue.
-    return { receive, closed: () => undefined };
   }
 
   private async answer(request: SnapshotRequest): Promise<SnapshotResponse> {
@@ -124,10 +119,10 @@ export class SnapshotServer {
     this.releaseFor(id, replicaId);
     if (this.served.size >= VIEWS_MAX) this.releaseSent();
     if (this.served.size >= VIEWS_MAX) return 'too many snapshots are being fetched';
-    const view = this.store.snapshot();
-    const { appliedThrough, term, slot } = readGroupState(view, id);
+    const { appliedThrough, term, slot } = readGroupState(this.store, id);
+    const view = this.store.snapshot(stateRange(this.store, id, group.prefix));
     const snapshotId = this.ports.random.bytes(8).toString('hex');
-    const configuration = readConfiguration(view, id) ?? initialConfiguration(group.initialMembers);
+    const configuration = readConfiguration(this.store, id) ?? initialConfiguration(group.initialMembers);
     const snapshot = { snapshotId, appliedThrough, term, configuration };
     const served: Served = {
       group: id,
