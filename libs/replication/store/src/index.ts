@@ -1,6 +1,6 @@
 export { TableStore, type TableStoreOptions } from './tables/table-store';
 export type { TableSizes } from './tables/sizes';
-export { LmdbStore, openStore, type StoreOptions, type StoreUsage } from './lmdb-store';
+export { openStore } from './lmdb-store';
 export { checkStorePages } from './store-check';
 
 // Several versions of each key, in any store.

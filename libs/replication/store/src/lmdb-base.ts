@@ -3,7 +3,6 @@ import { type Entry, type KeyRange, loadNative, STORE_KEY_BYTES_MAX } from '@syn
 import { Change } from './change';
 import { commitFailure } from './commit-failure';
 import type { Memtable } from './memtable';
-import { checkPagesFrom } from './scrub-step';
 import type { Engine } from './write-buffer';
 
 /** Faster replacement for the `binary` encoding of lmdb-js. Values are copied, because lmdb-js reuses its read buffer. */
@@ -37,9 +36,6 @@ export interface StoreBase extends Engine {
   range(range: KeyRange): Iterable<Entry>;
   /** Returns a view of the newest committed version. The view must be closed after use. */
   snapshot(): BaseSnapshot;
-  usage(): { readonly fileBytes: number; readonly inUseBytes: number };
-  /** Checks some of the pages on disk. See `LmdbStore.checkPages`. */
-  checkPages(from: Buffer | undefined): Buffer | undefined;
 }
 
 /**
@@ -54,7 +50,9 @@ export class LmdbBase implements StoreBase {
 
   static open(folder: string, mapBytes: number): LmdbBase {
     // oxlint-disable-next-line typescript/no-require-imports
-    const { open } = loadNative<{ open: typeof openLmdb }>('lmdb', 'stores coordination data', () => require('lmdb'));
+    const { open } = loadNative<{ open: typeof openLmdb }>('lmdb', 'converts the folders of earlier releases', () =>
+      require('lmdb'),
+    );
     const db = open<Buffer, Uint8Array>({
       path: folder,
       name: null as unknown as string,
@@ -86,23 +84,6 @@ export class LmdbBase implements StoreBase {
       range: (range) => this.walk(range, { transaction }),
       close: () => transaction.done(),
     };
-  }
-
-  /** Returns the size of the store file and the size of its used pages, in bytes. LMDB reuses free pages, but the file never shrinks. */
-  usage(): { readonly fileBytes: number; readonly inUseBytes: number } {
-    const stats = this.db.getStats() as TreeStats & { readonly free: TreeStats; readonly lastPageNumber: number };
-    const pages = META_PAGES + treePages(stats) + treePages(stats.free);
-    return { fileBytes: (stats.lastPageNumber + 1) * stats.pageSize, inUseBytes: pages * stats.pageSize };
-  }
-
-  checkPages(from: Buffer | undefined): Buffer | undefined {
-    // Keep this version open during the check, so that LMDB does not overwrite its pages.
-    const pinned = this.snapshot();
-    try {
-      return checkPagesFrom(this.folder, from);
-    } finally {
-      pinned.close();
-    }
   }
 
   private *walk({ start, end, reverse }: KeyRange, options: { readonly transaction?: Transaction }): Generator<Entry> {
@@ -173,21 +154,6 @@ class ValueWindow {
     this.end = this.blockStart + end;
     return this as unknown as Buffer;
   }
-}
-
-/** LMDB's page counts for one tree. */
-interface TreeStats {
-  readonly pageSize: number;
-  readonly treeBranchPageCount: number;
-  readonly treeLeafPageCount: number;
-  readonly overflowPages: number;
-}
-
-/** Number of header pages at the start of the file. */
-const META_PAGES = 2;
-
-function treePages({ treeBranchPageCount, treeLeafPageCount, overflowPages }: TreeStats): number {
-  return treeBranchPageCount + treeLeafPageCount + overflowPages;
 }
 
 /** Truncates a range bound to a length that LMDB accepts. The range still selects the same stored keys. */

@@ -13,64 +13,27 @@ import { LmdbBase, type BaseSnapshot, type StoreBase } from './lmdb-base';
 import { checkStoreFile } from './store-file';
 import { lookUp, WriteBuffer } from './write-buffer';
 
-/** Size of a store, in bytes. Includes changes that are still in memory. */
-export interface StoreUsage {
-  readonly fileBytes: number;
-  readonly inUseBytes: number;
-}
-
 export interface StoreOptions {
   /** Folder for the store file. Created if it is missing. Only one process may use the folder at a time. */
   readonly folder: string;
   /** Size of the address space that LMDB reserves for the file, in bytes. Reserved address space uses neither memory nor disk. */
   readonly mapBytes?: number;
-  /** Called after each durable write to the store file, with the duration of the write. */
-  readonly written?: (seconds: number) => void;
 }
 
 const MAP_BYTES = 64 * 2 ** 30;
 
-/** `Store` that keeps recent changes in memtables and all other data in LMDB. */
+/** `Store` that keeps recent changes in memtables and all other data in LMDB. It only converts the folders of earlier releases. */
 export class LmdbStore implements Store {
   private readonly buffer: WriteBuffer;
   /** Open snapshots of LMDB. They must be closed before LMDB is closed. */
   private readonly snapshots = new Set<BaseSnapshot>();
 
-  constructor(
-    private readonly base: StoreBase,
-    onWritten?: (seconds: number) => void,
-  ) {
-    this.buffer = new WriteBuffer(base, onWritten);
+  constructor(private readonly base: StoreBase) {
+    this.buffer = new WriteBuffer(base);
   }
 
   get pendingBytes(): number {
     return this.buffer.pendingBytes;
-  }
-
-  /** Returns the current size of the store. */
-  usage(): StoreUsage {
-    this.buffer.checkUsable();
-    const { fileBytes, inUseBytes } = this.base.usage();
-    const waiting = this.buffer.tables.reduce((sum, table) => sum + table.bytes, inUseBytes);
-    return { fileBytes: Math.max(fileBytes, waiting), inUseBytes: waiting };
-  }
-
-  /**
-   * Checks the next pages of the store file for corruption. Repeated calls check the whole file. Each call blocks the event loop for a few
-   * milliseconds.
-   * @param from result of the previous call; undefined for the first call
-   * @returns argument for the next call; undefined if all pages were checked
-   * @throws {SynodError} `corrupt`, with file and offset
-   * @throws {Error} of the operating system if the disk cannot read a page
-   */
-  checkPages(from: Buffer | undefined): Buffer | undefined {
-    this.buffer.checkUsable();
-    return this.base.checkPages(from);
-  }
-
-  /** Checks all pages of the store file, and awaits `pause` between steps. Throws the same errors as `checkPages`. */
-  async scrub(pause: () => Promise<void>): Promise<void> {
-    for (let next = this.checkPages(undefined); next !== undefined; next = this.checkPages(next)) await pause();
   }
 
   get(key: Uint8Array): Buffer | undefined {
@@ -139,11 +102,11 @@ export class LmdbStore implements Store {
  * @throws {SynodError} see `checkStoreFile`
  * @throws {Error} if LMDB cannot open the file
  */
-export async function openStore({ folder, mapBytes = MAP_BYTES, written }: StoreOptions): Promise<LmdbStore> {
+export async function openStore({ folder, mapBytes = MAP_BYTES }: StoreOptions): Promise<LmdbStore> {
   checkStoreFile(folder);
   const base = LmdbBase.open(folder, mapBytes);
   // LMDB syncs the contents of a new file. Its name is durable only after a sync of the folder.
   await openDisk(folder).syncDirectory('');
   await openDisk(dirname(folder)).syncDirectory('');
-  return new LmdbStore(base, written);
+  return new LmdbStore(base);
 }

@@ -78,7 +78,6 @@ describe('A store with slow writes', () => {
     put(store, 'sealed', '1');
     void store.flush();
     put(store, 'active', '1');
-    const usage = store.usage();
     const work = (): void =>
       store.transaction((tx) => {
         for (const key of ['sealed', 'active', 'new']) {
@@ -90,7 +89,6 @@ describe('A store with slow writes', () => {
       });
     expect(work).toThrow('no');
     expect(content(store)).toBe('active=1 sealed=1');
-    expect(store.usage()).toEqual(usage);
     await base.release();
     expect(content(store)).toBe('active=1 sealed=1');
   });

@@ -35,7 +35,6 @@ describe('checkStorePages', () => {
     pages = listPages();
   });
   beforeEach(() => writeFile(file, whole));
-  afterEach(() => jest.restoreAllMocks());
   afterAll(() => rm(folder, { recursive: true }));
 
   /** Builds a test B-tree with two branch levels and some overflow pages, using puts and deletes. */
@@ -57,8 +56,8 @@ describe('checkStorePages', () => {
         const kind = whole.readUInt16LE(number * PAGE_BYTES + 18) & 0x0f;
         (kind === 1 ? found.branch : kind === 2 ? found.leaf : found.overflow).push(number);
       };
-      Array.from(new TreeCheck(store, head, head.data, { page }).steps(undefined));
-      Array.from(new TreeCheck(store, head, head.free, { page: (number) => found.free.push(number) }).steps(undefined));
+      Array.from(new TreeCheck(store, head, head.data, { page }).steps());
+      Array.from(new TreeCheck(store, head, head.free, { page: (number) => found.free.push(number) }).steps());
     });
     return found;
   }
@@ -151,46 +150,6 @@ describe('checkStorePages', () => {
     const newest = whole.readUInt32LE(PAGE_BYTES + 152) > whole.readUInt32LE(152) ? PAGE_BYTES : 0;
     await flip(PAGE_BYTES - newest + 152, 0x40);
     await isNamed();
-  });
-
-  /** Mocks `performance.now()` so that it advances by `ms` milliseconds on every call. */
-  function setStepMs(ms: number): void {
-    let now = performance.now();
-    jest.spyOn(performance, 'now').mockImplementation(() => (now += ms));
-  }
-
-  it('pages are checked step by step while the store is in use', async () => {
-    const store = await openStore({ folder });
-    setStepMs(0.1);
-    try {
-      for (let round = 0; round < 3; round++) {
-        let steps = 0;
-        let from: Buffer | undefined;
-        do {
-          from = store.checkPages(from);
-          fill(store, (steps + round) % 4);
-          if (steps++ % 2 === 0) await store.flush();
-        } while (from !== undefined && steps < 100);
-        expect(steps).toBeGreaterThan(1);
-        expect(steps).toBeLessThan(100);
-      }
-    } finally {
-      await store.close();
-    }
-  });
-
-  it('the step that reaches a corrupt page fails', async () => {
-    const store = await openStore({ folder });
-    setStepMs(0.1);
-    try {
-      const second = store.checkPages(undefined);
-      await overwrite(pages.leaf.at(-1)! * PAGE_BYTES, Buffer.alloc(PAGE_BYTES));
-      expect(() => {
-        for (let from = second; from !== undefined;) from = store.checkPages(from);
-      }).toThrow(`page ${pages.leaf.at(-1)!} of its tree of data: it is no leaf page`);
-    } finally {
-      await store.close();
-    }
   });
 
   // LMDB crashes the process if it follows a corrupt page number beyond the end of the file. If the page check missed such a corruption,

@@ -45,7 +45,7 @@ async function checkAllPages(file: LmdbFile): Promise<void> {
 
 async function checkTree(check: TreeCheck): Promise<void> {
   let began = performance.now();
-  for (const step of check.steps(undefined)) {
+  for (const step of check.steps()) {
     if (step === undefined || performance.now() - began < TURN_MS) continue;
     await setImmediate();
     began = performance.now();

@@ -50,16 +50,15 @@ export class TreeCheck {
 
   /**
    * Checks the tree incrementally, yielding after each leaf.
-   * @param from key at which to resume
    * @yields the first key of the next leaf; undefined after the last leaf
    * @throws {SynodError} `corrupt`, with file and offset
    */
-  *steps(from: Buffer | undefined): Generator<Buffer | undefined, void, void> {
+  *steps(): Generator<Buffer | undefined, void, void> {
     const { root, depth } = this.tree;
     if (root === undefined) return;
     if (depth === 0)
       throw this.file.corruptionAt(this.head.offset, `its tree of ${this.tree.name} has a root but no depth`);
-    if (depth > 1) yield* this.below(root, depth, {}, from);
+    if (depth > 1) yield* this.below(root, depth, {});
     else {
       this.leaf(root, {});
       yield undefined;
@@ -81,12 +80,7 @@ export class TreeCheck {
     }
   }
 
-  private *below(
-    number: number,
-    depth: number,
-    bounds: Bounds,
-    from: Buffer | undefined,
-  ): Generator<Buffer | undefined, void, void> {
+  private *below(number: number, depth: number, bounds: Bounds): Generator<Buffer | undefined, void, void> {
     const page = new Page(this.head.pageBytes);
     this.load(page, number, PAGE.branch, bounds);
     this.counts.branchPages++;
@@ -94,22 +88,13 @@ export class TreeCheck {
     for (let index = 0; index < page.count; index++) {
       const start = end;
       end = index + 1 < page.count ? page.key(index + 1) : bounds.end;
-      if (from !== undefined && end !== undefined && this.isBefore(end, from)) continue;
       const within = { ...(start === undefined ? {} : { start }), ...(end === undefined ? {} : { end }) };
-      if (depth > 2) yield* this.below(page.child(index), depth - 1, within, from);
+      if (depth > 2) yield* this.below(page.child(index), depth - 1, within);
       else {
         this.leaf(page.child(index), within);
         yield end;
       }
     }
-  }
-
-  /**
-   * Reports whether all keys of a page are lower than `from`.
-   * @param end exclusive upper bound of the page's keys
-   */
-  private isBefore(end: Buffer, from: Buffer): boolean {
-    return Buffer.compare(end, from) <= 0;
   }
 
   private leaf(number: number, bounds: Bounds): void {

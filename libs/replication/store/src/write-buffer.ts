@@ -33,14 +33,7 @@ export class WriteBuffer {
   /** Number of transactions that have changed the store. */
   version = 0;
 
-  /**
-   * Creates a write buffer in front of a storage engine.
-   * @param onWritten called after each write to the engine, with the duration of the write
-   */
-  constructor(
-    private readonly engine: Engine,
-    private readonly onWritten?: (seconds: number) => void,
-  ) {}
+  constructor(private readonly engine: Engine) {}
 
   /** All memtables, newest first. */
   get tables(): Memtable[] {
@@ -130,10 +123,8 @@ export class WriteBuffer {
     let bytes = 0;
     const newest = this.sealed.findLastIndex(({ memoryBytes }) => (bytes += memoryBytes) >= WRITE_BYTES_MAX);
     const together = this.sealed.slice(Math.max(0, newest));
-    const startedMs = performance.now();
     try {
       await this.engine.write(together.toReversed());
-      this.onWritten?.((performance.now() - startedMs) / 1_000);
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
       this.failure = new SynodError('outcome-unknown', `the store cannot be written: ${why}`, { cause });

@@ -34,13 +34,6 @@ export class SlowBase implements StoreBase {
     return { get: (key) => copy.get(key), range: (range) => copy.range(range), close: () => undefined };
   }
 
-  usage(): { readonly fileBytes: number; readonly inUseBytes: number } {
-    const inUseBytes = [...this.entries].reduce((sum, [key, value]) => sum + key.length + value.length, 0);
-    return { fileBytes: inUseBytes, inUseBytes };
-  }
-
-  checkPages(): undefined {}
-
   async write(tables: readonly Memtable[]): Promise<void> {
     this.writes.push(tables.length);
     if (this.isHeld()) await new Promise<void>((finish, fail) => this.held.push({ finish, fail }));
