@@ -13,6 +13,8 @@ export function requestTimeoutUs(electionTimeoutUs: number): number {
   return 5_000_000 + 2 * electionTimeoutUs;
 }
 
+/** Time limit of a command of the leader's own tasks, as a multiple of that of a request. */
+const PATIENCE = 4;
 const RETRY_MIN_US = 10_000;
 const RETRY_SPREAD_US = 20_000;
 /**
@@ -103,6 +105,15 @@ export class LeaderAccess {
     return new Promise((resolve, reject) => this.submit(command, { resolve, reject }));
   }
 
+  /** Proposes a command of the oracle or the planner. On slow disks, it would otherwise time out and be repeated without end. */
+  proposePatiently(command: Buffer): Promise<ApplyResult> {
+    this.counts.pending++;
+    return new Promise((resolve, reject) => {
+      const gathered = { command, waiter: { resolve, reject }, span: this.ports.tracer?.active() };
+      void this.proposeTogether([gathered], PATIENCE * this.timeoutUs);
+    });
+  }
+
   /** Proposes a command like `propose`, but reports the outcome to `waiter`. */
   submit(command: Buffer, waiter: Waiter): void {
     if (this.gathered.length === 0) queueMicrotask(() => this.proposeGathered());
@@ -127,11 +138,11 @@ export class LeaderAccess {
     void this.proposeTogether(first === 0 ? gathered : gathered.slice(first));
   }
 
-  private async proposeTogether(gathered: readonly Gathered[]): Promise<void> {
+  private async proposeTogether(gathered: readonly Gathered[], timeoutUs = this.timeoutUs): Promise<void> {
     let proposed: ProposeResult<readonly ApplyResult[]>;
     try {
       proposed = await this.within(
-        this.timeoutUs,
+        timeoutUs,
         this.leaderOperations.propose(
           gathered.map(({ command }) => command),
           gathered,

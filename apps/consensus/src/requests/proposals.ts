@@ -73,7 +73,9 @@ export class Proposals {
   private async proposeNamed(command: Command, caller: Caller): Promise<ApplyResult> {
     const { gatekeeper } = this.proposer;
     const authority = gatekeeper.enabled ? await gatekeeper.authorityOf(caller) : NOBODY;
-    const result = await this.proposeAs(authority, command);
+    const result = await (caller === 'service'
+      ? this.proposer.access.proposePatiently(this.encodeAdmitted(command, authority))
+      : this.proposeAs(authority, command));
     const unnamed = authority.kind === 'nobody' && result.kind === 'refused' && result.error === 'user-empty';
     // This member did not know yet that authentication is enabled, so it proposed the service's command without an identity. The command
     // was rejected. Propose it again with the identity of a member.

@@ -9,7 +9,7 @@ import { withFencingBallot } from './fencing';
 import { NO_ANSWERS, type Answers, type Members } from './members';
 import type { Membership } from './membership';
 import type { Message, Value } from './messages';
-import type { Messaging, LeaseTerms, ReplicaLimits } from './options';
+import { DISK_PATIENCE, type LeaseTerms, type Messaging, type ReplicaLimits } from './options';
 import type { Outbox } from './outbox';
 import { RetryTimer } from './retry-timer';
 import type { PhaseOneResult } from './phase-one';
@@ -39,8 +39,12 @@ interface Proposal {
   readonly members: Members;
   votes: Answers;
   ticks: number;
+  /** Number of those ticks at which the proposal had no quorum. */
+  unchosenTicks: number;
 }
 
+/** Round of the `confirm` by which a leader asks who is reachable. The rounds of reads begin at 1. */
+const PROBE_ROUND = 0;
 const LARGE_VALUE_BYTES = 128 << 10;
 /**
  * Multiplier for the retransmission timeout of large values. With the default limits, one retransmission still fits within the election
@@ -85,6 +89,8 @@ export class Leadership {
   private readonly progress = new Map<ReplicaId, Instance>();
   readonly reads: ReadIndex;
   private readonly retryTimer: RetryTimer;
+  /** Members that have answered the latest probe. */
+  private reachable = NO_ANSWERS;
   /** Leadership transfer in progress. New client proposals wait until the transfer ends. */
   private pendingTransfer: LeadershipTransfer | undefined;
   /** Instance of the configuration change that is proposed but not yet delivered. */
@@ -188,7 +194,8 @@ export class Leadership {
   }
 
   confirmed(from: ReplicaId, { round, leaseGranted }: Extract<Message, { kind: 'confirmed' }>): void {
-    if (this.reads.confirmed(from, round, leaseGranted)) this.retryTimer.recordProgress();
+    if (round === PROBE_ROUND) this.probeAnswered(from);
+    else if (this.reads.confirmed(from, round, leaseGranted)) this.retryTimer.recordProgress();
   }
 
   /** Gives up the current lease and any requested lease. Called when the host's clock may have stopped. */
@@ -204,13 +211,14 @@ export class Leadership {
 
   /**
    * Advances all timeouts by one tick.
-   * @returns false if this replica must step down, because no majority answers or its own disk does not respond
+   * @returns false if this replica must step down, because no majority answers or another member could lead with a faster disk
    */
   tick(): boolean {
     if (!this.awaitsMajority) this.retryTimer.recordProgress();
     const action = this.retryTimer.tick();
     if (action === 'timeout') return false;
     for (const [instance, proposal] of this.proposals) {
+      if (!proposal.members.isQuorum(proposal.votes)) proposal.unchosenTicks++;
       if (++proposal.ticks % this.resendTicks(proposal) === 0) this.resend(instance, proposal);
     }
     if (this.diskIsStuck()) return false;
@@ -219,7 +227,9 @@ export class Leadership {
     this.reads.tick();
     this.urgentThrough = Math.max(this.urgentThrough, this.parts.learner.chosenThrough);
     if (this.pendingTransfer?.tick() === true) this.pendingTransfer = undefined;
-    if (action === 'resend') this.announce(this.laggingMembers());
+    if (action !== 'resend') return true;
+    this.announce(this.laggingMembers());
+    this.probeIfStalled();
     return true;
   }
 
@@ -272,15 +282,38 @@ export class Leadership {
     return proposal?.members.isQuorum(proposal.votes) === true;
   }
 
-  /** Reports whether this replica's own vote has waited too long for the disk. The leader then steps down. */
+  /**
+   * Reports whether this leader should step down for its disk: its own vote is late, and the others form quorums quickly. If all disks
+   * are slow, an election would only add more syncs, and leave the open proposals in doubt (invariant `leadership-moves-where-it-helps`).
+   */
   private diskIsStuck(): boolean {
-    for (const { members, votes, ticks } of this.proposals.values()) {
-      if (members.answered(votes, members.self)) continue;
-      if (ticks < this.parts.limits.electionTicks) return false; // The map is in order, so no other proposal has waited longer.
-      this.parts.outbox.reached('paxos.disk-stuck');
-      return true;
+    const { electionTicks } = this.parts.limits;
+    let [ownTicks, quorumTicks] = [0, 0];
+    for (const { members, votes, ticks, unchosenTicks } of this.proposals.values()) {
+      if (!members.answered(votes, members.self)) ownTicks = Math.max(ownTicks, ticks);
+      quorumTicks = Math.max(quorumTicks, unchosenTicks);
     }
-    return false;
+    if (ownTicks < electionTicks * (2 * quorumTicks < electionTicks ? 1 : DISK_PATIENCE)) return false;
+    this.parts.outbox.reached('paxos.disk-stuck');
+    return true;
+  }
+
+  /** Asks who is reachable if votes are late. The answer needs no sync, so it tells a majority with slow disks from one that is gone. */
+  private probeIfStalled(): void {
+    const { limits, membership, outbox } = this.parts;
+    const [oldest] = this.proposals.values();
+    const ticks = oldest?.ticks ?? 0;
+    if (ticks <= limits.retransmitTicks || ticks >= DISK_PATIENCE * limits.electionTicks) return;
+    this.reachable = NO_ANSWERS;
+    this.probeAnswered(membership.current.self);
+    for (const to of membership.current.others)
+      outbox.sendNow(to, { kind: 'confirm', ballot: this.ballot, round: PROBE_ROUND });
+  }
+
+  private probeAnswered(from: ReplicaId): void {
+    const { current } = this.parts.membership;
+    this.reachable = current.with(this.reachable, from);
+    if (current.isQuorum(this.reachable)) this.retryTimer.recordProgress();
   }
 
   /**
@@ -464,7 +497,7 @@ export class Leadership {
       this.changeAt = instance;
       this.urgentThrough = Math.max(this.urgentThrough, instance);
     }
-    this.proposals.set(instance, { value, token, members, votes: NO_ANSWERS, ticks: 0 });
+    this.proposals.set(instance, { value, token, members, votes: NO_ANSWERS, ticks: 0, unchosenTicks: 0 });
     const message: Message = {
       kind: 'accept',
       ballot: this.ballot,

@@ -57,6 +57,9 @@ export interface ReplicaOptions extends Partial<ReplicaLimits> {
   readonly messaging?: Messaging | undefined;
 }
 
+/** Number of election timeouts for which a leader or a candidate waits for disks that are all slow. Phase 1 can take four syncs in a row. */
+export const DISK_PATIENCE = 30;
+
 export const DEFAULT_LIMITS: ReplicaLimits = {
   windowInstances: 64,
   queueMax: 1_024,

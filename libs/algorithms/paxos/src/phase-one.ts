@@ -1,11 +1,14 @@
 import { compareBallots, type Ballot, type Instance, type ReplicaId } from './ballot';
 import { NO_ANSWERS, type Answers, type Members } from './members';
 import type { Message, ReleasedLeases, Value, Vote } from './messages';
-import type { ReplicaLimits } from './options';
+import { DISK_PATIENCE, type ReplicaLimits } from './options';
 import type { Outbox } from './outbox';
 import { RetryTimer, type RetryAction } from './retry-timer';
 
 type PromisePage = Extract<Message, { kind: 'promise' }>;
+
+/** Time that phase 1 may take, as a multiple of the candidate's own sync. A member may have to finish another sync first. */
+const SYNCS_OF_AN_ELECTION = 4;
 
 /** Result of phase 1: the chosen instances that the new leader must fetch, and the values that it must propose again. */
 export interface PhaseOneResult {
@@ -48,12 +51,15 @@ export class PhaseOne {
   private readonly complete = new Map<ReplicaId, { chosenThrough: Instance; votes: readonly Vote[] }>();
   private promises: Answers = NO_ANSWERS;
   private readonly retryTimer: RetryTimer;
+  private ticks = 0;
+  /** Number of ticks for which this candidate has waited for its own promise, and so for its disk. */
+  private diskTicks = 0;
 
   constructor(
     readonly ballot: Ballot,
     private readonly firstInstance: Instance,
     private readonly members: Members,
-    limits: ReplicaLimits,
+    private readonly limits: ReplicaLimits,
     private readonly outbox: Outbox,
     /** Leader leases that the previous leader released when it transferred leadership to this replica. */
     private readonly released?: ReleasedLeases,
@@ -76,6 +82,11 @@ export class PhaseOne {
   }
 
   tick(): RetryAction {
+    this.ticks++;
+    if (!this.complete.has(this.members.self)) this.diskTicks++;
+    // The other disks may be as slow as this one, and begin only when it has finished. The timeout starts after that.
+    if (this.ticks <= Math.min(SYNCS_OF_AN_ELECTION * this.diskTicks, DISK_PATIENCE * this.limits.electionTicks))
+      this.retryTimer.recordProgress();
     const action = this.retryTimer.tick();
     if (action === 'resend') this.send();
     return action;

@@ -135,9 +135,9 @@ describe('the simulation catches', () => {
   /** Runs simulations with up to 100 seeds until one violates an invariant. Returns the name of that invariant. */
   function hunt(
     makeReplica: (options: ReplicaOptions) => Replica,
-    leased: { readonly holdUs?: number } = {},
+    { firstSeed = 1, ...leased }: { readonly holdUs?: number; readonly firstSeed?: number } = {},
   ): string | undefined {
-    for (let seed = 1; seed <= 100; seed++) {
+    for (let seed = firstSeed; seed < firstSeed + 100; seed++) {
       try {
         new SimCluster({ seed, replicas: replicasOf(seed), makeReplica, ...leased }).run(STEPS);
       } catch (error) {
@@ -165,13 +165,16 @@ describe('the simulation catches', () => {
     expect(hunt((options) => new ReadsUnconfirmed(options))).toBe('reads-see-what-was-acked');
   });
 
+  /** About three seeds in a thousand choose the value of a deposed leader. A change of the protocol may need a search for another. */
+  const DEPOSED = { firstSeed: 786 };
+
   it('a value of a deposed leader that takes effect', () => {
-    expect(hunt((options) => new AppliesDeposedValues(options))).toBe('deposed-values-change-nothing');
+    expect(hunt((options) => new AppliesDeposedValues(options), DEPOSED)).toBe('deposed-values-change-nothing');
   });
 
   it('a fencing ballot that is lost at a restart', () => {
     expect(['one-command-per-instance', 'deposed-values-change-nothing']).toContain(
-      hunt((options) => new ForgetsFencingBallot(options)),
+      hunt((options) => new ForgetsFencingBallot(options), DEPOSED),
     );
   });
 
@@ -199,15 +202,17 @@ describe('the simulation catches', () => {
     expect(['delivered-is-chosen', 'one-command-per-instance']).toContain(hunt((options) => new Replica(options)));
   });
 
-  it.each(['before', 'after'] as const)(
-    'a joint configuration that counts only the voters from %s the change',
-    (side) => {
-      jest.spyOn(Members.prototype, 'isQuorum').mockImplementation(function (this: Members, answers) {
-        return this[side].hasMajority(answers);
-      });
-      expect(['delivered-is-chosen', 'one-command-per-instance']).toContain(hunt((options) => new Replica(options)));
-    },
-  );
+  it.each([
+    ['before', 1],
+    ['after', 114],
+  ] as const)('a joint configuration that counts only the voters from %s the change', (side, firstSeed) => {
+    jest.spyOn(Members.prototype, 'isQuorum').mockImplementation(function (this: Members, answers) {
+      return this[side].hasMajority(answers);
+    });
+    expect(['delivered-is-chosen', 'one-command-per-instance']).toContain(
+      hunt((options) => new Replica(options), { firstSeed }),
+    );
+  });
 
   it('a lease that is not checked after a pause', () => {
     jest.spyOn(LeaderLease.prototype, 'endUs').mockImplementation(function (this: LeaderLease, nowUs) {

@@ -1,6 +1,6 @@
 import { invariant } from '@synod/invariant';
 import type { Expiry } from '@synod/messages';
-import { type Cancel, type Clock, type Log, type Random, SynodError, type Timers } from '@synod/runtime';
+import { type Cancel, type Clock, type Log, type Random, stopwatch, SynodError, type Timers } from '@synod/runtime';
 import { oracleCodec, oracleKey, type OracleRecord } from './metadata';
 import type { Coordination, CoordinationEntry } from './port';
 
@@ -41,6 +41,8 @@ const RETAKE_SPREAD_US = 200_000;
  * the oracle logs a warning, and advances its time at half speed until the wall clock has caught up.
  */
 const LEAD_MAX_MS = 5_000;
+/** Most time that slow disks add to a reserved range. The next oracle skips the range, so its time may start that much further ahead. */
+const SLOW_WRITE_MS_MAX = 7_000;
 
 /** Result of comparing one member's record with those of the others. `unknown` means that too few of them have answered. */
 export type Confirmation = 'confirmed' | 'differs' | 'unknown';
@@ -78,6 +80,8 @@ export class TimestampOracle {
   private term: OracleTerm | undefined;
   private waiting: Request[] = [];
   private serving = false;
+  /** Duration of the latest write of the bound if the write was slow, and otherwise 0. That much of the next range will pass unused. */
+  private slowWriteMs = 0;
   /** Generation counter, incremented by `start` and `stop`. A pending `takeOver` gives up when the counter changes. */
   private run = 0;
   private started = false;
@@ -208,8 +212,9 @@ export class TimestampOracle {
     const key = oracleKey();
     const record: OracleRecord = {
       holder: term.holder,
-      bound: this.next(term) + BigInt(count) + this.windowSize(),
+      bound: this.next(term) + BigInt(count) + this.windowSize() + (BigInt(this.slowWriteMs) << LOGICAL_BITS),
     };
+    const elapsedUs = stopwatch(this.ports.clock);
     try {
       const result = await this.ports.coordination.transaction({
         compare: [{ key, target: 'mod-revision', equals: term.modRevision }],
@@ -223,7 +228,10 @@ export class TimestampOracle {
     } catch (error) {
       if (!(error instanceof SynodError) || error.kind !== 'outcome-unknown') throw error;
       // It is unknown whether the write took effect. Read the stored record to find out.
-      return this.read(term);
+      return await this.read(term);
+    } finally {
+      const tookMs = Math.floor(elapsedUs() / 1_000);
+      this.slowWriteMs = 2 * tookMs > this.options.windowMs ? Math.min(tookMs, SLOW_WRITE_MS_MAX) : 0;
     }
   }
 

@@ -45,6 +45,7 @@ import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStore
 import { type SnapshotInstallEvents, SnapshotInstalls } from './snapshots/snapshot-installs';
 import { SnapshotServer } from './snapshots/snapshot-server';
 import { readConfiguration, writeConfiguration } from './disk/stored-configurations';
+import { SyncTime } from './disk/sync-time';
 
 /** Number of flush periods between two flushes of a node that applies nothing. */
 const IDLE_FLUSH_PERIODS = 10;
@@ -70,6 +71,7 @@ export class ReplicaHost {
   private readonly archives: LogArchives;
   private readonly erasures: Erasures;
   private readonly spans: ReplicationSpans | undefined;
+  private readonly syncTime: SyncTime;
   private log!: NodeLog;
   private backlog_!: Backlog;
   private turnScheduled = false;
@@ -93,7 +95,9 @@ export class ReplicaHost {
       storeFailed: (error) => this.fail(error),
     });
     this.erasures = new Erasures(store, ports.timers, (error) => this.fail(error));
+    this.syncTime = new SyncTime(ports.clock);
     this.peers = new Peers(options, this.times, {
+      syncTime: this.syncTime,
       groups: this.groups_,
       archives: this.archives,
       hasRoom: () => this.backlog.hasRoom(),
@@ -416,6 +420,7 @@ export class ReplicaHost {
 
   private persist(records: readonly LoggedRecord[]): Promise<void> {
     const durable = this.log.append(records);
+    if (records.length > 0) this.syncTime.observe(durable);
     this.spans?.appended(records, durable);
     return durable.catch((error: unknown) => {
       this.fail(error);

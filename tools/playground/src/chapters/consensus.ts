@@ -36,7 +36,11 @@ export const CONSENSUS = {
       },
       {
         topic: 'promise-with-votes',
-        commands: () => [...powerCycle('n3'), ...each('restart', 'n4', 'n5')],
+        commands: (scene) => [
+          ...powerCycle('n3'),
+          ...marked(scene, 'leader').flatMap(powerCycle),
+          ...each('restart', 'n4', 'n5'),
+        ],
         goal: all(noted('leads'), settled),
       },
     ],

@@ -19,6 +19,8 @@ const PLACES: Readonly<Record<string, Point>> = {
   n5: { x: 13, y: 41 },
 };
 const NODES = Object.keys(PLACES);
+/** Time after which the client of a write gives up. A leader waits far longer for a slow disk. */
+const WRITE_TIMEOUT_US = 2_500_000;
 const INSTANCES_SHOWN = 6;
 const OUTCOMES = { applied: 'yes', 'not-leader': 'no', overloaded: 'no', unknown: 'unknown' } as const;
 
@@ -95,12 +97,13 @@ export class PaxosStage implements Stage {
     const value = String.fromCharCode(65 + (count % 26)) + (count < 26 ? '' : Math.floor(count / 26));
     const settle = this.requests.begin(value);
     const answer = (outcome: 'yes' | 'no' | 'unknown'): void => {
-      this.waiting.delete(giveUp);
+      if (!this.waiting.delete(giveUp)) return;
       settle(outcome);
       this.world.note({ topic: `write-${outcome}`, args: { node: name, value } });
     };
     const giveUp = (): void => answer('unknown');
     this.waiting.set(giveUp, node?.incarnation);
+    this.world.after(WRITE_TIMEOUT_US, giveUp);
     this.world.note({ topic: 'write', args: { node: name, value } });
     void node?.host?.propose(Buffer.from(value)).then(({ kind }) => answer(OUTCOMES[kind]));
   }

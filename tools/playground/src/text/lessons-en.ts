@@ -16,11 +16,11 @@ export const LESSONS_EN: Words['lessons'] = {
       ['Crash n4 and n5, write B', 'Three nodes are left, and three are enough. B is chosen just like A.'],
       [
         'Stop the disk of n3, write C',
-        'n3 still runs, but cannot store its vote, so it stays silent. Two votes are no majority. The leader steps down, and tells the client that the outcome is unknown.',
+        'n3 still runs, but cannot store its vote, so it stays silent. Two votes are no majority. The leader waits for the disk, and the client gives up without knowing the outcome.',
       ],
       [
-        'Restart n3, n4 and n5',
-        'A new leader asked all nodes for their votes. If the first majority to answer reports C, the leader finishes that write. This is why the client heard “unknown” and not “failed”.',
+        'Restart the leader, n3, n4 and n5',
+        'A new leader asked all nodes for their votes. If the first majority to answer reports C, the leader finishes that write. This is why the outcome was “unknown” and not “failed”.',
       ],
     ],
     experiment:

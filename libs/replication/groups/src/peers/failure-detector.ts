@@ -14,6 +14,9 @@ const EXIT_DELAY_SHARE = 1 / 20;
 /** Maximum random delay before starting an election against a silent leader, as a fraction of the election timeout. */
 const SILENT_DELAY_SHARE = 3 / 10;
 
+/** Longest time by which a slow disk delays a campaign, as a multiple of the election timeout. */
+const SLOW_DISK_TIMEOUTS = 5;
+
 /** State of the failure detector for the leader of one group. */
 interface LeaderWatch {
   /** Ballot of the last leader that reported leading this group. */
@@ -44,6 +47,7 @@ export class FailureDetector {
     private readonly self: NodeId,
     private readonly electionTimeoutUs: number,
     private readonly ports: { readonly clock: Clock; readonly random: Random },
+    private readonly syncTime: { readonly us: number },
   ) {}
 
   /**
@@ -72,7 +76,8 @@ export class FailureDetector {
   suspectSoon(group: HostedGroup<unknown>): number {
     const delayUs = this.ports.random.below(this.electionTimeoutUs * EXIT_DELAY_SHARE);
     const watch = this.watches.get(group);
-    if (watch !== undefined) watch.suspectAtUs = this.ports.clock.monotonicUs() + delayUs;
+    // Each refused connection reports the exit again, and must not restart the wait of a slow disk.
+    if (watch !== undefined) watch.suspectAtUs = Math.min(watch.suspectAtUs, this.ports.clock.monotonicUs() + delayUs);
     return delayUs;
   }
 
@@ -108,7 +113,7 @@ export class FailureDetector {
         return false;
       }
     }
-    if (now < watch.suspectAtUs) return false;
+    if (now < watch.suspectAtUs + this.slowDiskUs()) return false;
     watch.suspectAtUs = now + this.delayUs();
     watch.unlistedSinceUs = undefined;
     return true;
@@ -142,6 +147,15 @@ export class FailureDetector {
     // A new leader reports the group only after phase 1, so a missing entry alone proves nothing. If the entry was in the list and has
     // disappeared, the node no longer leads the group.
     return watch.listed !== undefined && compareBallots(watch.listed, believed) === 0;
+  }
+
+  /**
+   * Returns the time by which a slow disk delays this node's campaigns. A member with a faster disk then wins. If all disks are slow, a
+   * candidate gets the time for its syncs.
+   */
+  private slowDiskUs(): number {
+    const { us } = this.syncTime;
+    return 2 * us < this.electionTimeoutUs ? 0 : Math.min(2 * us, SLOW_DISK_TIMEOUTS * this.electionTimeoutUs);
   }
 
   /** Returns a random delay before a campaign, so that two candidates rarely compete. */

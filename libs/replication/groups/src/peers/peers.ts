@@ -13,6 +13,7 @@ import type { LedGroup, PeerMessage } from './peer-messages';
 interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
   readonly archives: Pick<LogArchives, 'page'>;
+  readonly syncTime: { readonly us: number };
   /** Reports whether the backlog of disk writes is small enough to accept more log entries. */
   hasRoom(): boolean;
   /** Permanently stops a replica that was removed from its group. */
@@ -48,7 +49,7 @@ export class Peers {
       processEnded: (nodeId) => this.peerEnded(nodeId),
     };
     this.links = new PeerLinks(identity, peerProtocol, ports, events, release);
-    this.failures = new FailureDetector(identity.nodeId, times.electionTimeoutUs, ports);
+    this.failures = new FailureDetector(identity.nodeId, times.electionTimeoutUs, ports, node.syncTime);
     if (messaging === 'thrifty') this.late = new LateAccepts(ports, (to, message) => this.links.send(to, message));
   }
 
@@ -201,6 +202,8 @@ export class Peers {
   }
 
   private deliver(group: HostedGroup<unknown>, from: ReplicaId, message: Message): void {
+    // A transfer costs several syncs here, and a leader with a slow disk would have to step down again.
+    if (message.kind === 'take-over' && this.node.syncTime.us > this.times.electionTimeoutUs) return;
     const hasEntries = message.kind === 'accept' || message.kind === 'catch-up-reply';
     if (hasEntries && !this.node.hasRoom()) return this.ports.probes.sometimes('backlog-full');
     // Votes above a gap would fill the memory, and would block the truncation of the node's log.
