@@ -277,6 +277,19 @@ tests:
         eval_time: 13m
         exp_samples: [{ labels: '{node="a"}', value: 1 }]
 
+  - name: a node stays overloaded; another one sheds a burst
+    interval: 1m
+    input_series:
+      - { series: 'synod_overloaded{node="a"}', values: 1x30 }
+      - { series: 'synod_overloaded{node="b"}', values: 1 0x30 }
+    promql_expr_test:
+      - expr: &SynodOverloaded sum by (node) (ALERTS{alertname="SynodOverloaded", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: *SynodOverloaded
+        eval_time: 3m
+        exp_samples: [{ labels: '{node="a"}', value: 1 }]
+
   - name: an event loop stays late; another one is late once
     interval: 1m
     input_series:

@@ -197,6 +197,15 @@ groups:
           action: >-
             Every write waits for this sync. Move other programs off the disk, or give the node a faster disk.
 
+      - alert: SynodOverloaded
+        expr: synod_overloaded == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} has more requests than it can serve, and refuses some.'
+          action: >-
+            `synod doctor` names the kind of request and the client. Make that client start fewer calls at once, or add nodes.
+
       - alert: SynodEventLoopBlocked
         expr: nodejs_eventloop_lag_p99_seconds{job="synod"} > 0.25
         for: 5m

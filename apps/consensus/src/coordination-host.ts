@@ -1,6 +1,17 @@
 import { invariant } from '@synod/invariant';
 import { DEFAULT_TIMES, type Group, type GroupConfiguration, type NodeId, type ReplicationTimes } from '@synod/groups';
-import type { Clock, Log, Probes, Random, Store, Timers, Tracer } from '@synod/runtime';
+import {
+  type Clock,
+  type Log,
+  type Probes,
+  type Random,
+  type Scheduler,
+  type Store,
+  type Timers,
+  type Tracer,
+  URGENT,
+  type Work,
+} from '@synod/runtime';
 import { identityOf, type Caller } from './auth/caller';
 import { Gatekeeper, type AccessCheck } from './auth/gatekeeper';
 import type { Security } from './auth/security';
@@ -34,6 +45,7 @@ import { Leases } from './requests/leases';
 import { MemberCommands } from './commands/member-commands';
 import { Proposals } from './requests/proposals';
 import { ReadGate } from './requests/read-gate';
+import { readInSlices } from './requests/sliced-read';
 import { resultOf } from './commands/result-of';
 import { SnapshotViews } from './snapshot/snapshot-views';
 import { checkAuthCommand, type AuthCommand } from './state/auth/auth-commands';
@@ -64,6 +76,7 @@ export interface CoordinationHostOptions {
     readonly random: Random;
     readonly log: Log;
     readonly probes: Probes;
+    readonly scheduler: Scheduler;
     readonly tracer?: Tracer | undefined;
   };
   /** This member's replica of the coordination service's log. */
@@ -137,8 +150,8 @@ export class CoordinationHost {
     this.electionTimeoutUs = electionTimeoutUs;
 
     // These parts use only this member's own state.
-    this.watches = new Watches(keySpaces, store, ports.timers);
-    this.snapshots = new SnapshotViews(store, keySpace, machine.authSpace, ports.timers);
+    this.watches = new Watches(keySpaces, store, ports.scheduler);
+    this.snapshots = new SnapshotViews(store, keySpace, machine.authSpace, ports.scheduler);
     this.leaderWatch = new LeaderWatch(ports, electionTimeoutUs, () => this.hasLeader);
     this.waits = new AppliedWaits(ports.timers, timeoutUs);
     this.alarms = new Alarms(keySpace, store, {
@@ -246,11 +259,20 @@ export class CoordinationHost {
    * Reads a range of keys.
    * @param serializable true to read this member's local state without contacting the leader; the result may be stale
    */
-  async range(request: RangeRequest, serializable = false, caller: Caller = 'client'): Promise<RangeResult> {
+  async range(
+    request: RangeRequest,
+    serializable = false,
+    caller: Caller = 'client',
+    work: Work = URGENT,
+  ): Promise<RangeResult> {
     checkOperation(request, 'client', this.limits);
     if (!serializable) await this.gate.pass();
     if (this.gatekeeper.enabled) await this.demandOperation(request, caller);
-    return granted(readRange(this.keySpaceOf(request, serializable), this.options.store, request));
+    return granted(
+      await readInSlices(this.options.store, work, (rows) =>
+        readRange(this.keySpaceOf(request, serializable), rows, request),
+      ),
+    );
   }
 
   async put(request: PutRequest, caller: Caller): Promise<PutResult> {
@@ -272,13 +294,17 @@ export class CoordinationHost {
     return resultOf('delete-range', await this.proposals.propose(request, caller));
   }
 
-  async txn(request: TxnRequest, caller: Caller, serializable = false): Promise<TxnResult> {
+  async txn(request: TxnRequest, caller: Caller, serializable = false, work: Work = URGENT): Promise<TxnResult> {
     if (this.gatekeeper.secure && typeof caller === 'object') checkTxnSize(request, caller, this.limits);
     checkOperation(request, identityOf(caller), this.limits);
     if (!isReadOnly(request)) return resultOf('txn', await this.proposals.propose(request, caller));
     if (!serializable) await this.gate.pass();
     if (this.gatekeeper.enabled) await this.demandOperation(request, caller);
-    return granted(readTxn(this.keySpaceOf(request, serializable), this.options.store, request));
+    return granted(
+      await readInSlices(this.options.store, work, (rows) =>
+        readTxn(this.keySpaceOf(request, serializable), rows, request),
+      ),
+    );
   }
 
   /**

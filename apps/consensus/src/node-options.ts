@@ -6,6 +6,7 @@ import type {
   Probes,
   Random,
   RequestObserver,
+  Scheduler,
   Store,
   Timers,
   Tracer,
@@ -50,6 +51,7 @@ export interface ConsensusNodeOptions {
     readonly disk: Disk;
     readonly log: Log;
     readonly probes: Probes;
+    readonly scheduler: Scheduler;
     readonly tracer?: Tracer | undefined;
     readonly requests?: RequestObserver | undefined;
   };

@@ -161,7 +161,7 @@ export class ConsensusNode {
     return this.options.nodeId;
   }
 
-  get ports(): Pick<ConsensusNodeOptions['ports'], 'clock' | 'timers' | 'random' | 'tracer'> {
+  get ports(): Pick<ConsensusNodeOptions['ports'], 'clock' | 'timers' | 'random' | 'scheduler' | 'tracer'> {
     return this.options.ports;
   }
 

@@ -43,7 +43,7 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
     readiness.follow(() => 'waiting for all initial members');
     await servers.listen();
 
-    const storage = new NodeStorage(data, config);
+    const storage = new NodeStorage(data, config, node.ports.scheduler);
     await checkFolder(node, storage, disk, servers);
     const { quotaBytes, diskReserveBytes: reserveBytes, retention, stateCheckUs: periodUs } = config;
     const damage = new DamageWatch({ folder: storage, periodUs, end: node.end, ports });

@@ -9,6 +9,7 @@ import type {
   Probes,
   Random,
   RequestObserver,
+  Scheduler,
   Timers,
   Tracer,
   Transport,
@@ -44,6 +45,7 @@ export interface StorageNodeOptions {
     readonly disk: Disk;
     readonly log: Log;
     readonly probes: Probes;
+    readonly scheduler: Scheduler;
     readonly tracer?: Tracer | undefined;
     readonly requests?: RequestObserver | undefined;
   };

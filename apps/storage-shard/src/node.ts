@@ -9,7 +9,7 @@ import {
   TimestampClient,
 } from '@synod/routing';
 import { type BootstrappedCluster, Registration, type ShardPlacement } from '@synod/metadata';
-import { type Caller, serveRequests, SynodError } from '@synod/runtime';
+import { type Caller, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import type { ShardId } from '@synod/two-phase-commit';
@@ -22,7 +22,6 @@ import { Vacancies } from './health/vacancies';
 import { Withdrawal } from './health/withdrawal';
 import { Collection } from './forgetting/collection';
 import { FloorDriver } from './forgetting/floor-driver';
-import { ReadBudget } from './host/read-budget';
 import { ShardHost } from './host/shard-host';
 import { attest } from './host/attestation';
 import { WriteFlow } from './host/write-flow';
@@ -40,6 +39,7 @@ import { ShardReplicas } from './replicas/shard-replicas';
 import { ShardSizes } from './replicas/shard-sizes';
 import { Throttle } from './replicas/throttle';
 import { AUDIENCES, authorize } from './request-access';
+import { demandOf } from './request-demand';
 import { NodeWatches } from './watches/node-watches';
 import { Notifier } from './watches/notifier';
 
@@ -70,7 +70,6 @@ export class StorageNode {
   private readonly local: LocalFirstRouter;
   private readonly flow = new WriteFlow({ congestion: () => this.replicas.replication.backlog.congestion() });
   private readonly rounds: WriteRounds;
-  private readonly readBudget: ReadBudget;
   private hosting = false;
   private stopped = false;
 
@@ -83,11 +82,10 @@ export class StorageNode {
     this.direct = new DirectClient(ports, this.routing, this.router, this.timestamps);
     this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
     this.rounds = new WriteRounds(this.timestamps, this.flow, ports);
-    this.readBudget = new ReadBudget(ports.timers);
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     const { router, timestamps, holds } = this;
     this.clientWatches = new StoreWatches(ports, { router, timestamps, holds });
-    this.watches = new NodeWatches(() => this.replicas.hosts, this.readBudget, ports, options.watchLimits);
+    this.watches = new NodeWatches(() => this.replicas.hosts, ports, options.watchLimits);
     this.notifier = new Notifier(this.watches, options.guard, () => this.routing.cluster?.clusterId, ports);
     this.tasks = new BackgroundTasks(ports);
     this.routing.onChange(() => this.tasks.wake());
@@ -124,6 +122,7 @@ export class StorageNode {
     serveRequests(ports, storageProtocol(), options.metered?.(handle) ?? handle, {
       identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
       inflightMax: REQUESTS_INFLIGHT_MAX,
+      schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf },
       clusterId: () => this.routing.cluster?.clusterId,
       failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),
     });
@@ -208,7 +207,7 @@ export class StorageNode {
    * Handles a request for a shard.
    * @throws {SynodError} `not-leader` if this node does not lead the shard; the errors of `Guard.admit`
    */
-  async handle(asked: StorageRequest, caller?: Caller): Promise<StorageResponse> {
+  async handle(asked: StorageRequest, caller?: Caller, work: Work = URGENT): Promise<StorageResponse> {
     const admitted = this.options.guard.admit(caller, asked.kind, AUDIENCES[asked.kind]);
     const permit = admitted instanceof Permit ? admitted : await admitted;
     const request = authorize(asked, permit);
@@ -222,11 +221,10 @@ export class StorageNode {
     const host = this.replicas.hosts.get(request.shard);
     if (host?.leads === true) this.space.check(request);
     try {
-      if (host !== undefined && request.kind === 'list')
-        return await listAtNode(this.replicas.hosts, this.readBudget, request);
+      if (host !== undefined && request.kind === 'list') return await listAtNode(this.replicas.hosts, request, work);
       if (host !== undefined && request.kind === 'changes')
-        return { kind: 'changes', ...(await this.watches.changes(request)) };
-      if (host !== undefined) return await host.handle(request);
+        return { kind: 'changes', ...(await this.watches.changes(request, work)) };
+      if (host !== undefined) return await host.handle(request, work);
     } catch (error) {
       throw this.withdrawal.explain(error);
     }
@@ -267,7 +265,6 @@ export class StorageNode {
       timestamps: this.timestamps,
       flow: this.flow,
       rounds: this.rounds,
-      readBudget: this.readBudget,
       router: this.local,
       watches: this.watches,
       retentionMs: () =>

@@ -12,10 +12,13 @@ import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse 
 import {
   type Caller,
   type Clock,
+  type Demand,
+  KEY_COST_BYTES,
   type Log,
   type Probes,
   type Random,
   type RequestObserver,
+  type Scheduler,
   serveRequests,
   type Timers,
   type Tracer,
@@ -46,6 +49,7 @@ export interface CoordinatorParts {
     readonly coordination: Coordination;
     readonly log: Log;
     readonly probes: Probes;
+    readonly scheduler: Scheduler;
     readonly tracer?: Tracer | undefined;
     readonly requests?: RequestObserver | undefined;
   };
@@ -125,6 +129,7 @@ export class CoordinatorNode {
       {
         identify: identifyWith(this.parts.guard, 'synod.txn.v1.TransactionCoordinator/Exchange'),
         inflightMax: this.options.inflightMax,
+        schedule: { ...this.parts.ports, demandOf },
         clusterId: () => this.routing.cluster?.clusterId,
         failed: (error) => this.parts.fault(error),
       },
@@ -186,4 +191,10 @@ export class CoordinatorNode {
         return { kind: 'outcome', ...(await this.undated.outcome(request.txn, request.attempt)) };
     }
   }
+}
+
+/** Returns the needs of a request for the scheduler. A commit that has started is never dropped, because its locks would stay. */
+function demandOf(request: CoordinatorRequest): Demand | undefined {
+  if (request.kind !== 'commit') return undefined;
+  return { lane: 'write', bytes: (request.reads.length + request.writes.length) * KEY_COST_BYTES };
 }

@@ -2,6 +2,7 @@ import { callWithin } from './call';
 import type { Timers } from './clock';
 import { type ErrorKind, SynodError } from './errors';
 import { type Effect, Failover } from './failover';
+import { SteppedTime } from './testing/stepped-time';
 
 /** Runs a request against nodes `a` and `b`. Each try takes 10 ms, and fails with the next kind; the last kind repeats. */
 async function run(effect: Effect, kinds: readonly (ErrorKind | 'ok')[], timeoutUs = 1_000_000) {
@@ -43,3 +44,26 @@ it('a write that is always refused ends with a definite no, exactly at any deadl
   for (let timeoutUs = 10_000; timeoutUs < 200_000; timeoutUs += 3_000)
     expect(await run('once', ['overloaded'], timeoutUs)).toMatchObject({ end: 'overloaded', nowUs: timeoutUs });
 });
+
+it.each<ErrorKind>(['overloaded', 'unavailable'])(
+  'the retries of 1,000 calls after %s stay within one budget, and all pass afterwards',
+  async (kind) => {
+    const time = new SteppedTime();
+    let draws = 0;
+    const random = { below: (bound: number) => (++draws * 7_919) % bound, bytes: () => Buffer.alloc(0) };
+    const failover = new Failover({ ...time.ports, random });
+    const target = { name: 'the service', candidates: () => ['a'], led: true, leader: 'a' };
+    const refusal = new SynodError(kind, 'no');
+    let [refused, answered] = [0, 0];
+    const ask = async (): Promise<number> => {
+      if (time.nowUs >= 1e6) return answered++;
+      refused++;
+      throw refusal;
+    };
+    for (let count = 0; count < 1_000; count++)
+      void failover.run(target, callWithin(time, 10e6), { effect: 'read', tryTimeoutUs: 1e6 }, ask);
+    await time.pass(2.1e6);
+    expect(refused).toBeLessThanOrEqual(1_000 + 256 + 100);
+    expect(answered).toBe(1_000);
+  },
+);

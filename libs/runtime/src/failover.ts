@@ -3,6 +3,7 @@ import { abortError, type Call, pause, waitFor } from './call';
 import type { TokenSource } from './caller';
 import type { Clock, Timers } from './clock';
 import { SynodError } from './errors';
+import { RetryBudget } from './overload/retry-budget';
 import type { Random } from './random';
 import { mayResend } from './retry';
 
@@ -39,6 +40,10 @@ export interface FailoverRules {
   /** Time limit for the answer of one node. The limit doubles after each round in which a node has exceeded it. */
   readonly tryTimeoutUs: number;
   readonly delivery?: Delivery | undefined;
+  /** Whether a try outlasts `tryTimeoutUs` while the node reports that it works on the request. Only for request streams. */
+  readonly isPatient?: boolean;
+  /** Whether retries need no token of the `RetryBudget`, because a lease depends on them. */
+  readonly isUrgent?: boolean;
 }
 
 export interface FailoverPorts {
@@ -51,6 +56,9 @@ export interface FailoverPorts {
 const PAUSE_MIN_US = 10_000;
 /** Maximum pause between retries. With a longer pause, clients would notice a new leader too late. */
 const PAUSE_MAX_US = 250_000;
+/** Bounds of the pause after `overloaded`. */
+const SHED_PAUSE_MIN_US = 40_000;
+const SHED_PAUSE_MAX_US = 1_000_000;
 /** Time for which a node that is down gets no request while others are up. Matches the TTL of node registrations. */
 const AVOID_US = 10_000_000;
 /** Time for which leader hints that point to a node that is down are ignored, because they may be stale. */
@@ -69,6 +77,8 @@ const LOGINS_MAX = 3;
 export class Failover {
   /** Time at which each node was last found down. */
   private readonly down = new Map<string, number>();
+  /** Budget of each node at which a request was retried. */
+  private readonly budgets = new Map<string, RetryBudget>();
   private readonly closing = new AbortController();
   private readonly ports: FailoverPorts & { readonly closed: AbortSignal };
 
@@ -90,12 +100,15 @@ export class Failover {
   async run<T>(
     target: Target,
     call: Call,
-    { effect, tryTimeoutUs, delivery }: FailoverRules,
+    { effect, tryTimeoutUs, delivery, isUrgent }: FailoverRules,
     ask: (address: string, timeoutUs: number) => Promise<T>,
   ): Promise<T> {
     const { clock, tokens, closed } = this.ports;
     const backoff = new Backoff(this.ports, PAUSE_MIN_US, PAUSE_MAX_US);
+    let shedBackoff: Backoff | undefined;
     const tried: string[] = [];
+    /** Whether the call has paused. Until then, it only looks for the leader. */
+    let isRetry = false;
     /** Error of a try that may have taken effect. A later rejection applies to a later copy only, so this error outranks it. */
     let lost: SynodError | undefined;
     let last: SynodError | undefined;
@@ -118,16 +131,19 @@ export class Failover {
       if (address === undefined) {
         await backoff.pause(call);
         tried.length = 0;
+        isRetry = true;
         if (wasSlow) tryTimeoutUs *= 2;
         wasSlow = false;
         continue;
       }
       tried.push(address);
+      if (isRetry && isUrgent !== true && !this.budgetOf(address).take()) continue;
       const token = tokens?.token;
       try {
         if (delivery !== undefined) delivery.inDoubt = effect !== 'read';
         const answer = await ask(address, Math.min(tryTimeoutUs, call.deadlineUs - startUs));
         if (target.led) target.leader = address;
+        this.budgets.get(address)?.answered(isRetry ? 'retry' : 'first');
         return answer;
       } catch (error) {
         if (!(error instanceof SynodError)) throw error;
@@ -141,8 +157,12 @@ export class Failover {
         learnLeader(target, address, error);
         if (error.kind === 'unauthenticated' && logins++ < LOGINS_MAX && (await this.logIn(token, call, lost)))
           tried.pop();
-        else if (error.kind === 'overloaded') await backoff.pause(call);
-        else if (!mayResend(error, { idempotent: effect !== 'once' })) throw lost ?? error;
+        else if (error.kind === 'overloaded') {
+          await (shedBackoff ??= new Backoff(this.ports, SHED_PAUSE_MIN_US, SHED_PAUSE_MAX_US)).pause(call);
+          isRetry = true;
+          // The other nodes would only name the same leader.
+          if (target.leader === address) tried.pop();
+        } else if (!mayResend(error, { idempotent: effect !== 'once' })) throw lost ?? error;
       }
     }
   }
@@ -159,6 +179,12 @@ export class Failover {
   /** Ends all pauses and retries. The owner of the connections ends the tries that are in progress. */
   close(): void {
     this.closing.abort(new SynodError('unavailable', 'the client is closed'));
+  }
+
+  private budgetOf(address: string): RetryBudget {
+    const budget = this.budgets.get(address) ?? new RetryBudget(this.ports.clock);
+    this.budgets.set(address, budget);
+    return budget;
   }
 
   /** Logs in again after a node has rejected a token. Reports whether the loop should go on. */

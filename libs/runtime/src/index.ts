@@ -79,15 +79,30 @@ export { diskFolderParts, diskNameParts } from './disk-name';
 // Client and server for requests and responses over a `Transport`.
 export {
   requestName,
-  RequestStream,
-  isFromOtherCluster,
-  serveRequests,
   type ErrorResponse,
   type Numbered,
   type RemoteError,
-  type RequestObserver,
   type RequestProtocol,
-} from './request-stream';
+} from './request-protocol';
+export { RequestStream } from './request-stream';
+export { isFromOtherCluster, serveRequests, type RequestObserver } from './request-server';
+
+// Overload: the scheduler of a node, and the queues of a client.
+export { Scheduler, type Starter } from './overload/scheduler';
+export {
+  ABANDONED,
+  type Demand,
+  exceedsShare,
+  KEY_COST_BYTES,
+  type Lane,
+  SHED,
+  type Task,
+  URGENT,
+  type Work,
+} from './overload/task';
+export { OVERLOAD_BEGINS } from './overload/shedding';
+export { ServiceTime, waitedTooLong } from './overload/service-time';
+export { Turnstile, Turnstiles } from './overload/turnstile';
 
 export {
   FORMATS,

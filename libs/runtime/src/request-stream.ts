@@ -1,49 +1,19 @@
 import { onAbort } from './call';
-import type { Caller, Identify, TokenSource } from './caller';
+import type { TokenSource } from './caller';
 import type { Cancel, Clock, Timers } from './clock';
 import { SynodError, type ErrorKind } from './errors';
 import type { Random } from './random';
-import { serverAttributes, type Span, type SpanAttributes, type Tracer } from './tracer';
-import type { Connection, ConnectionHandler, Protocol, Transport } from './transport';
-
-/** Request or response tagged with a correlation id. Ids are unique per connection. */
-export interface Numbered<T> {
-  readonly id: number;
-  readonly body: T;
-  /** Id of the cluster that must handle the request. If the id is absent, any cluster accepts the request. */
-  readonly clusterId?: string | undefined;
-  /** W3C trace context of a request. Absent unless the request belongs to a sampled trace. */
-  readonly traceparent?: string | undefined;
-}
-
-/** Request-response protocol. The server sends exactly one response per request. */
-export type RequestProtocol<Req, Res> = Protocol<Numbered<Req>, Numbered<Res | ErrorResponse>>;
-
-/** `SynodError` in the form in which the server sends it to a client. */
-export interface RemoteError {
-  readonly kind: ErrorKind;
-  readonly message: string;
-  /** Address of the node to try instead. Only for errors of kind `not-leader`. */
-  readonly hint?: string;
-}
-
-/** Error response. The server may send it in place of any other response. The connection stays open for further requests. */
-export interface ErrorResponse {
-  readonly kind: 'error';
-  readonly error: RemoteError;
-}
-
-/**
- * Converts an error into the form that is sent to the client. Any error that is not a `SynodError` is a bug of the server. Its text is not
- * sent, because it may contain secrets; it appears only in the server's log.
- */
-function remoteError(error: unknown): RemoteError {
-  if (!(error instanceof SynodError)) {
-    return { kind: 'outcome-unknown', message: 'the server failed on this request; see its log for the cause' };
-  }
-  const { kind, message, details } = error;
-  return details.hint === undefined ? { kind, message } : { kind, message, hint: details.hint };
-}
+import {
+  type ErrorResponse,
+  kindOf,
+  type Numbered,
+  type RemoteError,
+  requestName,
+  type RequestProtocol,
+  spanAttributes,
+} from './request-protocol';
+import { serverAttributes, type Span, type Tracer } from './tracer';
+import type { Connection, Transport } from './transport';
 
 /** Converts an error response into the `SynodError` that the caller receives. */
 function thrownError(error: RemoteError): SynodError {
@@ -54,20 +24,23 @@ const BACKOFF_MIN_US = 50_000;
 /** Maximum pause before reconnecting, in microseconds. A longer pause would turn a short network failure into an outage. */
 const BACKOFF_MAX_US = 250_000;
 
-/** Interval between keep-alive messages from the server while a request is in progress. */
-const SIGN_US = 200_000;
 /** Interval between a client's checks for a silent server. */
 const CHECK_US = 250_000;
 /** Number of consecutive failed liveness checks before the client closes the connection. */
 const SILENT_CHECKS_MAX = 4;
-/** Request id that marks a response as a heartbeat from the server, rather than the answer to a request. */
-const NO_REQUEST = 0;
+/** Time for which a heartbeat proves that the server works on a request. */
+const PROGRESS_US = SILENT_CHECKS_MAX * CHECK_US;
 
 /** Maximum number of in-flight requests. Further requests fail with `overloaded`. */
 const INFLIGHT_MAX = 4_096;
 
+/** Longest time limit that a request can carry, in milliseconds. */
+const TIMEOUT_MS_MAX = 0xffff_ffff;
+
 interface RequestOptions {
   readonly timeoutUs: number;
+  /** Time until which the wait goes on after `timeoutUs`, for as long as the server reports that it works on the request. */
+  readonly patientUntilUs?: number | undefined;
   /** Signal that ends the wait for the response. */
   readonly signal?: AbortSignal | undefined;
   readonly clusterId?: string | undefined;
@@ -76,15 +49,16 @@ interface RequestOptions {
 interface Waiting<Res> {
   readonly resolve: (response: Res) => void;
   readonly reject: (error: SynodError) => void;
-  readonly timeoutUs: number;
-  readonly deadlineUs: number;
+  readonly sentUs: number;
+  deadlineUs: number;
+  readonly patientUntilUs: number;
   readonly cancelAbort: Cancel | undefined;
 }
 
 /**
  * Client that sends requests to one node. All requests share one connection, which the first request opens.
  *
- * Invariant `silence-ends-a-request`: the server sends a heartbeat every `SIGN_US` while it handles a request. A waiting client closes the
+ * Invariant `silence-ends-a-request`: the server sends a heartbeat every 200 ms while it handles a request. A waiting client closes the
  * connection after about 1 s of silence. This detects a suspended server, whose connections stay open, and still allows long requests.
  *
  * If the connection breaks, all pending requests fail with `outcome-unknown`. New requests fail with `unavailable` for 50 to 250 ms. After
@@ -104,6 +78,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   /** Number of consecutive liveness checks that found the server silent. */
   private silentChecks = 0;
   private cancelCheck: Cancel | undefined;
+  /** Content and arrival of the latest heartbeat. */
+  private progress = { oldestId: Infinity, atUs: -Infinity };
   /** One timer for all time limits. It stays set after its request has ended, so that most requests set no timer. */
   private alarm: { readonly atUs: number; readonly cancel: Cancel } | undefined;
 
@@ -166,13 +142,16 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     const connection = this.connected();
     if (connection === undefined) return Promise.reject(this.unreachable(this.brokenReason));
     const id = this.nextId++;
-    if (!connection.send({ id, body, clusterId: options.clusterId, traceparent }))
+    const { timeoutUs, signal, clusterId } = options;
+    const sentUs = this.ports.clock.monotonicUs();
+    const deadlineUs = sentUs + timeoutUs;
+    const { patientUntilUs = deadlineUs } = options;
+    const timeoutMs = Math.min(TIMEOUT_MS_MAX, Math.max(1, Math.ceil((patientUntilUs - sentUs) / 1_000)));
+    if (!connection.send({ id, body, clusterId, traceparent, timeoutMs }))
       return refuse('overloaded', `the queue to ${this.address} is full; back off`);
     return new Promise((resolve, reject) => {
-      const { timeoutUs, signal } = options;
-      const deadlineUs = this.ports.clock.monotonicUs() + timeoutUs;
       const cancelAbort = signal && onAbort(signal, () => this.giveUp(id, 'before the call was aborted'));
-      this.waiting.set(id, { resolve, reject, timeoutUs, deadlineUs, cancelAbort });
+      this.waiting.set(id, { resolve, reject, sentUs, deadlineUs, patientUntilUs, cancelAbort });
       this.setAlarm(deadlineUs);
       this.unanswered = true;
       if (this.endsAtSilence) this.cancelCheck ??= this.checkLater();
@@ -180,7 +159,13 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   }
 
   private giveUp(id: number, why: string): void {
-    this.take(id)?.reject(new SynodError('outcome-unknown', `${this.address} did not answer ${why}`));
+    const waiting = this.take(id);
+    if (waiting === undefined) return;
+    const { cancellation: body } = this.protocol;
+    // The server knows the time limit, so only an earlier end is news.
+    if (body !== undefined && this.ports.clock.monotonicUs() < waiting.patientUntilUs)
+      this.connection?.send({ id, body, cancels: true });
+    waiting.reject(new SynodError('outcome-unknown', `${this.address} did not answer ${why}`));
   }
 
   private setAlarm(atUs: number): void {
@@ -200,8 +185,13 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     this.alarm = undefined;
     const nowUs = this.ports.clock.monotonicUs();
     let nextUs = Infinity;
-    for (const [id, { timeoutUs, deadlineUs }] of this.waiting) {
-      if (deadlineUs <= nowUs) this.giveUp(id, `in ${timeoutUs / 1000} ms`);
+    const { oldestId, atUs } = this.progress;
+    for (const [id, waiting] of this.waiting) {
+      // Asking again for an answer that is on its way would only add to the load that delays it.
+      if (id >= oldestId)
+        waiting.deadlineUs = Math.max(waiting.deadlineUs, Math.min(waiting.patientUntilUs, atUs + PROGRESS_US));
+      const { sentUs, deadlineUs } = waiting;
+      if (deadlineUs <= nowUs) this.giveUp(id, `in ${(deadlineUs - sentUs) / 1000} ms`);
       else nextUs = Math.min(nextUs, deadlineUs);
     }
     this.setAlarm(nextUs);
@@ -242,9 +232,11 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private settle(response: Numbered<Res | ErrorResponse>): void {
     this.silentChecks = 0;
     this.unanswered = false;
+    const { body } = response;
+    if (isError(body) && body.error.oldestId !== undefined)
+      this.progress = { oldestId: body.error.oldestId, atUs: this.ports.clock.monotonicUs() };
     const waiting = this.take(response.id);
     if (waiting === undefined) return; // The request has timed out, or the response is a sign of life.
-    const body = response.body;
     if (isError(body)) waiting.reject(thrownError(body.error));
     else waiting.resolve(body as Exclude<Res, ErrorResponse>);
   }
@@ -277,128 +269,6 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       );
     }
   }
-}
-
-/** Metrics hooks for the requests that a server answers. */
-export interface RequestObserver {
-  nowUs(): number;
-  /** Called for each answer. @param result `ok`, or the kind of the error */
-  ended(protocol: string, kind: string, result: string, startedUs: number): void;
-}
-
-interface ServerPorts {
-  readonly transport: Transport;
-  readonly timers: Timers;
-  readonly tracer?: Tracer | undefined;
-  readonly requests?: RequestObserver | undefined;
-}
-
-const SIGN_OF_LIFE = { kind: 'error', error: { kind: 'unavailable', message: '' } } as const;
-
-/**
- * Accepts connections for a request protocol. Calls `handle` for each request, and sends back the returned response or the thrown error.
- * @param options.inflightMax maximum number of concurrent requests across all connections; further requests fail with `overloaded`
- * @param options.clusterId returns the id of this node's cluster, or undefined while the id is unknown
- * @param options.failed called with every thrown error that is not a `SynodError`
- */
-export function serveRequests<Req, Res extends { readonly kind: string }>(
-  { transport, timers, tracer, requests }: ServerPorts,
-  protocol: RequestProtocol<Req, Res>,
-  handle: (request: Req, caller: Caller | undefined) => Promise<Res | ErrorResponse>,
-  options: {
-    readonly inflightMax: number;
-    readonly identify?: Identify;
-    readonly clusterId?: () => string | undefined;
-    readonly failed?: (error: unknown) => void;
-  },
-): void {
-  let inflight = 0;
-  const handleTraced = ({ body, traceparent }: Numbered<Req>, caller: Caller | undefined) => {
-    const span = tracer?.resume(traceparent, requestName(protocol.name, kindOf(body)), spanAttributes(body), 'server');
-    return span === undefined ? handle(body, caller) : span.during(() => handle(body, caller));
-  };
-  const accept = (connection: Connection<Numbered<Res | ErrorResponse>>): ConnectionHandler<Numbered<Req>> => {
-    /** Number of in-flight requests on this connection. */
-    let handled = 0;
-    let signing = false;
-    const signLater = (): void => {
-      signing = true;
-      timers.after(SIGN_US, () => {
-        signing = handled > 0;
-        if (!signing) return;
-        connection.send({ id: NO_REQUEST, body: SIGN_OF_LIFE });
-        signLater();
-      });
-    };
-    const answer = async (request: Numbered<Req>): Promise<void> => {
-      inflight++;
-      handled++;
-      if (!signing) signLater();
-      const startedUs = requests?.nowUs() ?? 0;
-      let body: Res | ErrorResponse;
-      try {
-        if (options.clusterId !== undefined) checkCluster(request.clusterId, options.clusterId());
-        const { caller } = connection;
-        body = await (request.traceparent === undefined ? handle(request.body, caller) : handleTraced(request, caller));
-      } catch (error) {
-        if (!(error instanceof SynodError)) options.failed?.(error);
-        body = { kind: 'error', error: remoteError(error) };
-      } finally {
-        inflight--;
-        handled--;
-      }
-      requests?.ended(protocol.name, kindOf(request.body), isError(body) ? body.error.kind : 'ok', startedUs);
-      // The response could not be sent, because the client has disconnected or its queue is full. Close the connection, so that the
-      // client's requests fail at once and not only after their timeout.
-      if (!connection.send({ id: request.id, body })) connection.close();
-    };
-    return {
-      receive: (request) => {
-        if (inflight >= options.inflightMax) {
-          const error: RemoteError = { kind: 'overloaded', message: `${options.inflightMax} requests are in progress` };
-          connection.send({ id: request.id, body: { kind: 'error', error } });
-          requests?.ended(protocol.name, kindOf(request.body), error.kind, requests.nowUs());
-          return;
-        }
-        void answer(request);
-      },
-      closed: () => undefined,
-    };
-  };
-  transport.serve(protocol, accept, options.identify);
-}
-
-/**
- * Rejects a request that is meant for another cluster (invariant `requests-stay-in-their-cluster`).
- * This check protects a cluster restored from a backup. Such a cluster has lost the records that detect duplicate requests, so it could
- * apply a write twice when a client of the old cluster retries.
- * @throws {SynodError} `unavailable`, so that the client tries its other addresses
- */
-function checkCluster(wanted: string | undefined, own: string | undefined): void {
-  if (wanted === undefined || wanted === own) return;
-  if (own === undefined) throw new SynodError('unavailable', 'the node has not joined its cluster yet');
-  throw new SynodError('unavailable', OTHER_CLUSTER);
-}
-
-const OTHER_CLUSTER =
-  'the node belongs to another cluster than this client; if the cluster was restored or replaced, connect again';
-
-/** Reports whether the last node that a failed call has tried belongs to another cluster. */
-export function isFromOtherCluster(error: SynodError): boolean {
-  return error.message.endsWith(OTHER_CLUSTER);
-}
-
-/** Returns the name of a request in spans and metrics, such as `Storage/mutate`. */
-export function requestName(protocol: string, kind: string): string {
-  return `${protocol.slice(protocol.lastIndexOf('.') + 1, protocol.lastIndexOf('/'))}/${kind}`;
-}
-
-function kindOf(request: unknown): string {
-  return (request as { kind?: string }).kind ?? 'request';
-}
-
-function spanAttributes(request: unknown): SpanAttributes {
-  return { 'synod.shard': (request as { shard?: number }).shard };
 }
 
 function isError(body: { readonly kind: string }): body is ErrorResponse {

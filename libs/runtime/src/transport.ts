@@ -42,6 +42,8 @@ export interface Connection<Out> {
   send(message: Out): boolean;
   /** Bytes sent and received so far; undefined if the transport does not count them. */
   readonly traffic?: Traffic;
+  /** Size of the encoded messages that wait for the other end to read; undefined if the transport does not count them. */
+  readonly unsentBytes?: number;
   /**
    * Credentials of the node or client that opened the connection. Set only on the server side. In secure mode, a connection without
    * credentials is unauthenticated.

@@ -146,6 +146,8 @@ class ServedCall {
       peer: this.peer,
       token: metadata['token'],
       signal,
+      method: this.method.path,
+      remainingMs: Infinity,
       get aborted() {
         return signal.aborted;
       },

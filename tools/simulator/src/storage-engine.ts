@@ -31,10 +31,18 @@ export async function openEngine(
   draws: Draws,
   onCorruption: (corruption: SynodError) => void = () => undefined,
 ): Promise<Engine> {
-  const { disk, timers } = ports;
+  const { disk, timers, scheduler } = ports;
   const mode = clusterId === undefined ? 'create' : 'existing';
   const sizes = draws.chance(1, 2) ? { sizes: TINY } : {};
-  const tables = await TableStore.open({ disk, timers, folder: TABLES_FOLDER, mode, onCorruption, ...sizes });
+  const tables = await TableStore.open({
+    disk,
+    timers,
+    scheduler,
+    folder: TABLES_FOLDER,
+    mode,
+    onCorruption,
+    ...sizes,
+  });
   const reader: StoreReader = {
     get: (key) => tables.get(key),
     range: (range) => {

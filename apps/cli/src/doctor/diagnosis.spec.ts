@@ -111,6 +111,20 @@ it.each<[string, Facts]>([
   ],
   ['problem certificate-expiry', withExpiry(6)],
   ['warning slow-syncs: Since storage-shard-1 started, 20 of 1000 syncs', withSyncs(980, 1_000)],
+  ['problem overloaded: storage-shard-1 is overloaded.', withMetrics('synod_overloaded 1')],
+  [
+    'warning overloaded: consensus-1 was overloaded in the last 15 minutes. It refused mostly KV/Put from app:4711.',
+    aCluster(/consensus-1/, {
+      log: [
+        {
+          timeMs: aCluster().nowMs,
+          level: 'warn',
+          message: 'overloaded: shedding requests',
+          fields: { request: 'KV/Put', client: 'app:4711' },
+        },
+      ],
+    }),
+  ],
   ['warning transactions-in-doubt: storage-shard-1 has 2', withMetrics('synod_transactions_overdue{group="1"} 2')],
   ['warning recent-errors: consensus-1 has logged 1 error', withError(14)],
   [

@@ -1,3 +1,4 @@
+import { OVERLOAD_BEGINS } from '@synod/runtime';
 import { SYNOD } from '../terminal';
 import { countText, sizeText } from '../units';
 import { type Facts, type Finding, type NodeFacts, problem, warning } from './facts';
@@ -22,6 +23,7 @@ export const NODE_RULES: readonly ((node: NodeFacts, facts: Facts) => Finding | 
   diskSpace,
   quota,
   slowSyncs,
+  overload,
   overdueTransactions,
   recentErrors,
 ];
@@ -100,6 +102,17 @@ function slowSyncs({ nodeId, metrics }: NodeFacts): Finding | undefined {
     `Since ${nodeId} started, ${slow} of ${all} syncs of its log took more than ${SYNCS.slowSeconds * 1_000} ms.`,
     'Writes wait for these syncs. Give the node a faster disk, or move other load off the machine.',
   );
+}
+
+function overload({ nodeId, metrics, log = [], clockAheadMs = 0 }: NodeFacts, { nowMs }: Facts): Finding | undefined {
+  const began = log.findLast(({ message }) => message === OVERLOAD_BEGINS);
+  const cause =
+    began === undefined ? '' : ` It refused mostly ${began.fields['request']} from ${began.fields['client']}.`;
+  const advice = 'Make that client start fewer calls at once, or add nodes. See docs/overload.md.';
+  if (totalOf(metrics, 'synod_overloaded') === 1)
+    return problem('overloaded', `${nodeId} is overloaded.${cause}`, advice);
+  if (began === undefined || began.timeMs <= nowMs + clockAheadMs - RECENT_MINUTES * 60_000) return undefined;
+  return warning('overloaded', `${nodeId} was overloaded in the last ${RECENT_MINUTES} minutes.${cause}`, advice);
 }
 
 function overdueTransactions({ nodeId, metrics }: NodeFacts): Finding | undefined {

@@ -1,5 +1,14 @@
 import path from 'node:path';
-import { type Disk, type Log, type Random, SynodError, systemClock, type Timers, type Transport } from '@synod/runtime';
+import {
+  type Disk,
+  type Log,
+  type Random,
+  type Scheduler,
+  SynodError,
+  systemClock,
+  type Timers,
+  type Transport,
+} from '@synod/runtime';
 import type { DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
@@ -17,6 +26,7 @@ export class NodeStorage {
   constructor(
     private readonly data: DataFolder,
     private readonly config: ConsensusConfig,
+    private readonly scheduler?: Scheduler,
   ) {}
 
   /** Identity of this node as recorded in its data folder: the folder's random id (incarnation), and the node's cluster membership. */
@@ -37,6 +47,7 @@ export class NodeStorage {
   async openStore(onCorruption: (found: SynodError) => void, flushed: (seconds: number) => void): Promise<TableStore> {
     const store = await TableStore.open({
       ...tablesIn(this.data.folder),
+      scheduler: this.scheduler,
       mode: this.identity.joined ? 'existing' : 'create',
       // If the space cannot be measured, the next write reports what is wrong with the disk.
       freeBytes: () => freeBytesOf([this.data.folder]).catch(() => Infinity),

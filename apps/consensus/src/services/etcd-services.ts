@@ -8,6 +8,7 @@ import { clusterService } from './cluster';
 import { electionService } from './locks/election';
 import { kvService } from './kv/kv';
 import { type KvStreamPorts, kvStreamService } from './kv/kv-stream';
+import { scheduled } from './kv/kv-tasks';
 import { leaseService } from './lease';
 import { withLearnerCheck } from './guards/learning';
 import { lockService } from './locks/lock';
@@ -61,7 +62,7 @@ export function addEtcdServices(
   const add = <Name extends ServedService>(name: Name, handlers: ServiceHandlers<Name>, options = etcds): void =>
     server.addService(name, behindRules(name, handlers), options);
   const kv = behindRules('etcdserverpb.KV', kvService(member));
-  server.addService('etcdserverpb.KV', kv, etcds);
+  server.addService('etcdserverpb.KV', scheduled(kv, node.ports.scheduler), etcds);
   add('etcdserverpb.Watch', watchService(member));
   add('etcdserverpb.Lease', leaseService(member));
   add('etcdserverpb.Cluster', clusterService(member));

@@ -1,7 +1,7 @@
 import { type etcdserverpb, wireInt64 } from '@synod/messages';
 import { type CallContext, status, StatusError } from '@synod/rpc';
 import type { GroupMember } from '@synod/groups';
-import { SynodError } from '@synod/runtime';
+import { SHED, SynodError } from '@synod/runtime';
 import type { CoordinationHost } from '../coordination-host';
 import { clusterNumber, memberNumber } from '../membership/member-ids';
 import type { ConsensusNode } from '../node';
@@ -100,11 +100,19 @@ export function wantsLeader(context: CallContext): boolean {
   return context.metadata('hasleader') === 'true';
 }
 
+/** Status of all requests that a member refuses for its load. */
+const TOO_MANY = Object.assign(statusOf(new EtcdError('too-many-requests')), { cause: SHED });
+
 export function asStatus(error: unknown): unknown {
   // The damage is on this member's disk alone, so the client should ask another member.
   if (error instanceof SynodError && error.kind === 'corrupt')
     return new StatusError(status.UNAVAILABLE, error.message);
-  return error instanceof EtcdError ? new StatusError(status[error.status], error.message) : error;
+  if (error === SHED || (error instanceof EtcdError && error.code === 'too-many-requests')) return TOO_MANY;
+  return error instanceof EtcdError ? statusOf(error) : error;
+}
+
+function statusOf(error: EtcdError): StatusError {
+  return new StatusError(status[error.status], error.message);
 }
 
 /** Formats an error as text, in the same form as grpc-go. Watch responses contain errors in this form. */

@@ -1,4 +1,4 @@
-import type { Store, Timers } from '@synod/runtime';
+import type { Scheduler, Store } from '@synod/runtime';
 import type { AuthSpace } from '../state/auth/auth-space';
 import { EtcdError } from '../state/errors';
 import type { KeySpace } from '../state/key-space';
@@ -15,7 +15,7 @@ export class SnapshotViews {
     private readonly store: Store,
     private readonly keySpace: KeySpace,
     private readonly authSpace: AuthSpace,
-    private readonly timers: Timers,
+    private readonly scheduler: Pick<Scheduler, 'pause'>,
   ) {}
 
   /**
@@ -33,7 +33,7 @@ export class SnapshotViews {
       this.open_--;
       reader.release();
     };
-    const pause = (): Promise<void> => new Promise((resolve) => this.timers.after(0, resolve));
+    const { pause } = this.scheduler;
     // Copy the key prefix. If a snapshot from another member replaces the state, this reader must still find the old records under their old
     // prefix.
     return new StateSnapshot(this.keySpace.copy(), this.authSpace.copy(), { ...reader, release }, pause);

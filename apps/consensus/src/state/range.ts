@@ -4,6 +4,11 @@ import { entryWith, type KeySpace, type Latest } from './key-space';
 import type { KeyValue, RangeRequest, Revision, SortTarget } from './requests';
 import type { RangeResult } from './results';
 import { spanOf, type Span } from './span';
+import { allSteps, type Steps } from './steps';
+
+/** Number of keys, and size of the values, that one step reads. */
+const STEP_KEYS = 512;
+const STEP_BYTES = 1 << 20;
 
 /** Key that currently exists, with its metadata but without its value. */
 interface Alive {
@@ -21,16 +26,37 @@ export function range(
   request: RangeRequest,
   revisionNow: Revision,
 ): RangeResult {
+  return allSteps(rangeInSteps(keySpace, reader, request, revisionNow));
+}
+
+/** Reads a range of keys like `range`. The rows of `reader` must not change between the steps. */
+export function* rangeInSteps(
+  keySpace: KeySpace,
+  reader: StoreReader,
+  request: RangeRequest,
+  revisionNow: Revision,
+): Steps<RangeResult> {
   const span = spanOf(request.key, request.rangeEnd);
-  const alive = aliveIn(keySpace, reader, span, request.revision > 0n ? request.revision : revisionNow, revisionNow);
-  const passing = collect(alive, request);
+  const revision = request.revision > 0n ? request.revision : revisionNow;
+  const passing = yield* collect(candidates(keySpace, reader, span), request, (latest) =>
+    revision >= revisionNow ? latest : latestAt(keySpace, reader, latest, revision),
+  );
   const count = BigInt(passing.count);
   if (request.countOnly) return { kind: 'range', revision: revisionNow, entries: [], more: false, count };
-  const fetch = (key: Alive): KeyValue => fetched(keySpace, reader, key, request.keysOnly);
   const limit = limitOf(request);
   // To sort by value, load the values even if the client asked only for keys.
-  const ordered = sorted(passing.keys, request, (key) => fetched(keySpace, reader, key, false).value);
-  const entries = (ordered.length > limit ? ordered.slice(0, limit) : ordered).map(fetch);
+  const ordered = yield* sorted(passing.keys, request, (key) => fetched(keySpace, reader, key, false).value);
+  const entries: KeyValue[] = [];
+  let bytes = 0;
+  for (const key of ordered.length > limit ? ordered.slice(0, limit) : ordered) {
+    if (bytes >= STEP_BYTES) {
+      bytes = 0;
+      yield;
+    }
+    const entry = fetched(keySpace, reader, key, request.keysOnly);
+    entries.push(entry);
+    bytes += STEP_BYTES / STEP_KEYS + entry.value.length;
+  }
   return { kind: 'range', revision: revisionNow, entries, more: ordered.length > limit, count };
 }
 
@@ -76,14 +102,23 @@ function latestAt(keySpace: KeySpace, reader: StoreReader, newest: Latest, revis
   return candidate;
 }
 
-function collect(alive: Iterable<Alive>, request: RangeRequest): { keys: Alive[]; count: number } {
+/** @param asRead returns the version of a key that the read sees */
+function* collect(
+  stored: Iterable<Alive>,
+  request: RangeRequest,
+  asRead: (newest: Latest) => Latest | undefined,
+): Steps<{ keys: Alive[]; count: number }> {
   const keys: Alive[] = [];
   // Without sorting, load only the first keys up to the limit. Count the others.
   const keep = isSorted(request) ? Infinity : limitOf(request) + 1;
   let count = 0;
-  for (const key of alive) {
+  let visits = 0;
+  for (const { key, latest: newest } of stored) {
+    if (++visits % STEP_KEYS === 0) yield;
+    const latest = asRead(newest);
+    if (latest === undefined || latest.version === 0n) continue;
     count++;
-    if (!request.countOnly && keys.length < keep && passes(key.latest, request)) keys.push(key);
+    if (!request.countOnly && keys.length < keep && passes(latest, request)) keys.push({ key, latest });
   }
   return { keys, count };
 }
@@ -107,10 +142,14 @@ function limitOf(request: RangeRequest): number {
   return request.limit > 0n && request.limit < 0x7fff_ffffn ? Number(request.limit) : Infinity;
 }
 
-function sorted(keys: Alive[], request: RangeRequest, valueOf: (key: Alive) => Buffer): Alive[] {
+function* sorted(keys: Alive[], request: RangeRequest, valueOf: (key: Alive) => Buffer): Steps<Alive[]> {
   if (!isSorted(request)) return keys;
   const sign = request.sortOrder === 'descend' ? -1 : 1;
-  const decorated = keys.map((alive) => ({ alive, by: sortKey(alive, request.sortTarget, valueOf) }));
+  const decorated: { readonly alive: Alive; readonly by: Buffer | bigint }[] = [];
+  for (const alive of keys) {
+    decorated.push({ alive, by: sortKey(alive, request.sortTarget, valueOf) });
+    if (decorated.length % STEP_KEYS === 0) yield;
+  }
   decorated.sort((a, b) => sign * compare(a.by, b.by));
   return decorated.map(({ alive }) => alive);
 }

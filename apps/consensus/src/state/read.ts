@@ -2,9 +2,10 @@ import { invariant } from '@synod/invariant';
 import type { StoreReader } from '@synod/runtime';
 import type { EtcdErrorName } from './errors';
 import type { KeySpace } from './key-space';
-import { range, refuseRevision } from './range';
+import { rangeInSteps, refuseRevision } from './range';
 import { isReadOnly, type RangeRequest, type TxnRequest } from './requests';
 import type { OperationResult, RangeResult, TxnResult } from './results';
+import type { Steps } from './steps';
 import { choosePath, type TxnPath } from './txn';
 
 /** Result of a read that failed, because its revision is compacted or in the future. */
@@ -14,23 +15,29 @@ export interface Refused {
 }
 
 /** Reads a range from this member's state. Needs no log entry. */
-export function readRange(keySpace: KeySpace, reader: StoreReader, request: RangeRequest): RangeResult | Refused {
+export function* readRange(
+  keySpace: KeySpace,
+  reader: StoreReader,
+  request: RangeRequest,
+): Steps<RangeResult | Refused> {
   const { revision, compacted } = keySpace.meta(reader);
   const error = refuseRevision(request, revision, compacted);
-  return error === undefined ? range(keySpace, reader, request, revision) : { kind: 'refused', error };
+  return error === undefined ? yield* rangeInSteps(keySpace, reader, request, revision) : { kind: 'refused', error };
 }
 
 /** Runs a read-only transaction on this member's state. Needs no log entry. */
-export function readTxn(keySpace: KeySpace, reader: StoreReader, txn: TxnRequest): TxnResult | Refused {
+export function* readTxn(keySpace: KeySpace, reader: StoreReader, txn: TxnRequest): Steps<TxnResult | Refused> {
   invariant(isReadOnly(txn), 'reads-change-nothing');
-  return readPath(keySpace, reader, choosePath(keySpace, reader, txn));
+  return yield* readPath(keySpace, reader, choosePath(keySpace, reader, txn));
 }
 
-function readPath(keySpace: KeySpace, reader: StoreReader, path: TxnPath): TxnResult | Refused {
+function* readPath(keySpace: KeySpace, reader: StoreReader, path: TxnPath): Steps<TxnResult | Refused> {
   const responses: OperationResult[] = [];
   for (const step of path.steps) {
     invariant(step.kind === 'range' || step.kind === 'path', 'reads-change-nothing');
-    const response = step.kind === 'range' ? readRange(keySpace, reader, step) : readPath(keySpace, reader, step);
+    const response = yield* step.kind === 'range'
+      ? readRange(keySpace, reader, step)
+      : readPath(keySpace, reader, step);
     if (response.kind === 'refused') return response;
     responses.push(response);
   }

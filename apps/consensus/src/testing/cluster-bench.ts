@@ -1,6 +1,6 @@
 import { ManualTime } from '@synod/metadata/testing';
 import type { BarrierResult, Group, GroupStatus, NodeId, ProposeResult, TransferResult } from '@synod/groups';
-import { noProbes, type Random, silentLog, SynodError } from '@synod/runtime';
+import { noProbes, type Random, Scheduler, silentLog, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { Security } from '../auth/security';
 import type { TokenProvider } from '../auth/token-provider';
@@ -197,7 +197,14 @@ export class ClusterBench {
     const host = new CoordinationHost({
       nodeId: name,
       store,
-      ports: { clock: this.time, timers: this.time, random, log: silentLog, probes: noProbes },
+      ports: {
+        clock: this.time,
+        timers: this.time,
+        random,
+        log: silentLog,
+        probes: noProbes,
+        scheduler: new Scheduler({ clock: this.time, timers: this.time, log: silentLog }),
+      },
       group,
       machine,
       tasks,

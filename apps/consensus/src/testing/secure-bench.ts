@@ -1,6 +1,6 @@
 import { type etcdserverpb, type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
 import { failureOf } from '@synod/rpc';
-import { type Caller, type LogFields, silentLog, systemRandom } from '@synod/runtime';
+import { type Caller, type LogFields, Scheduler, silentLog, systemRandom } from '@synod/runtime';
 import type { EtcdPermission } from '@synod/access';
 import { Passwords } from '../auth/passwords';
 import { AuditLog, type Security } from '../auth/security';
@@ -38,7 +38,8 @@ export class SecureBench {
 
   constructor(tokens?: TokenProvider) {
     this.cluster = new ClusterBench(['n1', 'n2'], tokens, undefined, this.security);
-    const ports = { clock: this.cluster.time, timers: this.cluster.time, random: systemRandom };
+    const time = { clock: this.cluster.time, timers: this.cluster.time };
+    const ports = { ...time, random: systemRandom, scheduler: new Scheduler({ ...time, log: silentLog }) };
     for (const [name, { host }] of this.cluster.members) {
       const coordination = new LocalCoordination(host);
       const node = { host, coordination, cluster: { clusterId: 'c' }, members: [], ports } as unknown as ConsensusNode;

@@ -18,6 +18,7 @@ import {
 import type { ApplyResult, Change, RangeResult } from '../state/results';
 import { EtcdStateMachine, type LeaseChange, type StateCheck } from '../state/state-machine';
 import { prefixRangeEnd } from '../state/span';
+import { allSteps } from '../state/steps';
 
 export const PREFIX = Buffer.from([1]);
 
@@ -59,7 +60,7 @@ export class StateBench {
   }
 
   range(request: RangeRequest): RangeResult | { readonly kind: 'refused'; readonly error: EtcdErrorName } {
-    return readRange(this.machine.keySpaces.usedBy(this.store, request), this.store, request);
+    return allSteps(readRange(this.machine.keySpaces.usedBy(this.store, request), this.store, request));
   }
 
   /**

@@ -1,5 +1,6 @@
 import { ManualTime } from '@synod/metadata/testing';
 import fc from 'fast-check';
+import { Scheduler, silentLog } from '@synod/runtime';
 import { StateBench, put, remove, txn } from '../testing/state-bench';
 import { spanOf, type Span } from '../state/span';
 import { byRevision, WatchHub, type Watch, type WatchedEvent, type WatchRequest } from './watch-hub';
@@ -49,7 +50,11 @@ class Client {
 
 class Bench extends StateBench {
   readonly time = new ManualTime();
-  readonly hub = new WatchHub(this.machine.keySpace, this.store, this.time);
+  readonly hub = new WatchHub(
+    this.machine.keySpace,
+    this.store,
+    new Scheduler({ clock: this.time, timers: this.time, log: silentLog }),
+  );
   private published = 0;
   private away = false;
 
@@ -171,19 +176,37 @@ it('a watch ends, with a reason, if its history is compacted', async () => {
   expect(atCompacted.lines).toEqual(['4: put a', '5: put a', '6: put a']);
 });
 
-it('the hub reads a long history in limited steps, once for all watches that are behind', async () => {
+it('the hub reads a long history in limited steps, and a watch that is far behind delays no other', async () => {
   const bench = new Bench();
   for (let index = 0; index < 2_500; index++) bench.put('a', String(index));
   const clients = [new Client(bench, { startRevision: 2n }), new Client(bench, { startRevision: 2_000n })];
   const cancelled = new Client(bench, { startRevision: 2n });
   cancelled.watch.cancel();
   await bench.time.settle();
-  expect(clients.map(({ sizes }) => sizes)).toEqual([
-    [1_000, 1_000, 500],
-    [2, 500],
-  ]);
+  expect(clients.map(({ sizes }) => sizes)).toEqual([[1_000, 1_000, 500], [502]]);
   expect(cancelled.lines).toEqual([]);
   expect(bench.hub.size).toBe(2);
+});
+
+it('a crowd of equal watches gets a burst in shared batches, and is live again afterwards', async () => {
+  const bench = new Bench();
+  const batches = new Set<readonly WatchedEvent[]>();
+  const request = { span: EVERYTHING, startRevision: 0n, withoutPuts: false, withoutDeletes: false, previous: false };
+  const received = Array.from({ length: 1_000 }, () => {
+    const revisions: bigint[] = [];
+    const deliver = (events: readonly WatchedEvent[]): boolean => {
+      batches.add(events);
+      revisions.push(...events.map(({ entry }) => entry.modRevision));
+      return true;
+    };
+    bench.hub.watch(request, { deliver, compacted: () => undefined });
+    return revisions;
+  });
+  for (const value of ['1', '2', '3']) bench.put('a', value);
+  expect(bench.hub.behindCount).toBe(740);
+  await bench.time.settle();
+  expect(new Set(received.map((revisions) => revisions.join()))).toEqual(new Set(['2,3,4']));
+  expect([batches.size, bench.hub.behindCount]).toEqual([4, 0]);
 });
 
 it('a delivery of old events contains whole revisions, and ends early if the events are large', async () => {

@@ -1,5 +1,5 @@
 import { invariant } from '@synod/invariant';
-import type { Cancel, StoreReader, Timers } from '@synod/runtime';
+import type { Scheduler, StoreReader } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import { entryOf, type KeySpace, type Version } from '../state/key-space';
 import type { KeyValue, Revision } from '../state/requests';
@@ -55,7 +55,34 @@ const CATCH_UP_EVENTS = 1_000;
 /** Size limit for a lagging watch's catch-up batch, in bytes of keys and values. The client must hold a whole batch in memory. */
 const CATCH_UP_BYTES = 256 * 1024;
 
+/**
+ * Number of responses that one apply may send at once: a base, and some more for each event. The other watches fall behind, and receive
+ * their events in batches, as long work.
+ */
+const LIVE_RESPONSES = { base: 256, perEvent: 4 };
+/** Work of one slice of a catch-up, in responses. A response counts once more for every `RESPONSE_BYTES`. */
+const SLICE_RESPONSES = 128;
+const RESPONSE_BYTES = 8 << 10;
+
+/** Watches with the same range and options. They share their batches of events, and so the encoding of each batch. */
+interface Selection {
+  readonly name: string;
+  readonly request: Omit<WatchRequest, 'startRevision'>;
+  /** Watches that receive each event when it is applied. */
+  readonly live: Set<Watcher>;
+  /** Number of all watches, live or lagging. */
+  size: number;
+}
+
+/** Past events up to `reached`, for each selection with a lagging watch. */
+interface History {
+  readonly reached: Revision;
+  readonly bytes: number;
+  readonly batches: Map<Selection, readonly WatchedEvent[]>;
+}
+
 interface Watcher {
+  readonly selection: Selection;
   readonly request: WatchRequest;
   readonly sink: WatchSink;
   /**
@@ -78,14 +105,15 @@ export class WatchHub implements BackgroundTask {
   private readonly watchers = new Set<Watcher>();
   /** Watches that catch up from the stored history. All others are live: they receive each event when it is applied. */
   private readonly lagging = new Set<Watcher>();
-  private readonly index = new SpanIndex<Watcher>();
-  private cancelCatchUp: Cancel | undefined;
+  private readonly selections = new Map<string, Selection>();
+  private readonly index = new SpanIndex<Selection>();
+  private isCatchingUp = false;
   private now: Revision;
 
   constructor(
     private readonly keySpace: KeySpace,
     private readonly store: StoreReader,
-    private readonly timers: Timers,
+    private readonly scheduler: Pick<Scheduler, 'pause'>,
   ) {
     this.now = keySpace.meta(store).revision;
   }
@@ -110,12 +138,13 @@ export class WatchHub implements BackgroundTask {
 
   watch(request: WatchRequest, sink: WatchSink): Watch {
     const next = request.startRevision > 0n ? request.startRevision : this.now + 1n;
-    const watcher: Watcher = { request, sink, next, ready: true, cancelled: false };
+    const selection = this.selectionOf(request);
+    const watcher: Watcher = { selection, request, sink, next, ready: true, cancelled: false };
     const { lagging } = this;
     this.watchers.add(watcher);
-    this.index.add(request.span, watcher);
-    if (next <= this.now) lagging.add(watcher);
-    if (lagging.has(watcher)) this.catchUpLater();
+    selection.size++;
+    selection.live.add(watcher);
+    if (next <= this.now) this.fallBehind(watcher);
     const revision = (): Revision => this.now;
     const through = (): Revision => this.nextOf(watcher) - 1n;
     return {
@@ -138,10 +167,23 @@ export class WatchHub implements BackgroundTask {
 
   /** Delivers a store transaction's changes to all up-to-date watches. */
   applied({ changes }: Pick<Applied, 'changes'>): void {
+    let responses = LIVE_RESPONSES.base;
     for (const { revision, events } of changes) {
       invariant(revision === this.now + 1n, 'watch-loses-nothing', () => `${revision} after ${this.now}`);
       this.now = revision;
-      this.deliver(events, revision, (watcher) => !this.lagging.has(watcher));
+      if (this.watchers.size === 0) continue;
+      responses += LIVE_RESPONSES.perEvent * events.length;
+      for (const [{ live }, batch] of this.select(events, (selection) => selection.live.size > 0)) {
+        for (const watcher of live) {
+          if (watcher.next > revision) continue;
+          watcher.next = revision;
+          if (responses > 0) {
+            responses--;
+            this.deliver(watcher, batch, revision);
+          }
+          if (!watcher.ready || watcher.next === revision) this.fallBehind(watcher);
+        }
+      }
     }
   }
 
@@ -157,20 +199,41 @@ export class WatchHub implements BackgroundTask {
   reloaded(): void {
     for (const watcher of this.watchers) watcher.next = this.nextOf(watcher);
     this.now = this.keySpace.meta(this.store).revision;
-    for (const watcher of this.watchers) if (watcher.next <= this.now) this.lagging.add(watcher);
-    if (this.behind().length > 0) this.catchUpLater();
+    for (const watcher of this.watchers) if (watcher.next <= this.now) this.fallBehind(watcher);
   }
 
   stop(): void {
-    this.cancelCatchUp?.();
     for (const watcher of this.watchers) this.end(watcher);
   }
 
+  private selectionOf(request: WatchRequest): Selection {
+    const { span, withoutPuts, withoutDeletes, previous } = request;
+    const name = [span.start.toString('hex'), span.end?.toString('hex'), withoutPuts, withoutDeletes, previous].join();
+    let selection = this.selections.get(name);
+    if (selection === undefined) {
+      selection = { name, request, live: new Set(), size: 0 };
+      this.selections.set(name, selection);
+      this.index.add(span, selection);
+    }
+    return selection;
+  }
+
   private end(watcher: Watcher): void {
+    if (!this.watchers.delete(watcher)) return;
+    const { selection } = watcher;
     watcher.cancelled = true;
-    this.watchers.delete(watcher);
     this.lagging.delete(watcher);
-    this.index.delete(watcher.request.span, watcher);
+    selection.live.delete(watcher);
+    if (--selection.size > 0) return;
+    this.selections.delete(selection.name);
+    this.index.delete(selection.request.span, selection);
+  }
+
+  private fallBehind(watcher: Watcher): void {
+    if (watcher.cancelled) return;
+    watcher.selection.live.delete(watcher);
+    this.lagging.add(watcher);
+    if (watcher.ready) this.catchUpLater();
   }
 
   /** Returns the first revision that a watch still has to process. */
@@ -178,28 +241,28 @@ export class WatchHub implements BackgroundTask {
     return this.lagging.has(watcher) || watcher.next > this.now ? watcher.next : this.now + 1n;
   }
 
-  /**
-   * Delivers events up to `revision` to the watches that want them. The cost does not depend on the number of other watches.
-   * @param takesPart selects the live watches or the lagging ones
-   */
-  private deliver(events: readonly ChangeEvent[], revision: Revision, takesPart: (watcher: Watcher) => boolean): void {
-    if (this.watchers.size === 0) return;
-    const batches = new Map<Watcher, WatchedEvent[]>();
+  /** Returns the events that each selection wants. The cost does not depend on the number of other watches. */
+  private select(
+    events: readonly ChangeEvent[],
+    takesPart: (selection: Selection) => boolean,
+  ): Map<Selection, WatchedEvent[]> {
+    const batches = new Map<Selection, WatchedEvent[]>();
     for (const event of events) {
-      this.index.forEachAt(event.entry.key, (watcher) => {
-        if (!takesPart(watcher) || !wants(watcher, event)) return;
-        const batch = batches.get(watcher) ?? [];
-        batch.push(this.watched(event, watcher.request.previous));
-        batches.set(watcher, batch);
+      this.index.forEachAt(event.entry.key, (selection) => {
+        const { withoutPuts, withoutDeletes, previous } = selection.request;
+        if (!takesPart(selection) || (event.type === 'put' ? withoutPuts : withoutDeletes)) return;
+        const batch = batches.get(selection) ?? [];
+        batch.push(this.watched(event, previous));
+        batches.set(selection, batch);
       });
     }
-    for (const [watcher, batch] of batches) {
-      // The receiver of an earlier batch may have cancelled this watch.
-      if (watcher.cancelled) continue;
-      watcher.next = revision + 1n;
-      watcher.ready = watcher.sink.deliver(batch, revision);
-      if (!watcher.ready && this.watchers.has(watcher)) this.lagging.add(watcher);
-    }
+    return batches;
+  }
+
+  /** Delivers all events of a watch up to `revision`. */
+  private deliver(watcher: Watcher, batch: readonly WatchedEvent[], revision: Revision): void {
+    watcher.next = revision + 1n;
+    if (batch.length > 0) watcher.ready = watcher.sink.deliver(batch, revision);
   }
 
   private watched({ type, entry, previous }: ChangeEvent, withPrevious: boolean): WatchedEvent {
@@ -209,57 +272,78 @@ export class WatchHub implements BackgroundTask {
   }
 
   private catchUpLater(): void {
-    this.cancelCatchUp ??= this.timers.after(0, () => {
-      this.cancelCatchUp = undefined;
-      this.catchUp();
-    });
+    if (this.isCatchingUp) return;
+    this.isCatchingUp = true;
+    void this.catchUp();
   }
 
-  /** Replays the next batch of past events to lagging watches. */
-  private catchUp(): void {
-    const { compacted } = this.keySpace.meta(this.store);
-    for (const watcher of this.behind()) {
-      // The events of the compacted revision itself still exist, so a watch can start there.
-      if (watcher.next >= compacted) continue;
-      this.end(watcher);
-      watcher.sink.compacted(compacted);
-    }
-    const behind = this.behind();
-    const start = behind.reduce<Revision>((least, { next }) => (next < least ? next : least), this.now + 1n);
-    const reached = start <= this.now ? this.walk(start) : this.now;
-    for (const watcher of behind) {
-      if (!watcher.ready || watcher.cancelled || watcher.next > reached + 1n) continue;
-      watcher.next = reached + 1n;
-      if (reached < this.now) continue;
-      this.lagging.delete(watcher);
-      watcher.sink.caughtUp?.();
-    }
-    if (this.behind().length > 0) this.catchUpLater();
+  private async catchUp(): Promise<void> {
+    do {
+      await this.scheduler.pause();
+      await this.replay(this.behind().sort((a, b) => Number(a.next - b.next)));
+    } while (this.behind().length > 0);
+    this.isCatchingUp = false;
   }
 
   /**
-   * Replays one batch of past events to the lagging watches that have room.
-   * @returns the last revision read
+   * Gives each lagging watch one batch of past events, so that a watch that is far behind delays no other.
+   * @param watchers in the order of their next revisions
    */
-  private walk(start: Revision): Revision {
-    const { events, reached } = this.historyFrom(start);
-    this.deliver(events, reached, (watcher) => this.lagging.has(watcher) && watcher.ready);
-    return reached;
+  private async replay(watchers: readonly Watcher[]): Promise<void> {
+    let history: History | undefined;
+    let responses = 0;
+    for (const watcher of watchers) {
+      if (
+        responses >= SLICE_RESPONSES ||
+        (history !== undefined && watcher.next > history.reached && watcher.next <= this.now)
+      ) {
+        responses = 0;
+        await this.scheduler.pause();
+      }
+      if (watcher.cancelled) continue;
+      if (watcher.next <= this.now) {
+        if (history === undefined || watcher.next > history.reached) {
+          if (this.endIfCompacted(watcher)) continue;
+          history = this.historyFrom(watcher.next);
+        }
+        const { selection } = watcher;
+        const batch = from(watcher.next, history.batches.get(selection) ?? []);
+        // The next watch of the selection needs the same batch, or the end of it.
+        history.batches.set(selection, batch);
+        if (batch.length > 0) responses += 1 + history.bytes / RESPONSE_BYTES;
+        this.deliver(watcher, batch, history.reached);
+      }
+      if (!watcher.ready || watcher.next <= this.now || !this.lagging.delete(watcher)) continue;
+      watcher.selection.live.add(watcher);
+      watcher.sink.caughtUp?.();
+    }
+  }
+
+  private endIfCompacted(watcher: Watcher): boolean {
+    const { compacted } = this.keySpace.meta(this.store);
+    // The events of the compacted revision itself still exist, so a watch can start there.
+    if (watcher.next >= compacted) return false;
+    this.end(watcher);
+    watcher.sink.compacted(compacted);
+    return true;
   }
 
   /** Reads one batch of past events, beginning at revision `start`. A batch never splits a revision. */
-  private historyFrom(start: Revision): { readonly events: readonly ChangeEvent[]; readonly reached: Revision } {
+  private historyFrom(start: Revision): History {
     const events: ChangeEvent[] = [];
-    let revision = start;
+    let [revision, reached] = [start, this.now];
     let bytes = 0;
     for (const version of this.keySpace.versionsFrom(this.store, { revision: start, sub: 0 })) {
       const enough = events.length >= CATCH_UP_EVENTS || bytes >= CATCH_UP_BYTES;
-      if (enough && version.place.revision > revision) return { events, reached: revision };
+      if (enough && version.place.revision > revision) {
+        reached = revision;
+        break;
+      }
       revision = version.place.revision;
       events.push(eventOf(version));
       bytes += version.key.length + version.value.length;
     }
-    return { events, reached: this.now };
+    return { reached, bytes, batches: this.select(events, ({ live, size }) => live.size < size) };
   }
 
   private behind(): Watcher[] {
@@ -281,9 +365,10 @@ export function byRevision(
   return groups;
 }
 
-/** Reports whether a watch needs an event in its range. A watch that starts at a later revision must not get earlier events. */
-function wants({ request, next }: Watcher, { type, entry }: ChangeEvent): boolean {
-  return entry.modRevision >= next && !(type === 'put' ? request.withoutPuts : request.withoutDeletes);
+/** Returns the events from a revision on. Returns the batch itself if it has no earlier event. */
+function from(revision: Revision, batch: readonly WatchedEvent[]): readonly WatchedEvent[] {
+  const first = batch.findIndex(({ entry }) => entry.modRevision >= revision);
+  return first === 0 ? batch : batch.slice(first < 0 ? batch.length : first);
 }
 
 function eventOf(version: Version): ChangeEvent {

@@ -1,4 +1,5 @@
 import { ManualTime } from '@synod/metadata/testing';
+import { Scheduler, silentLog } from '@synod/runtime';
 import { StateBench, put, txn } from '../testing/state-bench';
 import { WatchHub } from './watch-hub';
 import { WatchStream, type WatchStreamRequest, type WatchStreamResponse } from './watch-stream';
@@ -7,7 +8,11 @@ type Create = WatchStreamRequest & { readonly kind: 'create' };
 
 class Bench extends StateBench {
   readonly time = new ManualTime();
-  readonly hub = new WatchHub(this.machine.keySpace, this.store, this.time);
+  readonly hub = new WatchHub(
+    this.machine.keySpace,
+    this.store,
+    new Scheduler({ clock: this.time, timers: this.time, log: silentLog }),
+  );
   readonly sent: WatchStreamResponse[] = [];
   room = Infinity;
   private readonly waiting: (() => void)[] = [];

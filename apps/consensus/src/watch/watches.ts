@@ -1,4 +1,4 @@
-import type { StoreReader, Timers } from '@synod/runtime';
+import type { Scheduler, StoreReader } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { KeySpaces } from '../state/key-spaces';
 import type { Revision } from '../state/requests';
@@ -17,10 +17,10 @@ export class Watches implements BackgroundTask {
   constructor(
     private readonly keySpaces: KeySpaces,
     private readonly store: StoreReader,
-    timers: Timers,
+    scheduler: Pick<Scheduler, 'pause'>,
   ) {
-    this.clients = new WatchHub(keySpaces.clients, store, timers);
-    this.cluster = new WatchHub(keySpaces.cluster, store, timers);
+    this.clients = new WatchHub(keySpaces.clients, store, scheduler);
+    this.cluster = new WatchHub(keySpaces.cluster, store, scheduler);
   }
 
   /** Latest revision of the clients' keys that this member has applied. */

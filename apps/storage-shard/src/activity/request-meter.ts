@@ -1,9 +1,13 @@
 import type { StorageRequest, StorageResponse } from '@synod/messages';
-import type { Caller, Clock } from '@synod/runtime';
+import type { Caller, Clock, Work } from '@synod/runtime';
 import type { Vitals } from '@synod/service-kit';
 import type { HotKeys } from './hot-keys';
 
-export type StorageHandler = (request: StorageRequest, caller: Caller | undefined) => Promise<StorageResponse>;
+export type StorageHandler = (
+  request: StorageRequest,
+  caller: Caller | undefined,
+  work: Work,
+) => Promise<StorageResponse>;
 
 /** Returns a wrapper for a storage node's handler. The wrapper records the rate, the latency and the keys of each answered request. */
 export function requestMeter(
@@ -36,9 +40,9 @@ export function requestMeter(
     }
   }
 
-  return (handle) => (request, caller) => {
+  return (handle) => (request, caller, work) => {
     const startUs = clock.monotonicUs();
-    return handle(request, caller).then((response) => {
+    return handle(request, caller, work).then((response) => {
       note(request, response, startUs);
       return response;
     });

@@ -1,5 +1,5 @@
 import type { Claimant } from '@synod/messages';
-import { type Cancel, type Probes, SynodError, type Timers } from '@synod/runtime';
+import { type Cancel, type Clock, type Probes, ServiceTime, SynodError, type Timers } from '@synod/runtime';
 import { covers, type Key, type Timestamp } from '@synod/two-phase-commit';
 
 /** Key, or range of keys from `key` up to `end`, that has a queue. */
@@ -14,6 +14,8 @@ export interface Bid extends Claimant {
   readonly shared: boolean;
   readonly waitUs: number;
   readonly leaseUs: number;
+  /** Time at which the bidder gives up its transaction. */
+  readonly deadlineUs?: number;
 }
 
 /** Place in a queue, first as a waiter and then as a holder. */
@@ -32,6 +34,8 @@ interface Queue extends Subject {
   /** Waiters for an exclusive turn, oldest transaction first. */
   readonly exclusive: Ticket[];
   readonly shared: Set<Ticket>;
+  readonly turnTime: ServiceTime;
+  turnStartUs: number;
 }
 
 /** Maximum number of holders and waiters at one shard. Their keys then take at most 16 MiB. */
@@ -54,7 +58,7 @@ export class ClaimQueues {
   private count = 0;
 
   constructor(
-    private readonly ports: { readonly timers: Timers; readonly probes: Probes },
+    private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly probes: Probes },
     /** Maximum length of a queue. Each waiter is a request in progress, and the holder's commit needs room too. */
     private readonly waitersMax: number,
   ) {}
@@ -104,6 +108,8 @@ export class ClaimQueues {
       holders: new Set(),
       exclusive: [],
       shared: new Set(),
+      turnTime: new ServiceTime(),
+      turnStartUs: this.ports.clock.monotonicUs(),
     };
     this.queues.set(name, queue);
     if (queue.end !== undefined) this.ranges.add(queue);
@@ -176,7 +182,7 @@ export class ClaimQueues {
   }
 
   private handOver(queue: Queue, last: Bid): void {
-    const next = last.shared || queue.shared.size === 0 ? queue.exclusive.shift() : undefined;
+    const next = last.shared || queue.shared.size === 0 ? this.takeExclusive(queue) : undefined;
     for (const ticket of next === undefined ? queue.shared : [next]) {
       queue.shared.delete(ticket);
       this.grant(ticket);
@@ -184,6 +190,18 @@ export class ClaimQueues {
     if (queue.holders.size > 0) return;
     this.queues.delete(queue.name);
     this.ranges.delete(queue);
+  }
+
+  /** Removes the oldest waiter that still has the time for a turn. In an overload, the very oldest is always about to give up. */
+  private takeExclusive(queue: Queue): Ticket | undefined {
+    const { exclusive, turnTime } = queue;
+    const nowUs = this.ports.clock.monotonicUs();
+    turnTime.record(nowUs - queue.turnStartUs);
+    queue.turnStartUs = nowUs;
+    const index = exclusive.findIndex(
+      ({ bid: { deadlineUs = Infinity } }) => !turnTime.isTooLate({ deadlineUs, timeoutUs: Infinity }, nowUs),
+    );
+    return exclusive.splice(Math.max(0, index), 1)[0];
   }
 }
 

@@ -41,7 +41,10 @@ export class ShardClaims {
    * @returns false if another transaction still holds a key. The client asks again, and keeps its place by its age.
    * @throws {SynodError} `not-leader`, `overloaded`
    */
-  async claim({ priority, attempt, owner, claims, leaseMs, wait }: ClaimRequest): Promise<boolean> {
+  async claim(
+    { priority, attempt, owner, claims, leaseMs, wait }: ClaimRequest,
+    deadlineUs = Infinity,
+  ): Promise<boolean> {
     const { clock } = this.ports;
     const term = this.leadership.current();
     const giveUpUs = clock.monotonicUs() + this.waitUs;
@@ -55,6 +58,7 @@ export class ShardClaims {
         owner,
         shared,
         waitUs,
+        deadlineUs,
         leaseUs: leaseMs * 1_000,
       });
       this.leadership.assertStill(term);

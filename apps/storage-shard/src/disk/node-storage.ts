@@ -1,7 +1,7 @@
 import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
-import { FORMATS, type Log, OLDEST_FORMATS, openDisk, SynodError } from '@synod/runtime';
+import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, SynodError } from '@synod/runtime';
 import { createFolder, DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { checkLog, WAL_FOLDER } from '../health/disk-recovery';
@@ -20,6 +20,7 @@ export interface NodeStorageOptions {
   /** Number of bytes to keep free on the file system. */
   readonly reserveBytes: number;
   readonly log: Log;
+  readonly scheduler?: Scheduler;
 }
 
 /** Locked data folder of a storage node. */
@@ -97,6 +98,7 @@ export class NodeStorage implements WatchedFolder {
     await convertFolder(data, log);
     return TableStore.open({
       ...tablesIn(data.folder),
+      scheduler: this.options.scheduler,
       mode: clusterId === undefined ? 'create' : 'existing',
       // If the space cannot be measured, the next write reports what is wrong with the disk.
       freeBytes: () => this.freeBytes().catch(() => Infinity),

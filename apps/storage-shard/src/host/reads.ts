@@ -7,7 +7,7 @@ import {
   type StorageResponse,
   TRANSACTION_BYTES_MAX,
 } from '@synod/messages';
-import { type Clock, type Probes, SynodError } from '@synod/runtime';
+import { type Clock, KEY_COST_BYTES, type Probes, SynodError, type Work } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
 import { type Key, type Lock, type Timestamp } from '@synod/two-phase-commit';
 import type { ShardClaims } from '../claims/shard-claims';
@@ -20,10 +20,12 @@ import type { Leadership } from './leadership';
 import type { LockWaits } from './lock-waits';
 import { NEVER_WRITTEN, newestValues } from './newest-values';
 import type { ShardHostOptions } from './options';
-import type { ReadBudget } from './read-budget';
 import type { Sequencer } from './sequencer';
 
 type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
+
+/** Amount that a read of many keys handles in one slice. It is that of a full `get`. */
+const SLICE_BYTES = 1 << 20;
 
 /** Steps that one shard takes around the read of a page. They run in this order, and from `begin` on again if `finish` returns false. */
 export interface RangeRead {
@@ -50,21 +52,21 @@ export class ShardReads {
     private readonly sequencer: Sequencer,
     private readonly waits: LockWaits,
     private readonly claims: ShardClaims,
-    private readonly budget: ReadBudget,
     private readonly options: ShardHostOptions,
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
   ) {}
 
   /** Reads the newest value of each key, without asking the oracle. Each key is a separate linearizable read. */
-  async get({ keys, wait, attested }: Request<'get'>): Promise<StorageResponse> {
+  async get({ keys, wait, attested }: Request<'get'>, work: Work): Promise<StorageResponse> {
     const names = keys.map(keyText);
     const lead = await this.catchUp((latched) => names.some((name) => latched.has(name)), attested);
+    const slice = this.slice(work);
+    if (slice !== undefined) await slice;
     const horizon = this.newestIntentTs(names);
     if (wait) await this.waitForIntents(names, horizon);
     this.state.dispute?.checkKeys(names);
     const values = newestValues(
       this.state.rows,
-      this.budget,
       keys,
       (_, index) => this.intentAtOrBelow(names[index] as Key, horizon) !== undefined,
     );
@@ -75,22 +77,23 @@ export class ShardReads {
    * Reads several keys at one timestamp.
    * @throws {SynodError} `not-leader`; `overloaded`; `expired`; `unavailable` if a conflicting transaction stayed undecided for too long
    */
-  async read({ keys, readTs, attested }: Request<'read'>): Promise<StorageResponse> {
+  async read({ keys, readTs, attested }: Request<'read'>, work: Work): Promise<StorageResponse> {
     const names = keys.map(keyText);
     const lead = await this.catchUp((latched) => names.some((key) => latched.has(key)), attested);
     await this.waitForIntents(names, readTs);
     this.state.dispute?.checkKeys(names);
     let bytes = 0;
+    let sliceBytes = Infinity;
     const values: (Version & { claimed?: true })[] = [];
     for (const key of keys) {
-      this.budget.check();
-      // Wait only for old versions. Otherwise concurrent reads would each spend a part of the budget, and none would finish.
-      let found = this.state.rows.newest(key) ?? NEVER_WRITTEN;
-      if (found.version > readTs) {
-        found = (await this.state.rows.readAt(key, readTs)) ?? NEVER_WRITTEN;
-        this.budget.check();
+      if (sliceBytes >= SLICE_BYTES) {
+        sliceBytes = 0;
+        const slice = this.slice(work);
+        if (slice !== undefined) await slice;
       }
-      this.budget.spend(found.value);
+      let found = this.state.rows.newest(key) ?? NEVER_WRITTEN;
+      if (found.version > readTs) found = (await this.state.rows.readAt(key, readTs)) ?? NEVER_WRITTEN;
+      sliceBytes += KEY_COST_BYTES + (found.value?.length ?? 0);
       bytes += found.value?.length ?? 0;
       if (bytes > TRANSACTION_BYTES_MAX)
         throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
@@ -110,12 +113,10 @@ export class ShardReads {
    * A packed scan may return an empty page even though more rows follow. This avoids a request timeout when the scan has to skip many keys
    * that are deleted or newer than the snapshot.
    */
-  async scan({ start, end, limit, readTs, packed }: Request<'scan'>): Promise<StorageResponse> {
+  async scan({ start, end, limit, readTs, packed }: Request<'scan'>, work: Work): Promise<StorageResponse> {
     const stop = end.length === 0 ? undefined : end;
     for (let from = start; ;) {
-      const page = await this.page(from, stop, limit, readTs);
-      this.budget.check();
-      for (const { value } of page.entries) this.budget.spend(value);
+      const page = await this.page(from, stop, limit, readTs, work);
       const { entries, resume } = page;
       const rows = isJobRowKey(start) && !packed ? entries : entries.filter(({ key }) => !isJobRowKey(key));
       if (packed) return { kind: 'packed', rows: packRows(rows), resume };
@@ -125,11 +126,11 @@ export class ShardReads {
   }
 
   /** Divides a key range into pieces and estimates their sizes. Does not wait for pending writes, because the sizes need not be exact. */
-  async survey({ start, end, limit, pieceBytes }: Request<'survey'>): Promise<StorageResponse> {
+  async survey({ start, end, limit, pieceBytes }: Request<'survey'>, work: Work): Promise<StorageResponse> {
     this.leadership.current();
     const options = { start, end: end.length === 0 ? undefined : end, limit, pieceBytes };
-    const pieces = await this.budget.admitSurvey(() => this.state.rows.survey(options));
-    return { kind: 'surveyed', pieces };
+    await this.slice(work);
+    return { kind: 'surveyed', pieces: await this.state.rows.survey(options) };
   }
 
   /**
@@ -169,10 +170,17 @@ export class ShardReads {
     };
   }
 
-  private async page(start: Buffer, end: Buffer | undefined, limit: number, readTs: Timestamp): Promise<ScanPage> {
+  private async page(
+    start: Buffer,
+    end: Buffer | undefined,
+    limit: number,
+    readTs: Timestamp,
+    work: Work,
+  ): Promise<ScanPage> {
     const read = this.range(start, end, readTs);
     await read.catchUp();
     for (;;) {
+      await work.slice();
       const page = await read
         .begin()
         .page(start, end, readTs, limit)
@@ -184,6 +192,11 @@ export class ShardReads {
       if (read.finish(start, page.resume ?? end)) return page;
       await read.awaitIntents();
     }
+  }
+
+  /** Asks for a slice. Fails if this replica no longer leads after a wait, because its rows may have been erased meanwhile. */
+  private slice(work: Work): Promise<unknown> | undefined {
+    return work.slice()?.then(() => this.leadership.current());
   }
 
   /**

@@ -6,7 +6,6 @@ import type { ShardStateMachine } from '../state/shard-state-machine';
 import type { Leadership } from './leadership';
 import { newestValues } from './newest-values';
 import type { ShardRouter } from './ports';
-import type { ReadBudget } from './read-budget';
 
 /**
  * Log position (read index) that covers every write completed before `askedUs`. `askedUs` is the local time at which this replica requested
@@ -35,7 +34,6 @@ export class ReplicaReads {
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
     private readonly router: ShardRouter,
-    private readonly budget: ReadBudget,
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
   ) {}
 
@@ -59,7 +57,7 @@ export class ReplicaReads {
     const { rows, locks, dispute } = this.state;
     dispute?.checkKeys(keys.map(keyText));
     // An intent may belong to a transaction that committed long ago. The client then asks the leader, which waits for the decision.
-    const values = newestValues(rows, this.budget, keys, (key) => locks.intent(keyText(key)) !== undefined);
+    const values = newestValues(rows, keys, (key) => locks.intent(keyText(key)) !== undefined);
     this.counts.answered += values.length;
     return { kind: 'got-recent', values, ageUs };
   }

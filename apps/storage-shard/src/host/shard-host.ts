@@ -15,7 +15,16 @@ import {
 } from '@synod/messages';
 import type { Group, NodeId } from '@synod/groups';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { type Clock, type Log, type Probes, SynodError, type Timers, type Tracer } from '@synod/runtime';
+import {
+  type Clock,
+  type Log,
+  type Probes,
+  SynodError,
+  type Timers,
+  type Tracer,
+  URGENT,
+  type Work,
+} from '@synod/runtime';
 import {
   type Decision,
   type Lock,
@@ -41,7 +50,6 @@ import { ShardMutations } from './mutations';
 import { DEFAULT_SHARD_OPTIONS, type ShardHostOptions } from './options';
 import type { ShardRouter, TimestampSource } from './ports';
 import { ShardPrepares } from './prepares';
-import type { ReadBudget } from './read-budget';
 import { checkRowLimit, type RangeRead, ShardReads } from './reads';
 import { Recovery } from './recovery';
 import { rejection } from './rejection';
@@ -71,7 +79,6 @@ export interface ShardHostParts {
   readonly timestamps: TimestampSource;
   readonly flow: WriteFlow;
   readonly rounds: WriteRounds;
-  readonly readBudget: ReadBudget;
   readonly router: ShardRouter;
   readonly watches: WatchHooks;
   /** Returns the retention time. Returns undefined during an upgrade, when garbage collection is disabled. */
@@ -131,8 +138,8 @@ export class ShardHost {
     const { sequencer, recovery, waits, claims } = this;
     this.floors = new FloorRequests(state, leadership, timestamps, parts.retentionMs);
     this.collector = new ShardCollector(state, leadership, parts.flow, options, ports);
-    this.reads = new ShardReads(state, leadership, sequencer, waits, claims, parts.readBudget, options, ports);
-    this.replicaReads = new ReplicaReads(shard, state, leadership, router, parts.readBudget, ports);
+    this.reads = new ShardReads(state, leadership, sequencer, waits, claims, options, ports);
+    this.replicaReads = new ReplicaReads(shard, state, leadership, router, ports);
     this.mutations = new ShardMutations(state, sequencer, waits, claims, options, ports);
     this.changes = new ShardChanges(shard, state, waits, ports.probes);
     state.memory.listener = {
@@ -200,21 +207,21 @@ export class ShardHost {
    * Handles a request for this shard.
    * @throws {SynodError} if the request fails. A transaction conflict is a normal response, not an error.
    */
-  handle(request: StorageRequest): Promise<StorageResponse> {
+  handle(request: StorageRequest, work: Work = URGENT): Promise<StorageResponse> {
     try {
-      return Promise.resolve(this.dispatch(request));
+      return Promise.resolve(this.dispatch(request, work));
     } catch (error) {
       return rejection(error);
     }
   }
 
-  private dispatch(request: StorageRequest): StorageResponse | Promise<StorageResponse> {
+  private dispatch(request: StorageRequest, work: Work): StorageResponse | Promise<StorageResponse> {
     switch (request.kind) {
       case 'get':
       case 'get-recent':
         checkBatchLength(request.keys, 'keys');
         this.checkKeys(request.keys);
-        return request.kind === 'get' ? this.reads.get(request) : this.replicaReads.get(request);
+        return request.kind === 'get' ? this.reads.get(request, work) : this.replicaReads.get(request);
       case 'identify':
       case 'digest':
       case 'expel':
@@ -241,16 +248,16 @@ export class ShardHost {
           throw new SynodError('invalid-argument', `keys are ${request.keys.length}: at most ${TRANSACTION_KEYS_MAX}`);
         this.checkKeys(request.keys);
         checkTimestamp(request.readTs, 'readTs');
-        return this.reads.read(request).finally(() => this.checkNotRetired());
+        return this.reads.read(request, work).finally(() => this.checkNotRetired());
       case 'scan':
         checkScanBounds(request);
         checkTimestamp(request.readTs, 'readTs');
         checkRowLimit(request.limit);
-        return this.reads.scan(request).finally(() => this.checkNotRetired());
+        return this.reads.scan(request, work).finally(() => this.checkNotRetired());
       case 'survey':
         checkScanBounds(request);
         checkRowLimit(request.limit);
-        return this.reads.survey(request);
+        return this.reads.survey(request, work);
       case 'prepare':
       case 'commit-one-phase': {
         const bytes = checkTransaction(request);
@@ -271,7 +278,7 @@ export class ShardHost {
         checkClaims(request);
         request.claims.forEach(({ key }, index) => this.checkOwn(key, 'claims', index));
         checkRangeTags(request.claims.flatMap(({ key, end }) => (end === undefined ? [] : { start: key, end })));
-        return this.claims.claim(request).then((granted) => ({ kind: 'claimed', granted }));
+        return this.claims.claim(request, work.deadlineUs).then((granted) => ({ kind: 'claimed', granted }));
       case 'release':
         this.leadership.current();
         this.claims.release(request);

@@ -1,9 +1,8 @@
 import { checkScanBounds } from '@synod/routing';
 import { checkTimestamp, isJobRowKey, type ListRequest, type StorageResponse } from '@synod/messages';
-import { successor, SynodError } from '@synod/runtime';
+import { successor, SynodError, type Work } from '@synod/runtime';
 import type { ScanPage } from '@synod/store';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ReadBudget } from '../host/read-budget';
 import { checkRowLimit, type RangeRead } from '../host/reads';
 import type { ShardHost } from '../host/shard-host';
 
@@ -14,8 +13,8 @@ import type { ShardHost } from '../host/shard-host';
  */
 export async function listAtNode(
   hosts: ReadonlyMap<ShardId, ShardHost>,
-  budget: ReadBudget,
   request: ListRequest,
+  work: Work,
 ): Promise<StorageResponse> {
   checkScanBounds(request);
   checkTimestamp(request.readTs, 'readTs');
@@ -39,6 +38,7 @@ export async function listAtNode(
     );
   await atEach((read) => read.catchUp());
   for (;;) {
+    await work.slice();
     for (const [each, read] of reads) if (each !== shard && !read.isLed()) reads.delete(each);
     const readers = [...reads.values()];
     const [first, ...others] = readers.map((read) => read.begin());
@@ -56,8 +56,6 @@ export async function listAtNode(
       await atEach((read) => read.awaitIntents());
       continue;
     }
-    budget.check();
-    for (const { value } of entries) budget.spend(value);
     const rows = isJobRowKey(start) ? entries : entries.filter(({ key }) => !isJobRowKey(key));
     return { kind: 'listed', rows, resume, skippedShards: otherShards.filter((each) => !reads.has(each)) };
   }

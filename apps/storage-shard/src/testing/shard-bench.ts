@@ -3,7 +3,6 @@ import { isJobRowKey, type StorageRequest, type StorageResponse } from '@synod/m
 import { noProbes, silentLog, STORE_VERSION, storeSupports, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
-import { ReadBudget } from '../host/read-budget';
 import { ShardHost } from '../host/shard-host';
 import { WriteFlow } from '../host/write-flow';
 import { WriteRounds } from '../host/write-rounds';
@@ -106,7 +105,6 @@ export class ShardBench {
       const made = new ShardHost({
         flow,
         rounds: new WriteRounds(timestamps, flow, { timers: this.time }),
-        readBudget: new ReadBudget(this.time),
         watches: {
           written: () => undefined,
           replaced: () => undefined,

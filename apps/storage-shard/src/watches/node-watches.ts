@@ -7,15 +7,15 @@ import {
   isJobRowKey,
   watchedRange,
 } from '@synod/messages';
-import { type Cancel, type Clock, SynodError, Ticker, type Timers } from '@synod/runtime';
+import { type Cancel, type Clock, SynodError, Ticker, type Timers, type Work } from '@synod/runtime';
 import type { Key, ShardId, Timestamp } from '@synod/two-phase-commit';
-import type { ReadBudget } from '../host/read-budget';
 import type { RangeRead } from '../host/reads';
 import type { ShardHost } from '../host/shard-host';
 import { keyText } from '../state/key-text';
 import { Backlogs } from './backlogs';
+import { ChangeCache } from './change-cache';
 import { byTimestamp, type ChangeId, ChangeLog } from './change-log';
-import { Feeds } from './feeds';
+import { type Feed, Feeds } from './feeds';
 import type { Bounds, ShardChanges, WatchHooks } from './shard-changes';
 
 /** Sizes of the caches and answers of watches. No result depends on them. */
@@ -36,6 +36,8 @@ const DEFAULT_LIMITS: WatchLimits = {
   answerBytes: 1 << 20,
   shardChanges: 512,
 };
+/** Number of changes at which an answer ends, after the running commit. An answer is built in one slice. */
+const ANSWER_CHANGES = 1_024;
 const SWEEP_US = 30_000_000;
 /** Time for which a request waits for a scan. It must be shorter than the client's time limit for one node. */
 const SCAN_WAIT_US = 1_000_000;
@@ -54,11 +56,13 @@ export class NodeWatches implements WatchHooks {
   readonly backlogs: Backlogs;
   /** Number of changes that this node has sent. */
   sentChanges = 0;
+  /** Number of changes that this node has read from its store. */
+  readChanges = 0;
+  private readonly cache = new ChangeCache();
   private readonly sweeper: Ticker;
 
   constructor(
     private readonly hosts: () => ReadonlyMap<ShardId, ShardHost>,
-    private readonly budget: ReadBudget,
     private readonly ports: { readonly clock: Clock; readonly timers: Timers },
     private readonly limits = DEFAULT_LIMITS,
   ) {
@@ -102,7 +106,7 @@ export class NodeWatches implements WatchHooks {
   }
 
   /** @throws {SynodError} `not-leader` if this node does not lead `request.shard`; `expired`; `overloaded` */
-  async changes(request: ChangesRequest): Promise<ChangesResult> {
+  async changes(request: ChangesRequest, work: Work): Promise<ChangesResult> {
     const { shard, otherShards, keys, afterTs, throughTs } = request;
     checkWatchedKeys(keys);
     checkTimestamp(afterTs, 'afterTs');
@@ -136,9 +140,10 @@ export class NodeWatches implements WatchHooks {
       }),
     );
     const parts = settled.flat();
+    await work.slice();
     // No `await` lies between this check of the floor and the reads of the values.
     for (const { read } of parts) read.finish(start, bounds.end);
-    return { ...this.merge(parts, request), skippedShards: skipped(parts) };
+    return { ...this.merge(feed, parts, request), skippedShards: skipped(parts) };
   }
 
   /** Returns a log of the shard's changes that follow the request's position. It ends at that position if a scan takes too long. */
@@ -159,24 +164,26 @@ export class NodeWatches implements WatchHooks {
   }
 
   /** Reads the oldest changes of all parts. Never stops within a commit (invariant `commits-stay-whole`). */
-  private merge(parts: readonly Part[], request: ChangesRequest): Omit<ChangesResult, 'skippedShards'> {
+  private merge(feed: Feed, parts: readonly Part[], request: ChangesRequest): Omit<ChangesResult, 'skippedShards'> {
     const { keys, afterTs, throughTs, keysOnly } = request;
     let completeTs = throughTs;
-    const ids: (ChangeId & { readonly source: ShardChanges })[] = [];
+    const ids: { readonly id: ChangeId; readonly source: ShardChanges }[] = [];
     for (const { source, log, completeTs: mark } of parts) {
       const found = log.read(afterTs, mark, this.limits.shardChanges);
       if (found.completeTs < completeTs) completeTs = found.completeTs;
-      for (const { key, ts } of found.ids) ids.push({ key, ts, source });
+      for (const id of found.ids) ids.push({ id, source });
     }
     const changes: Change[] = [];
     let bytes = 0;
-    for (const id of ids.sort(byTimestamp)) {
+    for (const { id, source } of ids.sort((a, b) => byTimestamp(a.id, b.id))) {
       if (id.ts > completeTs) break;
-      if (bytes === 0) this.budget.check();
-      const change = id.source.change(id, keysOnly);
-      this.budget.spend(change.value);
+      const read = (): Change => {
+        this.readChanges++;
+        return source.change(id, keysOnly);
+      };
+      const change = feed.subscribers.size > 1 ? this.cache.get(id, request, read) : read();
       bytes += change.key.length + (change.value?.length ?? 0);
-      if (bytes >= this.limits.answerBytes) completeTs = id.ts;
+      if (bytes >= this.limits.answerBytes || changes.length >= ANSWER_CHANGES) completeTs = id.ts;
       if (isJobRowKey(keys.key) || !isJobRowKey(change.key)) changes.push(change);
     }
     this.sentChanges += changes.length;

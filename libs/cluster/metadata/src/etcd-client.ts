@@ -70,8 +70,11 @@ interface CallRules {
   readonly tryTimeoutUs: number;
   /** Time limit for the call if its caller has set none. */
   readonly defaultUs: number;
+  /** See `FailoverRules.isUrgent`. */
+  readonly isUrgent?: boolean;
 }
 const READ: CallRules = { effect: 'read', tryTimeoutUs: READ_TRY_US, defaultUs: CALL_US };
+const RENEWAL: CallRules = { ...READ, isUrgent: true };
 const ONCE: CallRules = { effect: 'once', tryTimeoutUs: Infinity, defaultUs: CALL_US };
 const IDEMPOTENT: CallRules = { effect: 'idempotent', tryTimeoutUs: CALL_US, defaultUs: CALL_US };
 const RULES = { read: READ, idempotent: IDEMPOTENT, once: ONCE };
@@ -197,7 +200,7 @@ export class EtcdCoordination implements Coordination {
   }
 
   keepLeaseAlive(lease: bigint, call = UNLIMITED): Promise<number> {
-    return this.attempts(READ, call, (address, deadlineMs) => {
+    return this.attempts(RENEWAL, call, (address, deadlineMs) => {
       const stream = this.streamTo(address, this.renewalStreams, (member, closed) => new RenewalStream(member, closed));
       return stream.renew(lease, Math.ceil(deadlineMs * 1_000), call.signal);
     });

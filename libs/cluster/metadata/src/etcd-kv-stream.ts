@@ -1,5 +1,16 @@
 import { type consensusV1, serviceDefinition } from '@synod/messages';
-import { type Cancel, type ClientStream, type ErrorKind, onAbort, stopwatch, SynodError } from '@synod/runtime';
+import {
+  type Call,
+  callWithin,
+  type Cancel,
+  type ClientStream,
+  type ErrorKind,
+  onAbort,
+  ServiceTime,
+  stopwatch,
+  SynodError,
+  waitedTooLong,
+} from '@synod/runtime';
 import type { Member } from './etcd-member';
 import { fellSilent, SilenceDetector } from './silence-detector';
 
@@ -17,6 +28,7 @@ const PROOF_US = 4_000_000;
 const FULL_US = 10_000;
 /** Id of the request without a body, which a member answers at once. */
 const PROBE_ID = 0;
+const TIMEOUT_MS_MAX = 0xffff_ffff;
 
 export interface KvRequest {
   readonly body: Omit<consensusV1.KvRequest, 'id'>;
@@ -32,6 +44,9 @@ export type KvResponse = consensusV1.KvResponse__Output;
 
 interface Pending {
   readonly request: KvRequest;
+  readonly call: Call;
+  /** Id of the request; undefined while it is queued. */
+  id?: number;
   readonly settle: (outcome: KvResponse | SynodError) => void;
   /** Time since the request was sent; undefined while it is queued. */
   ageUs?: () => number;
@@ -45,6 +60,9 @@ export class KvStream {
   private readonly urgent = new Set<Pending>();
   private readonly ordinary = new Set<Pending>();
   private readonly unanswered = new Map<number, Pending>();
+  /** Ids of sent requests whose callers have left since the last message. */
+  private readonly cancelled: number[] = [];
+  private readonly serviceTime = new ServiceTime();
   private lastId = PROBE_ID;
   /** Time since the latest answered request was sent. The time of the answer proves nothing, because it may have waited out a freeze. */
   private proofAgeUs = (): number => Infinity;
@@ -89,11 +107,14 @@ export class KvStream {
       };
       const giveUp = (reason: string): void =>
         settle(new SynodError(pending.ageUs === undefined ? 'unavailable' : 'outcome-unknown', `${address} ${reason}`));
-      const pending: Pending = { request, settle };
+      const pending: Pending = { request, settle, call: callWithin(ports.clock, timeoutUs) };
       const cancelTimeout = ports.timers.after(timeoutUs, () =>
         giveUp(`did not answer in ${Math.round(timeoutUs / 1_000)} ms`),
       );
-      const stopListening = onAbort(signal, () => giveUp('had not answered when the call was aborted'));
+      const stopListening = onAbort(signal, () => {
+        if (pending.id !== undefined) this.cancel(pending.id);
+        giveUp('had not answered when the call was aborted');
+      });
       queue.add(pending);
       this.awaited++;
       this.stopObserving ??= this.silence.observe(address, () => this.close(fellSilent(address)));
@@ -118,6 +139,12 @@ export class KvStream {
     for (const { settle } of [...this.urgent, ...this.ordinary]) settle(unsent);
     for (const { settle } of this.unanswered.values()) settle(new SynodError('outcome-unknown', message));
     this.closed();
+  }
+
+  /** Tells the member that a caller has left. A lost cancellation costs only work. */
+  private cancel(id: number): void {
+    if (this.cancelled.push(id) > 1) return;
+    void Promise.resolve().then(() => this.stream.send({ cancelledIds: this.cancelled.splice(0) }));
   }
 
   /** Stops all timers while no caller waits. */
@@ -145,15 +172,30 @@ export class KvStream {
 
   private flush(): void {
     const ageUs = stopwatch(this.member.ports.clock);
+    const nowUs = this.member.ports.clock.monotonicUs();
+    this.refuseLate(nowUs);
     for (let batch = this.nextBatch(); batch.size > 0; batch = this.nextBatch()) {
-      const requests = Array.from(batch, ([id, { request }]) => ({ id, ...request.body }));
+      const requests = Array.from(batch, ([id, { request, call }]) => ({
+        id,
+        timeoutMs: Math.min(TIMEOUT_MS_MAX, Math.max(1, Math.ceil((call.deadlineUs - nowUs) / 1_000))),
+        ...request.body,
+      }));
       if (!this.stream.send({ requests })) return this.flushAfter(FULL_US);
       for (const [id, pending] of batch) {
         if (!this.urgent.delete(pending)) this.ordinary.delete(pending);
         this.unanswered.set(id, pending);
+        pending.id = id;
         pending.ageUs = ageUs;
         pending.request.sent?.();
       }
+    }
+  }
+
+  /** Refuses the oldest requests if they can no longer finish, while more wait than the window holds. */
+  private refuseLate(nowUs: number): void {
+    for (const { call, settle } of this.ordinary) {
+      if (this.ordinary.size <= WINDOW || !this.serviceTime.isTooLate(call, nowUs)) return;
+      settle(waitedTooLong(call));
     }
   }
 
@@ -189,6 +231,7 @@ export class KvStream {
         pending.settle(new SynodError(error.kind as ErrorKind, `${this.member.address}: ${error.message}`, { cause }));
       }
     }
+    this.serviceTime.record(this.proofAgeUs());
     this.flushAfter(0);
   }
 }

@@ -111,7 +111,7 @@ export class TimestampClient {
     const count = batch.reduce((sum, waiter) => sum + waiter.count, 0);
     try {
       // A lost timestamp does no harm, so the request counts as a read.
-      const rules = { effect: 'read', tryTimeoutUs: TRY_TIMEOUT_US } as const;
+      const rules = { effect: 'read', tryTimeoutUs: TRY_TIMEOUT_US, isPatient: true } as const;
       const call = callWithin(this.ports.clock, TIMEOUT_US);
       const answer = await this.failover.ask(this.oracle, { kind: 'timestamps', count }, call, rules);
       let next = answer.first;

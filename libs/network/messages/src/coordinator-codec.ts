@@ -9,7 +9,8 @@ import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
 import {
   attemptFromWire,
   attemptToWire,
-  clusterToWire,
+  batchFromWire,
+  batchToWire,
   errorFromWire,
   errorToWire,
   footprintFromWire,
@@ -24,8 +25,8 @@ export type CoordinatorProtocol = RequestProtocol<CoordinatorRequest, Coordinato
 
 /** Returns the name and codecs of the transaction coordinator's protocol. */
 export function coordinatorProtocol(): CoordinatorProtocol {
-  const { name, up, down } = generatedCoordinatorProtocol();
-  return { name, up: withDirectCoding(up, FREQUENT_COMMITS), down: withDirectCoding(down, FREQUENT_OUTCOMES) };
+  const { up, down, ...rest } = generatedCoordinatorProtocol();
+  return { ...rest, up: withDirectCoding(up, FREQUENT_COMMITS), down: withDirectCoding(down, FREQUENT_OUTCOMES) };
 }
 
 /** Returns the same protocol with the codecs that protobufjs generates, which know every message. */
@@ -33,19 +34,13 @@ export function generatedCoordinatorProtocol(): CoordinatorProtocol {
   const up = messageCodec('synod.txn.v1.ExchangeRequest');
   const down = messageCodec('synod.txn.v1.ExchangeResponse');
   const toWire = withTraceparent(requestToWire);
+  const cancellation: CoordinatorRequest = { kind: 'begin' };
   return {
     name: '/synod.txn.v1.TransactionCoordinator/Exchange',
+    cancellation,
     up: {
-      encode: (batch) => up.encode({ requests: batch.map(toWire), ...clusterToWire(batch) }),
-      decode: (bytes) => {
-        const { requests, clusterId } = up.decode(bytes);
-        return requests.map((message) => ({
-          id: message.id,
-          body: requestFromWire(message),
-          clusterId,
-          traceparent: message.traceparent || undefined,
-        }));
-      },
+      encode: (batch) => up.encode(batchToWire(batch, toWire)),
+      decode: (bytes) => batchFromWire(up.decode(bytes), requestFromWire, cancellation),
     },
     down: {
       encode: (batch) => down.encode({ responses: batch.map(responseToWire) }),

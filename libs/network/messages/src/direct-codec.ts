@@ -1,4 +1,5 @@
 import type { Codec, Numbered } from '@synod/runtime';
+import { timeoutsOf } from './wire';
 import { WireReader } from './wire-reader';
 import { WireWriter } from './wire-writer';
 
@@ -15,6 +16,7 @@ export interface DirectCoding<T> {
 const MESSAGES = 1;
 /** Field number of the cluster's id in a batch of requests. */
 const CLUSTER_ID = 2;
+const TIMEOUTS_MS = 3;
 
 const sharedWriter = new WireWriter();
 
@@ -63,7 +65,7 @@ export function readRepeated<T>(
   return messages;
 }
 
-/** Writes a batch of untraced requests, and the id of their cluster. */
+/** Writes a batch of untraced requests, the id of their cluster, and their time limits. */
 export function writeRequests<T>(
   writer: WireWriter,
   batch: readonly Numbered<T>[],
@@ -81,6 +83,8 @@ export function writeRequests<T>(
   }
   const clusterId = batch[batch.length - 1]?.clusterId;
   if (clusterId !== undefined) writer.delimited(CLUSTER_ID).string(clusterId);
+  const timeoutsMs = timeoutsOf(batch);
+  if (timeoutsMs.length > 0) writer.packed(TIMEOUTS_MS, timeoutsMs);
 }
 
 /** Reads what `writeRequests` writes. `readBody` receives each body with its field number. */
@@ -88,16 +92,21 @@ export function readRequests<T>(
   reader: WireReader,
   readBody: (from: WireReader, field: number) => T | undefined,
 ): Numbered<T>[] | undefined {
-  const batch: { id: number; body: T; clusterId: string | undefined; traceparent: undefined }[] = [];
+  const batch: { -readonly [Field in keyof Numbered<T>]: Numbered<T>[Field] }[] = [];
   for (let next = reader.delimited(MESSAGES); next !== undefined; next = reader.delimited(MESSAGES)) {
     const id = next.number(1) >>> 0;
     const field = next.nextField;
     const from = next.delimited(field);
     const body = from && readBody(from, field);
     if (body === undefined || from?.isAtEnd !== true || !next.isAtEnd) return undefined;
-    batch.push({ id, body, clusterId: undefined, traceparent: undefined });
+    batch.push({ id, body, clusterId: undefined, traceparent: undefined, timeoutMs: undefined });
   }
   const clusterId = reader.name(CLUSTER_ID);
-  for (const request of batch) request.clusterId = clusterId;
+  const timeoutsMs = reader.packed(TIMEOUTS_MS);
+  let index = 0;
+  for (const request of batch) {
+    request.clusterId = clusterId;
+    request.timeoutMs = timeoutsMs[index++] || undefined;
+  }
   return batch;
 }

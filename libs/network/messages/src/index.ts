@@ -2,7 +2,7 @@
 export type * from './gen/types';
 export type { BidiStream, ClientStream, MessageShape, MethodShape, ServerStream, Unary } from './method-types';
 // Encoding and decoding of messages.
-export { CONVERSION, messageCodec, type MessageCodec } from './message-codec';
+export { CONVERSION, messageCodec, withEncoded, type MessageCodec } from './message-codec';
 // Messages in JSON.
 export { jsonCodecs, JsonError, type JsonCodec } from './json-codec';
 // Service definitions for gRPC.
@@ -58,7 +58,7 @@ export type { NewestValue, StorageRequest, StorageResponse } from './storage';
 export { FLOOR_SHARD, type FloorReport, type FloorTarget } from './storage';
 export type { ListRequest, ListResult } from './list';
 export type { Change, ChangesRequest, ChangesResult, Notice, Subscription, WatchedKeys } from './watch';
-export { checkWatchedKeys, noticeProtocol, watchedRange } from './watch';
+export { checkWatchedKeys, noticeProtocol, watchedRange, withPacked } from './watch';
 export { checkClaims, type Claim, CLAIM_LEASE_MS_MAX, type Claimant, type ClaimRequest } from './claim';
 export { addToCounter, counterError, type CounterFault } from './counter';
 export { packRows, rowBounds } from './packed-rows';

@@ -28,6 +28,17 @@ export interface MessageCodec<Input, Output> {
   decode(bytes: Uint8Array): Output;
 }
 
+const ENCODED = Symbol('encoded fields');
+
+/**
+ * Adds fields that are already encoded to a top-level message. Protobuf joins the repeated fields of concatenated messages, so a long
+ * list can be encoded in pieces, or once for many receivers.
+ * @param pieces encoded messages of the same type
+ */
+export function withEncoded<Message extends object>(message: Message, pieces: readonly Buffer[]): Message {
+  return { ...message, [ENCODED]: pieces };
+}
+
 /** Writer that all codecs share. A single writer is enough, because encoding is synchronous. */
 const writer = new WireWriter();
 const codecs = new Map<string, MessageCodec<unknown, unknown>>();
@@ -52,7 +63,11 @@ function createCodec(name: string): MessageCodec<unknown, unknown> {
     : (message: unknown) => message as protobuf.Message;
   const converter = converterOf(type);
   return {
-    encode: (message) => writer.encode(type, ready(message)),
+    encode: (message) => {
+      const bytes = writer.encode(type, ready(message));
+      const pieces = (message as { readonly [ENCODED]?: readonly Buffer[] })[ENCODED];
+      return pieces === undefined ? bytes : Buffer.concat([bytes, ...pieces]);
+    },
     // protobufjs returns fields as Buffers only if its input is a Buffer. From a plain Uint8Array it returns plain arrays, which print and
     // compare differently.
     decode: (bytes) => converter.toObject(type.decode(asBuffer(bytes)), CONVERSION),

@@ -17,7 +17,8 @@ import type { NewestValue, StorageRequest, StorageResponse } from './storage';
 import {
   attemptFromWire,
   attemptToWire,
-  clusterToWire,
+  batchFromWire,
+  batchToWire,
   errorFromWire,
   errorToWire,
   footprintFromWire,
@@ -33,8 +34,8 @@ export type StorageProtocol = RequestProtocol<StorageRequest, StorageResponse>;
 
 /** Returns the protocol (name and codecs) for requests to the shards of a storage node. */
 export function storageProtocol(): StorageProtocol {
-  const { name, up, down } = generatedStorageProtocol();
-  return { name, up: withDirectCoding(up, FREQUENT_REQUESTS), down: withDirectCoding(down, FREQUENT_RESPONSES) };
+  const { up, down, ...rest } = generatedStorageProtocol();
+  return { ...rest, up: withDirectCoding(up, FREQUENT_REQUESTS), down: withDirectCoding(down, FREQUENT_RESPONSES) };
 }
 
 /** Returns the same protocol with the codecs that protobufjs generates, which know every message. */
@@ -42,19 +43,13 @@ export function generatedStorageProtocol(): StorageProtocol {
   const up = messageCodec('synod.storage.v1.ExchangeRequest');
   const down = messageCodec('synod.storage.v1.ExchangeResponse');
   const toWire = withTraceparent(requestToWire);
+  const cancellation: StorageRequest = { kind: 'ping', shard: 0 };
   return {
     name: '/synod.storage.v1.Storage/Exchange',
+    cancellation,
     up: {
-      encode: (batch) => up.encode({ requests: batch.map(toWire), ...clusterToWire(batch) }),
-      decode: (bytes) => {
-        const { requests, clusterId } = up.decode(bytes);
-        return requests.map((message) => ({
-          id: message.id,
-          body: requestFromWire(message),
-          clusterId,
-          traceparent: message.traceparent || undefined,
-        }));
-      },
+      encode: (batch) => up.encode(batchToWire(batch, toWire)),
+      decode: (bytes) => batchFromWire(up.decode(bytes), requestFromWire, cancellation),
     },
     down: {
       encode: (batch) => down.encode({ responses: batch.map(responseToWire) }),

@@ -18,6 +18,8 @@ export interface Change {
   readonly value: Buffer | undefined;
   readonly version: Timestamp;
   readonly deadline?: Timestamp | undefined;
+  /** Encoding of the other fields, if many answers contain this change. */
+  readonly packed?: Buffer;
 }
 
 /** Request for the changes in `(afterTs, throughTs]` at several shards of one node. The node must lead `shard`. */
@@ -83,12 +85,20 @@ export function changesFromWire(message: storageV1.ChangesRequest__Output): Chan
 
 export function changedToWire({ changes, completeTs, skippedShards }: ChangesResult): storageV1.ChangesResult {
   const to = new ByteWriter();
-  for (const { key, value, version, deadline = 0n } of changes) {
-    to.blob(key).int64(version);
-    if (value === undefined) to.byte(0);
-    else to.byte(1).blob(value).int64(deadline);
+  for (const change of changes) {
+    if (change.packed === undefined) pack(to, change);
+    else to.raw(change.packed);
   }
   return { changes: to.finish(), completeTs: wireInt64(completeTs), skippedShards: [...skippedShards] };
+}
+
+export function withPacked(change: Change): Change {
+  return { ...change, packed: pack(new ByteWriter(), change).finish() };
+}
+
+function pack(to: ByteWriter, { key, value, version, deadline = 0n }: Change): ByteWriter {
+  to.blob(key).int64(version);
+  return value === undefined ? to.byte(0) : to.byte(1).blob(value).int64(deadline);
 }
 
 export function changedFromWire(message: storageV1.ChangesResult__Output): ChangesResult {

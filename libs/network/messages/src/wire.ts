@@ -100,8 +100,8 @@ export function outcomeFromWire(message: storageV1.TxnRecord__Output | null | un
   return record;
 }
 
-export function errorToWire({ kind, message, hint }: RemoteError): storageV1.Error {
-  return { kind, message, hint: hint ?? '' };
+export function errorToWire({ kind, message, hint, oldestId }: RemoteError): storageV1.Error {
+  return { kind, message, hint: hint ?? '', ...(oldestId && { oldestId }) };
 }
 
 const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
@@ -125,19 +125,57 @@ const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
 ]);
 
 export function errorFromWire(error: storageV1.Error__Output | null | undefined): RemoteError {
-  const { kind, message, hint } = required(error, 'error');
+  const { kind, message, hint, oldestId } = required(error, 'error');
   // A later release may send a kind of error that this release does not know. The request may have had an effect, so use `outcome-unknown`.
   const known = KINDS.has(kind) ? (kind as ErrorKind) : 'outcome-unknown';
-  return hint === '' ? { kind: known, message } : { kind: known, message, hint };
+  return { kind: known, message, ...(hint !== '' && { hint }), ...(oldestId && { oldestId }) };
 }
 
-/**
- * Returns the `clusterId` field for a batch, taken from the batch's last request. This id is valid for the whole batch, because a client's
- * cluster id never changes once it is known.
- */
-export function clusterToWire(batch: readonly Numbered<unknown>[]): { clusterId?: string } {
-  const clusterId = batch.at(-1)?.clusterId;
-  return clusterId === undefined ? {} : { clusterId };
+/** Fields of a batch of requests on a stream that carries time limits and cancellations. */
+interface WireBatch<Message> {
+  requests: Message[];
+  clusterId?: string;
+  timeoutsMs: number[];
+  cancelledIds: number[];
+}
+
+export function batchToWire<Body, Message>(
+  batch: readonly Numbered<Body>[],
+  toWire: (request: Numbered<Body>) => Message,
+): WireBatch<Message> {
+  const requests = batch.filter(({ cancels }) => cancels === undefined);
+  // The id of the last request is valid for all, because a client's cluster id never changes once it is known.
+  const clusterId = requests.at(-1)?.clusterId;
+  return {
+    requests: requests.map(toWire),
+    ...(clusterId !== undefined && { clusterId }),
+    timeoutsMs: timeoutsOf(requests),
+    cancelledIds: batch.filter(({ cancels }) => cancels).map(({ id }) => id),
+  };
+}
+
+/** Returns the field `timeouts_ms` of a batch. */
+export function timeoutsOf(requests: readonly Numbered<unknown>[]): number[] {
+  return requests.some(({ timeoutMs }) => timeoutMs !== undefined)
+    ? requests.map(({ timeoutMs = 0 }) => timeoutMs)
+    : [];
+}
+
+/** @param cancellation see `RequestProtocol.cancellation` */
+export function batchFromWire<Body, Message extends { readonly id: number; readonly traceparent: string }>(
+  { requests, clusterId, timeoutsMs, cancelledIds }: WireBatch<Message>,
+  fromWire: (message: Message) => Body,
+  cancellation: Body,
+): Numbered<Body>[] {
+  const batch = requests.map((message, index): Numbered<Body> => ({
+    id: message.id,
+    body: fromWire(message),
+    clusterId,
+    traceparent: message.traceparent || undefined,
+    timeoutMs: timeoutsMs[index] || undefined,
+  }));
+  for (const id of cancelledIds) batch.push({ id, body: cancellation, cancels: true });
+  return batch;
 }
 
 /** Wraps a request encoder so that it adds each request's trace context. A request without a trace context is encoded unchanged. */

@@ -21,6 +21,10 @@ export class OutgoingQueue {
     return this.messages;
   }
 
+  get pendingBytes(): number {
+    return this.bytes;
+  }
+
   get hasRoom(): boolean {
     return !this.closed && this.messages < this.limits.queueMessagesMax && this.bytes < this.limits.queueBytesMax;
   }

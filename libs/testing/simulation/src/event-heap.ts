@@ -1,5 +1,7 @@
 /** Owner of an event, usually a simulated process. Events of a dead owner are skipped. Events of a suspended owner are deferred. */
 export interface Owner {
+  /** Queue for the events that arrive while the owner computes. */
+  readonly processor?: { readonly isBusy: boolean; enqueue(event: () => void): void } | undefined;
   /** Node number; 0 for global events. */
   readonly id: number;
   /** Name of the node; `world` for events that belong to no node. */

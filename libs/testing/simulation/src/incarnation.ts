@@ -13,6 +13,7 @@ export type CrashKind = 'process' | 'power';
  */
 export class Incarnation implements Owner {
   state: 'running' | 'suspended' | 'dead' = 'running';
+  processor: Owner['processor'];
   /** Queue of work deferred while the process is suspended. */
   private deferred: (() => void)[] = [];
 
@@ -33,7 +34,8 @@ export class Incarnation implements Owner {
    * dead, the callback never runs.
    */
   deliver(run: () => void): void {
-    if (this.state === 'running') run();
+    if (this.state === 'running' && this.processor?.isBusy === true) this.processor.enqueue(run);
+    else if (this.state === 'running') run();
     else if (this.state === 'suspended') this.deferred.push(run);
   }
 

@@ -47,6 +47,8 @@ export class SimDisk {
   >();
   /** Mean extra sync latency during a slow-disk fault; otherwise 0. */
   private slowUs = 0;
+  /** Bounds of a further, evenly distributed sync latency. */
+  private delay: readonly [number, number] | undefined;
   /** Operations that became due while the disk was stopped; undefined while the disk works. */
   private stalled: Map<Call, () => void> | undefined;
 
@@ -63,6 +65,11 @@ export class SimDisk {
   /** Adds a random delay with mean `meanUs` to every sync. Pass 0 to disable it. */
   slow(meanUs: number): void {
     this.slowUs = meanUs;
+  }
+
+  /** Makes every sync take between `minUs` and `maxUs` longer. With 0 for both, the disk is quick again. */
+  delaySyncs(minUs: number, maxUs: number): void {
+    this.delay = maxUs === 0 ? undefined : [minUs, maxUs];
   }
 
   get stopped(): boolean {
@@ -157,7 +164,8 @@ export class SimDisk {
     if (work === 'read') return 1 + this.times.exponential(readMeanUs);
     if (work === 'write') return 1 + this.times.exponential(writeMeanUs);
     const slowUs = this.slowUs === 0 ? 0 : this.times.exponential(this.slowUs);
-    return 1 + syncMinUs + this.times.exponential(syncMeanUs) + slowUs;
+    const delayUs = this.delay === undefined ? 0 : this.times.between(...this.delay);
+    return 1 + syncMinUs + this.times.exponential(syncMeanUs) + slowUs + delayUs;
   }
 }
 

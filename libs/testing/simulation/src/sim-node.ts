@@ -1,7 +1,20 @@
-import type { Clock, Disk, Log, LogFields, PointStore, Probes, Random, Store, Timers, Transport } from '@synod/runtime';
+import {
+  type Clock,
+  type Disk,
+  type Log,
+  type LogFields,
+  type PointStore,
+  type Probes,
+  type Random,
+  Scheduler,
+  type Store,
+  type Timers,
+  type Transport,
+} from '@synod/runtime';
 import { invariant } from '@synod/invariant';
 import { type CrashKind, Incarnation } from './incarnation';
 import type { Network } from './network';
+import { Processor } from './processor';
 import { SimClock, simTimers } from './sim-clock';
 import { SimDisk } from './sim-disk';
 import { withSlowRanges } from './sim-point-store';
@@ -24,6 +37,9 @@ export interface NodePorts {
   readonly transport: Transport;
   readonly log: Log;
   readonly probes: Probes;
+  readonly scheduler: Scheduler;
+  /** Uses processor time. The process does nothing else meanwhile, and its monotonic clock advances. */
+  readonly compute: (us: number) => void;
 }
 
 /** Creates the host each time a simulated node starts. The disk persists across restarts. Any error fails the simulation. */
@@ -149,15 +165,20 @@ export class SimNode<H> {
     const life = `${this.name}#${inc.number}`;
     const timers = simTimers(time, clock, life, inc);
     const store = this.store.port(inc);
+    const log = this.logOf();
+    const processor = (inc.processor = new Processor(time, inc));
+    const ownClock = { monotonicUs: () => clock.monotonicUs() + processor.aheadUs, wallMs: () => clock.wallMs() };
     return {
-      clock: { monotonicUs: () => clock.monotonicUs(), wallMs: () => clock.wallMs() },
+      clock: ownClock,
+      scheduler: new Scheduler({ clock: ownClock, timers, log }),
+      compute: (us) => processor.charge(us),
       timers,
       random: time.draws('host', life),
       disk: this.disk.port(inc),
       store,
       pointStore: withSlowRanges(store, timers, time.draws('ranges', life)),
       transport: this.network.port(inc),
-      log: this.logOf(),
+      log,
       probes: time.probes,
     };
   }

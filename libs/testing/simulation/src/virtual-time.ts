@@ -144,6 +144,10 @@ export class VirtualTime {
         owner.defer?.(() => next.run?.());
         continue;
       }
+      if (owner.processor?.isBusy === true) {
+        owner.processor.enqueue(() => next.run?.());
+        continue;
+      }
       this.eventCount++;
       this.trace.mix(next.at);
       this.trace.mix(next.seq);

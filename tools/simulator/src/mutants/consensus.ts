@@ -255,7 +255,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     breaks:
       'After a member has installed a snapshot, its watches read the missed events from the history in the snapshot.',
     file: 'apps/consensus/src/watch/watch-hub.ts',
-    find: 'for (const watcher of this.watchers) if (watcher.next <= this.now) this.lagging.add(watcher);',
+    find: 'for (const watcher of this.watchers) if (watcher.next <= this.now) this.fallBehind(watcher);',
     replace: '',
     killedBy: HISTORIES,
     seed: 4,

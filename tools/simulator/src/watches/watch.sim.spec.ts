@@ -252,3 +252,22 @@ it('a watch needs a finished upgrade', () =>
   withCluster(({ client }) => expect(client.kv.watch('').ready).rejects.toThrow(/upgrade finalize/), {
     initialStoreVersion: 3,
   }));
+
+it('a lone put beside 200 watches on each of two connections causes one request for each, and one read at the node', () =>
+  withCluster(
+    async (bench) => {
+      const watches = Array.from({ length: 400 }, (_, index) => bench.host(index % 2).client.kv.watch('a/'));
+      const batches = Promise.all(watches.map(next));
+      await bench.sleep(SECOND_US);
+      const { mock } = jest.spyOn(ShardRouter.prototype, 'request').mockClear();
+      await bench.client.kv.put('a/1', 'x');
+      expect(new Set((await batches).map(({ changes }) => changes.map(({ key }) => key).join()))).toEqual(
+        new Set(['a/1']),
+      );
+      expect(mock.calls.filter(([, { kind }]) => kind === 'changes')).toHaveLength(2);
+      expect(
+        bench.nodes.map(({ notifier, watches }) => [notifier.count, watches.sentChanges, watches.readChanges]),
+      ).toEqual([[2, 2, 1]]);
+    },
+    { storage: 1 },
+  ));

@@ -10,23 +10,23 @@ import { encodePut } from '../wire/encode';
 import { asStatus, type ServedMember, wantsLeader } from '../member';
 
 /** Callbacks that receive the result of each put on a stream. Each put causes exactly one callback. */
-export interface PutOutcomes {
-  succeeded(id: number, response: etcdserverpb.PutResponse): void;
-  failed(id: number, error: unknown): void;
+export interface PutOutcomes<Put> {
+  succeeded(put: Put, response: etcdserverpb.PutResponse): void;
+  failed(put: Put, error: unknown): void;
 }
 
 /**
  * Passes the puts of one stream directly to the `CoordinationHost`, which makes the same checks as for a `Put` call. Uses callbacks instead
  * of promises, so that a pending put needs only one small object.
  */
-export class DirectPuts {
+export class DirectPuts<Put> {
   private readonly caller: RemoteCaller;
   private readonly needsLeader: boolean;
 
   constructor(
     private readonly member: ServedMember,
     context: CallContext,
-    private readonly outcomes: PutOutcomes,
+    private readonly outcomes: PutOutcomes<Put>,
   ) {
     this.caller = callerOf(context);
     this.needsLeader = wantsLeader(context);
@@ -41,8 +41,8 @@ export class DirectPuts {
     return host.security === undefined && !isLearner && (!this.needsLeader || host.hasLeader);
   }
 
-  start(id: number, request: etcdserverpb.PutRequest__Output): void {
-    const waiter = new WaitingPut(id, this.member, this.outcomes);
+  start(put: Put, request: etcdserverpb.PutRequest__Output): void {
+    const waiter = new WaitingPut(put, this.member, this.outcomes);
     try {
       this.member.host.submitPut(decodePut(request), this.caller, waiter);
     } catch (error) {
@@ -51,22 +51,22 @@ export class DirectPuts {
   }
 }
 
-class WaitingPut implements Waiter {
+class WaitingPut<Put> implements Waiter {
   constructor(
-    private readonly id: number,
+    private readonly put: Put,
     private readonly member: ServedMember,
-    private readonly outcomes: PutOutcomes,
+    private readonly outcomes: PutOutcomes<Put>,
   ) {}
 
   resolve(result: ApplyResult): void {
     try {
-      this.outcomes.succeeded(this.id, encodePut(resultOf('put', result), this.member.header));
+      this.outcomes.succeeded(this.put, encodePut(resultOf('put', result), this.member.header));
     } catch (error) {
       this.reject(error);
     }
   }
 
   reject(error: unknown): void {
-    this.outcomes.failed(this.id, asStatus(error));
+    this.outcomes.failed(this.put, asStatus(error));
   }
 }

@@ -1,12 +1,22 @@
 import { type consensusV1, serviceDefinition } from '@synod/messages';
 import { type CallContext, type ServiceHandlers, status, StatusError } from '@synod/rpc';
+import { Scheduler, silentLog, systemTimers } from '@synod/runtime';
 import type { ConsensusNode } from '../../node';
 import { ClusterBench } from '../../testing/cluster-bench';
 import { kvService } from './kv';
-import { kvStreamService } from './kv-stream';
+import { kvStreamService as serviceOn } from './kv-stream';
 import { ServedMember } from '../member';
 
 type Kv = Required<ServiceHandlers<'etcdserverpb.KV'>>;
+
+/** Returns ports whose clock stands still, so that no budget of time ends. */
+function stillPorts() {
+  const time = { clock: { monotonicUs: () => 0, wallMs: () => 0 }, timers: systemTimers };
+  const scheduler = new Scheduler({ ...time, log: silentLog });
+  jest.spyOn(scheduler.shedding, 'note').mockReturnValue();
+  return { ...time, scheduler };
+}
+const kvStreamService = (kv: Kv, member?: ServedMember) => serviceOn(kv, member, stillPorts());
 
 const EXCHANGE = serviceDefinition('synod.consensus.v1.KvStream').Exchange;
 const bytes = (text: string): Buffer => Buffer.from(text);
@@ -46,6 +56,11 @@ class StreamBench {
     this.sent.push(EXCHANGE.requestSerialize({ requests }));
     this.wake();
     return this;
+  }
+
+  cancel(...cancelledIds: number[]): void {
+    this.sent.push(EXCHANGE.requestSerialize({ cancelledIds }));
+    this.wake();
   }
 
   end(): Promise<void> {
@@ -90,7 +105,12 @@ interface Served {
 async function member(leader = 'n1'): Promise<Served> {
   const cluster = new ClusterBench(['n1', 'n2']);
   await cluster.lead(leader);
-  const node = { host: cluster.host, cluster: { clusterId: 'c' }, members: [] } as unknown as ConsensusNode;
+  const node = {
+    host: cluster.host,
+    cluster: { clusterId: 'c' },
+    members: [],
+    ports: stillPorts(),
+  } as unknown as ConsensusNode;
   const served = new ServedMember(node);
   const kv = kvService(served);
   return { cluster, kv, service: kvStreamService(kv, served) };
@@ -242,7 +262,7 @@ it('a follower forwards the puts of a message to the leader', async () => {
 });
 
 const many = (count: number, first = 1): consensusV1.KvRequest[] =>
-  Array.from({ length: count }, (_, index) => put(first + index, 'k'));
+  Array.from({ length: count }, (_, index) => put(first + index, 'k', ''));
 
 /** Creates a put handler that blocks until the test calls `release()`. `count()` returns the number of blocked requests. */
 function held(): { readonly kv: Partial<Kv>; readonly release: () => void; readonly count: () => number } {
@@ -286,41 +306,43 @@ it('a stream has at most 4,096 requests in progress, including answers that the 
   expect(new Set(stream.answers.map(({ id }) => id)).size).toBe(5_000);
 });
 
-it("requests beyond the limit for all streams fail with etcd's error", async () => {
-  const { kv, release } = held();
-  const service = kvStreamService(kv as Kv);
-  const streams = Array.from({ length: 4 }, () => new StreamBench(kv, service).send(...many(4_096)));
-  await turns();
-  const fifth = new StreamBench(kv, service).send(put(1, 'k'));
-  await fifth.end();
-  expect(fifth.answers[0]?.error).toEqual({
-    code: status.RESOURCE_EXHAUSTED,
-    message: 'etcdserver: too many requests',
-    kind: 'overloaded',
-  });
-  release();
-  await Promise.all(streams.map((stream) => stream.end()));
-  const sixth = new StreamBench(kv, service).send(put(1, 'k'));
-  await turns();
-  release();
-  await sixth.end();
-  expect(sixth.answers[0]?.outcome).toBe('put');
-});
+/** Answers all requests of the streams, also those that wait for their start. */
+async function drain(streams: StreamBench[], release: () => void): Promise<void> {
+  let isOver = false;
+  void Promise.all(streams.map((stream) => stream.end())).then(() => (isOver = true));
+  for (; !isOver; await turns()) release();
+}
 
-it('the release of a lock passes while the member is at its limit', async () => {
+it("beyond the limit for all streams, a stream gets a small share, etcd's error for the rest, and its releases of locks", async () => {
   const { kv, release } = held();
   const service = kvStreamService({ ...kv, Txn: () => ({ succeeded: true }) } as Kv);
   const streams = Array.from({ length: 4 }, () => new StreamBench(kv, service).send(...many(4_096)));
   await turns();
-  const key = bytes('lock/1');
-  const fifth = new StreamBench(kv, service).send(
-    { id: 1, txn: { success: [{ requestPut: { key } }] } },
-    { id: 2, txn: { success: [{ requestDeleteRange: { key } }] } },
-  );
-  await fifth.end();
-  expect(fifth.answers.map(({ outcome }) => outcome)).toEqual(['error', 'txn']);
-  release();
-  await Promise.all(streams.map((stream) => stream.end()));
+  const unlock = { id: 1_001, txn: { success: [{ requestDeleteRange: { key: bytes('lock/1') } }] } };
+  const fifth = new StreamBench(kv, service).send(...many(64), put(1_000, 'k'), unlock);
+  await turns();
+  const error = { code: status.RESOURCE_EXHAUSTED, message: 'etcdserver: too many requests', kind: 'overloaded' };
+  expect(fifth.answers).toMatchObject([
+    { id: 1_000, error },
+    { id: 1_001, outcome: 'txn' },
+  ]);
+  await drain([...streams, fifth], release);
+  const sixth = new StreamBench(kv, service).send(...many(100));
+  await drain([sixth], release);
+  const puts = [fifth, sixth].map(({ answers }) => answers.filter(({ outcome }) => outcome === 'put').length);
+  expect(puts).toEqual([64, 100]);
+});
+
+it('a request that waits for its start is dropped when it is cancelled or its time is over', async () => {
+  const { kv, release } = held();
+  const ports = stillPorts();
+  const stream = new StreamBench(kv, serviceOn(kv as Kv, undefined, ports));
+  stream.send(put(1, 'k', 'v'.repeat(4 << 20)), put(2, 'k'), { ...put(3, 'k'), timeoutMs: 10 }, put(4, 'k')).cancel(2);
+  await turns();
+  ports.clock.monotonicUs = () => 10_000;
+  await drain([stream], release);
+  expect(stream.answers.map(({ id, outcome }) => `${id} ${outcome}`)).toEqual(['1 put', '2 error', '3 error', '4 put']);
+  expect(ports.scheduler.abandoned).toBe(2);
 });
 
 it('no further request starts after the client has gone', async () => {

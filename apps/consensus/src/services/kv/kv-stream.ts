@@ -2,10 +2,22 @@ import type { consensusV1 } from '@synod/messages';
 import { invariant } from '@synod/invariant';
 import { spanNameOf } from '@synod/metadata';
 import { type CallContext, failureOf, type ResponseWriter, type ServiceHandlers } from '@synod/rpc';
-import { type Clock, type Span, SynodError, systemClock, systemTimers, type Timers, type Tracer } from '@synod/runtime';
-import { EtcdError } from '../../state/errors';
+import {
+  type Clock,
+  exceedsShare,
+  type Lane,
+  type Scheduler,
+  SHED,
+  type Span,
+  type Starter,
+  SynodError,
+  type Task,
+  type Timers,
+  type Tracer,
+} from '@synod/runtime';
 import { DirectPuts } from './direct-puts';
 import { bytesOf } from './kv-answer-bytes';
+import { demandOf, type KvHandlers, patienceOf } from './kv-tasks';
 import { asStatus, type ServedMember } from '../member';
 
 /** Limit on a member's in-flight requests across all streams. Further requests fail with `too-many-requests`, except releases. */
@@ -15,7 +27,6 @@ const STREAM_INFLIGHT_MAX = 4_096;
 /** Maximum bytes of keys and values per response message. Some gRPC clients reject messages over 4 MiB. */
 const MESSAGE_BYTES_MAX = 1024 * 1024;
 
-type KvHandlers = Required<ServiceHandlers<'etcdserverpb.KV'>>;
 type Request = consensusV1.KvRequest__Output;
 type Response = consensusV1.KvResponse;
 type Batches = AsyncIterable<consensusV1.KvStreamExchangeRequest__Output>;
@@ -29,6 +40,7 @@ interface Load {
 export interface KvStreamPorts {
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly scheduler: Scheduler;
   readonly tracer?: Tracer | undefined;
   /** Called with the duration of each request that has succeeded. */
   readonly served?: ((elapsedUs: number) => void) | undefined;
@@ -41,8 +53,8 @@ export interface KvStreamPorts {
  */
 export function kvStreamService(
   kv: KvHandlers,
-  member?: ServedMember,
-  ports: KvStreamPorts = { clock: systemClock, timers: systemTimers },
+  member: ServedMember | undefined,
+  ports: KvStreamPorts,
 ): ServiceHandlers<'synod.consensus.v1.KvStream'> {
   const load: Load = { inProgress: 0 };
   return {
@@ -51,8 +63,44 @@ export function kvStreamService(
   };
 }
 
+/** Request of a stream, from its arrival until its answer. */
+class StreamTask implements Task, Starter {
+  readonly lane: Lane;
+  readonly bytes: number;
+  readonly patienceUs: number;
+  deadlineUs: number;
+  /** Whether the scheduler counts the request as running. */
+  isRunning = false;
+
+  constructor(
+    readonly flow: KvExchange,
+    readonly request: Request,
+    readonly arrivedUs: number,
+  ) {
+    const timeoutMs = request.timeoutMs || Infinity;
+    const { lane, bytes } = demandOf(request);
+    this.lane = lane;
+    this.bytes = bytes;
+    this.patienceUs = patienceOf(timeoutMs);
+    this.deadlineUs = arrivedUs + timeoutMs * 1_000;
+  }
+
+  isAbandoned(): boolean {
+    return this.flow.hasLeft(this);
+  }
+
+  start(): void {
+    this.isRunning = true;
+    this.flow.start(this);
+  }
+
+  refuse(error: SynodError): void {
+    this.flow.fail(this, asStatus(error));
+  }
+}
+
 /**
- * Handles one stream. Starts each request as soon as it arrives. Answers that are ready in the same event-loop turn are sent together in
+ * Handles one stream. Passes each request to the scheduler as soon as it arrives. Answers that are ready in the same event-loop turn are sent together in
  * one message.
  */
 class KvExchange {
@@ -62,14 +110,14 @@ class KvExchange {
    */
   private unsent = 0;
   private answered: Response[] = [];
-  /** Time at which each request in progress arrived, by its id. */
-  private readonly arrivals = new Map<number, number>();
+  /** Requests in progress, by id. */
+  private readonly tasks = new Map<number, StreamTask>();
   private sending = false;
   private wake = (): void => undefined;
   /** Promise that rejects on an unexpected error. */
   private readonly faulted: Promise<never>;
   private fault!: (error: unknown) => void;
-  private readonly directPuts: DirectPuts | undefined;
+  private readonly directPuts: DirectPuts<StreamTask> | undefined;
 
   constructor(
     private readonly kv: KvHandlers,
@@ -82,15 +130,9 @@ class KvExchange {
     this.faulted = new Promise((_, reject) => (this.fault = reject));
     this.directPuts =
       member &&
-      new DirectPuts(member, context, {
-        succeeded: (id, put) => {
-          load.inProgress--;
-          this.settle({ id, put });
-        },
-        failed: (id, error) => {
-          load.inProgress--;
-          this.fail({ id, body: 'put' }, error);
-        },
+      new DirectPuts<StreamTask>(member, context, {
+        succeeded: (task, put) => this.settle(task, { id: task.request.id, put }),
+        failed: (task, error) => this.fail(task, error),
       });
   }
 
@@ -100,14 +142,17 @@ class KvExchange {
   }
 
   private async read(batches: Batches): Promise<void> {
-    for await (const { requests } of batches) {
+    for await (const { requests, cancelledIds } of batches) {
       const arrivedUs = this.ports.clock.monotonicUs();
       for (const request of requests) {
         while (this.unsent >= STREAM_INFLIGHT_MAX) await this.progress();
         // The client has disconnected and cannot receive answers. So do not start its remaining requests.
         if (this.context.aborted) return;
-        this.arrivals.set(request.id, arrivedUs);
-        this.start(request);
+        this.admit(new StreamTask(this, request, arrivedUs));
+      }
+      for (const id of cancelledIds) {
+        const task = this.tasks.get(id);
+        if (task !== undefined) task.deadlineUs = -Infinity;
       }
     }
     while (this.unsent > 0) await this.progress();
@@ -118,26 +163,39 @@ class KvExchange {
     return new Promise((resolve) => (this.wake = resolve));
   }
 
-  private start(request: Request): void {
+  private admit(task: StreamTask): void {
+    const { request } = task;
+    const isRefused = exceedsShare(INFLIGHT_MAX, this.load.inProgress, this.tasks.size);
     this.unsent++;
     invariant(this.unsent <= STREAM_INFLIGHT_MAX, 'stream-inflight-bounded');
-    if (this.load.inProgress >= INFLIGHT_MAX && !isRelease(request)) {
-      return this.fail(request, asStatus(new EtcdError('too-many-requests')));
-    }
     this.load.inProgress++;
-    const { id, body, put, traceparent } = request;
+    this.tasks.set(request.id, task);
+    // A request without a body is the probe by which a client tells a busy member from a dead one.
+    if (request.body === undefined || isRelease(request)) this.start(task);
+    else if (isRefused) task.refuse(SHED);
+    else this.ports.scheduler.admit(task, task);
+  }
+
+  /** Reports whether the caller of a request no longer waits. */
+  hasLeft({ deadlineUs }: StreamTask): boolean {
+    return this.context.aborted || this.ports.clock.monotonicUs() >= deadlineUs;
+  }
+
+  start(task: StreamTask): void {
+    const { request } = task;
+    const { body, put, traceparent } = request;
     const span =
       traceparent === ''
         ? undefined
         : this.ports.tracer?.resume(traceparent, spanNameOf(request), { 'rpc.system': 'grpc' }, 'server');
-    if (span !== undefined) void span.during(() => this.answer(request, span));
-    else if (body === 'put' && put != null && this.directPuts?.areAllowed) this.directPuts.start(id, put);
-    else void this.answer(request);
+    if (span !== undefined) void span.during(() => this.answer(task, span));
+    else if (body === 'put' && put != null && this.directPuts?.areAllowed) this.directPuts.start(task, put);
+    else void this.answer(task);
   }
 
-  private async answer(request: Request, span?: Span): Promise<void> {
+  private async answer(task: StreamTask, span?: Span): Promise<void> {
     const { kv, context } = this;
-    const { id, body, put, deleteRange, range, txn } = request;
+    const { id, body, put, deleteRange, range, txn } = task.request;
     let response: Response;
     try {
       if (body === 'put' && put != null) response = { id, put: await kv.Put(put, context) };
@@ -148,21 +206,32 @@ class KvExchange {
       } else throw new SynodError('unimplemented', `request ${id} has a kind that this release does not know`);
     } catch (error) {
       span?.end(failureOf(error, { idempotent: false })?.kind);
-      return this.fail(request, error);
-    } finally {
-      this.load.inProgress--;
+      return this.fail(task, error);
     }
-    this.settle(response);
+    this.settle(task, response);
   }
 
-  private fail(request: Pick<Request, 'id' | 'body'>, error: unknown): void {
+  fail(task: StreamTask, error: unknown): void {
+    const { request } = task;
+    if (error === asStatus(SHED)) this.ports.scheduler.shedding.note(`KvStream/${request.body}`, this.context.peer);
     const failure = failureOf(error, { idempotent: request.body === 'range' });
-    if (failure === undefined) return this.fault(error);
+    if (failure === undefined) {
+      this.finish(task);
+      return this.fault(error);
+    }
     const { code, details, kind } = failure;
-    this.settle({ id: request.id, error: { code, message: details, kind } });
+    this.settle(task, { id: request.id, error: { code, message: details, kind } });
   }
 
-  private settle(response: Response): void {
+  private finish(task: StreamTask): void {
+    this.load.inProgress--;
+    this.tasks.delete(task.request.id);
+    if (task.isRunning) this.ports.scheduler.finish(task);
+  }
+
+  private settle(task: StreamTask, response: Response): void {
+    this.finish(task);
+    if (response.error == null) this.ports.served?.(this.ports.clock.monotonicUs() - task.arrivedUs);
     this.answered.push(response);
     if (this.sending) return;
     this.sending = true;
@@ -174,7 +243,6 @@ class KvExchange {
     try {
       while (this.answered.length > 0) {
         const batch = this.nextBatch();
-        this.record(batch);
         while (!context.aborted && !responses.send({ responses: batch })) await responses.drained();
         this.unsent -= batch.length;
         this.wake();
@@ -183,14 +251,6 @@ class KvExchange {
       this.fault(error);
     }
     this.sending = false;
-  }
-
-  private record(batch: readonly Response[]): void {
-    const nowUs = this.ports.clock.monotonicUs();
-    for (const { id = 0, error } of batch) {
-      if (error == null) this.ports.served?.(nowUs - (this.arrivals.get(id) ?? nowUs));
-      this.arrivals.delete(id);
-    }
   }
 
   /** Dequeues the next batch of responses, up to `MESSAGE_BYTES_MAX` in total. An oversized response forms its own batch. */

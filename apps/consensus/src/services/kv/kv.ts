@@ -1,22 +1,28 @@
 import type { ServiceHandlers } from '@synod/rpc';
-import type { PutResult, RangeResult } from '../../state/results';
+import type { PutResult } from '../../state/results';
 import { callerOf } from '../guards/caller-of';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn, isSerializable } from '../wire/decode';
-import { encodeDeleteRange, encodePut, encodeRange, encodeTxn } from '../wire/encode';
+import { encodeDeleteRange, encodePut, encodeRange, encodeRangeInSlices, encodeTxn } from '../wire/encode';
 import type { ServedMember } from '../member';
+import { CallTask } from './kv-tasks';
+
+const RANGE_METHOD = '/etcdserverpb.KV/Range';
 
 /** Returns the handlers of the gRPC service `KV`, which reads and writes keys. The stream in `kv-stream.ts` uses the same handlers. */
 export function kvService(member: ServedMember): Required<ServiceHandlers<'etcdserverpb.KV'>> {
   const { header, host } = member;
-  const rangeResponse = (result: RangeResult) => encodeRange(result, header);
+  const { scheduler } = member.node.ports;
   const putResponse = (result: PutResult) => encodePut(result, header);
   return {
     Range: (request, context) =>
-      member.answer(
-        context,
-        () => host.range(decodeRange(request), request.serializable, callerOf(context)),
-        rangeResponse,
-      ),
+      member.answer(context, async () => {
+        const work = new CallTask(scheduler, context);
+        const result = await host.range(decodeRange(request), request.serializable, callerOf(context), work);
+        // On a stream, the response is a part of another message.
+        return context.method === RANGE_METHOD
+          ? encodeRangeInSlices(result, header, work)
+          : encodeRange(result, header);
+      }),
     Put: (request, context) =>
       member.answer(context, () => host.put(decodePut(request), callerOf(context)), putResponse),
     DeleteRange: (request, context) =>
@@ -25,7 +31,15 @@ export function kvService(member: ServedMember): Required<ServiceHandlers<'etcds
       ),
     Txn: (request, context) =>
       member.answer(context, async () =>
-        encodeTxn(await host.txn(decodeTxn(request), callerOf(context), isSerializable(request)), header),
+        encodeTxn(
+          await host.txn(
+            decodeTxn(request),
+            callerOf(context),
+            isSerializable(request),
+            new CallTask(scheduler, context),
+          ),
+          header,
+        ),
       ),
     Compact: ({ revision, physical }, context) =>
       member.answer(context, async () => ({

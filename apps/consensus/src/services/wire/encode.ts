@@ -1,4 +1,5 @@
-import { type etcdserverpb, type mvccpb, wireInt64 } from '@synod/messages';
+import { type etcdserverpb, messageCodec, type mvccpb, wireInt64, withEncoded } from '@synod/messages';
+import type { Work } from '@synod/runtime';
 import type { KeyValue, Revision } from '../../state/requests';
 import type { DeleteRangeResult, OperationResult, PutResult, RangeResult, TxnResult } from '../../state/results';
 import type { WatchedEvent } from '../../watch/watch-hub';
@@ -10,6 +11,11 @@ import type { WatchStreamResponse } from '../../watch/watch-stream';
 export type MakeHeader = (revision: Revision) => etcdserverpb.ResponseHeader;
 
 export const ALARM_NAMES = { none: 'NONE', 'no-space': 'NOSPACE', corrupt: 'CORRUPT' } as const;
+
+/** Number of entries that one slice encodes. */
+const SLICE_ENTRIES = 1_024;
+/** Encodings of batches of events. Equal watches receive the same batch. */
+const encodedEvents = new WeakMap<readonly WatchedEvent[], Buffer>();
 
 export function encodeEntry(entry: KeyValue): mvccpb.KeyValue {
   return {
@@ -29,6 +35,23 @@ export function encodeRange(result: RangeResult, header: MakeHeader): etcdserver
     more: result.more,
     count: wireInt64(result.count),
   };
+}
+
+/** Converts the result of a range to a top-level message. Encodes the entries of a long result ahead, as long work. */
+export async function encodeRangeInSlices(
+  result: RangeResult,
+  header: MakeHeader,
+  work: Work,
+): Promise<etcdserverpb.RangeResponse> {
+  const { entries } = result;
+  if (entries.length <= SLICE_ENTRIES) return encodeRange(result, header);
+  const pieces: Buffer[] = [];
+  for (let from = 0; from < entries.length; from += SLICE_ENTRIES) {
+    await work.slice('long');
+    const kvs = entries.slice(from, from + SLICE_ENTRIES).map(encodeEntry);
+    pieces.push(messageCodec('etcdserverpb.RangeResponse').encode({ kvs }));
+  }
+  return withEncoded(encodeRange({ ...result, entries: [] }, header), pieces);
 }
 
 export function encodePut(result: PutResult, header: MakeHeader): etcdserverpb.PutResponse {
@@ -69,8 +92,8 @@ function encodeOperation(result: OperationResult): etcdserverpb.ResponseOp {
 }
 
 export function encodeWatch(response: WatchStreamResponse, header: MakeHeader): etcdserverpb.WatchResponse {
-  const { watchId, revision, created, canceled, cancelReason, compactRevision, fragment, events } = response;
-  return {
+  const { watchId, revision, created, canceled, cancelReason, compactRevision, fragment, events = [] } = response;
+  const message = {
     header: header(revision),
     watchId: watchId.toString(),
     created: created === true,
@@ -78,8 +101,13 @@ export function encodeWatch(response: WatchStreamResponse, header: MakeHeader): 
     cancelReason: cancelReason ?? '',
     compactRevision: (compactRevision ?? 0n).toString(),
     fragment: fragment === true,
-    events: (events ?? []).map(encodeEvent),
+    events: events.length > 1 ? [] : events.map(encodeEvent),
   };
+  if (events.length <= 1) return message;
+  const encoded =
+    encodedEvents.get(events) ?? messageCodec('etcdserverpb.WatchResponse').encode({ events: events.map(encodeEvent) });
+  encodedEvents.set(events, encoded);
+  return withEncoded(message, [encoded]);
 }
 
 function encodeEvent({ type, entry, previous }: WatchedEvent): mvccpb.Event {

@@ -1,5 +1,6 @@
 import { type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
 import { type CallContext, status, StatusError } from '@synod/rpc';
+import { Scheduler, silentLog } from '@synod/runtime';
 import { Passwords } from '../../auth/passwords';
 import { requestTimeoutUs } from '../../requests/leader-access';
 import type { ConsensusNode } from '../../node';
@@ -26,7 +27,8 @@ class Bench {
   private constructor() {
     const { host } = this.cluster;
     const members = host.group.status().members.map((each) => ({ ...each, learner: false }));
-    const node = { host, cluster: { clusterId: 'c' }, members, ports: { timers: this.cluster.time } };
+    const scheduler = new Scheduler({ clock: this.cluster.time, timers: this.cluster.time, log: silentLog });
+    const node = { host, cluster: { clusterId: 'c' }, members, ports: { timers: this.cluster.time, scheduler } };
     this.member = new ServedMember(node as unknown as ConsensusNode);
     this.services = {
       'etcdserverpb.KV': kvService(this.member),

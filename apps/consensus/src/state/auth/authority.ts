@@ -12,6 +12,7 @@ import { ROOT } from './auth-commands';
 import type { AuthMeta, AuthRevision, AuthSpace } from './auth-space';
 import { Grants, type Use } from './grants';
 import { grantsOfNode, isFitForNode, NODE_LEASE_SECONDS_MAX, type NodeName, ROUTING_GRANTS } from './metadata-grants';
+import { allSteps } from '../steps';
 
 /** Caller whose permissions apply to a command or a read. */
 export type Authority =
@@ -187,7 +188,7 @@ export class Authorities {
   /** Returns the job that a token belongs to, or undefined if the job has ended. @throws {SynodError} `corrupt` */
   jobOf(reader: StoreReader, token: string): JobTokenRecord | undefined {
     const request = rangeRequest(jobTokenKey(token), POINT);
-    const result = readRange(this.keySpaces.usedBy(reader, request), reader, request);
+    const result = allSteps(readRange(this.keySpaces.usedBy(reader, request), reader, request));
     const entry = 'error' in result ? undefined : result.entries[0];
     return entry && jobTokenCodec.decode(entry);
   }

@@ -1,5 +1,15 @@
 import { type CoordinationEntry, decodeHolder, encodeHolder } from '@synod/metadata';
-import { type Call, callWithin, onAbort, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
+import {
+  type Call,
+  callWithin,
+  type Cancel,
+  onAbort,
+  orWithin,
+  SynodError,
+  Turnstiles,
+  UNLIMITED,
+  waitFor,
+} from '@synod/runtime';
 import type { LeaseOptions } from '../api/coordination';
 import type { Lock } from '../api/locks';
 import type { Calls } from '../calls';
@@ -33,8 +43,11 @@ interface Bid {
 /** Wins locks and leaderships for one client. Both wait in a `LockQueue`. */
 export class Bidder {
   private readonly queues = new Map<string, LockQueue>();
+  private readonly turnstiles: Turnstiles;
 
-  constructor(private readonly ports: LockPorts) {}
+  constructor(private readonly ports: LockPorts) {
+    this.turnstiles = new Turnstiles({ clock: ports.clock, timers: ports.timers, closed: ports.calls.closed });
+  }
 
   /** Begins a call of the application. */
   bid(name: Buffer, value: Buffer | undefined, options: LeaseOptions): Bid {
@@ -44,8 +57,30 @@ export class Bidder {
     return call.timeoutUs > 0 ? bid : { ...bid, waits: false, call: { ...UNLIMITED, signal: call.signal } };
   }
 
+  /**
+   * Waits for a lock or a leadership. A place in the queue costs two writes even if its bid gives up. So while this client's bids for a
+   * lock time out in crowds, further bids with a time limit wait in the process first.
+   */
+  async win(bid: Bid): Promise<Lock> {
+    if (bid.call.deadlineUs === Infinity) return this.awaitTurn(bid);
+    const id = bid.name.toString('latin1');
+    const entered = this.turnstiles.of(id).enter(bid.call);
+    const notEntered = (error: unknown): never => {
+      const holder = this.queues.get(id)?.holder;
+      const isTimeout =
+        error instanceof SynodError && error.kind !== 'failed-precondition' && bid.call.signal?.aborted !== true;
+      throw isTimeout && holder !== undefined ? busy(bid, holder) : error;
+    };
+    const leave: Cancel = entered instanceof Promise ? await entered.catch(notEntered) : entered;
+    try {
+      return await this.awaitTurn(bid);
+    } finally {
+      leave();
+    }
+  }
+
   /** Waits for the turn. If the place is lost before that, for example during a freeze, takes a new place at the end of the queue. */
-  async win(given: Bid): Promise<Lock> {
+  private async awaitTurn(given: Bid): Promise<Lock> {
     const bid = given.waits ? given : { ...given, call: orWithin(given.call, this.ports.clock, DEFAULT_US) };
     for (;;) {
       const { place, turn } = await this.enter(bid);

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import type { EtcdCoordination } from '@synod/metadata';
+import { Turnstile } from '@synod/runtime';
 import type { Coordination } from '../api/coordination';
 import type { Locks } from '../api/locks';
 import type { Calls } from '../calls';
@@ -7,9 +8,11 @@ import { Bidder, type LockPorts } from './bidder';
 import { CoordinationKeys } from './coordination';
 import { Leases } from './leases';
 import { QueuedLocks } from './locks';
-import { Turnstile } from './turnstile';
 
 type Ports = Pick<LockPorts, 'clock' | 'timers'> & Partial<Pick<LockPorts, 'process'>>;
+
+/** Number of gRPC calls at a time. Thousands would delay the health checks on the same connection, and a busy member would seem dead. */
+const CALLS_MAX = 64;
 
 /** Assembles the coordination side of a client. */
 export function openCoordination(
@@ -22,8 +25,8 @@ export function openCoordination(
     ...time,
     etcd,
     closed: calls.closed,
-    turns: new Turnstile(time),
-    revocations: new Turnstile(time),
+    turns: new Turnstile(time, CALLS_MAX),
+    revocations: new Turnstile(time, CALLS_MAX),
   };
   const leases = new Leases(leasePorts);
   const ports = { ...leasePorts, leases, calls, process: holder };

@@ -8,12 +8,12 @@ import {
   stopwatch,
   SynodError,
   type Timers,
+  type Turnstile,
   UNLIMITED,
   waitFor,
 } from '@synod/runtime';
 import type { LeaseOptions } from '../api/coordination';
 import { invalid } from '../arguments';
-import type { Turnstile } from './turnstile';
 
 const TTL_MS = { default: 10_000, min: 2_000, max: 9e12 };
 /** Number of renewals in one time to live. It is more than one so that the lease survives a failed renewal. */

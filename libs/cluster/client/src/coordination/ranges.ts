@@ -1,8 +1,7 @@
 import { serviceDefinition } from '@synod/messages';
 import { type CoordinationEntry, entryFromWire, type EtcdCoordination, type WatchHandler } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
-import { type Call, type Cancel, successor, SynodError } from '@synod/runtime';
-import type { Turnstile } from './turnstile';
+import { type Call, type Cancel, successor, SynodError, type Turnstile } from '@synod/runtime';
 
 const RANGE = serviceDefinition('etcdserverpb.KV').Range;
 

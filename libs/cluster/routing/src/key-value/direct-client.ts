@@ -123,7 +123,8 @@ export class DirectClient {
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       // The batcher may send the same mutations again at once, and must not have to wait for a new session.
-      if (error.kind === 'unavailable' && session.sequence < SEQUENCE_MAX) idle.push(session);
+      const wasRefused = error.kind === 'unavailable' || error.kind === 'overloaded';
+      if (wasRefused && session.sequence < SEQUENCE_MAX) idle.push(session);
       if (error.kind !== 'failed-precondition') throw error;
       // The session has expired. No copy of the batch ran, or the router would have reported an unknown outcome. So the batcher may send
       // the mutations again, in a new session.

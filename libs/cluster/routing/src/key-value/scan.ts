@@ -1,6 +1,6 @@
 import { shardOf } from '@synod/consistent-hashing';
 import type { ListResult, Row } from '@synod/messages';
-import { type Call, compareBytes, successor, SynodError } from '@synod/runtime';
+import { type Call, compareBytes, successor, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { isWithinOneTag, type ScanRange } from './scan-range';
 import type { ShardRequestOptions, ShardRouter } from '../routing/shard-router';
@@ -71,7 +71,11 @@ export class MergedScan {
   }
 
   /** Returns the next `limit` rows, or fewer if the rows are large. `more` is false if the range has no more rows. */
-  async nextPage(call = this.options.call, limit = this.options.limit): Promise<{ rows: Row[]; more: boolean }> {
+  nextPage(call = this.options.call, limit = this.options.limit): Promise<{ rows: Row[]; more: boolean }> {
+    return this.router.pages.run(call ?? UNLIMITED, () => this.readPage(call, limit));
+  }
+
+  private async readPage(call: Call | undefined, limit: number): Promise<{ rows: Row[]; more: boolean }> {
     if (this.sources.length === 0) await this.open(call);
     const rows: Row[] = [];
     let bytes = 0;

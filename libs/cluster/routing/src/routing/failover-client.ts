@@ -32,7 +32,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
   /** Sends a request and returns the answer. Throws the errors of `Failover.run`. */
   ask(target: Target, request: Req, call: Call, rules: FailoverRules): Promise<Exclude<Res, ErrorResponse>> {
     return this.failover.run(target, call, rules, (address, timeoutUs) =>
-      this.askAt(address, request, timeoutUs, call.signal),
+      this.askAt(address, request, timeoutUs, call.signal, rules.isPatient === true ? call.deadlineUs : undefined),
     );
   }
 
@@ -42,11 +42,12 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
     request: Req,
     timeoutUs: number,
     signal?: AbortSignal,
+    patientUntilUs?: number,
   ): Promise<Exclude<Res, ErrorResponse>> {
     this.closed.throwIfAborted();
     const stream = this.stream(address);
     try {
-      return await stream.request(request, { timeoutUs, signal, clusterId: this.clusterId?.() });
+      return await stream.request(request, { timeoutUs, patientUntilUs, signal, clusterId: this.clusterId?.() });
     } finally {
       if (stream.isOpen) this.failover.markUp(address);
       else this.failover.markDown(address);

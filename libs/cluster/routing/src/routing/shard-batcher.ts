@@ -7,10 +7,12 @@ import {
   type Delivery,
   gaveUp,
   onAbort,
+  ServiceTime,
   SynodError,
   type Timers,
   type Traced,
   type Tracer,
+  waitedTooLong,
 } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { Routing } from './routing';
@@ -53,6 +55,8 @@ type QueueName = ShardId | string;
 
 /** Size at which a batch is closed, in bytes. */
 const BATCH_BYTES = 512 << 10;
+/** Size to which batches shrink while nodes refuse them. A refused batch must travel again. */
+const BATCH_BYTES_MIN = 16 << 10;
 /** Maximum memory for unanswered calls, in bytes. Further calls fail with `overloaded`. */
 const PENDING_BYTES_MAX = 256 << 20;
 /** Estimated memory overhead per call in bytes, excluding its key and values. */
@@ -77,6 +81,8 @@ export class ShardBatcher<Op, Result> {
   /** Operations that have left their queues, by request. */
   private readonly sent = new Set<readonly Entry<Op, Result>[]>();
   private readonly waves: Waves;
+  private readonly serviceTime = new ServiceTime();
+  private batchBytes = BATCH_BYTES;
   private pendingBytes = 0;
   private pendingCalls = 0;
   /** One timer for all deadlines. It stays set after its call has ended, so that most calls set no timer. */
@@ -135,10 +141,12 @@ export class ShardBatcher<Op, Result> {
     this.queues.set(name, queue);
     const locked = name !== shard;
     const send = async (): Promise<void> => {
-      const taken = takeBatch(queue);
+      const startUs = this.ports.clock.monotonicUs();
+      const taken = this.nextBatch(queue, startUs);
       this.sent.add(taken);
       queue.unshift(...(await this.exchange(shard, taken, locked)));
       this.sent.delete(taken);
+      if (!locked) this.serviceTime.record(this.ports.clock.monotonicUs() - startUs);
     };
     const inWaves = (): boolean => this.pendingCalls >= BUSY_CALLS && !locked;
     while (queue.length > 0) {
@@ -147,6 +155,16 @@ export class ShardBatcher<Op, Result> {
       await (inWaves() ? this.waves.join(send) : send());
     }
     this.queues.delete(name);
+  }
+
+  /** Takes a batch from a queue. While more calls wait than fit, refuses those that can no longer finish. */
+  private nextBatch(queue: Entry<Op, Result>[], nowUs: number): Entry<Op, Result>[] {
+    const isTooLate = ({ call }: Entry<Op, Result>): boolean => this.serviceTime.isTooLate(call, nowUs);
+    for (;;) {
+      const taken = takeBatch(queue, this.batchBytes);
+      if (queue.length === 0 || !taken.every(isTooLate)) return taken;
+      for (const entry of taken) this.end(entry)?.reject(waitedTooLong(entry.call));
+    }
   }
 
   /**
@@ -196,6 +214,9 @@ export class ShardBatcher<Op, Result> {
       return entries.filter(mayPass);
     } finally {
       for (const entry of entries) entry.delivery = undefined;
+      const wanted =
+        delivery.failure?.kind === 'overloaded' ? this.batchBytes / 2 : this.batchBytes + BATCH_BYTES_MIN / 8;
+      this.batchBytes = Math.max(BATCH_BYTES_MIN, Math.min(BATCH_BYTES, wanted));
     }
   }
 
@@ -257,10 +278,10 @@ export class ShardBatcher<Op, Result> {
   }
 }
 
-function takeBatch<T extends { readonly bytes: number }>(queue: T[]): T[] {
+function takeBatch<T extends { readonly bytes: number }>(queue: T[], bytesMax: number): T[] {
   let bytes = 0;
   const last = queue.findIndex(
-    (call, index) => (bytes += call.bytes) >= BATCH_BYTES || index + 1 === BATCH_OPERATIONS_MAX,
+    (call, index) => (bytes += call.bytes) >= bytesMax || index + 1 === BATCH_OPERATIONS_MAX,
   );
   return queue.splice(0, last < 0 ? queue.length : last + 1);
 }

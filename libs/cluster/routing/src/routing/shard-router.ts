@@ -5,9 +5,10 @@ import {
   type Delivery,
   type ErrorResponse,
   orWithin,
-  UNLIMITED,
   type StoreFeature,
   SynodError,
+  Turnstile,
+  UNLIMITED,
   waitFor,
 } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
@@ -27,15 +28,19 @@ export interface ShardRequestOptions {
 }
 
 const DEFAULT_TIMEOUT_US = 5_000_000;
-/** Time limit for the answer of one node. After this time, the client tries another node. */
+/** Time limit for the answer of one node. After this time, the client tries another node, unless the first still works on the request. */
 const TRY_TIMEOUT_US = 2_000_000;
 /** Time added to a write's timeout for each byte. Large writes take longer on a slow disk, and an early retry would only add load. */
 const TRY_US_PER_BYTE = 10;
 /** Time limit for the answer of an attester. After this time, the leader must ask its followers. */
 const ATTESTER_TIMEOUT_US = 100_000;
+/** Number of pages that a client reads at a time. */
+const PAGES_MAX = 64;
 
 /** Sends requests to the leaders of shards. */
 export class ShardRouter {
+  /** Queue for pages. A page needs an answer from every node, so nodes that each refused other requests would complete none. */
+  readonly pages: Turnstile;
   private readonly failover: FailoverClient<StorageRequest, StorageResponse>;
   private readonly attested: AttestedReads;
 
@@ -48,6 +53,7 @@ export class ShardRouter {
       storageProtocol(),
       () => routing.cluster?.clusterId,
     );
+    this.pages = new Turnstile({ clock: ports.clock, timers: ports.timers, closed: this.closed }, PAGES_MAX);
     this.attested = new AttestedReads(
       routing,
       (address, request) => this.failover.askAt(address, request, ATTESTER_TIMEOUT_US),
@@ -69,6 +75,7 @@ export class ShardRouter {
       effect: onlyReads(request) ? 'read' : 'idempotent',
       tryTimeoutUs: TRY_TIMEOUT_US + TRY_US_PER_BYTE * writtenBytes(request),
       delivery: options.delivery,
+      isPatient: true,
     } as const;
     if ((request.kind === 'get' || request.kind === 'read') && routing.store.supports('attested-reads'))
       return this.attested.read(request, (read) => failover.ask(target, read, call, rules));

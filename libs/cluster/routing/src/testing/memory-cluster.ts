@@ -18,7 +18,7 @@ import {
   type TimestampRequest,
   type TimestampResponse,
 } from '@synod/messages';
-import { type Random, serveRequests, silentLog, SynodError } from '@synod/runtime';
+import { type Random, Scheduler, serveRequests, silentLog, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import { MemoryNetwork } from './memory-network';
@@ -56,9 +56,10 @@ export class MemoryCluster {
   }
 
   /** Returns the test doubles for a node or client at `address`, such as the clock and the network. */
-  ports(address: string): ClientPorts {
+  ports(address: string): ClientPorts & { readonly scheduler: Scheduler } {
     const { time, network } = this;
-    return { clock: time, timers: time, random: this.random(), transport: network.transport(address), log: silentLog };
+    const ports = { clock: time, timers: time, log: silentLog };
+    return { ...ports, random: this.random(), transport: network.transport(address), scheduler: new Scheduler(ports) };
   }
 
   client(address = 'client:0'): TestClient {

@@ -6,7 +6,7 @@ import type { ShardRouter } from '../routing/shard-router';
 /** Size at which a batch ends, after the running commit. Many gRPC clients refuse messages above 4 MiB. */
 const BATCH_BYTES = 1 << 20;
 
-interface Selection {
+export interface Selection {
   readonly shards: readonly ShardId[];
   readonly keys: WatchedKeys;
   readonly keysOnly: boolean;

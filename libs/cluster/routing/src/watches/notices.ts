@@ -3,6 +3,7 @@ import { type Cancel, type Connection, untilNextTick } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
+import { nameOfKeys } from './equal-watches';
 
 /** Watch that waits for notices. */
 export interface Listener {
@@ -19,18 +20,20 @@ export interface Listening {
   cancel(): void;
 }
 
+/** Subscription that all watches of the same keys share. */
 interface Entry {
   readonly id: number;
-  readonly listener: Listener;
-  afterTs: Timestamp;
+  readonly name: string;
+  /** Watches, each with its position. */
+  readonly listeners: Map<Listener, Timestamp>;
 }
 
 /** Stream to one storage node. */
 interface Link {
   readonly connection: Connection<Subscription>;
   readonly token: string | undefined;
-  /** Subscriptions that the node knows, each with whether it still owes a notice. */
-  readonly owes: Map<number, boolean>;
+  /** Subscriptions that the node knows, each with the position after which it owes a notice; undefined if it owes none. */
+  readonly owes: Map<number, Timestamp | undefined>;
 }
 
 /** Longest time between two reads of an idle watch. The reads keep its position within the retention time. */
@@ -48,6 +51,7 @@ const REFUSED_US = 1_000_000;
 export class Notices {
   private readonly protocol = noticeProtocol();
   private readonly entries = new Map<number, Entry>();
+  private readonly entriesByName = new Map<string, Entry>();
   private readonly links = new Map<string, Link>();
   /** Addresses whose stream has broken since the last attempt to reconnect. */
   private readonly broken = new Set<string>();
@@ -67,15 +71,22 @@ export class Notices {
   /** Subscribes a watch. The cluster must be known. */
   listen(listener: Listener, afterTs: Timestamp): Listening {
     if (this.entries.size === 0) this.start();
-    const entry = { id: this.nextId++, listener, afterTs };
-    this.entries.set(entry.id, entry);
-    this.subscribe(entry);
+    const name = nameOfKeys(listener.keys);
+    const entry: Entry = this.entriesByName.get(name) ?? { id: this.nextId++, name, listeners: new Map() };
+    const { id, listeners } = entry;
+    this.entries.set(id, entry);
+    this.entriesByName.set(name, entry);
+    listeners.set(listener, afterTs);
+    this.subscribe(id, listener, afterTs);
     return {
       expect: (ts) => {
-        entry.afterTs = ts;
-        if (this.entries.has(entry.id)) this.subscribe(entry);
+        if (!listeners.has(listener)) return;
+        listeners.set(listener, ts);
+        this.subscribe(id, listener, ts);
       },
-      cancel: () => this.cancel(entry.id),
+      cancel: () => {
+        if (listeners.delete(listener) && listeners.size === 0) this.cancel(entry);
+      },
     };
   }
 
@@ -86,8 +97,9 @@ export class Notices {
     this.refreshLater();
   }
 
-  private cancel(id: number): void {
-    if (!this.entries.delete(id)) return;
+  private cancel({ id, name }: Entry): void {
+    this.entries.delete(id);
+    this.entriesByName.delete(name);
     for (const [address, { connection, owes }] of this.links) {
       if (this.entries.size === 0) this.disconnect(address);
       else if (owes.delete(id)) connection.send(this.message(id, undefined, 0n));
@@ -98,19 +110,21 @@ export class Notices {
     this.broken.clear();
   }
 
-  /** Sends the subscription to the nodes that owe no notice for it. */
-  private subscribe({ id, listener, afterTs }: Entry): void {
+  /** Sends the subscription to the nodes that do not owe a notice for this position or an earlier one. */
+  private subscribe(id: number, listener: Listener, afterTs: Timestamp): void {
     for (const address of this.addressesOf(listener.shard)) {
       const link = this.linkTo(address);
-      if (link === undefined || link.owes.get(id) === true) continue;
-      link.owes.set(id, true);
+      const owedAfterTs = link?.owes.get(id);
+      if (link === undefined || (owedAfterTs !== undefined && owedAfterTs <= afterTs)) continue;
+      link.owes.set(id, afterTs);
       if (!link.connection.send(this.message(id, listener.keys, afterTs))) this.reconnectLater(address);
     }
   }
 
   private subscribeAll(): void {
     this.broken.clear();
-    for (const entry of this.entries.values()) this.subscribe(entry);
+    for (const { id, listeners } of this.entries.values())
+      for (const [listener, afterTs] of listeners) this.subscribe(id, listener, afterTs);
   }
 
   private readonly routingChanged = (): void => {
@@ -139,15 +153,15 @@ export class Notices {
     if (known !== undefined && known.token !== token) this.reconnectLater(address);
     if (this.broken.has(address)) return undefined;
     if (known !== undefined) return known;
-    const owes = new Map<number, boolean>();
+    const owes = new Map<number, Timestamp | undefined>();
     const connection = this.ports.transport.connect(
       this.protocol,
       address,
       {
         receive: ({ id, ts }) => {
-          if (owes.has(id)) owes.set(id, false);
+          if (owes.has(id)) owes.set(id, undefined);
           if (ts === 0n) this.wakeLater(id);
-          else this.entries.get(id)?.listener.wake(ts);
+          else this.wake(id, ts);
         },
         closed: (_reason, _refused, rejection) => {
           // A read renews an expired token, or reports the rejection.
@@ -175,20 +189,25 @@ export class Notices {
     const failsAgain = nowUs - this.reconnect.atUs < RECONNECT_MAX_US;
     const delayUs = failsAgain ? Math.min(RECONNECT_MAX_US, 2 * this.reconnect.delayUs) : RECONNECT_MIN_US;
     this.reconnect = { delayUs, atUs: nowUs + delayUs };
-    this.after('reconnect', delayUs, () => this.subscribeAll());
+    // The clients of a restarted node must not all return at the same moment.
+    this.after('reconnect', delayUs - this.ports.random.below(delayUs / 2), () => this.subscribeAll());
+  }
+
+  private wake(id: number, ts: Timestamp | undefined): void {
+    for (const listener of this.entries.get(id)?.listeners.keys() ?? []) listener.wake(ts);
   }
 
   private wakeLater(id: number): void {
     this.refused.add(id);
     if (this.running.has('refused')) return;
     this.after('refused', REFUSED_US, () => {
-      for (const each of this.refused) this.entries.get(each)?.listener.wake(undefined);
+      for (const each of this.refused) this.wake(each, undefined);
       this.refused.clear();
     });
   }
 
   private refresh(): void {
-    for (const { listener } of this.entries.values()) listener.wake(undefined);
+    for (const id of this.entries.keys()) this.wake(id, undefined);
     this.refreshLater();
   }
 

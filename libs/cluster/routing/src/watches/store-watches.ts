@@ -8,8 +8,10 @@ import { readTimestamp } from '../read-timestamp';
 import type { ShardRouter } from '../routing/shard-router';
 import type { SnapshotHolds } from '../snapshot-holds';
 import type { TimestampClient } from '../timestamp-client';
-import { fullAt, MergedChanges, startRecording } from './merged-changes';
+import { EqualWatches } from './equal-watches';
+import { fullAt, startRecording } from './merged-changes';
 import { Notices } from './notices';
+import type { Reader, SharedReads } from './shared-reads';
 import { WatchCursors, type WatchPosition } from './watch-cursor';
 
 export interface WatchOptions {
@@ -66,6 +68,7 @@ const PAUSE_MAX_US = 250_000;
 /** Opens the watches of one client. They end when the router is closed. */
 export class StoreWatches {
   private notices: Notices | undefined;
+  private equals: EqualWatches | undefined;
 
   constructor(
     private readonly ports: ClientPorts,
@@ -75,7 +78,8 @@ export class StoreWatches {
   /** Begins a watch at once. Until its iteration starts, the watch holds nothing that must be released. */
   open(keys: WatchedKeys, options: WatchOptions): OpenWatch {
     this.notices ??= new Notices(this.ports, this.parts.router.routing);
-    const watch = new Watch(this.ports, this.parts, this.notices, keys, options);
+    this.equals ??= new EqualWatches(this.ports, this.parts.router);
+    const watch = new Watch(this.ports, this.parts, this.notices, this.equals, keys, options);
     const started = watch.start();
     const ready = started.then(() => undefined);
     ready.catch(() => undefined);
@@ -94,6 +98,7 @@ class Watch {
     private readonly ports: ClientPorts,
     private readonly parts: Parts,
     private readonly notices: Notices,
+    private readonly equals: EqualWatches,
     private readonly keys: WatchedKeys,
     private readonly options: WatchOptions,
   ) {}
@@ -138,10 +143,15 @@ class Watch {
       const listening = this.notices.listen({ keys, shard, wake: (ts) => this.wake(ts) }, start.ts);
       const hold = start.hasSnapshot ? this.parts.holds.hold(start.ts) : undefined;
       const release = (): void => hold?.release();
-      cancels.push(release, () => listening.cancel());
+      const reader = { position: start.ts, isNew: true };
+      const { reads, leave } = this.equals.join(
+        { shards: start.shards, keys, keysOnly: this.options.keysOnly ?? false },
+        reader,
+      );
+      cancels.push(release, leave, () => listening.cancel());
       cancels.push(onAbort(this.options.signal, end), onAbort(this.parts.router.closed, end));
       if (start.hasSnapshot) yield* this.snapshot(start);
-      yield* this.changes(start, (ts) => listening.expect(ts), release);
+      yield* this.changes(start, reads, reader, (ts) => listening.expect(ts), release);
     } catch (error) {
       if (this.hasEnded()) return;
       throw error instanceof SynodError && error.kind === 'expired' ? expired(error) : error;
@@ -176,14 +186,15 @@ class Watch {
   /** @param caughtUp called whenever the watch has read all that it knows of */
   private async *changes(
     start: Start,
+    reads: SharedReads,
+    reader: Reader,
     expect: (afterTs: Timestamp) => void,
     caughtUp: () => void,
   ): AsyncGenerator<WatchBatch, void> {
-    const { router, timestamps } = this.parts;
-    const { keysOnly = false, progress = false } = this.options;
-    const merged = new MergedChanges(router, { shards: start.shards, keys: this.keys, keysOnly }, start.ts);
+    const { timestamps } = this.parts;
+    const { progress = false } = this.options;
     const batchOf = (changes: readonly Change[]): WatchBatch => {
-      const ts = merged.position;
+      const ts = reader.position;
       return { changes, cursor: start.cursors.format({ ts }), ts, partial: false };
     };
     let throughTs = start.nowTs;
@@ -191,10 +202,10 @@ class Watch {
     // The hold of a long snapshot must last until the changes since then are read.
     this.wantsPresent ||= start.hasSnapshot;
     while (!this.hasEnded()) {
-      if (merged.position < throughTs) {
-        const before = merged.position;
-        const changes = await this.persist((call) => merged.next(throughTs, call));
-        if (merged.position === before)
+      if (reader.position < throughTs) {
+        const before = reader.position;
+        const changes = await this.persist((call) => reads.next(reader, throughTs, call));
+        if (reader.position === before)
           await new Backoff(this.waitPorts(), PAUSE_MIN_US, PAUSE_MIN_US).pause(UNLIMITED);
         if (changes.length === 0 || this.hasEnded()) continue;
         owesBatch = false;
@@ -208,7 +219,7 @@ class Watch {
       } else if (this.noticedTs > throughTs) throughTs = this.noticedTs;
       else {
         caughtUp();
-        expect(merged.position);
+        expect(reader.position);
         await new Promise<void>((resolve) => (this.woken = resolve));
       }
     }

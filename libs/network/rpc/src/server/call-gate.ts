@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { status } from '@grpc/grpc-js';
 import { InvariantViolation } from '@synod/invariant';
-import { type Log, type Span, SynodError, type Tracer } from '@synod/runtime';
+import { exceedsShare, type Log, type Scheduler, type Span, SynodError, type Tracer } from '@synod/runtime';
 import { CallContext } from './call-context';
 import { failedStatus, StatusError, type FailedStatus } from '../error-table';
 import type { IncomingCall } from './incoming-call';
@@ -35,11 +35,31 @@ export type Tracing = 'ambient' | 'explicit';
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Calls that share a limit. */
-interface Pool {
-  count: number;
-  readonly bound: number;
-  /** Description of the calls, for the error message. */
-  readonly what: string;
+class Pool {
+  private count = 0;
+  /** Number of calls by the address of their connection. */
+  private readonly ofPeers = new Map<string, number>();
+  /** Error for all refused calls, because creating one costs more than many a call. */
+  private readonly full: SynodError;
+
+  /** @param what description of the calls, for the error message */
+  constructor(
+    private readonly bound: number,
+    what: string,
+  ) {
+    this.full = new SynodError('overloaded', `${bound} ${what}, which is this server's bound; back off`);
+  }
+
+  checkRoom(peer: string): void {
+    if (exceedsShare(this.bound, this.count, this.ofPeers.get(peer) ?? 0)) throw this.full;
+  }
+
+  add(peer: string, change: 1 | -1): void {
+    this.count += change;
+    const own = (this.ofPeers.get(peer) ?? 0) + change;
+    if (own === 0) this.ofPeers.delete(peer);
+    else this.ofPeers.set(peer, own);
+  }
 }
 
 /** Applies the same rules to all calls of a server: admission, trace ids, deadlines, error statuses and metrics. */
@@ -61,14 +81,16 @@ export class CallGate {
     private readonly tracing: Tracing,
     private readonly tracer?: Tracer,
     countedApart: readonly string[] = [],
+    private readonly shedding?: Scheduler['shedding'],
   ) {
-    const pool = (bound: number, what: string): Pool => ({ count: 0, bound, what });
     this.pools = {
-      calls: pool(limits.inflightMax, 'calls are being served'),
-      streams: pool(limits.streamsMax, 'streams are open'),
-      probes: pool(limits.probeStreamsMax, 'streams of its kind are open'),
+      calls: new Pool(limits.inflightMax, 'calls are being served'),
+      streams: new Pool(limits.streamsMax, 'streams are open'),
+      probes: new Pool(limits.probeStreamsMax, 'streams of its kind are open'),
     };
-    this.apart = new Map(countedApart.map((method) => [method, pool(limits.apartMax, `calls of ${method} are open`)]));
+    this.apart = new Map(
+      countedApart.map((method) => [method, new Pool(limits.apartMax, `calls of ${method} are open`)]),
+    );
   }
 
   /** Runs one call. The promise never rejects, because a failure is part of the result. */
@@ -126,7 +148,7 @@ export class CallGate {
   ): Promise<Outcome<T>> {
     const pool = this.poolOf(policy);
     try {
-      this.admit(policy, pool);
+      this.admit(policy, pool, context.peer);
     } catch (error) {
       return this.failed(error, context);
     }
@@ -138,10 +160,10 @@ export class CallGate {
     }
   }
 
-  private admit({ exempt, stream }: CallPolicy, { count, bound, what }: Pool): void {
+  private admit({ exempt, stream }: CallPolicy, pool: Pool, peer: string): void {
     if (exempt && !stream) return;
     if (this.stopping && !exempt) throw stopping();
-    if (count >= bound) throw new SynodError('overloaded', `${bound} ${what}, which is this server's bound; back off`);
+    pool.checkRoom(peer);
   }
 
   private poolOf({ method, stream, exempt }: CallPolicy): Pool {
@@ -151,13 +173,14 @@ export class CallGate {
   /** Runs a unary call. The call counts towards the concurrency limit until its handler finishes, even after the deadline has passed. */
   private runUnary<T>(context: CallContext, pool: Pool, work: (context: CallContext) => Promise<T>): Promise<T> {
     this.inflight++;
-    pool.count++;
+    const { peer } = context;
+    pool.add(peer, 1);
     return new Promise<T>((resolve, reject) => {
       const timer = atDeadline(context, reject);
       const over = (): void => {
         clearTimeout(timer);
         this.inflight--;
-        pool.count--;
+        pool.add(peer, -1);
         if (this.inflight === 0) this.whenIdle?.();
       };
       work(context).then(
@@ -177,7 +200,8 @@ export class CallGate {
     // Check this first, because an aborted signal does not notify new listeners.
     if (context.aborted) throw context.signal.reason as Error;
     this.streams.add(context);
-    pool.count++;
+    const { peer } = context;
+    pool.add(peer, 1);
     this.observer.streamOpened(context.method);
     const timer = atDeadline(context, () => undefined);
     const aborted = new Promise<never>((_, reject) => {
@@ -189,7 +213,7 @@ export class CallGate {
     } finally {
       clearTimeout(timer);
       this.streams.delete(context);
-      pool.count--;
+      pool.add(peer, -1);
       this.observer.streamClosed(context.method);
     }
   }
@@ -198,6 +222,8 @@ export class CallGate {
     const { method, aborted, traceId } = context;
     const failure = failedStatus(error, traceId);
     if (error instanceof InvariantViolation) this.fault(error);
+    if (failure.code === status.RESOURCE_EXHAUSTED && isOverload(error))
+      this.shedding?.note(method.slice(method.lastIndexOf('.') + 1), context.peer);
     if (failure.bug && !aborted) {
       const stack = error instanceof Error ? error.stack : String(error);
       this.log.error('a call failed for a reason that nobody foresaw', { method, traceId, stack });
@@ -218,6 +244,12 @@ function atDeadline(context: CallContext, abandon: (error: StatusError) => void)
     context.abort(error);
     abandon(error);
   }, ms).unref();
+}
+
+/** Tells an overload from a full disk or a large message, which have the same status. */
+function isOverload(error: unknown): boolean {
+  const cause = error instanceof StatusError ? error.cause : error;
+  return cause instanceof SynodError && cause.kind === 'overloaded';
 }
 
 function stopping(): SynodError {

@@ -1,6 +1,6 @@
 import { fileDescriptors, type ServiceName } from '@synod/messages';
 import type { InvariantViolation } from '@synod/invariant';
-import type { Identify, Log, Tracer, Traffic } from '@synod/runtime';
+import type { Identify, Log, Scheduler, Tracer, Traffic } from '@synod/runtime';
 import type { Address } from '../address';
 import type { CallContext } from './call-context';
 import { CallGate, type CallPolicy, type Tracing } from './call-gate';
@@ -31,6 +31,8 @@ export interface GrpcServerOptions {
   /** Called when a handler has broken an invariant, after the client has received INTERNAL. The process must stop. */
   readonly fault: (error: InvariantViolation) => void;
   readonly observer?: RpcObserver;
+  /** Record of the calls that fail as `overloaded`. */
+  readonly shedding?: Scheduler['shedding'];
   readonly limits?: Partial<RpcLimits>;
   /**
    * Methods that each have a limit of their own, as `/package.Service/Method`. Their calls neither displace other calls nor are displaced
@@ -98,7 +100,16 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.limits = { ...DEFAULT_RPC_LIMITS, ...options.limits };
     const { log, observer = noObserver, fault, tracing = 'ambient' } = options;
-    this.gate = new CallGate(this.limits, log, observer, fault, tracing, options.tracer, options.countedApart);
+    this.gate = new CallGate(
+      this.limits,
+      log,
+      observer,
+      fault,
+      tracing,
+      options.tracer,
+      options.countedApart,
+      options.shedding,
+    );
     const pages = options.pages && new Pages(options.pages);
     const serveHttp =
       pages &&

@@ -38,6 +38,10 @@ export class BatchConnection<Out, In> implements Connection<Out> {
     this.handler = handler;
   }
 
+  get unsentBytes(): number {
+    return this.queue.pendingBytes;
+  }
+
   send(message: Out): boolean {
     const waiting = this.outbox.length + this.queue.pendingMessages;
     if (!this.open || waiting >= this.limits.queueMessagesMax || !this.queue.hasRoom) return false;

@@ -5,6 +5,7 @@ import {
   type Entry,
   type ForwardRange,
   type KeyRange,
+  type Scheduler,
   type Store,
   type StoreSnapshot,
   type StoreTransaction,
@@ -38,6 +39,8 @@ const BLOCK_BYTES_PER_GAP_KEY = 256;
 export interface TableStoreOptions {
   readonly disk: Disk;
   readonly timers: Timers;
+  /** Scheduler of the node, from which long range reads take their slices. Without it, each read gets a slice in every turn. */
+  readonly scheduler?: Pick<Scheduler, 'pause'> | undefined;
   /** Folder on the disk. The caller must make sure that no other process writes to it. */
   readonly folder: string;
   /** Name of the folder in error messages. Default: `folder`. */
@@ -99,7 +102,7 @@ export class TableStore implements Store {
 
   private constructor(
     private readonly folder: TableFolder,
-    { timers, mode, freeBytes, reserveBytes = 0, sizes = DEFAULT_SIZES }: TableStoreOptions,
+    { timers, scheduler, mode, freeBytes, reserveBytes = 0, sizes = DEFAULT_SIZES }: TableStoreOptions,
   ) {
     const pause = (): Promise<void> => new Promise((resolve) => timers.after(0, resolve));
     this.context = { folder, sizes, pause, roomFor: (bytes) => this.compactor.waitForSpace(bytes) };
@@ -110,7 +113,7 @@ export class TableStore implements Store {
       freeBytes: freeBytes ?? (() => Promise.resolve(Infinity)),
       failed: (error) => void this.fail(error),
     });
-    this.readPacer = new Pacer(sizes.stepBytes / READ_STEPS, this.context.pause);
+    this.readPacer = new Pacer(sizes.stepBytes / READ_STEPS, scheduler?.pause ?? this.context.pause);
     this.isReadOnly = mode === 'read-only';
   }
 

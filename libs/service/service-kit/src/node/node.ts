@@ -18,6 +18,7 @@ import {
   type Random,
   type RefusalLog,
   type RequestObserver,
+  Scheduler,
   systemClock,
   systemRandom,
   systemTimers,
@@ -31,6 +32,7 @@ import type { Metrics } from '../metrics';
 import { type NodeParts, nodeService } from '../node-service';
 import type { NodeTls } from '../node-tls';
 import type { ServiceContext } from '../run-service';
+import { exposeScheduler } from '../scheduler-metrics';
 import type { ServiceLog } from '../service-log';
 import { StatusServer } from '../status-server';
 import { notifySystemd } from '../systemd';
@@ -49,6 +51,7 @@ export interface NodePorts {
   readonly random: Random;
   readonly log: ServiceLog;
   readonly probes: Probes;
+  readonly scheduler: Scheduler;
   readonly tracer: Tracer | undefined;
   readonly requests: RequestObserver;
 }
@@ -94,7 +97,10 @@ export class OpenNode {
     // An error of a stopping node is a consequence. After a failed start, it would be reported instead of the cause.
     this.end = (error) => void (shutdown.hasBegun || context.end(error));
     const system = { clock: systemClock, timers: systemTimers, random: systemRandom };
-    this.ports = { ...system, log, probes: noProbes, tracer, requests: metrics.requests };
+    const scheduler = new Scheduler({ ...system, log });
+    exposeScheduler(metrics, scheduler);
+    this.onStop('process', () => scheduler.shedding.stop());
+    this.ports = { ...system, log, scheduler, probes: noProbes, tracer, requests: metrics.requests };
     this.readiness = new Readiness(log, () => shutdown.hasBegun);
     this.status = new StatusServer(metrics, () => this.readiness.check(), this.tls.clients);
     this.vitals = new Vitals(this.data.folder);
@@ -190,7 +196,14 @@ export class OpenNode {
 
   private server(options: ServerOptions): GrpcServer {
     const { log, end: fault, metrics, ports } = this;
-    return new GrpcServer({ log, fault, observer: metrics.rpc, tracer: ports.tracer, ...options });
+    return new GrpcServer({
+      log,
+      fault,
+      observer: metrics.rpc,
+      tracer: ports.tracer,
+      shedding: ports.scheduler.shedding,
+      ...options,
+    });
   }
 
   private async listen(

@@ -1,0 +1,29 @@
+import { messageCodec } from './message-codec';
+import { generatedStorageProtocol, storageProtocol } from './storage-codec';
+
+const { up, down, cancellation } = storageProtocol();
+const body = { kind: 'get', shard: 1, keys: [Buffer.from('k')], wait: false } as const;
+const requests = [
+  { id: 1, body, clusterId: 'c', timeoutMs: 2_000 },
+  { id: 2, body, clusterId: 'c' },
+];
+
+it('both codecs carry the time limit of each request, in the same bytes', () => {
+  const generated = generatedStorageProtocol().up;
+  expect(up.encode(requests)).toEqual(generated.encode(requests));
+  for (const codec of [up, generated]) expect(codec.decode(up.encode(requests))).toEqual(requests);
+});
+
+it('a cancellation follows the requests of its batch, in a field that earlier releases skip', () => {
+  const batch = [...requests, { id: 1, body: cancellation!, cancels: true as const }];
+  expect(up.decode(up.encode(batch))).toEqual(batch);
+  expect(messageCodec('synod.storage.v1.ExchangeRequest').decode(up.encode(batch)).requests).toHaveLength(2);
+});
+
+it('a heartbeat names the oldest request in progress', () => {
+  const heartbeat = {
+    id: 0,
+    body: { kind: 'error', error: { kind: 'unavailable', message: '', oldestId: 7 } },
+  } as const;
+  expect(down.decode(down.encode([heartbeat]))).toEqual([heartbeat]);
+});

@@ -1,0 +1,106 @@
+import { silentLog } from '../log';
+import { SteppedTime } from '../testing/stepped-time';
+import { Scheduler } from './scheduler';
+import { exceedsShare, type Task } from './task';
+
+function aNode() {
+  const time = new SteppedTime();
+  const log = { ...silentLog, warn: jest.fn(), info: jest.fn() };
+  const scheduler = new Scheduler({ ...time.ports, log });
+  const events: string[] = [];
+  /** The first letter of a name is the request's connection. */
+  const taskOf = (name: string, given: Partial<Task>): Task => ({
+    lane: 'long',
+    bytes: 0,
+    flow: name[0],
+    patienceUs: 1e6,
+    isAbandoned: () => false,
+    ...given,
+  });
+  const admit = (name: string, given: Partial<Task>) => {
+    const task = taskOf(name, given);
+    scheduler.admit(task, { start: () => events.push(name), refuse: ({ kind }) => events.push(`${name} ${kind}`) });
+    return () => scheduler.finish(task);
+  };
+  const work = (name: string, costUs: number, given: Partial<Task> = {}) => {
+    const run = () => {
+      time.nowUs += costUs;
+      events.push(name);
+    };
+    const slice = scheduler.slice(taskOf(name, given));
+    if (slice === undefined) run();
+    else slice.then(run, ({ kind }) => events.push(`${name} ${kind}`));
+  };
+  const turn = () => time.turn().then(() => events.splice(0));
+  return { time, log, scheduler, events, admit, work, turn };
+}
+
+const FULL_WINDOW = { lane: 'write', bytes: 4 << 20 } as const;
+
+it('long work gets 4 ms of each turn, and connections take turns', async () => {
+  const { work, turn } = aNode();
+  for (const name of ['a1', 'a2', 'a3', 'a4', 'b1']) work(name, 2_000);
+  expect([await turn(), await turn(), await turn()]).toEqual([['a1'], ['b1', 'a2'], ['a3', 'a4']]);
+});
+
+it('reads run at once until their time is spent, then before long work, and never starve it', async () => {
+  const { work, turn, events } = aNode();
+  work('page', 1_000);
+  for (const name of ['a1', 'a2', 'a3', 'a4']) work(name, 8_000, { lane: 'read' });
+  expect(events.splice(0)).toEqual(['a1']);
+  expect([await turn(), await turn(), await turn()]).toEqual([['a2'], ['a3', 'page'], ['a4']]);
+});
+
+it('work whose caller has left is dropped before its start and between its slices', async () => {
+  const { admit, work, turn, scheduler } = aNode();
+  const left = { isAbandoned: () => true };
+  const finish = admit('a1', FULL_WINDOW);
+  admit('a2', { ...FULL_WINDOW, ...left });
+  finish();
+  work('b1', 0, left);
+  expect([...(await turn()), ...(await turn())]).toEqual(['a1', 'a2 unavailable', 'b1 unavailable']);
+  expect(scheduler.abandoned).toBe(2);
+});
+
+it('a standing queue refuses new requests of its own connection at once, and its old ones at their turn', async () => {
+  const { admit, turn, time, events } = aNode();
+  const finish = admit('a1', FULL_WINDOW);
+  admit('a2', FULL_WINDOW);
+  time.nowUs = 1_100_000;
+  admit('a3', FULL_WINDOW);
+  admit('b1', FULL_WINDOW);
+  expect(events.splice(0)).toEqual(['a1', 'a3 overloaded']);
+  finish();
+  expect(await turn()).toEqual(['a2 overloaded', 'b1']);
+});
+
+it('the waiting requests are bounded in bytes, with room left for other connections', () => {
+  const { admit, scheduler } = aNode();
+  for (let count = 0; count < 100; count++) admit('a', FULL_WINDOW);
+  expect(scheduler.waitingIn('write')).toBe(8);
+  for (let flow = 0; flow < 100; flow++) admit('b', { ...FULL_WINDOW, flow });
+  expect(scheduler.waitingIn('write')).toBe(16);
+});
+
+it('a full limit still admits a light connection, up to its double', () => {
+  expect([exceedsShare(1_024, 1_024, 4), exceedsShare(1_024, 1_024, 3), exceedsShare(1_024, 2_048, 0)]).toEqual([
+    true,
+    false,
+    true,
+  ]);
+});
+
+it('an overload causes two log lines, which name its main cause', async () => {
+  const { scheduler, time, log } = aNode();
+  scheduler.shedding.note('Storage/get', 'victim:1');
+  for (let count = 0; count < 100; count++) {
+    scheduler.shedding.note('Storage/list', 'cause:1');
+    await time.pass(100_000);
+  }
+  const cause = { request: 'Storage/list', client: 'cause:1' };
+  expect(log.info).not.toHaveBeenCalled();
+  await time.pass(5_000_000);
+  expect(log.warn.mock.calls).toEqual([['overloaded: shedding requests', cause]]);
+  expect(log.info.mock.calls).toEqual([['the overload has ended', { ...cause, refused: 101, durationMs: 9_900 }]]);
+  expect(scheduler.shedding.cause).toBeUndefined();
+});

@@ -1,0 +1,52 @@
+import type { ErrorKind } from './errors';
+import type { SpanAttributes } from './tracer';
+import type { Protocol } from './transport';
+
+/** Request or response tagged with a correlation id. Ids are unique per connection. */
+export interface Numbered<T> {
+  readonly id: number;
+  readonly body: T;
+  /** Id of the cluster that must handle the request. If the id is absent, any cluster accepts the request. */
+  readonly clusterId?: string | undefined;
+  /** W3C trace context of a request. Absent unless the request belongs to a sampled trace. */
+  readonly traceparent?: string | undefined;
+  /** Time for which the caller waits for the answer. Absent if the client or the protocol is too old to say. */
+  readonly timeoutMs?: number | undefined;
+  /** Whether the message only says that the caller of request `id` has left. It gets no response of its own. */
+  readonly cancels?: true | undefined;
+}
+
+/** Request-response protocol. The server sends exactly one response per request. */
+export interface RequestProtocol<Req, Res> extends Protocol<Numbered<Req>, Numbered<Res | ErrorResponse>> {
+  /** Placeholder for the body of a cancellation. Only a protocol that has one carries time limits and cancellations. */
+  readonly cancellation?: Req;
+}
+
+/** `SynodError` in the form in which the server sends it to a client. */
+export interface RemoteError {
+  readonly kind: ErrorKind;
+  readonly message: string;
+  /** Address of the node to try instead. Only for errors of kind `not-leader`. */
+  readonly hint?: string;
+  /** Id of the oldest request on which the server still works. Only in a heartbeat. */
+  readonly oldestId?: number;
+}
+
+/** Error response. The server may send it in place of any other response. The connection stays open for further requests. */
+export interface ErrorResponse {
+  readonly kind: 'error';
+  readonly error: RemoteError;
+}
+
+/** Returns the name of a request in spans and metrics, such as `Storage/mutate`. */
+export function requestName(protocol: string, kind: string): string {
+  return `${protocol.slice(protocol.lastIndexOf('.') + 1, protocol.lastIndexOf('/'))}/${kind}`;
+}
+
+export function kindOf(request: unknown): string {
+  return (request as { kind?: string }).kind ?? 'request';
+}
+
+export function spanAttributes(request: unknown): SpanAttributes {
+  return { 'synod.shard': (request as { shard?: number }).shard };
+}

@@ -1,0 +1,93 @@
+import type { SynodError } from './errors';
+import { silentLog } from './log';
+import { Scheduler } from './overload/scheduler';
+import type { RequestProtocol } from './request-protocol';
+import { serveRequests } from './request-server';
+import { RequestStream } from './request-stream';
+import { systemRandom } from './system-random';
+import { SteppedTime } from './testing/stepped-time';
+import type { Connection, ConnectionHandler, Transport } from './transport';
+
+/** Connects a client to a server whose requests take a number of slices, one in each turn. */
+function connected() {
+  const time = new SteppedTime();
+  const seen = { slices: 0, unsentBytes: 0, dropsAnswers: false };
+  let accept: (connection: Connection<unknown>) => ConnectionHandler<unknown>;
+  const endOf = (other: () => ConnectionHandler<unknown>, isLossy = () => false): Connection<unknown> => ({
+    get unsentBytes() {
+      return seen.unsentBytes;
+    },
+    send: (message) => isLossy() || Boolean(time.after(0, () => other().receive(message))),
+    close: () => other().closed('closed'),
+  });
+  const transport = {
+    serve: (_: unknown, given: typeof accept) => (accept = given),
+    connect: (_: unknown, _address: string, client: ConnectionHandler<unknown>) => {
+      const server = accept(
+        endOf(
+          () => client,
+          () => seen.dropsAnswers,
+        ),
+      );
+      return endOf(() => server);
+    },
+  } as unknown as Transport;
+  const ports = { ...time.ports, transport, random: systemRandom, log: silentLog };
+  const protocol = { name: '/a.B/C', cancellation: 0 } as RequestProtocol<number, { kind: 'done' }>;
+  const schedule = {
+    scheduler: new Scheduler(ports),
+    clock: time,
+    demandOf: () => ({ lane: 'long', bytes: 0 }) as const,
+  };
+  serveRequests<number, { kind: 'done' }>(
+    ports,
+    protocol,
+    async (slices, _, work) => {
+      for (let count = 0; count < slices; count++) {
+        await work.slice();
+        seen.slices++;
+      }
+      return { kind: 'done' };
+    },
+    { inflightMax: 10, schedule },
+  );
+  const stream = new RequestStream(ports, protocol, 'server:1');
+  const ask = (...args: Parameters<typeof stream.request>) =>
+    stream
+      .request(...args)
+      .catch((error: SynodError) => error)
+      .then(({ kind }) => ({ kind, atUs: time.nowUs }));
+  return { time, seen, stream, ask };
+}
+
+it.each(['deadline', 'abort', 'disconnection'])('a server stops the work of a request after its %s', async (end) => {
+  const { time, seen, stream, ask } = connected();
+  const stop = new AbortController();
+  void ask(1_000, { timeoutUs: end === 'deadline' ? 100_000 : 60e6, signal: stop.signal });
+  await time.pass(100_000);
+  if (end === 'abort') stop.abort();
+  if (end === 'disconnection') stream.close();
+  await time.pass(1_000_000);
+  expect(seen.slices).toBeGreaterThan(5);
+  expect(seen.slices).toBeLessThan(12);
+});
+
+it('a patient client awaits a request that is in progress, but not one whose answer is lost', async () => {
+  const { time, seen, ask } = connected();
+  const limits = { timeoutUs: 500_000, patientUntilUs: 10e6 };
+  seen.dropsAnswers = true;
+  const [lost, slow] = [ask(0, limits), ask(300, limits)];
+  await time.pass(50_000);
+  seen.dropsAnswers = false;
+  await time.pass(4e6);
+  expect(await lost).toEqual({ kind: 'outcome-unknown', atUs: 500_000 });
+  expect(await slow).toMatchObject({ kind: 'done' });
+});
+
+it('a server builds no answers for a client that does not read them', async () => {
+  const { time, seen, ask } = connected();
+  seen.unsentBytes = 16 << 20;
+  const answer = ask(1, { timeoutUs: 1e6 });
+  await time.pass(100_000);
+  expect([(await answer).kind, seen.slices]).toEqual(['overloaded', 0]);
+});

@@ -1,0 +1,254 @@
+import type { Caller, Identify } from './caller';
+import type { Clock, Timers } from './clock';
+import { SynodError } from './errors';
+import type { Scheduler, Starter } from './overload/scheduler';
+import { type Demand, exceedsShare, type Lane, SHED, type Task, URGENT, type Work } from './overload/task';
+import {
+  type ErrorResponse,
+  kindOf,
+  type Numbered,
+  type RemoteError,
+  requestName,
+  type RequestProtocol,
+  spanAttributes,
+} from './request-protocol';
+import type { Tracer } from './tracer';
+import type { Connection, ConnectionHandler, Transport } from './transport';
+
+/** Interval between keep-alive messages from the server while a request is in progress. */
+const SIGN_US = 200_000;
+/** Request id that marks a response as a heartbeat from the server, rather than the answer to a request. */
+const NO_REQUEST = 0;
+/** Longest wait of a request in a queue. A client that sends no time limit asks again after 2 s. */
+const PATIENCE_US_MAX = 1_000_000;
+/** Size of the unread answers of a connection at which no further one is built for it. */
+const UNSENT_BYTES_MAX = 16 << 20;
+
+/** Metrics hooks for the requests that a server answers. */
+export interface RequestObserver {
+  nowUs(): number;
+  /** Called for each answer. @param result `ok`, or the kind of the error */
+  ended(protocol: string, kind: string, result: string, startedUs: number): void;
+}
+
+interface ServerPorts {
+  readonly transport: Transport;
+  readonly timers: Timers;
+  readonly tracer?: Tracer | undefined;
+  readonly requests?: RequestObserver | undefined;
+}
+
+/** Scheduler of a node, and the rule by which requests enter it. */
+interface Schedule<Req> {
+  readonly scheduler: Scheduler;
+  readonly clock: Clock;
+  /** Returns undefined for an urgent request, which starts at once. */
+  readonly demandOf: (request: Req) => Demand | undefined;
+}
+
+interface ServerOptions<Req> {
+  /** Maximum number of concurrent requests across all connections. Further requests fail with `overloaded`; see `exceedsShare`. */
+  readonly inflightMax: number;
+  /** If absent, all requests are urgent. */
+  readonly schedule?: Schedule<Req>;
+  readonly identify?: Identify;
+  /** Returns the id of this node's cluster, or undefined while the id is unknown. */
+  readonly clusterId?: () => string | undefined;
+  /** Called with every thrown error that is not a `SynodError`. */
+  readonly failed?: (error: unknown) => void;
+}
+
+type Handler<Req, Res> = (request: Req, caller: Caller | undefined, work: Work) => Promise<Res | ErrorResponse>;
+
+interface Server<Req, Res> extends ServerOptions<Req> {
+  readonly ports: ServerPorts;
+  readonly name: string;
+  readonly handle: Handler<Req, Res>;
+  inflight: number;
+}
+
+/** Accepts connections for a request protocol. Calls `handle` for each request, and sends back the returned response or the thrown error. */
+export function serveRequests<Req, Res extends { readonly kind: string }>(
+  ports: ServerPorts,
+  protocol: RequestProtocol<Req, Res>,
+  handle: Handler<Req, Res>,
+  options: ServerOptions<Req>,
+): void {
+  const server: Server<Req, Res> = { ...options, ports, name: protocol.name, handle, inflight: 0 };
+  ports.transport.serve(protocol, (connection) => new ServedConnection(server, connection), options.identify);
+}
+
+/** Server's end of one connection. */
+class ServedConnection<Req, Res extends { readonly kind: string }> implements ConnectionHandler<Numbered<Req>> {
+  isClosed = false;
+  /** Unanswered requests by id, oldest first. An urgent request has no task. */
+  private readonly open = new Map<number, RequestTask<Req, Res> | undefined>();
+  private inflight = 0;
+  private isSigning = false;
+
+  constructor(
+    private readonly server: Server<Req, Res>,
+    readonly connection: Connection<Numbered<Res | ErrorResponse>>,
+  ) {}
+
+  receive(request: Numbered<Req>): void {
+    if (request.cancels) return this.open.get(request.id)?.cancel();
+    const { server } = this;
+    const { schedule } = server;
+    const arrivedUs = server.ports.requests?.nowUs() ?? 0;
+    const demand = schedule?.demandOf(request.body);
+    // An urgent request releases what others wait for, so it counts like that of a light connection.
+    const own = schedule !== undefined && demand === undefined ? 0 : this.inflight;
+    const isRefused = exceedsShare(server.inflightMax, server.inflight, own);
+    server.inflight++;
+    this.inflight++;
+    if (isRefused) return this.fail(request, arrivedUs, SHED);
+    if (!this.isSigning) this.signLater();
+    const task = schedule && demand && new RequestTask(this, schedule, request, demand, arrivedUs);
+    this.open.set(request.id, task);
+    if (task === undefined) void this.run(request, arrivedUs, undefined);
+    else schedule?.scheduler.admit(task, task);
+  }
+
+  closed(): void {
+    this.isClosed = true;
+  }
+
+  async run(request: Numbered<Req>, arrivedUs: number, task: RequestTask<Req, Res> | undefined): Promise<void> {
+    const { clusterId, failed, schedule } = this.server;
+    let body: Res | ErrorResponse;
+    try {
+      if (clusterId !== undefined) checkCluster(request.clusterId, clusterId());
+      body = await this.handle(request, task ?? URGENT);
+    } catch (error) {
+      if (!(error instanceof SynodError)) failed?.(error);
+      return this.fail(request, arrivedUs, error);
+    } finally {
+      if (task !== undefined) schedule?.scheduler.finish(task);
+    }
+    this.answer(request, arrivedUs, body);
+  }
+
+  fail(request: Numbered<Req>, arrivedUs: number, cause: unknown): void {
+    const { name, schedule } = this.server;
+    const error = remoteError(cause);
+    if (error.kind === 'overloaded')
+      schedule?.scheduler.shedding.note(
+        requestName(name, kindOf(request.body)),
+        this.connection.caller?.peer ?? 'unknown',
+      );
+    this.answer(request, arrivedUs, { kind: 'error', error });
+  }
+
+  private handle({ body, traceparent }: Numbered<Req>, work: Work): Promise<Res | ErrorResponse> {
+    const { ports, name, handle } = this.server;
+    const { caller } = this.connection;
+    if (traceparent === undefined) return handle(body, caller, work);
+    const span = ports.tracer?.resume(traceparent, requestName(name, kindOf(body)), spanAttributes(body), 'server');
+    return span === undefined ? handle(body, caller, work) : span.during(() => handle(body, caller, work));
+  }
+
+  private answer(request: Numbered<Req>, arrivedUs: number, body: Res | ErrorResponse): void {
+    const { server, connection } = this;
+    server.inflight--;
+    this.inflight--;
+    this.open.delete(request.id);
+    const result = body.kind === 'error' ? (body as ErrorResponse).error.kind : 'ok';
+    server.ports.requests?.ended(server.name, kindOf(request.body), result, arrivedUs);
+    if (connection.send({ id: request.id, body })) return;
+    // The client has disconnected, or its queue is full. Closing makes its requests fail at once, and not only after their time limit.
+    connection.close();
+    this.closed();
+  }
+
+  private signLater(): void {
+    this.isSigning = true;
+    this.server.ports.timers.after(SIGN_US, () => {
+      this.isSigning = this.inflight > 0;
+      if (!this.isSigning) return;
+      const [oldestId] = this.open.keys();
+      const error: RemoteError = { kind: 'unavailable', message: '', ...(oldestId && { oldestId }) };
+      this.connection.send({ id: NO_REQUEST, body: { kind: 'error', error } });
+      this.signLater();
+    });
+  }
+}
+
+/** Request on its way through the scheduler. */
+class RequestTask<Req, Res extends { readonly kind: string }> implements Task, Starter, Work {
+  readonly lane: Lane;
+  readonly bytes: number;
+  readonly patienceUs: number;
+  deadlineUs: number;
+
+  constructor(
+    readonly flow: ServedConnection<Req, Res>,
+    private readonly schedule: Schedule<Req>,
+    private readonly request: Numbered<Req>,
+    demand: Demand,
+    private readonly arrivedUs: number,
+  ) {
+    const timeoutUs = (request.timeoutMs ?? Infinity) * 1_000;
+    this.lane = demand.lane;
+    this.bytes = demand.bytes;
+    // A request may wait twice: for its start, and for a slice.
+    this.patienceUs = Math.min(PATIENCE_US_MAX, timeoutUs / 3);
+    this.deadlineUs = schedule.clock.monotonicUs() + timeoutUs;
+  }
+
+  cancel(): void {
+    this.deadlineUs = -Infinity;
+  }
+
+  isAbandoned(): boolean {
+    return this.flow.isClosed || this.schedule.clock.monotonicUs() >= this.deadlineUs;
+  }
+
+  start(): void {
+    void this.flow.run(this.request, this.arrivedUs, this);
+  }
+
+  refuse(error: SynodError): void {
+    this.flow.fail(this.request, this.arrivedUs, error);
+  }
+
+  slice(lane?: Lane): Promise<void> | undefined {
+    return this.schedule.scheduler.slice(this, lane)?.then(() => this.unlessCongested()) ?? this.unlessCongested();
+  }
+
+  private unlessCongested(): Promise<never> | undefined {
+    return (this.flow.connection.unsentBytes ?? 0) < UNSENT_BYTES_MAX ? undefined : Promise.reject(SHED);
+  }
+}
+
+/**
+ * Converts an error into the form that is sent to the client. Any error that is not a `SynodError` is a bug of the server. Its text is not
+ * sent, because it may contain secrets; it appears only in the server's log.
+ */
+function remoteError(error: unknown): RemoteError {
+  if (!(error instanceof SynodError)) {
+    return { kind: 'outcome-unknown', message: 'the server failed on this request; see its log for the cause' };
+  }
+  const { kind, message, details } = error;
+  return details.hint === undefined ? { kind, message } : { kind, message, hint: details.hint };
+}
+
+/**
+ * Rejects a request that is meant for another cluster (invariant `requests-stay-in-their-cluster`).
+ * This check protects a cluster restored from a backup. Such a cluster has lost the records that detect duplicate requests, so it could
+ * apply a write twice when a client of the old cluster retries.
+ * @throws {SynodError} `unavailable`, so that the client tries its other addresses
+ */
+function checkCluster(wanted: string | undefined, own: string | undefined): void {
+  if (wanted === undefined || wanted === own) return;
+  if (own === undefined) throw new SynodError('unavailable', 'the node has not joined its cluster yet');
+  throw new SynodError('unavailable', OTHER_CLUSTER);
+}
+
+const OTHER_CLUSTER =
+  'the node belongs to another cluster than this client; if the cluster was restored or replaced, connect again';
+
+/** Reports whether the last node that a failed call has tried belongs to another cluster. */
+export function isFromOtherCluster(error: SynodError): boolean {
+  return error.message.endsWith(OTHER_CLUSTER);
+}
