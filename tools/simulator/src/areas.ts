@@ -16,6 +16,7 @@ import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
 import { IDLE_STATES, runIdleSeed } from './idle/idle-area';
 import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
+import { runOverloadSeed } from './overload/overload-area';
 import { WATCHES_STATES, watchesScenario } from './watches/watches-scenario';
 
 /** Part of the system that a simulation tests. The simulator's README describes each area. */
@@ -29,6 +30,7 @@ export type AreaName =
   | 'consensus'
   | 'healing'
   | 'idle'
+  | 'overload'
   | 'users'
   | 'backup'
   | 'jobs'
@@ -49,6 +51,7 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   forgetting: { few: 2, many: 80, campaign: 1_000 },
   healing: { few: 5, many: 200, campaign: 1_000 },
   idle: { few: 2, many: 80, campaign: 1_000 },
+  overload: { few: 7, many: 42, campaign: 700 },
   backup: { few: 3, many: 120, campaign: 1_000 },
   consensus: { few: 20, many: 800, campaign: 1_000 },
   users: { few: 20, many: 800, campaign: 1_000 },
@@ -117,6 +120,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStatesFromSeeds: 50,
   },
   idle: { runSeed: runIdleSeed, rareStates: IDLE_STATES, rareStatesFromSeeds: 50 },
+  overload: { runSeed: runOverloadSeed, rareStates: ['paxos.disk-stuck'], rareStatesFromSeeds: 7 },
   jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 1000 },
   queues: { runSeed: runQueuesSeed, rareStates: QUEUE_STATES, rareStatesFromSeeds: 20 },
   sdk: { runSeed: runSdkSeed, rareStates: SDK_STATES, rareStatesFromSeeds: 200 },

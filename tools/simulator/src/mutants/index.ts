@@ -9,6 +9,7 @@ import { IDLE_MUTANTS } from './idle';
 import { JOBS_MUTANTS } from './jobs';
 import { JOINT_MUTANTS } from './joint';
 import type { Mutant } from './mutant';
+import { OVERLOAD_MUTANTS } from './overload';
 import { QUEUE_MUTANTS } from './queues';
 import { SDK_MUTANTS } from './sdk';
 import { STORE_MUTANTS } from './store';
@@ -27,6 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...USERS_MUTANTS,
   ...HEALING_MUTANTS,
   ...IDLE_MUTANTS,
+  ...OVERLOAD_MUTANTS,
   ...ELASTIC_MUTANTS,
   ...JOINT_MUTANTS,
   ...BACKUP_MUTANTS,

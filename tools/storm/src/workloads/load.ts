@@ -5,6 +5,7 @@ import { type Anomaly, Draws } from '@synod/simulation';
 import { GRANTED } from '../machines/users';
 import { persist } from './answers';
 import { Bank } from './bank';
+import { Bursts } from './bursts';
 import { Jobs } from './jobs';
 import { ListAppend } from './list-append';
 import { Locks } from './locks';
@@ -26,6 +27,7 @@ const WORKLOADS: Readonly<Record<string, (context: Context) => Workload>> = {
   locks: (context) => new Locks(context),
   watches: (context) => new Watches(context),
   'store-watches': (context) => new StoreWatches(context),
+  bursts: (context) => new Bursts(context),
   jobs: (context) => new Jobs(context),
 };
 
