@@ -1,5 +1,6 @@
 import { consensusArea } from './consensus/area';
 import { jobsArea } from './jobs/area';
+import { overloadArea } from './overload/area';
 import { plannerArea } from './planner/area';
 import { playgroundArea } from './playground/area';
 import { queueArea } from './queue/area';
@@ -29,6 +30,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   watch: watchArea,
   elastic: (say, megabytes) => elasticArea(say, megabytes === '' ? 1_000 : Number(megabytes)),
   jobs: (say) => jobsArea(say, process.argv.slice(3)),
+  overload: (say, rows) => overloadArea(say, new RegExp(rows)),
   planner: (say, shapes) => plannerArea(say, new RegExp(shapes)),
   playground: playgroundArea,
   tracing: tracingArea,

@@ -60,6 +60,11 @@ export class Trio {
     return this.members.map(({ client }) => client);
   }
 
+  /** Process ids of the running members. */
+  get pids(): number[] {
+    return this.members.flatMap((member) => member.process?.pid ?? []);
+  }
+
   /** Waits for a leader that answers requests, and returns its client address. */
   async leader(): Promise<string> {
     const deadline = performance.now() + READY_MS;

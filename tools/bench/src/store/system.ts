@@ -52,6 +52,11 @@ export function peakMemoryBytes(pid: number): number {
   return 1024 * Number(/^VmHWM:\s*(\d+)/m.exec(readProc(`${pid}/status`))?.[1] ?? 0);
 }
 
+/** Returns the resident memory of a process that no file backs, in bytes. */
+export function anonymousBytes(pid: number): number {
+  return 1024 * Number(/^RssAnon:\s*(\d+)/m.exec(readProc(`${pid}/status`))?.[1] ?? 0);
+}
+
 /** Returns the fields of /proc/PID/stat that follow the program name. */
 function statOf(pid: number): number[] {
   return readProc(`${pid}/stat`).split(') ')[1]?.split(' ').map(Number) ?? [];
