@@ -14,8 +14,12 @@ export class AllFiles implements FileSystem {
     return this.placeOf(path).stat(path);
   }
 
-  async list(folder: Path, signal?: AbortSignal): Promise<Entry[]> {
-    return this.placeOf(folder).list(folder, signal);
+  async list(folder: Path, signal?: AbortSignal, prefix?: string): Promise<Entry[]> {
+    return this.placeOf(folder).list(folder, signal, prefix);
+  }
+
+  listBelow(folder: Path, prefix: string, signal?: AbortSignal): AsyncIterable<Entry[]> | undefined {
+    return this.placeOf(folder).listBelow?.(folder, prefix, signal);
   }
 
   async growingStamp(path: Path, info: FileInfo): Promise<string> {

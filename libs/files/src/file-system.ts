@@ -5,8 +5,16 @@ export type Path = Buffer | string;
 export interface FileSystem {
   /** Describes the file or folder at a path, or returns undefined if there is none. Follows symbolic links. */
   stat(path: Path): Promise<FileInfo | undefined>;
-  /** Returns the direct entries of a folder, in any order. The path ends with a slash. */
-  list(folder: Path, signal?: AbortSignal): Promise<Entry[]>;
+  /**
+   * Returns the direct entries of a folder, in any order. The path ends with a slash.
+   * @param prefix start of the wanted names
+   */
+  list(folder: Path, signal?: AbortSignal, prefix?: string): Promise<Entry[]>;
+  /**
+   * Yields pages of all files below a folder whose relative path has a prefix. The name of an entry is that path. Returns undefined where
+   * this is no cheaper than listing each folder.
+   */
+  listBelow?(folder: Path, prefix: string, signal?: AbortSignal): AsyncIterable<Entry[]> | undefined;
   /** Returns a stamp that stays valid while the file only grows, as a log does. May read the end of the file. */
   growingStamp(path: Path, info: FileInfo): Promise<string>;
   /** Opens a file for reading. @param stamp version of the file to read; the default is the current version */

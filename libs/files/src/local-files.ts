@@ -19,9 +19,11 @@ export const localFiles: FileSystem = {
       throw error;
     }
   },
-  async list(folder) {
+  async list(folder, _signal, prefix = '') {
     const entries = await readdir(folder, { withFileTypes: true, encoding: 'buffer' });
-    return entries.map((entry) => ({ name: entry.name, kind: entry.isSymbolicLink() ? 'link' : kindOf(entry) }));
+    return entries
+      .filter(({ name }) => prefix === '' || name.toString().startsWith(prefix))
+      .map((entry) => ({ name: entry.name, kind: entry.isSymbolicLink() ? 'link' : kindOf(entry) }));
   },
   growingStamp: (path, { size, modifiedMs }) => growingFileStamp(path, { size, mtimeMs: modifiedMs }),
   open: async (path, stamp) => new LocalSource(openSync(path, 'r'), stamp),

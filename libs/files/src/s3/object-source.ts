@@ -89,6 +89,7 @@ export class ObjectSource implements Source {
       return new Download(response, start, end);
     }
     response.destroy();
+    if (etag === '' && response.statusCode === 200) throw broken(request, 'the answer is not the object');
     if (bare(etag) !== this.etag) throw this.changed();
     throw new S3Error('failed-precondition', `cannot read ${this.url}: the server sent another range than requested`);
   }

@@ -5,7 +5,7 @@ import aws4, { type Credentials } from 'aws4';
 import { Backoff, systemClock, systemRandom, systemTimers, UNLIMITED } from '@synod/runtime';
 import type { ObjectName } from '../places';
 import type { S3Access } from './access';
-import { refusal, S3Error } from './s3-error';
+import { refusal, S3Error, STALE_KEYS } from './s3-error';
 import { textOf } from './xml';
 
 export interface S3Request extends ObjectName {
@@ -36,6 +36,8 @@ export const BRIEF: Patience = { tries: 6, pauseUs: 200_000, silenceMs: 20_000 }
 export const LASTING: Patience = { ...BRIEF, tries: 16 };
 
 const PAUSE_US_MAX = 5_000_000;
+/** Wait for renewed keys after the server has refused the old ones, in first pauses. An executor gets them from its worker. */
+const RENEWAL_PAUSES = 5;
 const SLOW_SILENCE_MS = 600_000;
 /** Maximum size of an answer that is read whole. A page of 1,000 escaped keys has at most 4 MB. */
 const ANSWER_BYTES_MAX = 16 * 2 ** 20;
@@ -55,7 +57,7 @@ export class S3Requests {
     return this.retry(async () => {
       const response = await this.send(request);
       const text = await bodyOf(response, request);
-      if (request.answer === undefined || text.includes(`</${request.answer}>`))
+      if (request.answer === undefined ? !text.includes('</Error>') : text.includes(`</${request.answer}>`))
         return { headers: response.headers, text };
       const code = textOf(text, 'Code');
       throw code === undefined
@@ -79,9 +81,22 @@ export class S3Requests {
     }
   }
 
-  /** Sends a request once, and returns a successful response whose body is still to be read. */
+  /** Sends a request, and returns a successful response whose body is still to be read. Sends it again only with renewed keys. */
   async send(request: S3Request): Promise<IncomingMessage> {
-    const access = this.access();
+    const used = this.access();
+    const isRenewed = (): boolean => JSON.stringify(this.access()) !== JSON.stringify(used);
+    try {
+      return await this.sendWith(used, request);
+    } catch (error) {
+      if (!(error instanceof S3Error) || !STALE_KEYS.includes(error.s3Code)) throw error;
+      if (!isRenewed())
+        await new Promise<void>((wake) => systemTimers.after(RENEWAL_PAUSES * this.patience.pauseUs, wake));
+      if (!isRenewed()) throw error;
+      return this.sendWith(this.access(), request);
+    }
+  }
+
+  private async sendWith(access: S3Access, request: S3Request): Promise<IncomingMessage> {
     const { method, body, signal } = request;
     const { url, path } = addressOf(access, request);
     const transport = url.protocol === 'https:' ? https : http;
@@ -112,7 +127,13 @@ export class S3Requests {
     });
     const { statusCode = 0 } = response;
     if (statusCode >= 200 && statusCode < 300) return response;
-    throw refusal(actionOf(request), statusCode, textOf(await bodyOf(response, request), 'Code'));
+    const text = await bodyOf(response, request);
+    if (method === 'HEAD' && [301, 400, 403].includes(statusCode)) {
+      // The answer to a HEAD has no body. A GET fails in the same way, and names the cause.
+      (await this.sendWith(access, { ...request, method: 'GET', headers: { range: 'bytes=0-0' } })).destroy();
+    }
+    const region = response.headers['x-amz-bucket-region']?.toString() ?? textOf(text, 'Region');
+    throw refusal(actionOf(request), statusCode, textOf(text, 'Code'), region);
   }
 }
 

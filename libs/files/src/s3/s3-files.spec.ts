@@ -8,7 +8,7 @@ import { filesOf, readWhole } from '../all-files';
 import { resolvePlace } from '../places';
 import { readS3Access } from './access';
 import { addressOf } from './requests';
-import type { S3Files } from './s3-files';
+import { S3Files } from './s3-files';
 
 type Answer = (response: ServerResponse, request: IncomingMessage) => unknown;
 
@@ -23,6 +23,7 @@ const TRIES = 3;
 let answers: Answer[] = [];
 let seen: IncomingMessage[] = [];
 let s3: S3Files;
+let AWS_ENDPOINT_URL: string;
 const server = createServer((request, response) => {
   seen.push(request);
   request.resume().on('end', () => (answers.shift() ?? say(500))(response, request));
@@ -30,7 +31,7 @@ const server = createServer((request, response) => {
 
 beforeAll(async () => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const AWS_ENDPOINT_URL = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  AWS_ENDPOINT_URL = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   ({ s3 } = filesOf({ ...KEYS, AWS_ENDPOINT_URL }, { tries: TRIES, pauseUs: 100, silenceMs: 20_000 }));
 });
 beforeEach(() => void ([answers, seen] = [[], []]));
@@ -120,7 +121,83 @@ describe('a request', () => {
   });
 });
 
+describe('a refusal', () => {
+  const denied = [say(403), say(403, error('AccessDenied'))];
+
+  it.each([
+    [400, 'ExpiredToken', 'renew the keys'],
+    [403, 'SignatureDoesNotMatch', 'check the secret key'],
+    [403, 'RequestTimeTooSkewed', "set this machine's clock"],
+    [301, 'PermanentRedirect', "set AWS_REGION to the bucket's region, eu-west-1"],
+  ])('of a HEAD with status %i names the cause %s', async (status, code, advice) => {
+    answers = [say(status), say(status, error(code), { 'x-amz-bucket-region': 'eu-west-1' })];
+    await expect(s3.stat('s3://bucket/key')).rejects.toThrow(`${code}; ${advice}`);
+  });
+
+  it('of an object does not hide a folder or an absence that a listing shows', async () => {
+    answers = [
+      ...denied,
+      page(object('d/a')),
+      ...denied,
+      page(''),
+      page(object('d2')),
+      ...denied,
+      page(''),
+      page(object('d')),
+    ];
+    expect(await s3.stat('s3://bucket/d')).toMatchObject({ kind: 'folder' });
+    expect(await s3.stat('s3://bucket/d')).toBeUndefined();
+    await expect(s3.stat('s3://bucket/d')).rejects.toThrow('AccessDenied');
+  });
+
+  it.each(['ServiceUnavailable', 'SlowDown', 'Throttling', 'SomethingNew'])(
+    'with %s after status 200 is retried',
+    async (code) => {
+      const failed = say(200, error(code));
+      answers = [failed, say(200, '<CopyObjectResult></CopyObjectResult>'), failed, say(200), failed, digits(10)];
+      await s3.copy('s3://bucket/a', 's3://bucket/b', 1);
+      await s3.putIfAbsent('s3://bucket/c', Buffer.of(1));
+      expect(await read()).toBe('0123456789');
+      expect(seen.map(({ url }) => url?.at(-1)).join('')).toBe('bbccyy');
+    },
+  );
+
+  it('of expired keys is cured by keys that were renewed meanwhile', async () => {
+    const renewing = new S3Files(() =>
+      readS3Access({ ...KEYS, AWS_ENDPOINT_URL, AWS_SESSION_TOKEN: `t${seen.length}` }),
+    );
+    answers = [say(400, error('ExpiredToken')), page('')];
+    await renewing.list('s3://bucket/');
+    expect(seen.map(({ headers }) => headers['x-amz-security-token'])).toEqual(['t0', 't1']);
+  });
+});
+
 describe('the settings', () => {
+  const resolved = (lines: string, env = {}) => {
+    const AWS_CONFIG_FILE = path.join(HOME, 'other-config');
+    writeFileSync(AWS_CONFIG_FILE, `[default]\naws_access_key_id = i\naws_secret_access_key = s\n${lines}`);
+    return readS3Access({ HOME, AWS_CONFIG_FILE, ...env });
+  };
+
+  it.each([
+    ['setting services', 'services = own\n[services own]\ns3 =\n  endpoint_url = https://s3.test', KEYS],
+    ['setting role_arn', 'role_arn = arn', {}],
+    ['setting sso_session', 'sso_session = work', {}],
+    ['setting use_fips_endpoint', '', { AWS_USE_FIPS_ENDPOINT: 'true' }],
+    ['no profile "typo"', '', { ...KEYS, AWS_PROFILE: 'typo' }],
+    ['correct AWS_CONFIG_FILE', '', { ...KEYS, AWS_CONFIG_FILE: path.join(HOME, 'typo') }],
+  ])('fail with "%s" instead of choosing another server or other keys', (message, lines, env) => {
+    expect(() => resolved(lines, env)).toThrow(message);
+  });
+
+  it.each([
+    ['services = own\nrole_arn = arn', { ...KEYS, AWS_ENDPOINT_URL_S3: 'https://s3.test' }],
+    ['s3 =\n  endpoint_url = https://s3.test\nsqs =\n  endpoint_url = https://sqs.test', {}],
+    ['endpoint_url: https://s3.test', {}],
+  ])('find the server in %j', (lines, env) => {
+    expect(resolved(lines, env).endpoint).toBe('https://s3.test');
+  });
+
   it('come from a profile, unless variables name them', () => {
     const [AWS_CONFIG_FILE, AWS_SHARED_CREDENTIALS_FILE] = [path.join(HOME, 'config'), path.join(HOME, 'keys')];
     writeFileSync(

@@ -23,19 +23,31 @@ export class S3Files implements FileSystem {
 
   async stat(path: Path): Promise<FileInfo | undefined> {
     const { bucket, key } = objectOf(path);
-    const file = key === '' || key.endsWith('/') ? undefined : await this.head({ bucket, key });
-    if (file !== undefined && file.size > 0) return file;
-    // Some tools and servers show a folder as an empty object.
-    for await (const page of this.pages({ bucket, key: asPrefix(key) }, { 'max-keys': '2' })) {
-      if (key === '' || page.some(({ name }) => name.length > 0)) return FOLDER;
+    const name = { bucket, key };
+    if (key === '' || key.endsWith('/')) return this.folderAt(name);
+    const file = await this.head(name).catch(returnDenial);
+    if (file instanceof S3Error) {
+      // Keys for `orders/*` may not ask for the object `orders`, and S3 also denies them an object that does not exist.
+      const folder = await this.folderAt(name).catch(returnDenial);
+      if (folder === FOLDER || (folder === undefined && !(await this.isListed(name)))) return folder;
+      throw file;
     }
-    return file;
+    // Some tools and servers show a folder as an empty object.
+    return file !== undefined && file.size > 0 ? file : ((await this.folderAt(name)) ?? file);
   }
 
-  async list(folder: Path, signal?: AbortSignal): Promise<Entry[]> {
-    const entries = await this.entries(folder, { delimiter: '/' }, signal);
+  async list(folder: Path, signal?: AbortSignal, prefix = ''): Promise<Entry[]> {
+    const entries: Entry[] = [];
+    for await (const page of this.pages(objectOf(folder), prefix, { delimiter: '/' }, signal)) {
+      if (entries.push(...page) > ENTRIES_MAX)
+        throw new S3Error('failed-precondition', `${folder.toString()} has more than ${ENTRIES_MAX} entries`);
+    }
     // Consoles mark a folder with an empty object whose key ends in a slash.
     return entries.filter(({ name, kind }) => kind === 'folder' || name.length > 0);
+  }
+
+  listBelow(folder: Path, prefix: string, signal?: AbortSignal): AsyncIterable<Entry[]> {
+    return this.pages(objectOf(folder), prefix, {}, signal);
   }
 
   async growingStamp(_path: Path, { stamp }: FileInfo): Promise<string> {
@@ -96,22 +108,29 @@ export class S3Files implements FileSystem {
     return headers && fileInfo(headers['content-length'], headers.etag, headers['last-modified']);
   }
 
-  private async entries(folder: Path, query: Record<string, string>, signal?: AbortSignal): Promise<Entry[]> {
-    const { bucket, key } = objectOf(folder);
-    const entries: Entry[] = [];
-    for await (const page of this.pages({ bucket, key: asPrefix(key) }, query, signal)) {
-      if (entries.push(...page) > ENTRIES_MAX)
-        throw new S3Error('failed-precondition', `${folder.toString()} has more than ${ENTRIES_MAX} entries`);
+  private async folderAt(name: ObjectName): Promise<FileInfo | undefined> {
+    for await (const page of this.pages(name, '', { 'max-keys': '2' })) {
+      if (name.key === '' || page.some((entry) => entry.name.length > 0)) return FOLDER;
     }
-    return entries;
+    return undefined;
   }
 
-  /** Yields the pages of a listing, with names relative to the prefix. A page may be empty although others follow. */
+  /** Reports whether a listing shows an object. Its key comes first among all keys that begin with it. */
+  private async isListed({ bucket, key }: ObjectName): Promise<boolean> {
+    for await (const [first] of this.pages({ bucket, key: '' }, key, { 'max-keys': '1' })) {
+      if (first !== undefined) return first.name.toString() === key;
+    }
+    return false;
+  }
+
+  /** Yields the pages of a listing, with names relative to the folder. A page may be empty although others follow. */
   private async *pages(
-    { bucket, key: prefix }: ObjectName,
+    { bucket, key: folder }: ObjectName,
+    start: string,
     options: Record<string, string>,
     signal?: AbortSignal,
   ): AsyncGenerator<Entry[]> {
+    const prefix = asPrefix(folder) + start;
     for (let token: string | undefined; ;) {
       // XML cannot hold every character of a key.
       const query = {
@@ -129,7 +148,7 @@ export class S3Files implements FileSystem {
         answer: 'ListBucketResult',
         signal,
       });
-      yield entriesOf(text, prefix);
+      yield entriesOf(text, asPrefix(folder));
       if (textOf(text, 'IsTruncated') !== 'true') return;
       const next = textOf(text, 'NextContinuationToken');
       if (!next || next === token)
@@ -168,6 +187,11 @@ function fileInfo(length = '0', etag = '', modified = ''): FileInfo {
 
 function asPrefix(key: string): string {
   return key === '' || key.endsWith('/') ? key : `${key}/`;
+}
+
+function returnDenial(error: unknown): S3Error {
+  if (error instanceof S3Error && error.status === 403 && ['', 'AccessDenied'].includes(error.s3Code)) return error;
+  throw error;
 }
 
 function ignoreAbsence(error: unknown): undefined {
