@@ -1,7 +1,9 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { DEFAULT_SETTINGS, type JobSettings, prepareProgram } from '@synod/engine';
+import { DEFAULT_SETTINGS, type JobSettings, type MapOrder, prepareProgram } from '@synod/engine';
 import { builtProgram, eventually, isAlive, seen } from '@synod/harness';
 import { silentLog, systemClock, systemTimers } from '@synod/runtime';
 import type { AttemptEnd, TaskOrder } from '../src/pool/assignment';
@@ -61,7 +63,7 @@ function open(change: Partial<ExecutorPoolOptions> = {}): void {
   pool = new ExecutorPool({ clock: systemClock, timers: systemTimers, log: silentLog }, { ...options, ...change });
 }
 
-interface Options extends Partial<Pick<TaskOrder, 'attempt' | 'program' | 'token'>> {
+interface Options extends Partial<Pick<MapOrder, 'attempt' | 'program' | 'token' | 'split'>> {
   readonly job?: string;
   readonly careful?: boolean;
   readonly limits?: JobSettings['limits'];
@@ -212,4 +214,30 @@ describe('the pool of executors', () => {
     pool.release('a');
     await eventually('all processes of the job to end', () => !processes.some(isAlive));
   });
+});
+
+it('keys for S3 that are renewed reach a running attempt', async () => {
+  let sessionToken = 'first';
+  const server = createServer(({ headers }, response) => {
+    sessionToken = 'second';
+    if (headers['x-amz-security-token'] === 'second')
+      response.writeHead(200, { etag: 'v', 'content-length': 4 }).end('fine');
+    else response.writeHead(400).end('<Error><Code>ExpiredToken</Code></Error>');
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  open({
+    s3Access: () => ({
+      endpoint,
+      region: 'r',
+      virtualHosts: false,
+      accessKeyId: 'i',
+      secretAccessKey: 's',
+      sessionToken,
+    }),
+  });
+  const ranges = [{ document: Buffer.from('key'), start: 0, end: 4, stamp: '4 v' }];
+  const end = await run([], { split: { kind: 'files', folder: Buffer.from('s3://bucket/'), ranges } });
+  server.close().closeAllConnections();
+  expect(end).toMatchObject({ kind: 'finished', counters: { 'map-input-records': 1 } });
 });

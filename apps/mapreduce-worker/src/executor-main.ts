@@ -2,18 +2,14 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import type { FileSystem } from '@synod/files';
-import { dialCluster, StoreClient } from '@synod/routing';
-import { readCredentials } from '@synod/metadata';
-import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
-import { silentLog } from '@synod/runtime';
+import { SynodError } from '@synod/runtime';
 import { Executor, type ExecutorReport, type Order } from '@synod/engine';
 import { type ExecutorMessage, MESSAGES_FD } from './executor/channels';
+import type { ClusterAccess, ClusterPorts } from './executor/cluster-ports';
 import { containUserCode } from './executor/containment';
-import { grpcShuffle } from './executor/grpc-shuffle';
-import { grantedFiles, type S3Grant } from './executor/s3-grant';
+import { grantedFiles, type Renewal, type S3Grant } from './executor/s3-grant';
 import { TraceRelay } from './executor/trace-relay';
 import type { TracedOrder } from './pool/assignment';
-import { clusterStore } from './store/cluster-store';
 
 /**
  * Runs an executor: a child process of the worker that executes map and reduce attempts with user code. Receives orders from the worker and
@@ -28,8 +24,9 @@ function main(): void {
   let grant: S3Grant['s3'];
   const fileSystem = grantedFiles(() => grant);
   let executor: Executor | undefined;
-  process.on('message', ({ s3, ...order }: Order & TracedOrder & S3Grant) => {
+  process.on('message', ({ s3, ...order }: (Order & TracedOrder & S3Grant) | Renewal) => {
     grant = s3;
+    if (order.kind === 'keys') return;
     if (order.program.kind === 'user') bundle = order.program.path;
     tracer.follow(order.traceparent);
     executor ??= createExecutor(order.token, tracer, fileSystem, pulse);
@@ -45,17 +42,40 @@ function createExecutor(
   fileSystem: FileSystem,
   pulse: Int32Array,
 ): Executor {
-  const [consensus = '', credentialsFile = '', certsDir = ''] = process.argv.slice(2);
+  const [consensus = '', ...paths] = process.argv.slice(2);
+  // User code may change the working folder.
+  const [credentialsFile = '', certsDir = ''] = paths.map((it) => it && path.resolve(it));
   const endpoints = consensus.split(',').filter((address) => address !== '');
-  const password = credentialsFile === '' ? undefined : readCredentials(credentialsFile);
-  const tls = certsDir === '' ? undefined : clientTlsFiles(certsDir);
-  const credentials = token === undefined ? password : { token };
-  const store = clusterStore(async () => {
-    const link = await dialCluster({ endpoints, credentials, tls, tracer });
-    return new StoreClient(link.etcd, () => link.endpoints, link.ports);
-  });
-  const channels = new GrpcChannels({}, channelTls(tls && new TlsMaterial(tls, silentLog)));
-  return new Executor({ report, shuffle: grpcShuffle(channels, token), store, fileSystem, pulse });
+  const ports = onFirstUse({ endpoints, credentialsFile, certsDir, token, tracer });
+  return new Executor({ ...ports, report, fileSystem, pulse });
+}
+
+function onFirstUse(access: ClusterAccess): ClusterPorts {
+  let loaded: ClusterPorts | undefined;
+  const ports = async (): Promise<ClusterPorts> => {
+    const { clusterPorts } = await import('./executor/cluster-ports.js');
+    try {
+      return (loaded ??= clusterPorts(access));
+    } catch (cause) {
+      // A wrong setting of this worker must not fail the job.
+      throw new SynodError('unavailable', `cannot connect to the cluster: ${(cause as Error).message}`, { cause });
+    }
+  };
+  return {
+    shuffle: {
+      async *fetch(...request) {
+        yield* (await ports()).shuffle.fetch(...request);
+      },
+    },
+    store: {
+      async *pages(split) {
+        yield* (await ports()).store.pages(split);
+      },
+      read: async (...request) => (await ports()).store.read(...request),
+      scan: async (...request) => (await ports()).store.scan(...request),
+      openSink: async (...request) => (await ports()).store.openSink(...request),
+    },
+  };
 }
 
 function report(message: ExecutorReport): void {

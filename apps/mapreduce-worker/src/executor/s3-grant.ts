@@ -7,6 +7,11 @@ export interface S3Grant {
   readonly s3?: S3Access | string | undefined;
 }
 
+/** Message with new keys for the running attempt. */
+export interface Renewal extends S3Grant {
+  readonly kind: 'keys';
+}
+
 /** Returns the keys that an attempt needs. @param access returns the worker's current keys */
 export function grantFor(order: Order, access: (() => S3Access) | undefined): S3Grant {
   const reads = order.kind === 'map' && readsS3(order.split);

@@ -4,6 +4,7 @@ import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
 import type { Order } from '@synod/engine';
 import { type S3Access, withoutKeys } from '@synod/files';
 import type { Log, Timers } from '@synod/runtime';
@@ -15,7 +16,7 @@ import {
   WATCHDOG_FD,
 } from '../executor/channels';
 import { FAMILY_VARIABLE, ProcessFamily } from '../executor/process-family';
-import { grantFor } from '../executor/s3-grant';
+import { grantFor, type Renewal, type S3Grant } from '../executor/s3-grant';
 import { removeInBackground } from '../jobs/scratch';
 import type { Death } from './supervisor';
 
@@ -61,8 +62,10 @@ export class ExecutorProcess {
   private stderr = '';
   private token: string | undefined;
   private readonly s3Access: ProcessOptions['s3Access'];
-  /** Keys for S3 that the executor has received last. */
-  private granted: S3Access | undefined;
+  /** Keys for S3 that the executor has received, newest last. */
+  private readonly granted: S3Access[] = [];
+  /** Latest order, if it uses S3. */
+  private s3Order: Order | undefined;
 
   /** @throws {Error} if the folder cannot be created */
   constructor(
@@ -101,9 +104,17 @@ export class ExecutorProcess {
   send(order: Order): void {
     this.token = order.token;
     const grant = grantFor(order, this.s3Access);
-    if (typeof grant.s3 === 'object') this.granted = grant.s3;
+    this.s3Order = grant.s3 === undefined ? undefined : order;
+    this.remember(grant);
     // A send fails only if the process has died, which the listener learns anyway.
     this.child.send({ ...order, ...grant }, () => undefined);
+  }
+
+  /** Sends the worker's keys for S3 to the running attempt if they have changed. While their file is unreadable, the old keys stay. */
+  renewKeys(): void {
+    const grant = this.s3Order && grantFor(this.s3Order, this.s3Access);
+    if (grant !== undefined && this.remember(grant))
+      this.child.send({ kind: 'keys', ...grant } satisfies Renewal, () => undefined);
   }
 
   /**
@@ -117,6 +128,13 @@ export class ExecutorProcess {
 
   kill(): void {
     this.family?.killGroup();
+  }
+
+  /** Returns true if a grant has new keys. */
+  private remember({ s3 }: S3Grant): boolean {
+    if (typeof s3 !== 'object' || isDeepStrictEqual(s3, this.granted.at(-1))) return false;
+    this.granted.push(s3);
+    return true;
   }
 
   private listen(listener: ProcessListener): void {
@@ -167,7 +185,7 @@ export class ExecutorProcess {
   /** Removes the job's token and the keys for S3 from text that the executor has produced, because that text is shown in logs and to clients. */
   private redacted(text: string): string {
     const rest = this.token === undefined ? text : text.replaceAll(this.token, '[token]');
-    return this.granted === undefined ? rest : withoutKeys(rest, this.granted);
+    return this.granted.reduce(withoutKeys, rest);
   }
 }
 

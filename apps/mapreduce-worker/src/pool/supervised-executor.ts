@@ -95,7 +95,11 @@ export class SupervisedExecutor {
     this.print = assignment.print;
     this.cancelIdleCheck();
     const supervisor = new Supervisor(this.ports, assignment, limits, {
-      memoryBytes: () => this.process.probe('memoryBytes'),
+      memoryBytes: () => {
+        // The supervisor asks at each check of its limits.
+        this.process.renewKeys();
+        return this.process.probe('memoryBytes');
+      },
       source: () => this.process.probe('source'),
       diskBytes: async () =>
         (await sizeOf(this.process.folder)) + (output.kind === 'shuffle' ? await sizeOf(output.runFile) : 0),
