@@ -243,3 +243,49 @@ where(duckDbPath() !== undefined, '@duckdb/node-api in NODE_PATH', 'DuckDB', () 
     expect(await query(`SELECT count(*) FROM ${table} WHERE "the.name" > 'z' AND price < 0`)).toEqual([['1']]);
   });
 });
+
+it('a job that rewrites its input keeps newer writes and deadlines, and lists the keys that it left alone', async () => {
+  const program = job(
+    'rewrite',
+    `async map({ key, emit }) {
+      while (!existsSync(${JSON.stringify(pathOf('go'))})) await new Promise((wake) => setTimeout(wake, 20));
+      emit(key.slice('r/'.length), 'rewritten');
+    }`,
+  );
+  const keys = ['r/deleted', 'r/edited', 'r/session', 'r/brief'];
+  for (const key of keys) await synod.kv.put(key, 'old', { ttlMs: key === 'r/brief' ? 3_000 : 600_000 });
+  const { expiresAt } = (await synod.kv.getEntry('r/session'))!;
+  const run = await synod.jobs.run(program, { input: 'store:r/', output: 'store:r/' });
+  await synod.kv.put('r/edited', 'newer');
+  await synod.kv.delete('r/deleted');
+  await eventually('the key to expire', async () => (await synod.kv.get('r/brief')) === undefined);
+  saved('go', '');
+  const { counters } = await run.done();
+  const values = await Promise.all(keys.map((key) => synod.kv.get(key)));
+  expect(values.map((value) => value && Buffer.from(value).toString())).toEqual([
+    undefined,
+    'newer',
+    'rewritten',
+    undefined,
+  ]);
+  expect(await synod.kv.getEntry('r/session')).toMatchObject({ expiresAt });
+  // On a slow machine, the brief key expires before the snapshot.
+  const left = [...(counters['map-input-records'] === 4 ? ['r/brief'] : []), 'r/deleted', 'r/edited'];
+  expect((await run.skipped()).map(({ document }) => document).sort()).toEqual(left);
+  expect(counters['keys-left-alone']).toBe(left.length);
+});
+
+it('a job reads the chosen folders of a lake, and reports a title that it skips', async () => {
+  saved('lake/year=2025/a.csv', 'city,cents\nOslo,1\n');
+  saved('lake/year=2026/a.csv', 'Our sales\ncity,cents\nOslo,2\n');
+  const program = job(
+    'lake',
+    `input: { files: 'lake', where: { year: 2026 } }, map({ data, emit }) { emit(data.year, data.cents); }`,
+  );
+  const run = await synod.jobs.run(program, { input: pathOf('lake'), output: pathOf('years') });
+  expect(await run.done()).toMatchObject({ files: 1, counters: { 'skipped-title-lines': 1 } });
+  expect(linesOf('years')).toEqual(['2026\t2']);
+  let log = '';
+  for await (const { text } of run.logs()) log += text;
+  expect(log).toContain('skipped the title "Our sales"');
+});

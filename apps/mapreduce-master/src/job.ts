@@ -45,7 +45,7 @@ export interface AcceptedJob extends JobSpec {
   readonly token: string | undefined;
   /** Timestamp at which the job reads the store, in decimal; absent if the job reads only files. */
   readonly readTs: string | undefined;
-  /** Number of input files. */
+  /** Number of input files; 0 if the search had not ended. The job's plan has the final number. */
   readonly documents: number;
   /** W3C trace context of the submit call, if it was sampled. A later leader continues the same trace. */
   readonly traceparent?: string | undefined;
@@ -84,6 +84,17 @@ export function sourcesOf({ input, settings }: JobSpec): Source[] {
 /** Returns the prefixes of a job's inputs in the store. */
 export function inputPrefixes(spec: JobSpec): Buffer[] {
   return sourcesOf(spec).flatMap(({ input }) => (input.kind === 'store' ? [bytesOf(input.prefix)] : []));
+}
+
+/** Returns the inputs that a job's output in the store may overwrite, with the job's snapshot; undefined if there are none. */
+export function rewriteOf(job: AcceptedJob): JobSettings['rewrite'] {
+  if (job.output.kind !== 'store' || job.readTs === undefined) return undefined;
+  const output = bytesOf(job.output.prefix);
+  const overlapping = inputPrefixes(job).filter((input) =>
+    input.subarray(0, output.length).equals(output.subarray(0, input.length)),
+  );
+  if (overlapping.length === 0) return undefined;
+  return { snapshotTs: job.readTs, prefixes: overlapping.map((prefix) => prefix.toString('base64')) };
 }
 
 export function bytesOf(text: Base64): Buffer {

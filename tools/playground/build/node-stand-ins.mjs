@@ -4,7 +4,8 @@ import path from 'node:path';
 /** Modules that the simulated code calls. `browser/node` has a replacement for each. */
 const REPLACED = /^node:(crypto|util|util\/types|zlib)$/;
 /** Modules that do not work in a browser. Most become empty, because only the code for real sockets, files and passwords calls them. */
-const NODE_ONLY = /^(node:.*|aws4|bcrypt|fs-native-extensions|fzstd|hyparquet.*|lmdb|@grpc\/(grpc-js|proto-loader))$/;
+const NODE_ONLY =
+  /^(node:.*|aws4|bcrypt|fs-native-extensions|fzstd|hyparquet.*|hysnappy|lmdb|@grpc\/(grpc-js|proto-loader))$/;
 
 /** Plugin for esbuild. */
 export const nodeStandIns = {

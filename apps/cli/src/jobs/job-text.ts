@@ -9,8 +9,13 @@ export function jsonLine(value: unknown): string {
 }
 
 /** Formats a running job's progress as one line, including the time left and the most recent machine fault. */
-export function statusText({ state, progress, maps, reduces, remainingMs, skipped, lastFault }: JobProgress): string {
-  const parts = [`${Math.floor(progress * 100)}% ${state}: maps ${maps.completed}/${maps.total}`];
+export function statusText(job: JobProgress): string {
+  const { state, progress, documents, maps, reduces, remainingMs, skipped, lastFault } = job;
+  const work =
+    state === 'planning' && documents > 0
+      ? `${countText(documents, 'file')} listed`
+      : `maps ${maps.completed}/${maps.total}`;
+  const parts = [`${Math.floor(progress * 100)}% ${state}: ${work}`];
   if (reduces.total > 0) parts.push(`reduces ${reduces.completed}/${reduces.total}`);
   if (remainingMs !== undefined) parts.push(`${durationText(Math.ceil(remainingMs / 1_000) * 1_000)} left`);
   if (skipped > 0) parts.push(`${skipped} skipped`);
@@ -18,11 +23,18 @@ export function statusText({ state, progress, maps, reduces, remainingMs, skippe
   return parts.join(', ');
 }
 
-/** Returns a message with the location of a successful job's results and the number of skipped records, if any. */
-export function resultText({ jobId, output, reduces, skipped }: JobProgress): string {
+/** Returns a message with the location of a successful job's results and the numbers of all that it has left out. */
+export function resultText({ jobId, output, reduces, skipped, counters }: JobProgress): string {
   const results = output.startsWith('store:') || reduces.total === 0 ? 'results' : countText(reduces.total, 'part');
-  const skips = skipped === 0 ? '' : `${countText(skipped, 'record')} skipped; see "${SYNOD} mr skipped ${jobId}"\n`;
-  return `${results} in ${output}\n${skips}`;
+  const omissions = [
+    [skipped, 'record', 'skipped', 'skipped'],
+    [counters['keys-left-alone'] ?? 0, 'key', 'changed meanwhile and left alone', 'skipped'],
+    [counters['skipped-title-lines'] ?? 0, 'title line', 'skipped', 'logs'],
+  ] as const;
+  const notes = omissions.map(([count, noun, fate, command]) =>
+    count === 0 ? '' : `${countText(count, noun)} ${fate}; see "${SYNOD} mr ${command} ${jobId}"\n`,
+  );
+  return `${results} in ${output}\n${notes.join('')}`;
 }
 
 /** Formats the state, the faults and the counters of a job. */

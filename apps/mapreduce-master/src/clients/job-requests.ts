@@ -130,13 +130,16 @@ export class JobRequests {
     if (spec.output.kind === 'store') permit.checkKey('write', bytesOf(spec.output.prefix));
     const owner = permit.user?.name ?? '';
     const checkPath = await parts.folders.checkFor(owner, permit.user && permit);
-    return this.leader.submit({
-      spec,
-      bundle,
-      owner,
-      checkPath,
-      requestId: requestId || parts.random.bytes(16).toString('hex'),
-    });
+    return this.leader.submit(
+      {
+        spec,
+        bundle,
+        owner,
+        checkPath,
+        requestId: requestId || parts.random.bytes(16).toString('hex'),
+      },
+      this.signal,
+    );
   }
 
   /** @throws {SynodError} `not-found`, with the same text for an unknown job and for a job that the caller may not see */
@@ -158,6 +161,7 @@ export class JobRequests {
     const obstacle = this.leader.obstacleOf(view.job) ?? (lacksWorkers ? 'no worker is connected' : undefined);
     return {
       ...jobMessage(view),
+      ...(view.phase === 'planning' && { documents: view.spec.documents || this.leader.filesListed(view.job) }),
       master,
       epoch: this.leader.term.epoch,
       ...(obstacle !== undefined && { lastFault: `${master}: ${obstacle}` }),

@@ -40,7 +40,7 @@ export function jobMessage(view: JobView<JobPayloads>): mapreduceV1.Job {
       failureKind: TASK_CAUSES.includes(outcome.cause) ? 'failed-precondition' : outcome.cause,
       badRecord: outcome.record ?? null,
     }),
-    documents: spec.documents,
+    documents: view.documents ?? spec.documents,
     inputBytes: Math.round(view.inputBytes),
     snapshotTs: spec.readTs ?? 0,
     workers: view.workers.map(({ node, mapOutputs, ...running }) => ({

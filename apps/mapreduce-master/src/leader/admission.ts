@@ -6,7 +6,8 @@ import type { JobId } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { type AcceptedJob, inputPrefixes, type JobSpec } from '../job';
-import { findInputs, isQuickToPlan, journalBytes, type Plan, planJob } from '../planning/job-plan';
+import { fileCount, findInputs, isQuickToPlan, journalBytes, type Plan, planJob } from '../planning/job-plan';
+import { either, pause } from '../waiting';
 import type { Bundles } from './bundles';
 import { jobError } from './job-error';
 import type { ResourcePorts } from './job-resources';
@@ -14,6 +15,8 @@ import type { ResourcePorts } from './job-resources';
 /** Limits on all unfinished jobs together. They bound a master's memory use and the duration of a failover. */
 const JOBS_MAX = 2_000;
 const JOURNAL_BYTES_MAX = 256 * 2 ** 20;
+/** Time for which a submission looks at its input, to refuse a mistake at once. A longer search belongs to the accepted job. */
+const SEARCH_US = 1_000_000;
 
 /** A client's request to run a job. */
 export interface Submission {
@@ -111,15 +114,36 @@ export class Admission {
     const { output } = spec;
     const readsStore = inputPrefixes(spec).length > 0 || spec.settings.lookups === true;
     const readTs = readsStore ? String(await this.ports.store.openSnapshot()) : undefined;
-    const inputs = await findInputs(spec, this.ports.fileSystem, checkPath, this.termEnded);
-    const planning = { slots, store: this.ports.store, signal: this.termEnded };
-    const plan = isQuickToPlan(spec, inputs, slots) ? await planJob(spec, inputs, planning) : undefined;
+    const { plan, documents = 0 } = await this.planBriefly(spec, checkPath, slots);
     if (plan !== undefined) this.reserve(id, journalBytes(plan));
     if (output.kind === 'folder') await jobOutput(this.ports.fileSystem, output.path, id).probe();
     const token = owner === '' ? undefined : createJobToken(this.ports.random);
-    const documents = inputs.reduce((sum, input) => sum + ('found' in input ? input.found.files.length : 0), 0);
     const traceparent = this.ports.tracer?.active()?.traceparent;
     return { job: { ...spec, owner, requestId, token, readTs, documents, traceparent }, plan };
+  }
+
+  /** Returns as much as is known about the input after `SEARCH_US`. */
+  private async planBriefly(
+    spec: JobSpec,
+    checkPath: PathCheck,
+    slots: number,
+  ): Promise<{ plan?: Plan; documents?: number }> {
+    const { fileSystem, store, timers } = this.ports;
+    const over = new AbortController();
+    const { signal, unlink } = either(over.signal, this.termEnded);
+    const search = async (): Promise<{ plan?: Plan; documents: number }> => {
+      const inputs = await findInputs(spec, fileSystem, checkPath, { signal });
+      const documents = fileCount(inputs);
+      return isQuickToPlan(spec, inputs, slots)
+        ? { documents, plan: await planJob(spec, inputs, { slots, store, signal }) }
+        : { documents };
+    };
+    try {
+      return await Promise.race([search(), pause(timers, SEARCH_US, signal).then(() => ({}))]);
+    } finally {
+      over.abort();
+      unlink();
+    }
   }
 
   private refuseRival(folder: string, submitter: string): void {

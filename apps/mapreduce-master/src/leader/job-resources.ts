@@ -24,6 +24,8 @@ export interface ResourcePorts extends Ports {
 export class JobResources {
   /** Error that currently blocks this job. Cleared when a retry succeeds. */
   obstacle: string | undefined;
+  /** Number of files that the search for the input has listed so far. */
+  filesListed = 0;
   /** Controller that is aborted when the job's planning finishes or is delayed. The abort ends the submit call's wait for the plan. */
   readonly underway = sharedController();
   private readonly hold: { release(): void } | undefined;
@@ -113,7 +115,9 @@ export class JobResources {
   private async divide(slots: number): Promise<Plan> {
     const { job, ports } = this;
     const { signal } = this.planning;
-    const inputs = await findInputs(job, ports.fileSystem, await ports.folders.checkFor(job.owner), signal);
+    this.filesListed = 0;
+    const seen = (files: number): void => void (this.filesListed += files);
+    const inputs = await findInputs(job, ports.fileSystem, await ports.folders.checkFor(job.owner), { signal, seen });
     return planJob(job, inputs, { slots, store: ports.store, signal });
   }
 

@@ -1,7 +1,9 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import files from 'node:fs/promises';
+import { localFiles } from '@synod/files';
 import { SynodError } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
+import { Deferred } from '../waiting';
 
 const user = { name: 'job.ts', bundle: Buffer.from('code') };
 const SUCCEEDED = { state: 'JOB_STATE_SUCCEEDED' };
@@ -83,6 +85,65 @@ describe('a job', () => {
     ['is not the name of a file', { user: { ...user, sideFiles: [{ name: 'a', fileName: '../a' }] } }],
   ])('is refused with "%s"', async (message, spec) => {
     await expect(first.submit(spec)).rejects.toThrow(message);
+  });
+
+  it.each([
+    ['in/', true],
+    ['in/x/', true],
+    ['', true],
+    ['inn/', false],
+  ])('from in/ into "%s" tells its tasks of a rewrite: %s', async (output, overlaps) => {
+    const worker = await bench.addWorker('w1');
+    await first.submit({ user, store: { prefix: Buffer.from('in/') }, storeOutput: { prefix: Buffer.from(output) } });
+    await bench.until(() => worker.orders.length > 0);
+    const { rewrite } = JSON.parse(worker.orders[0]!.program!.settings) as { rewrite?: object };
+    expect(rewrite).toEqual(overlaps ? { snapshotTs: '42', prefixes: [btoa('in/')] } : undefined);
+  });
+
+  describe('whose search is slow', () => {
+    let listing: Deferred;
+    let waiting: number;
+    beforeEach(() => {
+      [listing, waiting] = [new Deferred(), 0];
+      mkdirSync(bench.at('in/slow'));
+      writeFileSync(bench.at('in/slow/d'), 'd words');
+      const list = localFiles.list.bind(localFiles);
+      jest.spyOn(localFiles, 'list').mockImplementation(async (folder) => {
+        if (!folder.includes('slow/')) return list(folder);
+        waiting++;
+        return listing.promise.then(() => list(folder));
+      });
+    });
+
+    it('has its id after a second, and shows the search', async () => {
+      const submitted = first.submit();
+      await bench.until(() => waiting === 1);
+      await bench.time.advance(SECOND_US);
+      const id = await submitted;
+      await bench.until(() => waiting === 2);
+      expect(await first.job(id)).toMatchObject({ state: 'JOB_STATE_PLANNING', documents: 3 });
+      listing.resolve();
+      const worker = await bench.addWorker('w1');
+      await first.runToEnd(id, () => worker.finish());
+      expect(await first.job(id)).toMatchObject({ ...SUCCEEDED, documents: 4 });
+    });
+
+    it('never starts after its caller has left, and frees its output', async () => {
+      const caller = new AbortController();
+      const { SubmitJob } = first.service;
+      jest
+        .spyOn(first.service, 'SubmitJob')
+        .mockImplementationOnce((request, context) =>
+          SubmitJob(request, Object.assign(context, { signal: caller.signal })),
+        );
+      const submitted = first.submit();
+      await bench.until(() => waiting === 1);
+      caller.abort();
+      listing.resolve();
+      await expect(submitted).rejects.toThrow('the caller left');
+      expect(first.master.leader?.state.views()).toEqual([]);
+      await first.submit();
+    });
   });
 
   it('shows that it waits for a worker', async () => {

@@ -56,7 +56,8 @@ export class Leader {
   private readonly scheduler: Scheduler<JobPayloads>;
   private readonly admission: Admission;
   private readonly tokens: JobTokens;
-  private readonly submitting = new Map<JobId, Promise<void>>();
+  /** Submissions in progress, each with the signals of the calls that wait for it. */
+  private readonly submitting = new Map<JobId, { readonly done: Promise<void>; readonly callers: AbortSignal[] }>();
   private readonly running = new Map<JobId, RunningJob>();
   /** Programs of the failed and cancelled jobs in the history. */
   private readonly retryable = new Map<JobId, Program>();
@@ -101,17 +102,19 @@ export class Leader {
 
   /**
    * Starts a job, and returns its id once the job is durable. A repeated request returns the same job.
+   * @param caller signal that aborts when the caller has left. A job is not accepted after all its callers have left.
    * @throws {SynodError} the reason for refusing the job; `outcome-unknown` if the term ends first
    */
-  async submit(submission: Submission): Promise<JobId> {
+  async submit(submission: Submission, caller: AbortSignal): Promise<JobId> {
     const id = jobIdOf(submission);
     if (!this.submitting.has(id) && this.scheduler.spec(id) === undefined) {
-      this.submitting.set(
-        id,
-        this.start(id, submission).finally(() => this.submitting.delete(id)),
-      );
+      const callers: AbortSignal[] = [];
+      const done = this.start(id, submission, callers).finally(() => this.submitting.delete(id));
+      this.submitting.set(id, { done, callers });
     }
-    await this.submitting.get(id);
+    const pending = this.submitting.get(id);
+    pending?.callers.push(caller);
+    await pending?.done;
     const job = this.scheduler.spec(id);
     if (job?.owner !== submission.owner || job.requestId !== submission.requestId)
       throw new SynodError('conflict', `another job has the id ${id}; submit the job with a new request_id`);
@@ -136,6 +139,11 @@ export class Leader {
     return running && (this.term.writer?.obstacle ?? running.resources.obstacle);
   }
 
+  /** Returns the number of files that the search for a job's input has listed so far. */
+  filesListed(id: JobId): number {
+    return this.running.get(id)?.resources.filesListed ?? 0;
+  }
+
   get nowMs(): number {
     return this.originMs + this.parts.clock.monotonicUs() / 1_000;
   }
@@ -156,12 +164,16 @@ export class Leader {
     this.tokens.revokeOrphans().catch((error: unknown) => this.fail(error));
   }
 
-  private async start(id: JobId, submission: Submission): Promise<void> {
+  private async start(id: JobId, submission: Submission, callers: readonly AbortSignal[]): Promise<void> {
     const { job, plan } = await this.admission.admit(id, submission, this.slots).catch(async (refusal: unknown) => {
       await this.term.confirm(); // A later leader may have accepted the same request.
       throw refusal;
     });
     if (this.term.ended.aborted) throw deposed();
+    if (callers.every(({ aborted }) => aborted)) {
+      this.admission.release(id);
+      throw new SynodError('unavailable', 'the caller left before the job was accepted');
+    }
     const { program, owner } = job;
     if (program.kind === 'user' && submission.bundle !== undefined) this.bundles.add(program.sha256, submission.bundle);
     this.tokens.grant(id, job);

@@ -1,4 +1,5 @@
-import { type InputFiles, type JobSettings, splitStarts } from '@synod/engine';
+import { type InputFiles, type JobSettings, parquetRowBytes, splitStarts } from '@synod/engine';
+import { isS3 } from '@synod/files';
 import { planSplits } from '@synod/mapreduce';
 import type { SizedSplit } from '../job';
 
@@ -6,6 +7,21 @@ import type { SizedSplit } from '../job';
 export const CHECKED_FILES_MAX = 256;
 /** Number of files that are read at once. Each read of object storage is a request. */
 const READS_AT_ONCE = 16;
+
+/**
+ * Smallest task of a job that folds whole columns, which is about a second of work. To start an executor and compile its code costs as
+ * much as ten million rows. The limit in bytes applies to wide rows.
+ */
+const COLUMN_TASK = { rows: 2 ** 24, bytesMax: 256 * 2 ** 20 } as const;
+
+/** Returns the size below which a split is not worth an executor. A task over S3 waits for the server, so more tasks always help there. */
+export async function worthwhileBytes(input: InputFiles, settings: JobSettings): Promise<number> {
+  if (settings.foldsColumns !== true || isS3(input.folder)) return 0;
+  const largest = input.files.reduce((a, b) => (b.size > a.size ? b : a));
+  // `splitFiles` or a task reports a file that cannot be read.
+  const rowBytes = await parquetRowBytes(input, largest, settings).catch(() => undefined);
+  return Math.min(COLUMN_TASK.bytesMax, Math.ceil(COLUMN_TASK.rows * (rowBytes ?? 0)));
+}
 
 /** Divides files into splits of about `splitBytes`. Large files are cut, and small files share a split. */
 export async function splitFiles(
@@ -18,6 +34,7 @@ export async function splitFiles(
   const files = input.files.filter(({ size }) => size > 0);
   const stride = Math.ceil(files.length / CHECKED_FILES_MAX);
   for (let first = 0; first < files.length; first += READS_AT_ONCE) {
+    signal.throwIfAborted();
     const batch = files.slice(first, first + READS_AT_ONCE);
     const cuts = await Promise.all(
       batch.map(async (file, at) =>

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { parquetWriteBuffer } from 'hyparquet-writer';
 import { localFiles } from '@synod/files';
 import { DEFAULT_SETTINGS } from '@synod/engine';
 import { bytesOf, type JobSpec } from '../job';
@@ -20,16 +21,29 @@ const SPEC: JobSpec = {
   settings: { ...DEFAULT_SETTINGS, format: 'auto' },
 };
 
-async function plan(name: string, text: string, change: Partial<JobSpec>) {
+async function plan(name: string, text: string | Buffer, change: Partial<JobSpec>) {
   const file = path.join(folder, name);
   writeFileSync(file, name.endsWith('.gz') ? gzipSync(text) : text);
   const spec: JobSpec = { ...SPEC, input: { kind: 'files', glob: file }, ...change };
   const { signal } = new AbortController();
-  const inputs = await findInputs(spec, localFiles, () => Promise.resolve(), signal);
+  const inputs = await findInputs(spec, localFiles, () => Promise.resolve(), { signal });
   return planJob(spec, inputs, { slots: 2, store: noStore, signal });
 }
 
 describe('the plan of a job', () => {
+  it('gives a job that folds columns large tasks of Parquet, unless the submitter chooses a size', async () => {
+    const columnData = [
+      { name: 'x', data: [...'abcd'].map((letter) => letter.repeat(MIB)), encoding: 'PLAIN' as const },
+    ];
+    const file = Buffer.from(
+      parquetWriteBuffer({ columnData, codec: 'UNCOMPRESSED', rowGroupSize: 1, statistics: false }),
+    );
+    const tasks = async (change: Partial<JobSpec>): Promise<number> =>
+      (await plan('f.parquet', file, change)).splitBytes.length;
+    const settings = { ...SPEC.settings, foldsColumns: true } as const;
+    expect([await tasks({}), await tasks({ settings }), await tasks({ settings, splitBytes: MIB })]).toEqual([2, 1, 4]);
+  });
+
   it('cuts CSV only between rows, for every split size', async () => {
     const rows = ['\uFEFF"a\nb",c\r\n', '5" disk,"x""\n,"\n', '"\n\n",é\n', 'last,row'];
     const edges = [0, 1, 2, 3, 4].map((count) => Buffer.byteLength(rows.slice(0, count).join('')));

@@ -1,4 +1,4 @@
-import { findFiles, type InputFiles, needsScan, type PathCheck, totalBytes } from '@synod/engine';
+import { findFiles, type InputFiles, needsScan, type PathCheck, type SearchOptions, totalBytes } from '@synod/engine';
 import type { JobPlan } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import {
@@ -11,7 +11,7 @@ import {
   sourcesOf,
 } from '../job';
 import type { InputRows, JobStore } from '../store/job-store';
-import { CHECKED_FILES_MAX, splitFiles } from './file-splits';
+import { CHECKED_FILES_MAX, splitFiles, worthwhileBytes } from './file-splits';
 import { boundariesOf, sampleLines } from './range-sample';
 import { checkSplitCount, partitionsFor, splitBytesFor } from './sizes';
 
@@ -40,12 +40,16 @@ export async function findInputs(
   spec: JobSpec,
   fileSystem: Parameters<typeof findFiles>[0],
   check: PathCheck,
-  signal: AbortSignal,
+  options: Omit<SearchOptions, 'where'>,
 ): Promise<FoundInput[]> {
   const inputs: FoundInput[] = [];
   for (const { input, ...source } of sourcesOf(spec)) {
     if (input.kind === 'store') inputs.push({ ...source, prefix: bytesOf(input.prefix) });
-    else inputs.push({ ...source, found: await findFiles(fileSystem, input.glob, check, signal) });
+    else
+      inputs.push({
+        ...source,
+        found: await findFiles(fileSystem, input.glob, check, { ...options, where: source.settings.where }),
+      });
   }
   return inputs;
 }
@@ -76,16 +80,22 @@ export async function planJob(
   const rowsOf = (prefix: Buffer): InputRows => ({ prefix, readTs: BigInt(job.readTs ?? 0), token: job.token });
   const splits: SizedSplit[] = [];
   for (const { name, settings, ...input } of inputs) {
+    const least = 'found' in input && job.splitBytes === undefined ? await worthwhileBytes(input.found, settings) : 0;
     const own = await ('found' in input
-      ? splitFiles(input.found, settings, splitBytes(totalBytes(input.found)), signal)
+      ? splitFiles(input.found, settings, Math.max(least, splitBytes(totalBytes(input.found))), signal)
       : store.split(rowsOf(input.prefix), splitBytes));
     for (const { split, bytes } of own) splits.push({ split: name === '' ? split : { ...split, source: name }, bytes });
   }
   // Only the built-in `sort` needs a sample, and it has one input.
   const first = inputs[0] as FoundInput;
-  return planOf(job, splits, () =>
+  const plan = await planOf(job, splits, () =>
     'found' in first ? sampleLines(first.found, first.settings) : store.sample(rowsOf(first.prefix)),
   );
+  return { ...plan, documents: fileCount(inputs) };
+}
+
+export function fileCount(inputs: readonly FoundInput[]): number {
+  return inputs.reduce((sum, input) => sum + ('found' in input ? input.found.files.length : 0), 0);
 }
 
 /** Estimates the size of a job's journal entries after all maps have finished. */

@@ -2,7 +2,7 @@ import { stagingFolderOf } from '@synod/engine';
 import { invariant } from '@synod/invariant';
 import type { Assignment, AttemptReport, Scheduler, WorkerEffect } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
-import { type AcceptedJob, BUILT_IN_PROGRAMS, type JobPayloads } from '../job';
+import { type AcceptedJob, BUILT_IN_PROGRAMS, type JobPayloads, rewriteOf } from '../job';
 import type { MasterMessage } from './session-protocol';
 
 type Jobs = Pick<Scheduler<JobPayloads>, 'spec' | 'plan'>;
@@ -72,13 +72,14 @@ function assignmentOf(
   return { common: { attempt, program, careful, skip: skip.map(({ id }) => id) }, job, plan, outputFile };
 }
 
-function programOf({ program, output, settings, token = '' }: AcceptedJob): mapreduceV1.JobProgram {
+function programOf(job: AcceptedJob): mapreduceV1.JobProgram {
+  const { program, output, settings, token = '' } = job;
   return {
     ...(program.kind === 'user'
       ? { bundleSha256: Buffer.from(program.sha256, 'hex') }
       : { builtIn: BUILT_IN_PROGRAMS[program.name] }),
     token,
-    settings: JSON.stringify(settings),
+    settings: JSON.stringify({ ...settings, rewrite: rewriteOf(job) }),
     storeOutput: output.kind === 'store' ? { prefix: output.prefix } : null,
   };
 }

@@ -19,10 +19,16 @@ export function reportOf(attempt: AttemptId, end: AttemptEnd): mapreduceV1.Attem
   }
 }
 
-function resultOf({ counters, skipped, run }: Finished): mapreduceV1.AttemptResult {
+function resultOf({ counters, skipped, leftAlone = [], run }: Finished): mapreduceV1.AttemptResult {
   const { offsets = [], digest = '' } = run ?? {};
   const outputBytes = offsets.slice(1).map((end, partition) => end - (offsets[partition] as number));
-  return { counters, outputBytes, digest, skippedCount: skipped.length, skipped: skipped.map(recordOf) };
+  return {
+    counters,
+    outputBytes,
+    digest,
+    skippedCount: skipped.length,
+    skipped: [...skipped, ...leftAlone].map(recordOf),
+  };
 }
 
 function failureOf({ message, place, source }: Failure): mapreduceV1.AttemptFailure {

@@ -2,10 +2,10 @@ import { rangeOf, type StoreClient } from '@synod/routing';
 import type { StorePort } from '@synod/engine';
 import { systemClock, SynodError, systemTimers } from '@synod/runtime';
 import { FencedSink } from './fenced-sink';
+import { READ_LIMIT, readInParts } from './read-in-parts';
 import { splitPages } from './split-pages';
 
-/** Limits of one request for lookups. The time is long enough for the election of a shard's leader. */
-const LOOKUP = { keysMax: 1_000, pageRows: 1_000, timeoutUs: 30_000_000 } as const;
+const LOOKUP_PAGE_ROWS = 1_000;
 
 /**
  * Returns the interface through which an executor uses the store. The interface connects on first use. If connecting fails, the next use
@@ -22,29 +22,15 @@ export function clusterStore(connect: () => Promise<StoreClient>): StorePort {
     async *pages(split) {
       yield* splitPages((await connected()).router, systemTimers, split);
     },
-    read: async (keys, readTs) => readValues(await connected(), keys, readTs),
+    async read(keys, readTs) {
+      const { reader } = await connected();
+      return (await readInParts(keys, (some) => reader.read(some, readTs, READ_LIMIT))).map(({ value }) => value);
+    },
     async scan(prefix, after, readTs) {
       const range = rangeOf({ prefix, ...(after && { after }) });
-      return (await connected()).reader.scan(range, LOOKUP.pageRows, readTs, { timeoutUs: LOOKUP.timeoutUs });
+      return (await connected()).reader.scan(range, LOOKUP_PAGE_ROWS, readTs, READ_LIMIT);
     },
-    openSink: async ({ attempt }, { prefix }) => FencedSink.open(await connected(), systemClock, attempt, prefix),
+    openSink: async ({ attempt, settings }, { prefix }) =>
+      FencedSink.open(await connected(), systemClock, attempt, prefix, settings.rewrite),
   };
-}
-
-/** Reads keys in one request for each shard. Divides the keys if they are too many, or if a shard finds their values too large together. */
-async function readValues(
-  client: StoreClient,
-  keys: readonly Buffer[],
-  readTs: bigint,
-): Promise<(Buffer | undefined)[]> {
-  if (keys.length <= LOOKUP.keysMax) {
-    try {
-      return (await client.reader.read(keys, readTs, { timeoutUs: LOOKUP.timeoutUs })).map(({ value }) => value);
-    } catch (error) {
-      if (keys.length === 1 || !(error instanceof SynodError) || error.kind !== 'invalid-argument') throw error;
-    }
-  }
-  const half = keys.length >> 1;
-  const first = await readValues(client, keys.slice(0, half), readTs);
-  return [...first, ...(await readValues(client, keys.slice(half), readTs))];
 }

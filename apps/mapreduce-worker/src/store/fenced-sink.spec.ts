@@ -102,3 +102,58 @@ it('a pair that the store cannot hold is refused with the limit', async () => {
   expect(bare.refusal(empty, empty)).toMatch('1 to 1024');
   expect(bare.refusal(jobRowKey('job'), empty)).toMatch('reserved');
 });
+
+describe('a job that rewrites its input', () => {
+  async function rewriting(...names: string[]) {
+    const { time, client, other } = await bench();
+    for (const name of names) await time.until(other.kv.put(name, 'old'));
+    const { value: snapshotTs } = await time.until(other.transactions.run(async ({ readTs }) => String(readTs)));
+    const rewrite = { snapshotTs, prefixes: [Buffer.from('in/').toString('base64')] };
+    const open = (rank: string) =>
+      time.until(FencedSink.open(client, time, `job-m00000.${rank}`, Buffer.alloc(0), rewrite));
+    const write = (sink: FencedSink, keys: string[]) => {
+      for (const key of keys) sink.add(Buffer.from(key), Buffer.from('result'));
+      return time.until(sink.save(at('x')));
+    };
+    const values = async (keys: string[]) =>
+      (await time.until(other.transactions.run((transaction) => transaction.getMany(keys)))).value.map((it) =>
+        it?.toString(),
+      );
+    return { time, client, other, open, write, values };
+  }
+
+  it('leaves changed keys of the input alone, and a later attempt knows them', async () => {
+    const { time, other, open, write, values } = await rewriting('in/same', 'in/edited', 'in/deleted');
+    for (const key of ['in/edited', 'in/created', 'outside']) await time.until(other.kv.put(key, 'newer'));
+    await time.until(other.kv.delete('in/deleted'));
+    const keys = ['in/edited', 'in/deleted', 'in/created', 'in/same', 'in/new', 'outside'];
+    await write(await open('1.1'), keys.slice(0, 1));
+    const sink = await open('1.2');
+    await write(sink, keys.slice(1));
+    expect(await values(keys)).toEqual(['newer', undefined, 'newer', 'result', 'result', 'result']);
+    expect(sink.leftAlone).toEqual({ count: 3, keys: keys.slice(0, 3) });
+  });
+
+  it('commits the other keys although one changes just before each commit', async () => {
+    const { client, other, open, write, values } = await rewriting('in/hot', 'in/cold');
+    const sink = await open('1.1');
+    const run = client.transactions.run.bind(client.transactions);
+    jest
+      .spyOn(client.transactions, 'run')
+      .mockImplementationOnce((work) =>
+        run((transaction) => work(transaction).finally(() => other.kv.put('in/hot', 'newer'))),
+      );
+    await write(sink, ['in/hot', 'in/cold']);
+    expect(await values(['in/hot', 'in/cold'])).toEqual(['newer', 'result']);
+    expect(sink.leftAlone).toEqual({ count: 1, keys: ['in/hot'] });
+  });
+
+  it('fits the largest batch into one transaction', async () => {
+    const { open, write, values } = await rewriting();
+    await write(
+      await open('1.1'),
+      Array.from({ length: 499 + 4_000 }, (_, index) => `in/${index}`),
+    );
+    expect(await values(['in/4498'])).toEqual(['result']);
+  });
+});

@@ -1,15 +1,16 @@
 import type { StoreClient } from '@synod/routing';
-import type { Checkpoint, ResultSink } from '@synod/engine';
+import type { Checkpoint, JobSettings, LeftAlone, ResultSink } from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
 import { isJobRowKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import type { Clock, Entry } from '@synod/runtime';
+import { Rewrite } from './rewrite';
 import { TaskFence } from './task-fence';
 
 /**
  * Thresholds at which a batch of results is written to the store. One more record may overshoot them, so they are well below the limits of
- * a transaction.
+ * a transaction. A batch that rewrites the input is small, because a change of any of its keys makes it start again.
  */
-const BATCH = { pairs: 3_000, bytes: 1 << 20 } as const;
+const BATCH = { pairs: 3_000, rewrites: 500, bytes: 1 << 20 } as const;
 /**
  * Maximum time before a batch of results is written. Even an empty batch is written, because its checkpoint limits the work that must be
  * repeated after a crash.
@@ -28,19 +29,30 @@ export class FencedSink implements ResultSink {
     private readonly fence: TaskFence,
     private readonly clock: Clock,
     private readonly prefix: Uint8Array,
+    private readonly pairsMax: number,
     readonly resumed: Checkpoint | undefined,
   ) {
     this.savedUs = clock.monotonicUs();
   }
 
   /** Makes an attempt the only writer of its task's output in the store. */
-  static async open(client: StoreClient, clock: Clock, attempt: AttemptId, prefix: Uint8Array): Promise<FencedSink> {
-    const fence = new TaskFence(client, attempt);
-    return new FencedSink(fence, clock, prefix, await fence.claim());
+  static async open(
+    client: StoreClient,
+    clock: Clock,
+    attempt: AttemptId,
+    prefix: Uint8Array,
+    rewrite?: JobSettings['rewrite'],
+  ): Promise<FencedSink> {
+    const fence = new TaskFence(client, attempt, rewrite && new Rewrite(client.reader, rewrite));
+    return new FencedSink(fence, clock, prefix, rewrite ? BATCH.rewrites : BATCH.pairs, await fence.claim());
+  }
+
+  get leftAlone(): LeftAlone | undefined {
+    return this.fence.leftAlone;
   }
 
   get due(): boolean {
-    if (this.batch.length >= BATCH.pairs || this.batchBytes >= BATCH.bytes) return true;
+    if (this.batch.length >= this.pairsMax || this.batchBytes >= BATCH.bytes) return true;
     return this.clock.monotonicUs() - this.savedUs >= BATCH_US;
   }
 

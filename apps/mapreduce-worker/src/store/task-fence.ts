@@ -1,5 +1,6 @@
+import { isUtf8 } from 'node:buffer';
 import type { StoreClient, Transaction } from '@synod/routing';
-import type { BadRecord, Checkpoint } from '@synod/engine';
+import type { BadRecord, Checkpoint, LeftAlone } from '@synod/engine';
 import { invariant } from '@synod/invariant';
 import {
   advanceFence,
@@ -13,12 +14,16 @@ import {
 } from '@synod/mapreduce';
 import { jobRowKey } from '@synod/messages';
 import { type Entry, type ErrorKind, SynodError } from '@synod/runtime';
+import type { Rewrite } from './rewrite';
 
 /**
  * Stored form of a checkpoint. It is kept in the task's fence row, the row that names the only attempt that may write. The list of skipped
  * records is stored in separate rows, because it may not fit into one value.
  */
-type Saved = Omit<Checkpoint, 'skipped'> & { readonly skippedCount: number };
+type Saved = Omit<Checkpoint, 'skipped'> & {
+  readonly skippedCount: number;
+  readonly leftAlone?: LeftAlone | undefined;
+};
 
 /**
  * Kinds of error after which a store transaction is retried. Failing the whole task attempt would also be safe, but the next attempt would
@@ -26,6 +31,8 @@ type Saved = Omit<Checkpoint, 'skipped'> & { readonly skippedCount: number };
  */
 const TRANSIENT: readonly ErrorKind[] = ['outcome-unknown', 'expired', 'unavailable', 'overloaded', 'conflict'];
 const TRIES_MAX = 2;
+/** Limits on the keys that the fence row lists as left alone. Further keys are only counted. */
+const LISTED_MAX = { keys: 1_000, characters: 64 * 1024 } as const;
 
 /**
  * Runs the transactions of one attempt. Each transaction checks the task's fence row, which names the only attempt that may write
@@ -39,10 +46,15 @@ export class TaskFence {
   constructor(
     private readonly client: Pick<StoreClient, 'transactions'>,
     id: AttemptId,
+    private readonly rewrite?: Rewrite,
   ) {
     const attempt = parseAttemptId(id);
     if (attempt === undefined) throw new SynodError('invalid-argument', `${id} is not the id of an attempt`);
     this.attempt = attempt;
+  }
+
+  get leftAlone(): LeftAlone | undefined {
+    return this.last?.checkpoint?.leftAlone;
   }
 
   /**
@@ -72,16 +84,19 @@ export class TaskFence {
   async write(results: readonly Entry[], { skipped, ...progress }: Checkpoint): Promise<void> {
     const { last } = this;
     invariant(last !== undefined, 'results-are-written-once');
-    this.last = await this.transact((transaction, fence) => {
-      const verdict = advanceFence(fence, last, { ...progress, skippedCount: skipped.length });
+    this.last = await this.transact(async (transaction, fence) => {
+      const saved = { ...progress, skippedCount: skipped.length };
+      const verdict = advanceFence(fence, last, saved);
       if (verdict.kind === 'refused') throw fencedOut(fence);
       invariant(verdict.row.batches === last.batches + 1, 'results-are-written-once');
       if (verdict.kind === 'written') return verdict.row;
-      for (const { key, value } of results) transaction.put(key, value);
+      if (this.rewrite === undefined) for (const { key, value } of results) transaction.put(key, value);
+      const leftAlone = this.rewrite && withKeys(this.leftAlone, await this.rewrite.put(transaction, results));
+      const row = { ...verdict.row, checkpoint: { ...saved, leftAlone } };
       for (let index = last.checkpoint?.skippedCount ?? 0; index < skipped.length; index++)
         transaction.put(this.key(`/${index}`), JSON.stringify(skipped[index]));
-      transaction.put(this.key(), JSON.stringify(verdict.row));
-      return verdict.row;
+      transaction.put(this.key(), JSON.stringify(row));
+      return row;
     });
   }
 
@@ -112,6 +127,17 @@ export class TaskFence {
     const { job, kind, index } = this.attempt;
     return jobRowKey(job, taskName(kind, index) + suffix);
   }
+}
+
+function withKeys(earlier: LeftAlone | undefined, added: readonly Buffer[]): LeftAlone {
+  const keys = [...(earlier?.keys ?? [])];
+  let characters = keys.join('').length;
+  for (const key of added.slice(0, LISTED_MAX.keys - keys.length)) {
+    const text = isUtf8(key) ? key.toString() : `hex:${key.toString('hex')}`;
+    characters += text.length;
+    if (characters <= LISTED_MAX.characters) keys.push(text);
+  }
+  return { count: (earlier?.count ?? 0) + added.length, keys };
 }
 
 function fencedOut({ open }: Fence<Saved>): SynodError {

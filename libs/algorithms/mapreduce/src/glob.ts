@@ -2,8 +2,8 @@
 export type GlobSegment =
   /** Glob segment `**`, which matches any number of nested folders. Hidden folders do not match. */
   | { readonly kind: 'any-depth' }
-  /** Glob segment that matches one file or folder name. */
-  | { readonly kind: 'name'; readonly matches: (name: string) => boolean };
+  /** Glob segment that matches one file or folder name. Every match begins with `prefix`. */
+  | { readonly kind: 'name'; readonly prefix: string; readonly matches: (name: string) => boolean };
 
 /** Pattern without braces. */
 export interface Alternative {
@@ -93,7 +93,8 @@ function nameSegment(pattern: string): GlobSegment {
   const dotted = pattern.startsWith('.') || pattern.startsWith('\\.');
   const byproduct = BYPRODUCT.test(pattern);
   const visible = (name: string): boolean => (name.startsWith('.') ? dotted : byproduct || !BYPRODUCT.test(name));
-  return { kind: 'name', matches: (name) => visible(name) && matchTokens(tokens, [...name]) };
+  const prefix = /^(?:\\.|[^*?[\\])*/su.exec(pattern)![0].replace(/\\(.)/gsu, '$1');
+  return { kind: 'name', prefix, matches: (name) => visible(name) && matchTokens(tokens, [...name]) };
 }
 
 /** Token of a glob pattern: either the wildcard `*`, or a predicate that matches one character. */

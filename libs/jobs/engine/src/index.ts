@@ -7,12 +7,19 @@ export { settingsFor, unknownSource } from './settings/sources';
 export { PASSED_VARIABLES, passedVariables } from './settings/variables';
 export { paramTexts } from './settings/params';
 // Input files and output folders.
-export { findFiles, type InputFile, type InputFiles, type PathCheck, totalBytes } from './files/glob-walk';
+export {
+  findFiles,
+  type InputFile,
+  type InputFiles,
+  type PathCheck,
+  type SearchOptions,
+  totalBytes,
+} from './files/glob-walk';
 export { jobOutput, resolveOutput } from './files/job-output';
 export type { JobOutput } from './files/output';
 export { stagingFolderOf } from './files/output-folder';
 export { resultFiles } from './files/result-files';
-export { needsScan, splitStarts, startOfIndivisible } from './files/file-cuts';
+export { needsScan, parquetRowBytes, splitStarts, startOfIndivisible } from './files/file-cuts';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor } from './tasks/executor';
 export type { ExecutorPorts } from './tasks/ports';
@@ -25,7 +32,7 @@ export { readPlace } from './tasks/place-file';
 export type { FetchedPiece, LocalFile, PartitionRange, ShuffleClient } from './shuffle/shuffle-client';
 // Ports to the store.
 export type { RowPage, StorePort } from './tasks/store-port';
-export type { Checkpoint, ResultSink } from './output/result-sink';
+export type { Checkpoint, LeftAlone, ResultSink } from './output/result-sink';
 // Bundling of a user's program, for the client.
 export { type PackedFile, readSideFiles, withSideFiles } from './bundle/side-files';
 export { type PreparedProgram, BUNDLE_BYTES_MAX, prepareProgram } from './bundle/prepare-program';

@@ -1,4 +1,4 @@
--- Wrote the files of this folder, with DuckDB 1.5.2.
+-- Wrote the files of this folder but arrow-*, with DuckDB 1.5.2.
 COPY (
   SELECT true AS bool, -8::TINYINT AS tiny, 4294967295::UINTEGER AS unsigned, 5::BIGINT AS small,
     -9007199254740993::BIGINT AS big, 18446744073709551615::UBIGINT AS ubig, 1.5::FLOAT AS float, 0.1::DOUBLE AS double,

@@ -7,3 +7,4 @@ export { hashStripes } from './checksum';
 export { drainBlock, orderByKey, orderByPartition } from './drain';
 export { mergeBlock, startMerge } from './merge';
 export { endLines, formatLines, formattedKeys, formattedLines, formattedPairs, openBlock, startLines } from './lines';
+export { formatDays, formatTimes } from './times';

@@ -41,18 +41,19 @@ export class BlockWriter {
    * Appends a pair. Strings become UTF-8.
    * @throws {RangeError} if a string contains a lone surrogate
    */
-  add(key: string | Uint8Array, value: string | Uint8Array): void {
+  add(key: string | Uint8Array, value: string | Uint8Array, repeats = 1): void {
     const keyEnd = this.put(this.size + HEADER_BYTES, key);
-    this.endPair(keyEnd, this.put(keyEnd, value));
+    this.endPair(keyEnd, this.put(keyEnd, value), repeats);
   }
 
   /**
    * Appends a pair with a numeric value, for `sum`, `min` and `max`.
+   * @param folded number of emitted pairs whose sum, minimum or maximum the value is
    * @throws {RangeError} if the number is NaN or too large
    */
-  addNumber(key: string | Uint8Array, value: number | bigint): void {
+  addNumber(key: string | Uint8Array, value: number | bigint, folded = 1): void {
     const keyEnd = this.put(this.size + HEADER_BYTES, key);
-    this.endPair(keyEnd, this.putNumber(keyEnd, value));
+    this.endPair(keyEnd, this.putNumber(keyEnd, value), folded);
   }
 
   /** Appends a pair whose key is a range of `bytes`. Only the folds `sum`, `min` and `max` take a number. */
@@ -72,11 +73,11 @@ export class BlockWriter {
     return block;
   }
 
-  private endPair(keyEnd: number, valueEnd: number): void {
+  private endPair(keyEnd: number, valueEnd: number, repeats = 1): void {
     const { view, size } = this;
     view.setInt32(size, keyEnd - size - HEADER_BYTES, true);
     view.setInt32(size + 4, valueEnd - keyEnd, true);
-    view.setInt32(size + 8, 1, true);
+    view.setInt32(size + 8, repeats, true);
     this.size = valueEnd;
   }
 

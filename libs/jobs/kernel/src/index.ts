@@ -6,3 +6,4 @@ export { formatLines, type Layout, type Lines } from './lines';
 export { csvMarks } from './marks';
 export { Xxh64 } from './checksum';
 export { MemoryLimitError } from './instance';
+export { isoDays, isoTimes } from './times';

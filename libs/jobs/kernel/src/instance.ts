@@ -23,6 +23,8 @@ interface Exports {
 
   listMarks(delimiter: number, base: number): void;
   hashStripes(): void;
+  formatDays(): void;
+  formatTimes(digits: number, width: number): void;
 
   startMerge(runs: number): void;
   mergeBlock(): 0 | 1;

@@ -14,6 +14,8 @@ export interface Payloads {
 /** Division of a job into tasks, and the rules for running the tasks. */
 export interface JobPlan<P extends Payloads = Payloads> {
   readonly input: P['input'];
+  /** Number of input files, for clients. Plans of earlier releases lack it. */
+  readonly documents?: number | undefined;
   /** Size of each split; estimates are enough. Each split has one map task. */
   readonly splitBytes: readonly number[];
   /** Number of partitions that each map writes; 0 for a job without a reduce phase. */

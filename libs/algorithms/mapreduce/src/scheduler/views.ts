@@ -43,6 +43,8 @@ export interface JobView<P extends Payloads = Payloads> {
   readonly submittedMs: number;
   readonly elapsedMs: number;
   readonly inputBytes: number;
+  /** Number of input files, if the job's plan has it. */
+  readonly documents?: number | undefined;
   /** Estimated share of the work that is done, from 0 to 1. */
   readonly progress: number;
   /** Estimated time until the job's end. Absent while no estimate is possible. */

@@ -38,6 +38,8 @@ export interface JobProgress {
   readonly counters: Readonly<Record<string, number>>;
   /** Estimate of the time left, if an estimate is possible. */
   readonly remainingMs: number | undefined;
+  /** Number of input files. While the job is planning, the number of files that the search has listed so far. */
+  readonly files?: number;
   /** Number of records and keys that the job has skipped. */
   readonly skipped: number;
   /** Record or key that made the job fail, if known. */
@@ -107,7 +109,10 @@ export interface Job {
    * @throws {SynodError} `failed-precondition` if the job has not succeeded, or has written to the store
    */
   results(options?: CallOptions): Promise<readonly ResultFile[]>;
-  /** Returns the records and keys that the job has skipped under `onError: 'skip'`. */
+  /**
+   * Returns the records and keys that the job has skipped under `onError: 'skip'`. For a job that rewrites its input, also returns the keys
+   * that it has left alone, each as `document`.
+   */
   skipped(options?: CallOptions): Promise<readonly BadRecord[]>;
 }
 

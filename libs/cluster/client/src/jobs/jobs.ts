@@ -97,5 +97,5 @@ function checkJobOptions(options: unknown): void {
 function progressOf(job: JobState): JobProgress {
   const { state, progress, reason, counters, remainingMs, skipped, badRecord, lastFault } = job;
   const percent = state === 'succeeded' ? 100 : Math.min(99, Math.floor(progress * 100));
-  return { state, percent, reason, counters, remainingMs, skipped, badRecord, lastFault };
+  return { state, percent, files: job.documents, reason, counters, remainingMs, skipped, badRecord, lastFault };
 }

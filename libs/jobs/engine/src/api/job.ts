@@ -53,6 +53,21 @@ export interface JobBatch extends Pick<JobRecord, 'bytes' | 'key' | 'document' |
   readonly emitSlice: (start: number, end: number, value: Value) => void;
 }
 
+/**
+ * Column of a batch in its compact form. The cell of a row is `values[codes === undefined ? row : codes[row]]`. From Parquet, numbers
+ * without nulls are a typed array, and text keeps the file's dictionary. Do not change the arrays, because calls share them.
+ */
+export interface Vector<Cell = unknown> {
+  /** Number of rows. */
+  readonly length: number;
+  readonly values: ArrayLike<Cell>;
+  /** Index into `values` for each row, if `values` is a dictionary. A dictionary may have entries that no row uses, such as null. */
+  readonly codes: Int32Array | undefined;
+}
+
+/** Emits one pair for each row of two columns of the same length. A single number is the value of every pair. */
+export type EmitColumns = (keys: Vector | ArrayLike<Key>, values: Vector | ArrayLike<Value> | number) => void;
+
 /** Batch with everything else that `mapBatch` can use. */
 export type BatchCall<P = Params, Source extends string = string, Data = unknown> = JobBatch &
   JobContext<P> & {
@@ -61,6 +76,11 @@ export type BatchCall<P = Params, Source extends string = string, Data = unknown
     readonly columns: unknown extends Data
       ? Readonly<Record<string, readonly unknown[]>>
       : { readonly [Name in keyof Data]: readonly Data[Name][] };
+    /** The same columns as typed arrays and dictionary codes. */
+    readonly vectors: unknown extends Data
+      ? Readonly<Record<string, Vector>>
+      : { readonly [Name in keyof Data]: Vector<Data[Name]> };
+    readonly emitColumns: EmitColumns;
   };
 
 /** Built-in reducer. `sum`, `min` and `max` need numbers. `distinct` yields the different values of a key as a JSON array of strings. */
@@ -110,7 +130,21 @@ export interface ReadingOptions {
   readonly skipLines?: number;
   /** Columns of a CSV or Parquet file that `data` has. The other columns of a Parquet file are not read. The default is all. */
   readonly columns?: readonly string[];
+  /** Columns that only some files have. In the rows of the other files, they are null. */
+  readonly optionalColumns?: readonly string[];
+  /** Whether a folder such as `year=2026/` gives its files a column. The default is true. */
+  readonly folderColumns?: boolean;
+  /** Conditions on the columns that folders give. Folders that do not meet them are skipped. */
+  readonly where?: Readonly<Record<string, FolderCondition>>;
 }
+
+/** One value, a list of values, or a range with its ends included. A number is compared as a number, so 3 matches `month=03`. */
+export type FolderCondition =
+  | string
+  | number
+  | null
+  | readonly (string | number | null)[]
+  | { readonly min?: string | number; readonly max?: string | number };
 
 /** Input of a job: files, folders or globs, or a key prefix in the store. Files with gzip or zstd are decompressed. */
 export type JobInput = ({ readonly files: string | readonly string[] } | { readonly store: string }) & ReadingOptions;

@@ -1,8 +1,21 @@
 /**
  * Type of a column. `integer` has 64 bits, and `number` is a double. `date` is a day, and `timestamp` an instant in milliseconds; both take
  * a `Date` or ISO 8601 text. `json` takes any JSON data. A column also takes the text of a value, and the empty text then means no value.
+ * `binary` takes bytes, whose text is base64. The types that end in `micros` and `nanos` keep finer times; a `local` time has no zone.
  */
-export type ColumnType = 'string' | 'integer' | 'number' | 'boolean' | 'date' | 'timestamp' | 'json';
+export type ColumnType =
+  | 'string'
+  | 'integer'
+  | 'number'
+  | 'boolean'
+  | 'date'
+  | 'timestamp'
+  | 'json'
+  | 'binary'
+  | 'timestamp-micros'
+  | 'timestamp-nanos'
+  | 'local-timestamp-micros'
+  | 'local-timestamp-nanos';
 
 /** Columns of a table, in order: their names, or their types by name. */
 export type Columns = readonly string[] | Readonly<Record<string, ColumnType>>;

@@ -4,9 +4,10 @@ import { SynodError } from '@synod/runtime';
 import { certainRowEnd, CsvScanner } from '../input/csv';
 import type { Layout } from '../input/layout';
 import { OpenedFile } from '../input/opened-file';
-import { ParquetFile } from '../input/parquet';
+import { ParquetFile } from '../input/parquet/file';
 import { namedFormat, type Reading } from '../settings/reading';
 import { AttemptError, PATH_ERRORS } from '../tasks/failure';
+import { withFolders } from './folder-columns';
 import type { InputFile, InputFiles } from './glob-walk';
 
 /** Size of the window in which the planner looks for a row, and the smallest part of a scan that is worth this extra read. */
@@ -36,7 +37,7 @@ export async function splitStarts(
     return await withFile(input, file, reading, async (opened) => {
       const layout = await opened.inspect();
       if (layout === 'parquet') {
-        const { groups } = await ParquetFile.open(opened.source, file.document, reading);
+        const { groups } = await ParquetFile.open(opened.source, file.document, opened.reading);
         const starts = [0];
         for (const { start } of groups.slice(1)) if (start >= starts.at(-1)! + splitBytes) starts.push(start);
         return starts;
@@ -50,6 +51,15 @@ export async function splitStarts(
     if (PATH_ERRORS.includes(code)) return needsScan(file, reading, splitBytes) ? [0] : even;
     throw error;
   }
+}
+
+/** Returns the average size of a row in a Parquet file, or undefined for any other file. */
+export function parquetRowBytes(input: InputFiles, file: InputFile, reading: Reading): Promise<number | undefined> {
+  return withFile(input, file, reading, async (opened) => {
+    if ((await opened.inspect()) !== 'parquet') return undefined;
+    const last = (await ParquetFile.open(opened.source, file.document, opened.reading)).groups.at(-1);
+    return last && file.size / (last.firstRow + last.rows);
+  });
 }
 
 /** Returns the first text of a file in which no task can start in the middle, or undefined for any other file. */
@@ -66,7 +76,11 @@ async function withFile<T>(
   reading: Reading,
   use: (opened: OpenedFile) => Promise<T>,
 ): Promise<T> {
-  const opened = new OpenedFile(await input.open(file), file.document, reading);
+  const opened = new OpenedFile(
+    await input.open(file),
+    file.document,
+    withFolders(reading, Buffer.concat([input.folder, file.document])),
+  );
   try {
     return await use(opened);
   } catch (error) {

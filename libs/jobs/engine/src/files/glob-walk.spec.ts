@@ -109,7 +109,7 @@ describe('findFiles', () => {
   });
 
   it('stops at an abort', async () => {
-    await expect(findFiles(localFiles, folder, anyPath, AbortSignal.abort())).rejects.toMatchObject({
+    await expect(findFiles(localFiles, folder, anyPath, { signal: AbortSignal.abort() })).rejects.toMatchObject({
       kind: 'unavailable',
     });
   });

@@ -1,4 +1,4 @@
-import { type FileInfo, type FileSystem, inParallel, isS3, isTransient, type Source } from '@synod/files';
+import { type Entry, type FileInfo, type FileSystem, inParallel, isS3, isTransient, type Source } from '@synod/files';
 import {
   escapeGlob,
   everythingBelow,
@@ -10,8 +10,11 @@ import {
   unescapeGlob,
 } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
+import { type FolderFilter, passes, undecidedColumn } from './folder-columns';
+import { refuseTable, refuseTableAround } from './lake-tables';
+import { Listings } from './listings';
 import { isStagingFolder } from './output-folder';
-import { isPartName, listCommitted } from './output-manifest';
+import { isPartName } from './output-manifest';
 
 /** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
 export type PathCheck = (file: Buffer) => Promise<void>;
@@ -33,6 +36,13 @@ export interface InputFiles {
   open(file: InputFile): Promise<Source>;
 }
 
+export interface SearchOptions {
+  readonly signal?: AbortSignal | undefined;
+  readonly where?: FolderFilter | undefined;
+  /** Receiver of the number of files in each listing, whether they match or not. */
+  readonly seen?: ((files: number) => void) | undefined;
+}
+
 export function totalBytes({ files }: InputFiles): number {
   return files.reduce((sum, { size }) => sum + size, 0);
 }
@@ -51,16 +61,18 @@ const GROWING_FILES_MAX = 100;
 /**
  * Returns the regular files that match some globs. Follows symlinked folders, except when expanding `**`. Skips the staging folders of jobs.
  * @param check called for each folder and symbolic link, before the search looks inside
- * @throws {SynodError} `not-found` if a glob or a choice in its braces matches nothing; `failed-precondition` if a folder cannot be read
+ * @throws {SynodError} `not-found` if a glob or a choice in its braces matches nothing; `failed-precondition` if a folder cannot be read;
+ * `invalid-argument` for the files of a Delta, Iceberg or Hudi table
  */
 export async function findFiles(
   fileSystem: FileSystem,
   patterns: string | readonly string[],
   check: PathCheck,
-  signal?: AbortSignal,
+  { signal, where = {}, seen = () => undefined }: SearchOptions = {},
 ): Promise<InputFiles> {
+  const scope = { fileSystem, check, signal, where, listings: new Listings(fileSystem, signal, seen) };
   const searches: Search[] = [];
-  for (const pattern of [patterns].flat()) searches.push(await searchGlob(fileSystem, pattern, check, signal));
+  for (const pattern of [patterns].flat()) searches.push(await searchGlob(scope, pattern));
   const folder = searches.map((search) => search.folder).reduce(commonFolder);
   const all = searches.flatMap((search) => {
     const below = search.folder.subarray(folder.length);
@@ -69,28 +81,38 @@ export async function findFiles(
       info,
     }));
   });
+  for (const { document } of Object.keys(where).length === 0 ? [] : all) {
+    const file = Buffer.concat([folder, document]).toString();
+    const column = undecidedColumn(file, where);
+    if (column !== undefined)
+      throw new SynodError(
+        'invalid-argument',
+        `${file} lies in no folder "${column}=…"; input.where chooses folders, so filter other columns in map`,
+      );
+  }
+  if (all.length === 0)
+    throw new SynodError('not-found', `no file of ${[patterns].flat().join(', ')} meets input.where`);
   const sorted = all.sort((a, b) => a.document.compare(b.document));
   const distinct = sorted.filter(({ document }, at) => at === 0 || !document.equals(sorted[at - 1]!.document));
   const files = await stampFiles(fileSystem, folder, distinct);
   return { folder, files, open: ({ document, stamp }) => fileSystem.open(Buffer.concat([folder, document]), stamp) };
 }
 
-async function searchGlob(
-  fileSystem: FileSystem,
-  pattern: string,
-  check: PathCheck,
-  signal: AbortSignal | undefined,
-): Promise<Search> {
+async function searchGlob(scope: Scope, pattern: string): Promise<Search> {
+  const { fileSystem, check, where } = scope;
   const glob = await globOf(fileSystem, pattern, check);
   const folder = Buffer.from(glob.prefix);
-  if (!(await isFolder(fileSystem, folder))) throw new SynodError('not-found', `there is no folder ${glob.prefix}`);
-  const search = { fileSystem, folder, check, signal, found: new Map<string, Found>(), foldersRead: 0, matches: 0 };
+  const search = { ...scope, folder, plain: glob.plain, found: new Map<string, Found>(), foldersRead: 0, matches: 0 };
+  if (!passes(glob.prefix, where)) return search;
   if (glob.plain && isS3(folder)) {
     // One object needs no listing of its folder, which may have millions of others. Only a part needs its manifest.
     const document = Buffer.from(unescapeGlob(pattern)).subarray(folder.length);
     const info = isPartName(document.toString()) ? undefined : await fileSystem.stat(Buffer.concat([folder, document]));
     if (info?.kind === 'file') return { ...search, found: new Map([['', { document, info }]]), matches: 1 };
   }
+  // In S3, an empty listing says the same, and the keys may allow only the prefix of the glob.
+  if (!isS3(folder) && !(await isFolder(fileSystem, folder)))
+    throw new SynodError('not-found', `there is no folder ${glob.prefix}`);
   const unmatched = new Set(glob.alternatives.flatMap(({ choices }) => choices));
   for (const { segments, choices } of glob.alternatives) {
     const before = search.matches;
@@ -98,6 +120,8 @@ async function searchGlob(
     if (search.matches > before) for (const choice of choices) unmatched.delete(choice);
   }
   if (search.matches === 0) throw new SynodError('not-found', `no file matches ${pattern}`);
+  if (!glob.plain && [...search.found.keys()].some((name) => name.endsWith('.parquet')))
+    await refuseTableAround(fileSystem, glob.prefix, check, (inner) => entriesOf(search, inner));
   const [choice] = unmatched;
   if (choice === undefined) return search;
   throw new SynodError(
@@ -165,14 +189,22 @@ interface Found {
   readonly info: FileInfo | undefined;
 }
 
-interface Search {
+/** Tools that the searches for all globs of an input share. */
+interface Scope {
   readonly fileSystem: FileSystem;
-  readonly folder: Buffer;
+  readonly listings: Listings;
   readonly check: PathCheck;
   readonly signal: AbortSignal | undefined;
+  readonly where: FolderFilter;
+}
+
+interface Search extends Scope {
+  readonly folder: Buffer;
+  /** Whether the glob is the name of one file. */
+  readonly plain: boolean;
   readonly found: Map<string, Found>;
   foldersRead: number;
-  /** Number of matches so far, with repeats. */
+  /** Number of matches so far, with repeats and with the folders that the filter has skipped. */
   matches: number;
 }
 
@@ -189,7 +221,15 @@ async function walk(
 ): Promise<void> {
   // `**` also matches no folder at all.
   for (const at of positions) if (segments[at]?.kind === 'any-depth') positions.add(at + 1);
-  for (const entry of await entriesOf(search, below)) {
+  const folder = Buffer.concat([search.folder, below]);
+  const entries = await entriesOf(
+    search,
+    folder,
+    [...positions].map((at) => segments[at]),
+  );
+  const subfolders: { readonly name: Buffer; readonly inside: Set<number> }[] = [];
+  const before = search.matches;
+  for (const entry of entries) {
     const name = entry.name.toString();
     if (entry.kind === 'folder' && isStagingFolder(name)) continue;
     const document = Buffer.concat([below, entry.name]);
@@ -207,7 +247,19 @@ async function walk(
         } else if (!last && kind === 'folder') inside.add(at + 1);
       }
     }
-    if (inside.size > 0) await walk(search, Buffer.concat([document, SLASH]), segments, inside);
+    if (inside.size === 0) continue;
+    if (passes(`${name}/`, search.where)) subfolders.push({ name: entry.name, inside });
+    else search.matches++;
+  }
+  await search.listings.expectFolders(
+    folder,
+    subfolders.map(({ name }) => name.toString()),
+    entries,
+  );
+  for (const { name, inside } of subfolders) await walk(search, Buffer.concat([below, name, SLASH]), segments, inside);
+  if (search.matches > before && !search.plain) {
+    const names = entries.filter(({ kind }) => kind === 'folder').map(({ name }) => name.toString());
+    await refuseTable(folder, names, (inner) => entriesOf(search, inner));
   }
   if (search.found.size > FILES_MAX)
     throw new SynodError('invalid-argument', `the glob matches more than ${FILES_MAX} files`);
@@ -221,15 +273,26 @@ async function followLink({ fileSystem, folder, check }: Search, document: Buffe
 
 const SLASH = Buffer.from('/');
 
-async function entriesOf(search: Search, below: Buffer) {
+/** @param wanted glob segments that the entries will be matched against */
+async function entriesOf(
+  search: Search,
+  folder: Buffer,
+  wanted: readonly (GlobSegment | undefined)[] = [],
+): Promise<Entry[]> {
   if (search.signal?.aborted === true)
     throw new SynodError('unavailable', 'this master stopped searching for the input');
   if (++search.foldersRead > FOLDERS_MAX)
     throw new SynodError('invalid-argument', `the glob searches more than ${FOLDERS_MAX} folders`);
-  const folder = Buffer.concat([search.folder, below]);
   await search.check(folder);
   try {
-    return await listCommitted(search.fileSystem, folder, search.signal);
+    const [first] = wanted;
+    if (
+      wanted.some((segment) => segment?.kind === 'any-depth') &&
+      undecidedColumn(folder.toString(), search.where) === undefined
+    )
+      await search.listings.expectTree(folder);
+    const narrows = isS3(folder) && wanted.length === 1 && first?.kind === 'name';
+    return await search.listings.entriesOf(folder, narrows ? first.prefix : '');
   } catch (error) {
     if (error instanceof SynodError || isTransient(error)) throw error;
     throw new SynodError('failed-precondition', `cannot read ${folder.toString()}: ${(error as Error).message}`, {

@@ -46,7 +46,11 @@ export async function readManifest(fileSystem: FileSystem, folder: Buffer): Prom
  * @throws {SynodError} `failed-precondition` if a committed part is missing or has another size
  */
 export async function listCommitted(fileSystem: FileSystem, folder: Buffer, signal?: AbortSignal): Promise<Entry[]> {
-  const entries = await fileSystem.list(folder, signal);
+  return committedAmong(fileSystem, folder, await fileSystem.list(folder, signal));
+}
+
+/** Filters the entries of a folder as `listCommitted` does. */
+export async function committedAmong(fileSystem: FileSystem, folder: Buffer, entries: Entry[]): Promise<Entry[]> {
   const byName = new Map(entries.map((entry) => [entry.name.toString('latin1'), entry]));
   const manifest = byName.has(MANIFEST) ? await readManifest(fileSystem, folder) : undefined;
   if (manifest === undefined && !byName.has(COMMIT_MARKER)) return entries;

@@ -1,7 +1,11 @@
+import type { Vector } from '../api/job';
+import type { FolderColumn } from '../files/folder-columns';
 import type { Table } from './table';
 
 /** Size of one read from a file. A block of this size stays in the processor's cache. */
 export const BLOCK_BYTES = 128 * 1024;
+/** Number of Parquet rows in a block. The columns and the pairs of such a block stay in the processor's cache. */
+export const BATCH_ROWS = 2_048;
 /** Maximum size of a record. An executor keeps a whole record in memory. */
 export const RECORD_BYTES_MAX = 128 * 1024 * 1024;
 
@@ -18,6 +22,8 @@ export class Document {
     readonly format: 'text' | 'jsonl' | 'json' | 'csv' | 'parquet' | 'value',
     /** Columns and dialect of a CSV document. */
     readonly table?: Table,
+    /** Fields that the folders of a JSON document add to each object. */
+    readonly folders?: readonly FolderColumn[],
   ) {}
 
   get name(): string {
@@ -43,7 +49,7 @@ export type Columns = Record<string, unknown[]>;
 export interface Rows {
   readonly count: number;
   readonly at: (offset: number) => object;
-  readonly columns: (start: number, end: number) => Columns;
+  readonly vectors: (start: number, end: number) => Record<string, Vector>;
 }
 
 /** Block with its position in the input of a task. */

@@ -1,45 +1,20 @@
-// Finds the dialect and the header of a table from its first rows. Where two readings are plausible, the job stops and names the option
-// that decides.
+// Finds the dialect and the header of a table from its first rows. The plain reading comes first: if the rows fit the first line, that
+// line is the header. Any other reading needs strong evidence, and is reported. In doubt, the job stops and names the option that decides.
 import { isUtf8 } from 'node:buffer';
 import type { Reading } from '../settings/reading';
 import { badInput } from '../tasks/failure';
-import { csvFields, CsvScanner, type Dialect } from './csv';
+import { csvFields, type Dialect } from './csv';
 import { invalidText } from './encodings';
+import { checkHeader, namesValues, provenTitles, quotesValues, titleRows } from './find-header';
+import type { FileReading } from './projection';
 import { Table } from './table';
+import { decoded, fits, type Head, type Row, type Sample, SAMPLE_ROWS, sampleWith, shown } from './table-sample';
 
 const DELIMITERS = [',', ';', '\t', '|'];
-const SAMPLE_ROWS = 200;
 /** First line by which a file tells Excel its delimiter. */
 const SEPARATOR_LINE = /^"?sep=([\t !#-~])"?[,;\t]*(?:\r\n?|\n|$)/i;
-/** Cell that is a number, an amount, a date, a time or a mail address, and therefore hardly the name of a column. */
-const VALUE = /^(?:[-+($]{0,2}\.?\d[\d.,:/ T+-]*(?:[eE][-+]?\d+|[%Z)])?|[^\s@]+@[^\s@]+\.\w+)$/;
-const NO_VALUE = /^(?:|-+|\?|n\/?a|#n\/a|nan|null|none|\\N)$/i;
-
-/** First bytes of a document, as UTF-8. */
-export interface Head {
-  readonly name: string;
-  readonly bytes: Buffer;
-  /** True if the bytes are the whole document. */
-  readonly complete: boolean;
-}
-
-/** Row of a sample that is not empty. Each character of a text is one byte. */
-interface Row {
-  readonly start: number;
-  readonly next: number;
-  readonly text: string;
-  /** Fields without surrounding spaces; none if the quotes are malformed. */
-  readonly cells: readonly string[];
-  readonly afterEmptyRow: boolean;
-}
-
-interface Sample {
-  readonly dialect: Dialect;
-  readonly rows: readonly Row[];
-  /** Most frequent number of fields, and the number of rows that have it. */
-  readonly width: number;
-  readonly fitting: number;
-}
+/** Name of a CSV file that a job has written. Each of its rows is a record. */
+const JOB_PART = /(?:^|\/)part-\d{5,}\.csv(?:\.gz)?$/;
 
 /**
  * Returns the table in a document, and the offset of its first record. Returns undefined if the head is too short to tell.
@@ -50,7 +25,7 @@ export function detectTable(
   head: Head,
   from: number,
   usual: string,
-  reading: Reading,
+  reading: FileReading,
 ): { table: Table; start: number } | undefined {
   const text = head.bytes.toString('latin1');
   const separatorLine = SEPARATOR_LINE.exec(text.slice(from, from + 1_000));
@@ -62,70 +37,71 @@ export function detectTable(
   }
   const sampleOf = (delimiter: string): Sample => sampleWith(head, start, delimiter, reading);
   const given = reading.delimiter ?? separatorLine?.[1];
-  const sample =
-    given === undefined
-      ? bestDelimiter(head.name, usual, DELIMITERS.filter((it) => it === usual || text.includes(it)).map(sampleOf))
-      : sampleOf(given);
+  const samples = (given === undefined ? DELIMITERS.filter((it) => it === usual || text.includes(it)) : [given]).map(
+    sampleOf,
+  );
+  const sample = samples.length === 1 ? samples[0]! : bestDelimiter(head.name, usual, samples, reading);
   if (sample.rows.length < 2 && !head.complete) return undefined;
-  const rows = sample.rows.slice(reading.skipLines === undefined ? titleRows(head.name, sample, reading) : 0);
-  const dialect = { ...sample.dialect, trim: reading.trim ?? isPadded(rows, sample.dialect) };
-  if (reading.quotes === undefined) refuseBareEscapes(head.name, rows, dialect);
+  const found = tableIn(
+    head.name,
+    sample,
+    reading,
+    samples.filter((other) => other !== sample),
+  );
+  return { table: found.table, start: found.start ?? text.length };
+}
+
+/** @param rivals the same rows with other delimiters */
+function tableIn(
+  file: string,
+  sample: Sample,
+  reading: FileReading,
+  rivals: readonly Sample[],
+): { table: Table; start: number | undefined } {
+  const { header, skipLines, format, invalidUtf8 } = reading;
+  const titleLines = skipLines === undefined ? titleRows(file, sample, reading) : 0;
+  const rows = sample.rows.slice(titleLines);
+  const dialect = { ...sample.dialect, trim: reading.trim ?? (sample.dialect.trim || isPadded(rows, sample.dialect)) };
+  if (reading.quotes === undefined) refuseBareEscapes(file, rows, dialect);
+  const remarks = sample.rows
+    .slice(0, titleLines)
+    .map((title) => `skipped the title ${shown(title)} of ${file}; input.skipLines overrides this`);
+  if (dialect.trim && reading.trim === undefined)
+    remarks.push(`dropped the spaces around the fields of ${file}; input.trim overrides this`);
+  if (!dialect.trim && reading.trim === undefined && isPadded(rows.slice(1), dialect))
+    remarks.push(`kept the spaces after the delimiters of ${file}; input.trim drops them`);
+  const others = sample.width === 1 ? rivals : [sample];
+  if (titleLines === 0 && skipLines === undefined && others.some((other) => provenTitles(other) > 0))
+    remarks.push(`read ${file} from its first line, ${shown(rows[0]!)}; if that is a title, set input.skipLines`);
+  const keepsEmptyRows = JOB_PART.test(file);
+  const form = { dialect, header: undefined, keepsEmptyRows, guesses: { titleLines, remarks } };
   const [first] = rows;
   if (first === undefined)
-    return { table: new Table(head.name, dialect, [], undefined, undefined), start: text.length };
-  const { header, columns } = reading;
+    return { table: new Table(file, { ...form, names: [] }, { format, invalidUtf8 }), start: undefined };
   if (header === false || typeof header === 'object') {
     const names = header || Array.from({ length: sample.width }, (_, at) => `column${at + 1}`);
-    return { table: new Table(head.name, dialect, names, undefined, columns), start: first.start };
+    return { table: new Table(file, { ...form, names }, reading), start: first.start };
   }
-  if (header === undefined) refuseMissingHeader(head.name, rows);
-  const names = headerNames(head.name, first, dialect, reading);
-  return { table: new Table(head.name, dialect, names, decoded(first.text), columns), start: first.next };
+  const certain = header === true || (keepsEmptyRows && quotesValues(first, dialect.delimiter));
+  const doubt = certain ? undefined : checkHeader(file, rows);
+  if (doubt !== undefined) remarks.push(doubt);
+  const names = headerNames(file, first, dialect, reading);
+  const table = new Table(file, { ...form, names, header: keepsEmptyRows ? undefined : decoded(first.text) }, reading);
+  return { table, start: first.next };
 }
 
-/** Reads the first rows with one delimiter, and with the kind of quotes that fits. */
-function sampleWith(head: Head, start: number, delimiter: string, { quotes, trim = true }: Reading): Sample {
-  const sample = readSample(head, start, { delimiter, quotes: quotes ?? 'doubled', trim });
-  const isClean = ({ rows }: Sample): boolean => rows.every(({ cells }) => cells.length > 0);
-  if (quotes !== undefined || !head.bytes.includes('\\"')) return sample;
-  const escaped = readSample(head, start, { delimiter, quotes: 'backslash', trim });
-  return isClean(escaped) &&
-    (!isClean(sample) || escaped.fitting > sample.fitting) &&
-    escaped.rows.length >= sample.rows.length
-    ? escaped
-    : sample;
-}
-
-function readSample({ bytes, complete }: Head, from: number, dialect: Dialect): Sample {
-  const scanner = new CsvScanner(bytes, dialect);
-  const rows: Row[] = [];
-  const counts = new Map<number, number>();
-  for (let start = from, next; start < bytes.length && rows.length < SAMPLE_ROWS; start = next) {
-    const end = scanner.rowEnd(start);
-    next = scanner.nextRow(end);
-    if (next === bytes.length && !complete) break;
-    if (scanner.isEmpty(start, end)) continue;
-    const text = bytes.toString('latin1', start, end);
-    const cells = cellsOf(text, dialect);
-    rows.push({ start, next, text, cells, afterEmptyRow: start > (rows.at(-1)?.next ?? start) });
-    if (cells.length > 0) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);
-  }
-  // Of equally frequent widths, the first one above 1 wins.
-  const [width = 1, fitting = 0] =
-    [...counts].sort((a, b) => b[1] - a[1] || Number(a[0] === 1) - Number(b[0] === 1))[0] ?? [];
-  return { dialect, rows, width, fitting };
-}
-
-function cellsOf(text: string, dialect: Dialect): string[] {
-  try {
-    return csvFields(text, dialect);
-  } catch {
-    return [];
-  }
-}
-
-function bestDelimiter(file: string, usual: string, samples: readonly Sample[]): Sample {
+function bestDelimiter(file: string, usual: string, samples: readonly Sample[], reading: Reading): Sample {
   const expected = samples.find(({ dialect }) => dialect.delimiter === usual)!;
+  const others = samples.filter((sample) => sample !== expected && sample.width > 1);
+  if (fits(expected) && expected.width > 1) {
+    const rival = others.find((other) => usual === ',' && fits(other) && hasDecimalCommas(other));
+    if (rival !== undefined) throw ambiguous(file, expected, rival);
+    return expected;
+  }
+  if (fits(expected) && !samples.some((sample) => (sample.rows[0]?.cells.length ?? 0) > 1 && sample.width > 1)) {
+    const mayHaveTitle = reading.header === undefined && reading.skipLines === undefined;
+    return (mayHaveTitle ? others.find(isTitledTable) : undefined) ?? expected;
+  }
   // A delimiter that also divides the first row beats one that occurs only in the values, such as a decimal comma.
   const score = ({ rows, width, fitting }: Sample): number =>
     (width > 1 ? fitting : 0) +
@@ -136,86 +112,39 @@ function bestDelimiter(file: string, usual: string, samples: readonly Sample[]):
   }
   if (best === second || score(best) > score(second)) return best;
   if (usual === '\t' && score(expected) === score(best)) return expected;
-  const [one, other] = [best, second].map(({ dialect }) => JSON.stringify(dialect.delimiter));
-  throw badInput(`both ${one} and ${other} could be the delimiter of ${file}; set input.delimiter`);
+  throw ambiguous(file, best, second);
 }
 
-/** Returns the number of rows above the header. A title is narrower than the table, or fills only its first cell. */
-function titleRows(file: string, { rows, width, dialect }: Sample, { header }: Reading): number {
-  if (header === false || typeof header === 'object') return 0;
-  const isTitle = ({ cells }: Row): boolean =>
-    cells.length > 0 && (cells.length < width || (width > 1 && cells.slice(1).every((cell) => cell === '')));
-  const count = rows.findIndex((row) => !isTitle(row));
-  // Padded lines such as `Exported,2026-01-01,,` look like a header, but an empty row and a better header follow them.
-  const gap = rows.slice(0, 20).findIndex(({ afterEmptyRow }) => afterEmptyRow);
-  const isSparse = (row: Row): boolean => isTitle(row) || row.cells.at(-1) === '' || hasValues(row);
-  if (gap > 0 && gap >= count && rows.slice(0, gap).every(isSparse) && namesValues(rows.slice(gap))) return gap;
-  // The upper row of a header in two rows has gaps, where its cells were merged.
-  const isUpperHeader =
-    rows[0]?.cells.includes('') === true && namesValues(rows.slice(1)) && !rows[1]!.cells.includes('');
-  if (count <= 0 && !isUpperHeader) return 0;
-  if (count <= 0)
-    throw badInput(`${file} seems to have a header of two rows; set input.skipLines to 1 to use the second, or to 0`);
-  const below = rows.slice(count);
-  if (namesValues(below)) return count;
-  if (hasValues(below[0]!) && rows[0]!.cells.length > 1) return 0;
-  if (below[0]!.afterEmptyRow && !hasValues(below[0]!)) return count;
-  throw badInput(
-    `${file} begins with ${shown(rows[0]!)}, which could be a title or the header of rows with the delimiter ${JSON.stringify(dialect.delimiter)}; set input.skipLines to the number of lines above the header, or to 0`,
-  );
+function ambiguous(file: string, ...samples: readonly Sample[]): Error {
+  const [one, other] = samples.map(({ dialect }) => JSON.stringify(dialect.delimiter));
+  return badInput(`both ${one} and ${other} could be the delimiter of ${file}; set input.delimiter`);
 }
 
-function hasValues({ cells }: Row): boolean {
-  return cells.some((cell) => VALUE.test(cell));
+/** Reports whether every comma below the first row lies inside a number. */
+function hasDecimalCommas({ rows }: Sample): boolean {
+  const cells = rows.slice(1).flatMap((row) => row.cells.filter((cell) => cell.includes(',')));
+  return cells.length > 0 && cells.every((cell) => /^[-+]?[\d. ]+,\d+\D{0,4}$/.test(cell));
 }
 
-/** Reports whether the first row has only words, and one of them stands above a column of numbers or dates. */
-function namesValues(rows: readonly Row[]): boolean {
-  return rows[0] !== undefined && !hasValues(rows[0]) && hasWordAboveValues(rows);
+/** Reports whether lines that also read as one column are clearly a table below a title. */
+function isTitledTable(sample: Sample): boolean {
+  const { rows, width } = sample;
+  const count = provenTitles(sample);
+  const table = rows.slice(count);
+  if (count === 0 || table.some(({ cells }) => cells.length !== width)) return false;
+  return (table[0]!.afterEmptyRow && (width > 2 || namesValues(table))) || (width > 2 && rows[0]!.text.includes(' '));
 }
 
-function hasWordAboveValues([first, ...others]: readonly Row[]): boolean {
-  const body = others.filter(({ text }) => text !== first!.text);
-  return first!.cells.some((name, at) => {
-    if (VALUE.test(name) || NO_VALUE.test(name)) return false;
-    const column = body.map(({ cells }) => cells[at] ?? '').filter((cell) => !NO_VALUE.test(cell));
-    return column.length > 0 && column.every((cell) => VALUE.test(cell));
-  });
-}
-
-/** Fails the job if the first row looks like the rows below it. Taking it for the header would lose a record and misname all others. */
-function refuseMissingHeader(file: string, rows: readonly Row[]): void {
-  const [first, ...body] = rows as [Row, ...Row[]];
-  const values = first.cells.filter((cell) => VALUE.test(cell));
-  const steps = values.slice(1).map((year, at) => Number(year) - Number(values[at]));
-  const areYears =
-    values.length > 1 &&
-    values.every((cell) => /^(19|20)\d\d$/.test(cell)) &&
-    steps.every((step) => Math.abs(step) === 1);
-  const recurs = (cell: string, at: number): boolean =>
-    cell !== '' && body.some(({ cells, text }) => cells[at] === cell && text !== first.text);
-  if (((values.length === 0 || areYears) && !first.cells.some(recurs)) || hasWordAboveValues(rows)) return;
-  throw badInput(
-    `the first row of ${file}, ${shown(first)}, looks like data; set input.header to true if it is the header, and otherwise to false or to a list of names`,
-  );
-}
-
-/** Reports whether spaces follow all delimiters of the header, or all delimiters of the other rows. */
+/** Reports whether a space follows every delimiter of some rows. */
 function isPadded(rows: readonly Row[], { delimiter }: Dialect): boolean {
-  if (delimiter === ' ') return false;
-  const allPadded = (some: readonly Row[]): boolean => {
-    const fields = some.flatMap(({ text }) =>
-      text
-        .replace(/"[^"]*"/g, 'x')
-        .split(delimiter)
-        .slice(1),
-    );
-    return (
-      fields.some((field) => /^ +\S/.test(field)) && fields.every((field) => field === '' || field.startsWith(' '))
-    );
-  };
-  // One column of text may begin with a space for a reason.
-  return allPadded(rows.slice(0, 1)) || ((rows[0]?.cells.length ?? 0) > 2 && allPadded(rows.slice(1)));
+  const fieldsOf = ({ text }: Row): string[] =>
+    text
+      .replace(/"[^"]*"/g, 'x')
+      .split(delimiter)
+      .slice(1);
+  if (delimiter === ' ' || rows[0] === undefined || !fieldsOf(rows[0]).some((field) => /^ +\S/.test(field)))
+    return false;
+  return rows.flatMap(fieldsOf).every((field) => field === '' || field.startsWith(' '));
 }
 
 /** Fails the job at a field such as `say \"hi\"`, which is valid with and without escapes. */
@@ -236,12 +165,4 @@ function headerNames(file: string, { text }: Row, dialect: Dialect, { invalidUtf
   } catch (error) {
     throw badInput(`the header row of ${file} is invalid: ${(error as Error).message}`);
   }
-}
-
-function decoded(text: string): string {
-  return Buffer.from(text, 'latin1').toString();
-}
-
-function shown({ text }: Row): string {
-  return JSON.stringify(decoded(text.slice(0, 60)));
 }

@@ -1,5 +1,6 @@
 // JSON whose integers stay exact. Node 20 shows a reviver only the rounded number, so large integers pass the native functions as strings.
 import { randomUUID } from 'node:crypto';
+import { types } from 'node:util';
 
 /** Prefix of a string that stands for an integer. It is random, so that no string of the input has it. */
 const MARK = `integer-${randomUUID()}:`;
@@ -35,17 +36,20 @@ export function parseJson(text: string): unknown {
 /** Whether a value with a bigint has been written. A failed `JSON.stringify` is slow, and the values of a job are alike. */
 let expectsBigints = false;
 
-/** Returns JSON as `JSON.stringify` does, and writes a bigint as a number with all its digits. */
+/** Returns JSON as `JSON.stringify` does, but writes a bigint as a number with all its digits, and a `Uint8Array` as base64. */
 export function stringifyJson(value: unknown): string | undefined {
   if (!expectsBigints) {
     try {
-      return JSON.stringify(value);
+      const json = JSON.stringify(value) as string | undefined;
+      // A `Uint8Array` has become an object of its indexes.
+      if (json === undefined || !/\{(?:"0":\d|\})/.test(json)) return json;
     } catch {
       // Any other error occurs again below.
     }
   }
   expectsBigints = false;
   const json = JSON.stringify(value, (_name, part: unknown) => {
+    if (typeof part === 'object' && types.isUint8Array(part)) return Buffer.from(part).toString('base64');
     if (typeof part !== 'bigint') return part;
     expectsBigints = true;
     return `${MARK}${part}`;

@@ -1,11 +1,13 @@
 import type { FileSystem } from '@synod/files';
 import { RecordTooLongError, type Separators } from '@synod/mapreduce';
-import type { Reading } from '../settings/reading';
+import { withFolders } from '../files/folder-columns';
 import { badInput, badPath, PATH_ERRORS } from '../tasks/failure';
 import type { FileRange } from '../tasks/orders';
-import type { Block } from './block';
+import { type Block, sizeOf } from './block';
 import { OpenedFile } from './opened-file';
-import { ParquetFile } from './parquet';
+import { ParquetFile } from './parquet/file';
+import type { FileReading } from './projection';
+import type { Table } from './table';
 
 /** Reads the records that start in one range of a file. */
 export class FileInput {
@@ -19,7 +21,9 @@ export class FileInput {
     private readonly folder: Uint8Array,
     private readonly range: FileRange,
     private readonly separators: Separators,
-    private readonly reading: Reading,
+    private readonly reading: FileReading,
+    /** Receiver of the table of a CSV file. Only the file's first range calls it. */
+    private readonly detected?: (table: Table) => void,
   ) {}
 
   async *blocks(): AsyncGenerator<Block> {
@@ -27,16 +31,14 @@ export class FileInput {
     const name = Buffer.from(range.document);
     let file: OpenedFile | undefined;
     try {
-      file = new OpenedFile(
-        await this.fileSystem.open(Buffer.concat([this.folder, name]), range.stamp),
-        name,
-        this.reading,
-      );
+      const path = Buffer.concat([this.folder, name]);
+      file = new OpenedFile(await this.fileSystem.open(path, range.stamp), name, withFolders(this.reading, path));
       checkUnchanged(file);
       const layout = await file.inspect(range.start === 0 ? range.end : 0);
       if (layout === 'parquet') yield* this.rowGroups(file);
       else {
         if (range.start === 0) this.inputBytes = layout.start;
+        if (range.start === 0 && layout.document.table !== undefined) this.detected?.(layout.document.table);
         for await (const { offset, bytes } of file.chunks(layout, range, this.separators)) {
           this.bytesRead = Math.min(file.position, range.end) - range.start;
           this.inputBytes += bytes.length;
@@ -51,14 +53,17 @@ export class FileInput {
     }
   }
 
-  private async *rowGroups({ source, rawName }: OpenedFile): AsyncGenerator<Block> {
+  private async *rowGroups({ source, rawName, reading }: OpenedFile): AsyncGenerator<Block> {
     const { start, end } = this.range;
-    const parquet = await ParquetFile.open(source, rawName, this.reading);
+    const parquet = await ParquetFile.open(source, rawName, reading);
     for (const group of parquet.groups) {
       if (group.start < start || group.start >= end) continue;
-      this.bytesRead = Math.min(group.end, end) - start;
       this.inputBytes += group.wantedBytes;
-      yield await parquet.read(group);
+      for await (const block of parquet.batches(group)) {
+        const share = (block.offset + sizeOf(block) - group.firstRow) / group.rows;
+        this.bytesRead = group.start - start + share * (Math.min(group.end, end) - group.start);
+        yield block;
+      }
     }
   }
 }

@@ -1,8 +1,10 @@
-import { namedFormat, type Reading, TABLE_OPTIONS } from '../settings/reading';
+import { namedFormat, TABLE_OPTIONS } from '../settings/reading';
 import { badInput } from '../tasks/failure';
 import { Document } from './block';
-import { detectTable, type Head } from './detect-table';
+import { detectTable } from './detect-table';
 import { type JsonShape, jsonShape } from './json-values';
+import type { FileReading } from './projection';
+import type { Head } from './table-sample';
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
@@ -18,7 +20,7 @@ export interface Layout {
 }
 
 /** Returns the layout of a text, or undefined if the head is too short to tell. */
-export function layoutOf(rawName: Buffer, head: Head, reading: Reading): Layout | undefined {
+export function layoutOf(rawName: Buffer, head: Head, reading: FileReading): Layout | undefined {
   const { name, bytes } = head;
   const format = namedFormat(name, reading);
   const start = byteOrderMarkSize(bytes);
@@ -44,7 +46,7 @@ export function layoutOf(rawName: Buffer, head: Head, reading: Reading): Layout 
   const returns =
     shape === 'lines' && !bytes.includes(NEWLINE) && bytes.subarray(0, head.complete ? undefined : -1).includes(RETURN);
   const records = format === 'text' ? 'text' : shape === 'lines' ? 'jsonl' : 'json';
-  return { document: new Document(rawName, records), start, shape, returns };
+  return { document: new Document(rawName, records, undefined, reading.folders), start, shape, returns };
 }
 
 /** Returns the size of the UTF-8 byte order mark at the start of a document: 3 or 0. */

@@ -1,6 +1,6 @@
 import type { Source } from '@synod/files';
 import { type ByteRange, type RecordChunk, recordChunks, type Separators } from '@synod/mapreduce';
-import { namedFormat, type Reading } from '../settings/reading';
+import { namedFormat } from '../settings/reading';
 import { badInput } from '../tasks/failure';
 import { BLOCK_BYTES, RECORD_BYTES_MAX } from './block';
 import { type Compression, decompressed, namedCompression } from './compression';
@@ -9,6 +9,7 @@ import { encodingOf, transcoder } from './encodings';
 import { JsonFlattener } from './json-values';
 import { type Layout, layoutOf, returnsToNewlines } from './layout';
 import { Lookahead } from './lookahead';
+import type { FileReading } from './projection';
 import { signatureOf } from './signatures';
 import { equalPieces, streamRecords } from './stream-records';
 
@@ -33,7 +34,7 @@ export class OpenedFile {
   constructor(
     readonly source: Source,
     readonly rawName: Buffer,
-    private readonly reading: Reading,
+    readonly reading: FileReading,
   ) {
     this.name = rawName.toString();
   }
@@ -50,6 +51,8 @@ export class OpenedFile {
     const count = await source.read(0, head, format === 'parquet' ? head.length : Math.max(until, head.length));
     this.head = head.subarray(0, count);
     const signature = signatureOf(this.head);
+    if (signature === 'encrypted Parquet' && reading.encoding !== 'utf-8')
+      throw badInput(`${name} is encrypted Parquet, which is not read; decrypt it or leave it out`);
     if (signature === 'Parquet' && (reading.format === 'auto' || format === 'parquet')) return 'parquet';
     this.compression =
       signature === 'gzip' || signature === 'zstd'

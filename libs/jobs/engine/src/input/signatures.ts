@@ -3,8 +3,8 @@
 const SIGNATURES: readonly (readonly [format: string, start: RegExp])[] = [
   ['gzip', /^\x1f\x8b\x08/],
   ['zstd', /^(?:\x28\xb5\x2f\xfd|[\x50-\x5f]\x2a\x4d\x18)/],
-  ['Parquet', /^PAR1[\0-\x08\x0e-\x1f]/],
-  ['encrypted Parquet', /^PARE[^]{0,3}\0/],
+  ['Parquet', /^PAR1(?:[\0-\x08\x0e-\x1f]|[^]{1,3}\0)/],
+  ['encrypted Parquet', /^PARE(?:[\0-\x08\x0e-\x1f]|[^]{1,3}\0)/],
   ['a ZIP archive or an Excel workbook', /^PK(?:\x03\x04|\x05\x06)/],
   ['an old Excel or Office file', /^\xd0\xcf\x11\xe0/],
   ['compressed with bzip2', /^BZh[1-9](?:1AY&SY|\x17rE8P)/],

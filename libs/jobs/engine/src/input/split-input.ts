@@ -5,11 +5,17 @@ import type { SplitOrder } from '../tasks/orders';
 import type { StorePort } from '../tasks/store-port';
 import { type Block, type Input, type InputBlock, sizeOf, withoutFirst } from './block';
 import { FileInput } from './file-input';
+import type { Demand } from './projection';
 import { valueBlock } from './store-values';
+import type { Table } from './table';
+
+/** Maximum number of remarks on its input that one attempt writes to the job's log. */
+const REMARKS_MAX = 20;
 
 export interface InputContext {
   readonly attempt: Attempt;
   readonly separators: Separators;
+  readonly demand?: Demand | undefined;
   readonly store: StorePort;
   readonly fileSystem: FileSystem;
   /** Position of the first record to yield. An earlier attempt has saved the results of all records before the position. */
@@ -49,13 +55,15 @@ export async function* readSplit(split: SplitOrder, context: InputContext): Inpu
 
 async function* fileBlocks(
   { folder, ranges }: SplitOrder & { kind: 'files' },
-  { attempt, separators, fileSystem }: InputContext,
+  { attempt, separators, demand, fileSystem }: InputContext,
 ): AsyncGenerator<Read> {
   const totalBytes = ranges.reduce((sum, { start, end }) => sum + end - start, 0);
   let finishedBytes = 0;
   let inputBytes = 0;
+  const reading = { ...attempt.settings, ...demand };
+  const detected = guessReporter(attempt);
   for (const range of ranges) {
-    const file = new FileInput(fileSystem, folder, range, separators, attempt.settings);
+    const file = new FileInput(fileSystem, folder, range, separators, reading, detected);
     for await (const block of file.blocks()) {
       yield { group: [block], shareRead: (finishedBytes + file.bytesRead) / totalBytes };
     }
@@ -70,6 +78,7 @@ async function* storeBlocks(
   { attempt, store }: InputContext,
 ): AsyncGenerator<Read> {
   const pages = store.pages(split)[Symbol.asyncIterator]();
+  const detected = guessReporter(attempt);
   let [keyBytes, valueBytes] = [0, 0];
   for (let next; (next = await attempt.progress.during(pages.next())).done !== true;) {
     const { bytes, bounds } = next.value;
@@ -79,9 +88,22 @@ async function* storeBlocks(
       const value = bytes.subarray(bounds[at + 2], bounds[at + 3]);
       keyBytes += key.length;
       valueBytes += value.length;
-      group.push(valueBlock(key, value, attempt.settings));
+      const block = valueBlock(key, value, attempt.settings);
+      if (block.document.table !== undefined) detected(block.document.table);
+      group.push(block);
     }
     yield { group, shareRead: split.bytes > 0 ? Math.min(1, (keyBytes + valueBytes) / split.bytes) : 0 };
   }
   attempt.counters['map-input-bytes'] = valueBytes;
+}
+
+/** Returns a function that counts and logs what detection has decided about a table. */
+function guessReporter({ counters }: Attempt): (table: Table) => void {
+  // A resumed attempt opens all its documents again.
+  counters['skipped-title-lines'] = 0;
+  let logged = 0;
+  return ({ guesses }) => {
+    counters['skipped-title-lines'] += guesses.titleLines;
+    for (const remark of guesses.remarks) if (logged++ < REMARKS_MAX) process.stderr.write(`synod: ${remark}\n`);
+  };
 }

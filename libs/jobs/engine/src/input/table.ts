@@ -1,5 +1,7 @@
+import type { FolderColumn } from '../files/folder-columns';
 import { badInput } from '../tasks/failure';
 import { csvFields, type Dialect } from './csv';
+import { type FileReading, projectionOf } from './projection';
 
 /** Function that builds the `data` of a row from its values. `at` locates the row among them. */
 export type RowMaker<Values, At = number> = (values: Values, at: At) => Record<string, unknown>;
@@ -46,12 +48,23 @@ function rowCutter(
   );
 }
 
-/** Fails the job unless a file has all columns that the job names. */
-export function checkColumns(file: string, present: readonly string[], wanted: readonly string[]): void {
-  const missing = wanted.find((name) => !present.includes(name));
-  if (missing === undefined) return;
-  const names = JSON.stringify(present.slice(0, 20));
-  throw badInput(`${file} has no column ${JSON.stringify(missing)} of input.columns; its columns are ${names}`);
+/** Decisions of detection that the job reports. */
+export interface Guesses {
+  /** Number of lines above the header that were skipped, without the empty ones. */
+  readonly titleLines: number;
+  readonly remarks: readonly string[];
+}
+
+/** Result of detection. */
+export interface TableForm {
+  readonly dialect: Dialect;
+  /** Names of all columns; empty for a column without a name. */
+  readonly names: readonly string[];
+  /** Text of the header row, if a row that repeats it is an error. */
+  readonly header: string | undefined;
+  /** Whether a row of only delimiters and spaces is a record. */
+  readonly keepsEmptyRows: boolean;
+  readonly guesses: Guesses;
 }
 
 /** Columns and dialect of a CSV document. */
@@ -67,24 +80,25 @@ export class Table {
   /** Columns without a name. Spreadsheets export many of them, so they are in a row only where they hold something. */
   private readonly unnamed: (readonly [name: string, at: number])[] = [];
 
-  /**
-   * @param names names of all columns; empty for a column without a name
-   * @param header text of the header row, if the file has one
-   * @param wanted names of the columns to read; the default is all
-   */
-  constructor(
-    file: string,
-    readonly dialect: Dialect,
-    names: readonly string[],
-    private readonly header: string | undefined,
-    wanted: readonly string[] | undefined,
-  ) {
+  private readonly constants: readonly FolderColumn[];
+  private readonly header: string | undefined;
+  readonly dialect: Dialect;
+  readonly keepsEmptyRows: boolean;
+  readonly guesses: Guesses;
+
+  constructor(file: string, { dialect, names, header, keepsEmptyRows, guesses }: TableForm, reading: FileReading) {
+    this.dialect = dialect;
+    this.header = header;
+    this.keepsEmptyRows = keepsEmptyRows;
+    this.guesses = guesses;
+    const wanted = reading.columns;
     const firstUnnamed = names.indexOf('');
     const all = names.map((name, at) => (name !== '' || at === firstUnnamed ? name : `column${at + 1}`));
-    checkColumns(file, all, wanted ?? []);
-    const columns = all.map((name, at) => [name, at] as const).filter(([name]) => wanted?.includes(name) ?? true);
-    const repeated = columns
-      .map(([name]) => name)
+    const projection = projectionOf(file, all, reading);
+    const [chosen, used] = [new Set(projection.named), new Set(projection.used)];
+    const columns = all.map((name, at) => [name, at] as const).filter(([name]) => used.has(name));
+    const repeated = all
+      .filter((name) => chosen.has(name))
       .sort()
       .find((name, at, sorted) => name === sorted[at + 1]);
     if (repeated !== undefined) {
@@ -97,7 +111,8 @@ export class Table {
     this.make = rowMaker(named.map(([name, at]) => [name, `values[${at}]`]));
     this.makeWide = rowMaker(columns.map(([name, at]) => [name, `values[${at}]`]));
     this.width = names.length;
-    this.names = columns.map(([name]) => name);
+    this.constants = projection.constants;
+    this.names = [...columns, ...this.constants].map(([name]) => name);
     this.places = columns.map(([, at]) => at);
     const plain = !dialect.trim && this.unnamed.length === 0;
     this.cut = plain ? rowCutter(named, this.width) : undefined;
@@ -105,17 +120,20 @@ export class Table {
 
   /** Returns the fields of a row by column name. @throws {SyntaxError} if the row does not fit the header */
   parse(text: string, place: RowPlace): Record<string, unknown> {
-    return this.isPlain(text, place) ? this.cut!(text, place) : this.parseAny(text);
+    const row = this.isPlain(text, place) ? this.cut!(text, place) : this.parseAny(text);
+    if (this.constants.length > 0) for (const [name, value] of this.constants) row[name] = value;
+    return row;
   }
 
   /** Appends the fields of a row to one array for each of `names`. @throws {SyntaxError} if the row does not fit the header */
   appendTo(columns: readonly unknown[][], text: string, place: RowPlace): void {
+    for (let at = 0; at < this.constants.length; at++) columns[this.places.length + at]!.push(this.constants[at]![1]);
     if (!this.isPlain(text, place)) {
       const fields = this.fieldsOf(text);
       return this.places.forEach((at, column) => columns[column]!.push(fields[at]));
     }
     const { marks, firstMark, start } = place;
-    for (let column = 0; column < columns.length; column++) {
+    for (let column = 0; column < this.places.length; column++) {
       const at = this.places[column]!;
       const from = at === 0 ? 0 : marks![firstMark + at - 1]! + 1 - start;
       columns[column]!.push(

@@ -12,6 +12,10 @@ const CLEAN = 'city,rain,days\nOslo,"1,5",12\n"Bad ""Ems""",20,7\n';
 const SEMICOLONS = 'city;rain;days\nOslo;1,5;12\n"Bad ""Ems""";20;7\n';
 const BODY = CLEAN.slice(CLEAN.indexOf('\n') + 1);
 
+let log: jest.SpyInstance;
+beforeEach(() => void (log = jest.spyOn(process.stderr, 'write').mockReturnValue(true)));
+afterEach(() => log.mockRestore());
+
 describe('a table has the same records', () => {
   it.each<[string, string, ReadingOptions?]>([
     ['semicolons and decimal commas', SEMICOLONS],
@@ -23,7 +27,7 @@ describe('a table has the same records', () => {
     ['blank lines above the header', `\n  \r\n${CLEAN}`],
     ['a title', `Rain in 2026\n${CLEAN}`],
     ['titles with a comma', `Rain, by city\nExported today\n\n${SEMICOLONS}`],
-    ['titles that a spreadsheet padded', `Rain,,\nExported,2026-01-02,\n,,\n${CLEAN}`],
+    ['titles that a spreadsheet padded', `Rain,,\nExported today,,\n,,\n${CLEAN}`],
     ['empty rows', `${CLEAN.replace('12\n', '12\n,,\n')} \n,,\n`],
     ['empty unnamed columns', CLEAN.replaceAll('\n', ',,\n').replace(/^(?=.)/gm, ',')],
     ['spaces after separators', 'city, rain, days\nOslo, "1,5", 12\n"Bad ""Ems""", 20, 7\n'],
@@ -120,10 +124,99 @@ describe('a table keeps', () => {
   });
 });
 
+describe('the plain reading comes first', () => {
+  const recordsOf = ([names, ...rows]: string[][]): object[] =>
+    rows.filter((row) => row.some(Boolean)).map((row) => Object.fromEntries(names!.map((name, at) => [name, row[at]])));
+
+  it.each([
+    'item,2024,2025\n10,1,2\n,,\nRent,,\n20,3,4',
+    'shop,2026-03\neast,5',
+    'service,50%\napi,12%',
+    'field,kind\nid,number\nfield,text',
+    'page\nhome|top\nshop|1\nshop|2',
+    'client\nA (x; y)\nB (x; z)',
+    'n,tag,line\n1,,  a\n2,,    b',
+    ',kind,size\ntop,dir,big\nlog,file,3',
+    'id,a|b\nx,c|d',
+  ])('for %j', async (text) => {
+    const records = recordsOf(text.split('\n').map((line) => line.split(',')));
+    for (const options of [{}, { header: true }]) expect(await readRecords('f.csv', text, options)).toEqual(records);
+  });
+
+  it('for a clean table of any names and values', async () => {
+    const piece = fc.constantFrom(
+      'a',
+      'Costs',
+      'é',
+      '7',
+      '2026',
+      '2026-01',
+      '50%',
+      ' ',
+      ',',
+      ';',
+      '|',
+      '\t',
+      '"',
+      '\\',
+      '\n',
+      '#',
+    );
+    const cell = fc.string({ unit: piece, maxLength: 3 });
+    // Without quotes, a name loses its outer spaces, and a single name with another delimiter is a header of that dialect.
+    const name = cell.filter((it) => it !== '' && it === it.trim());
+    const tables = fc
+      .uniqueArray(name, { minLength: 1, maxLength: 4 })
+      .filter((names) => names.length > 1 || !/[;|\t]/.test(names[0]!))
+      .chain((names) => {
+        const row = fc
+          .tuple(...names.map(() => cell))
+          .filter((it) => it.join() !== names.join() && !/^[ \t]+$/.test(it.join('')));
+        return fc.array(row, { maxLength: 6 }).map((rows) => [names, ...rows]);
+      });
+    const field = (text: string): string => (/[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
+    await fc.assert(
+      fc.asyncProperty(tables, async (table) => {
+        const text = table.map((row) => `${row.map(field).join()}\n`).join('');
+        const records = await readRecords('f.csv', text).catch((error: Error) => {
+          // A number above numbers may be data, which only the job can know.
+          expect([error.message, table[0]]).toEqual([
+            expect.stringContaining('input.header'),
+            expect.arrayContaining([expect.stringMatching(/^\d/)]),
+          ]);
+          return readRecords('f.csv', text, { header: true });
+        });
+        expect(records).toEqual(recordsOf(table));
+      }),
+      { seed: 1, numRuns: 600 },
+    );
+  });
+
+  it.each([{ header: true }, { skipLines: 0 }])('below a padded title, if the job says %j', async (options) => {
+    expect(await readRecords('f.csv', `Rain,,\n${CLEAN}`, options)).toHaveLength(3);
+  });
+
+  it('and any other reading is counted and logged once', async () => {
+    const { counters } = await runJob(
+      defineJob({ map() {} }),
+      { 'f.csv': `Rain\nby city\n\n${CLEAN}`, 'g.csv': CLEAN },
+      { splitBytes: 1 },
+    );
+    expect(counters['skipped-title-lines']).toBe(2);
+    expect(log.mock.calls).toEqual([
+      [expect.stringContaining('"Rain" of f.csv')],
+      [expect.stringContaining('"by city"')],
+    ]);
+  });
+});
+
 describe('the planner refuses a table, and names the option', () => {
   it.each<[string, string, ReadingOptions?]>([
     ['1,Ada\n2,Alan\n', 'input.header'],
-    ['UK,London\nUK,Leeds\n', 'input.header'],
+    ['Ada,1815\nAlan,1912\n', 'input.header'],
+    ['2026-01-01,up\n2026-01-02,down\n', 'input.header'],
+    [`Rain,,\nExported,2026-01-02,\n,,\n${CLEAN}`, 'input.skipLines'],
+    ['name,score\nann,4\nname,score,team\ncy,7,red\ndi,8,red\n', 'input.skipLines'],
     ['a,b;c\n1,2;3\n', 'input.delimiter'],
     ['name\nLovelace, Ada\nTuring, Alan\n', 'input.skipLines'],
     ['a,a\n1,2\n', 'input.header'],

@@ -8,12 +8,13 @@ import { stagingFolderOf } from '../files/output-folder';
 import type { JobDescription } from '../settings/definition';
 import { partExtension } from '../settings/file-formats';
 import type { JobSettings } from '../settings/settings';
+import { settingsFor } from '../settings/sources';
 import type { OutputOrder, SplitOrder } from '../tasks/orders';
 
 /** Returns one split for each of a job's own inputs, with all its files. */
 export function namedSplits(
   fileSystem: AllFiles,
-  { input, inputs }: JobDescription,
+  { input, inputs, settings }: JobDescription,
 ): Promise<(SplitOrder & { source: string })[]> {
   const anyPath = (): Promise<void> => Promise.resolve();
   const splits = Object.entries(inputs ?? { '': input }).map(async ([source, place]) => {
@@ -26,6 +27,7 @@ export function namedSplits(
       fileSystem,
       [place.files].flat().map((glob) => resolvePlace(glob, escapeGlob(process.cwd()))),
       anyPath,
+      { where: settingsFor(settings, source).where },
     );
     const ranges = files.map(({ document, size, stamp }) => ({ document, start: 0, end: size, stamp }));
     return { kind: 'files', source, folder, ranges: ranges.filter(({ end }) => end > 0) } as const;

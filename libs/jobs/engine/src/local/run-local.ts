@@ -5,6 +5,7 @@ import { addCounters } from '@synod/mapreduce';
 import type { Params, ParamValues } from '../api/context';
 import type { JobDefinition, NamedInputsDefinition, PlainJob, Value } from '../api/job';
 import { readSideFiles } from '../bundle/side-files';
+import { passes } from '../files/folder-columns';
 import { lineFormat } from '../output/line-formats';
 import type { ResultSink } from '../output/result-sink';
 import { describeJob, type JobDescription } from '../settings/definition';
@@ -144,16 +145,16 @@ function documentsOf(
   input: Place,
   settings: JobSettings,
 ): { documents: Documents; reading: JobSettings } {
-  const { columns, encoding } = settings;
+  const { columns, optionalColumns = [], encoding, where = {} } = settings;
   // The job's encoding applies only to bytes. A byte order mark overrides it.
   const markOf = (value: unknown): Buffer =>
     Buffer.from(encoding === undefined || types.isUint8Array(value) ? '' : '\ufeff');
   const bytesOf = (value: Value): Buffer => toBuffer(asTextOrBytes(value));
   if (!Array.isArray(records) || 'store' in input) {
     const prefix = Array.isArray(records) && 'store' in input ? input.store : '';
-    const documents = Object.entries(records).map(
-      ([name, value]) => [prefix + name, Buffer.concat([markOf(value), bytesOf(value)])] as const,
-    );
+    const documents = Object.entries(records)
+      .filter(([name]) => passes(name, where))
+      .map(([name, value]) => [prefix + name, Buffer.concat([markOf(value), bytesOf(value)])] as const);
     return { documents, reading: settings };
   }
   const fileOf = (format: string, lines: readonly Value[]): Documents => [
@@ -168,10 +169,15 @@ function documentsOf(
   }
   // Objects are parsed rows, whatever the format of the job's own input.
   const project = (row: Value): Value =>
-    Object.fromEntries(Object.entries(row ?? {}).filter(([name]) => columns?.includes(name)));
+    Object.fromEntries([
+      ...optionalColumns.map((name) => [name, null] as const),
+      ...Object.entries(row ?? {}).filter(
+        ([name]) => (columns?.includes(name) ?? true) || optionalColumns.includes(name),
+      ),
+    ]);
   const unset = Object.fromEntries(TABLE_OPTIONS.map((option) => [option, undefined]));
   return {
-    documents: fileOf('jsonl', columns ? values.map(project) : values),
+    documents: fileOf('jsonl', columns || optionalColumns.length > 0 ? values.map(project) : values),
     reading: { ...settings, ...unset, format: 'jsonl' },
   };
 }

@@ -5,7 +5,7 @@ import type { Column } from '../settings/table';
 import { asJson, shown, strictText, toBuffer } from '../user/encoding';
 
 /** Value in a row of a table. A date is ISO 8601 text, and nested data is a `JsonCell`. */
-export type Cell = string | number | bigint | boolean | JsonCell | null;
+export type Cell = string | number | bigint | boolean | JsonCell | { readonly base64: string } | null;
 
 export interface JsonCell {
   readonly json: string;
@@ -23,8 +23,17 @@ const COLUMN_TYPES: Readonly<Record<ColumnType, { readonly expected: string; rea
   number: { expected: 'a finite number that a double can hold', convert: toNumber },
   boolean: { expected: 'true or false', convert: toBoolean },
   date: { expected: 'a day such as 2026-01-31, or a Date at midnight UTC', convert: toDay },
-  timestamp: { expected: 'a Date, or a time with a zone such as 2026-01-31T12:00:00.000Z', convert: toInstant },
+  timestamp: {
+    expected:
+      "a Date, or a time with a zone such as 2026-01-31T12:00:00.000Z (for others, use 'timestamp-micros' or 'local-timestamp-micros')",
+    convert: toInstant,
+  },
   json: { expected: 'JSON data', convert: (value) => ({ json: asJson(value) }) },
+  binary: { expected: 'bytes, or their text in base64', convert: toBinary },
+  'timestamp-micros': fineTime(6, 'Z'),
+  'timestamp-nanos': fineTime(9, 'Z'),
+  'local-timestamp-micros': fineTime(6, ''),
+  'local-timestamp-nanos': fineTime(9, ''),
 };
 
 /** @throws {TypeError} unless a value is an object with fields */
@@ -53,7 +62,7 @@ export function cellsFor(columns: readonly Column[]): (row: unknown) => Cell[] {
 
 function cellOf(value: unknown, { name, type }: Column): Cell {
   if (value === undefined || value === null) return null;
-  if (value === '' && type !== undefined && type !== 'string' && type !== 'json') return null;
+  if (value === '' && type !== undefined && type !== 'string' && type !== 'json' && type !== 'binary') return null;
   const cell = type === undefined ? toAny(value) : COLUMN_TYPES[type].convert(value);
   if (cell !== undefined) return cell;
   const expected = type === undefined ? 'text, a finite number or JSON data' : COLUMN_TYPES[type].expected;
@@ -89,6 +98,37 @@ function toNumber(value: unknown): number | undefined {
 function toBoolean(value: unknown): boolean | undefined {
   if (typeof value === 'boolean') return value;
   return typeof value === 'string' && /^(true|false)$/i.test(value) ? value.toLowerCase() === 'true' : undefined;
+}
+
+function toBinary(value: unknown): Cell | undefined {
+  if (types.isUint8Array(value)) return { base64: Buffer.from(value).toString('base64') };
+  return typeof value === 'string' && Buffer.from(value, 'base64').toString('base64') === value
+    ? { base64: value }
+    : undefined;
+}
+
+/** Returns the type of a time with more digits than a `Date` holds. */
+function fineTime(digits: number, zone: 'Z' | ''): { expected: string; convert: Conversion } {
+  const convert: Conversion = (value) => {
+    const text = typeof value === 'string' ? value : (toInstant(value) ?? '');
+    const fraction = (/:\d\d:\d\d\.(\d+)/.exec(text)?.[1] ?? '').replace(/0+$/, '');
+    const seconds = toInstant(text.replace(/(?<=:\d\d:\d\d)\.\d+/, '') + (zone === '' && !DAY.test(text) ? 'Z' : ''));
+    if (seconds === undefined || fraction.length > digits) return undefined;
+    const time = `${seconds.slice(0, -4)}${fraction.padEnd(digits, '0')}${zone}`;
+    const units = timeUnits(time);
+    return BigInt.asIntN(64, units) === units ? time : undefined;
+  };
+  const example = `2026-01-31T12:00:00.${'0'.repeat(digits)}${zone}`;
+  return {
+    expected: `a time ${zone === '' ? 'without' : 'with'} a zone that fits into 64 bits, such as ${example}`,
+    convert,
+  };
+}
+
+/** Returns the time of a cell since 1970, in the unit of its last digit. */
+export function timeUnits(time: string): bigint {
+  const [seconds, fraction = ''] = time.replace('Z', '').split('.');
+  return BigInt(Date.parse(`${seconds}Z`) / 1_000) * 10n ** BigInt(fraction.length) + BigInt(fraction);
 }
 
 function toDay(value: unknown): string | undefined {

@@ -2,6 +2,7 @@ import type * as Library from 'hyparquet-writer' with { 'resolution-mode': 'impo
 import type { Sink } from '@synod/files';
 import type { ColumnType } from '../api/table';
 import type { Column } from '../settings/table';
+import { timeUnits } from './cells';
 import type { ResultSink } from './result-sink';
 
 /** Limits of a row group. A group stays on the heap until it is written, and is the unit in which a later job divides the file. */
@@ -12,9 +13,10 @@ const DAY_MS = 86_400_000;
 
 type SchemaElement = Library.ParquetWriter['schema'][number];
 type Stored = string | number | boolean;
+type ParquetType = Omit<SchemaElement, 'name'> & { from?: (cell: Stored) => unknown };
 
 /** Parquet type of each kind of column, and the conversion of a cell from the form that `rowEncoder` gives it. */
-const TYPES: Readonly<Record<ColumnType, Omit<SchemaElement, 'name'> & { from?: (cell: Stored) => unknown }>> = {
+const TYPES: Readonly<Record<ColumnType, ParquetType>> = {
   string: { type: 'BYTE_ARRAY', converted_type: 'UTF8', logical_type: { type: 'STRING' } },
   integer: { type: 'INT64', from: BigInt },
   number: { type: 'DOUBLE' },
@@ -32,7 +34,20 @@ const TYPES: Readonly<Record<ColumnType, Omit<SchemaElement, 'name'> & { from?: 
     from: (instant) => BigInt(Date.parse(instant as string)),
   },
   json: { type: 'BYTE_ARRAY', logical_type: { type: 'JSON' }, from: (json) => Buffer.from(json as string) },
+  binary: { type: 'BYTE_ARRAY', from: (base64) => Buffer.from(base64 as string, 'base64') },
+  'timestamp-micros': { ...fineTime('MICROS', 'utc'), converted_type: 'TIMESTAMP_MICROS' },
+  'timestamp-nanos': fineTime('NANOS', 'utc'),
+  'local-timestamp-micros': fineTime('MICROS', 'local'),
+  'local-timestamp-nanos': fineTime('NANOS', 'local'),
 };
+
+function fineTime(unit: 'MICROS' | 'NANOS', zone: 'utc' | 'local'): ParquetType {
+  return {
+    type: 'INT64',
+    logical_type: { type: 'TIMESTAMP', isAdjustedToUTC: zone === 'utc', unit },
+    from: (time) => timeUnits(time as string),
+  };
+}
 
 /** Output file of one attempt in the Parquet format, compressed with Snappy. Every column may hold nulls. */
 export class ParquetFile implements ResultSink {

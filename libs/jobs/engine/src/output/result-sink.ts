@@ -16,10 +16,22 @@ export interface Checkpoint {
  */
 export const CALL_RESULTS_MAX = { pairs: 5_000, bytes: 4 * 2 ** 20 } as const;
 
+/** Lower limit on the pairs for a job that rewrites its input. Its transactions also read each key, and a read counts like a write. */
+export const CALL_REWRITES_MAX = 4_000;
+
+/** Keys of the store that a task did not replace, because they changed after the job's snapshot. */
+export interface LeftAlone {
+  readonly count: number;
+  /** First few keys. A key that is not UTF-8 has the form `hex:…`. */
+  readonly keys: readonly string[];
+}
+
 /** Destination of the final pairs of one attempt: an output file, or the store. */
 export interface ResultSink {
   /** Last checkpoint that an earlier attempt of the task saved. The new attempt continues after the checkpoint. */
   readonly resumed: Checkpoint | undefined;
+  /** Keys that all attempts of the task have left alone so far. */
+  readonly leftAlone?: LeftAlone | undefined;
   /**
    * Format of the output file, or `store` if the results go to the store. With `store`, each `save` is one transaction, so the engine
    * limits the results of each record or key to `CALL_RESULTS_MAX`.

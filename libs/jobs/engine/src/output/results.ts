@@ -7,7 +7,7 @@ import type { Order, OutputOrder } from '../tasks/orders';
 import type { StorePort } from '../tasks/store-port';
 import { ParquetFile } from './parquet-file';
 import { createPart, PartFile } from './part-file';
-import type { ResultSink } from './result-sink';
+import { CALL_RESULTS_MAX, CALL_REWRITES_MAX, type ResultSink } from './result-sink';
 
 /**
  * Sentinel value of a checkpoint's cursor, meaning that the task has saved all its results. It cannot collide with a real cursor, which is
@@ -51,8 +51,9 @@ export class Results {
     return this.sink.due;
   }
 
-  get transactional(): boolean {
-    return this.format === 'store';
+  get callPairsMax(): number | undefined {
+    if (this.format !== 'store') return undefined;
+    return this.attempt.settings.rewrite === undefined ? CALL_RESULTS_MAX.pairs : CALL_REWRITES_MAX;
   }
 
   /** Returns the reason why the output cannot hold a pair, or undefined. */
@@ -118,9 +119,11 @@ export async function writeResults(
       : await attempt.progress.during(store.openSink(order, output));
   try {
     if (sink.resumed !== undefined) attempt.resume(sink.resumed);
-    if (sink.resumed?.cursor === FINISHED) return;
-    await produce(new Results(sink, attempt));
-    await attempt.progress.during(sink.finish(attempt.checkpoint(FINISHED)));
+    if (sink.resumed?.cursor !== FINISHED) {
+      await produce(new Results(sink, attempt));
+      await attempt.progress.during(sink.finish(attempt.checkpoint(FINISHED)));
+    }
+    if (sink.leftAlone !== undefined) attempt.leaveAlone(sink.leftAlone, order.kind);
   } finally {
     await sink.close();
   }

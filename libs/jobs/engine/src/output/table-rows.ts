@@ -1,3 +1,4 @@
+import { VALUE } from '../input/find-header';
 import type { Column, TableSettings } from '../settings/table';
 import type { OutputFormat } from '../settings/settings';
 import { asJson, type Encoder } from '../user/encoding';
@@ -36,27 +37,39 @@ export function rowEncoder(format: OutputFormat, table: TableSettings): Encoder 
 export function tableHeader(format: OutputFormat, table: TableSettings): string {
   if (format !== 'csv') return '';
   const names = (table.columns as readonly Column[]).map(({ name }) => name);
-  return `${table.byteOrderMark === true ? '\uFEFF' : ''}${csvLine(names, table)}\n`;
+  // Quotes tell a reader that a number is a name.
+  const needsQuotes = (name: string): boolean => isSpecial(name) || VALUE.test(name);
+  return `${table.byteOrderMark === true ? '\uFEFF' : ''}${csvLine(names, table, needsQuotes)}\n`;
 }
 
-function csvLine(cells: readonly Cell[], { delimiter = ',', escapeFormulas = true }: TableSettings): string {
+function isSpecial(field: string): boolean {
+  return SPECIAL.test(field);
+}
+
+function csvLine(
+  cells: readonly Cell[],
+  { delimiter = ',', escapeFormulas = true }: TableSettings,
+  needsQuotes = isSpecial,
+): string {
   const fields = cells.map((cell) => {
     if (typeof cell !== 'string' && typeof cell !== 'object') return String(cell);
     if (cell === null) return '';
+    if (typeof cell === 'object' && 'base64' in cell) return cell.base64;
     const text = typeof cell === 'string' ? cell : cell.json;
     const field = escapeFormulas && FORMULA.test(text) && !NEGATIVE_NUMBER.test(text) ? `'${text}` : text;
-    return SPECIAL.test(field) ? `"${field.replaceAll('"', '""')}"` : field;
+    return needsQuotes(field) ? `"${field.replaceAll('"', '""')}"` : field;
   });
-  // Readers skip an empty line.
-  return fields.join(delimiter) || '""';
+  // Readers skip a line that has only delimiters.
+  return (fields.every((field) => field === '') ? '""' : '') + fields.join(delimiter);
 }
 
 function jsonText(cell: Cell): string {
   if (typeof cell === 'string') return JSON.stringify(cell);
-  return typeof cell === 'object' ? (cell?.json ?? 'null') : String(cell);
+  if (typeof cell !== 'object' || cell === null) return String(cell);
+  return 'json' in cell ? cell.json : `"${cell.base64}"`;
 }
 
 function parquetCell(cell: Cell): string | number | boolean | null {
-  if (typeof cell === 'object') return cell?.json ?? null;
+  if (typeof cell === 'object') return cell && ('json' in cell ? cell.json : cell.base64);
   return typeof cell === 'bigint' ? String(cell) : cell;
 }

@@ -4,6 +4,7 @@ import type { JobContext } from '../api/context';
 import type { ExecutorPorts } from '../tasks/ports';
 import type { Order } from '../tasks/orders';
 import type { Input } from '../input/block';
+import type { Demand } from '../input/projection';
 import type { Results } from '../output/results';
 import type { Collector, Combiner } from '../shuffle/collector';
 import type { Sorter } from '../shuffle/sorter';
@@ -20,6 +21,7 @@ export interface MapOnlyProgram {
   readonly kind: 'map-only';
   /** Bytes that separate records. A document can be split only at these bytes. */
   readonly separators: Separators;
+  readonly demand?: Demand;
   /** Runs the map function over a whole input split. Saves the input position as a checkpoint whenever `results` requests a save. */
   map(input: Input, results: Results, attempt: Attempt): Promise<void>;
 }
@@ -27,6 +29,7 @@ export interface MapOnlyProgram {
 export interface MapReduceProgram {
   readonly kind: 'map-reduce';
   readonly separators: Separators;
+  readonly demand?: Demand;
   readonly fold: Fold;
   combiner?(attempt: Attempt): Combiner | undefined;
   /** Runs the map function over a whole input split. */

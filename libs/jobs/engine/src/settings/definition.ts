@@ -33,6 +33,8 @@ const anInput: Rule = (input, path) => {
   if (exactlyOne(input, path, 'files', 'store') === 'store' && (input as JobInput).format === 'parquet') {
     refuse(`${path}.format 'parquet' is for files, not for the store`);
   }
+  const { store, where } = input as { store?: string; where?: object };
+  if (store !== undefined && where !== undefined) refuse(`${path}.where is for folders, not for the store`);
 };
 
 const anOutput: Rule = (output, path) => {
@@ -110,6 +112,7 @@ export function describeJob(exported: unknown): JobDescription {
     outputFormat: files?.format,
     outputGzip: files && 'gzip' in files ? files.gzip : undefined,
     mapOnly: job.reduce === undefined,
+    foldsColumns: foldsColumns(job) || undefined,
     asynchronous: isAsynchronous(job),
     concurrency: job.concurrency ?? (job.lookups === true ? LOOKUP_CONCURRENCY : undefined),
     rate: job.rate,
@@ -141,6 +144,11 @@ function placeOf(input: JobInput): NonNullable<JobDescription['input']> {
 
 function mapValues<From, To>(object: Readonly<Record<string, From>>, map: (value: From) => To): Record<string, To> {
   return Object.fromEntries(Object.entries(object).map(([name, value]) => [name, map(value)]));
+}
+
+/** Reports whether a job seems to emit whole columns for a reducer that folds them. Only the job's speed depends on the answer. */
+export function foldsColumns({ mapBatch, reduce }: JobDefinition): boolean {
+  return typeof reduce === 'string' && reduce !== 'distinct' && String(mapBatch).includes('emitColumns');
 }
 
 function isAsynchronous(job: JobDefinition): boolean {

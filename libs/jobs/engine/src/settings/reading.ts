@@ -23,7 +23,20 @@ export const READING_RULES: Readonly<Record<keyof Reading, Rule>> = {
   header: rule('true, false or a list of different names', (value) => typeof value === 'boolean' || isNames(value)),
   skipLines: wholeNumber(0, 1_000_000),
   columns: rule('a list of different names', isNames),
+  optionalColumns: rule('a list of different names', isNames),
+  folderColumns: aBoolean,
+  where: rule('an object with a value, a list of values or { min, max } for each column', isFilter),
 };
+
+function isFilter(where: unknown): boolean {
+  const isBound = (it: unknown): boolean => typeof it === 'string' || Number.isFinite(it);
+  const isObject = (it: unknown): it is object => Object.prototype.toString.call(it) === '[object Object]';
+  const isCondition = (it: unknown): boolean =>
+    isObject(it)
+      ? Object.entries(it).every(([end, bound]) => (end === 'min' || end === 'max') && isBound(bound))
+      : [it].flat().every((value) => value === null || isBound(value));
+  return isObject(where) && Object.values(where).every(isCondition);
+}
 
 function isEncoding(value: unknown): boolean {
   try {
@@ -54,4 +67,4 @@ export function namedFormat(name: string, { format }: Pick<Reading, 'format'>): 
 }
 
 /** Options that only CSV and Parquet have. The delimiter is not among them, because the SDK of 0.2.0 sends one with every job. */
-export const TABLE_OPTIONS = ['quotes', 'trim', 'header', 'skipLines', 'columns'] as const;
+export const TABLE_OPTIONS = ['quotes', 'trim', 'header', 'skipLines', 'columns', 'optionalColumns'] as const;

@@ -3,7 +3,7 @@ import type { Format, JobLimits } from '../api/job';
 import type { ParamTexts } from './params';
 import { type Reading, READING_RULES } from './reading';
 import { aTable, checkTable, type TableSettings } from './table';
-import { aBoolean, aPattern, aString, byName, fields, oneOf, positive, type Rule, wholeNumber } from './rules';
+import { aBoolean, aPattern, aString, byName, fields, oneOf, positive, rule, type Rule, wholeNumber } from './rules';
 
 export type OutputFormat = Format | 'parquet';
 
@@ -23,8 +23,15 @@ export interface JobSettings extends Reading {
   readonly outputGzip: boolean;
   /** Mark of a job that writes to S3. A worker of an earlier release refuses the mark, and so never takes the URL for a path. */
   readonly outputInS3?: true;
+  /**
+   * Snapshot and input prefixes (in base64) of a job whose output in the store overlaps its input. The master adds them to each task.
+   * A worker of an earlier release refuses them, and so never overwrites a newer value.
+   */
+  readonly rewrite?: { readonly snapshotTs: string; readonly prefixes: readonly string[] };
   /** True if the job has no reducer, so that map tasks write the results. */
   readonly mapOnly: boolean;
+  /** True if `mapBatch` emits whole columns for a built-in reducer. Such a job gets larger batches and tasks of Parquet. */
+  readonly foldsColumns?: true;
   /** True if `map` may return a promise. Such a map usually has side effects, and therefore gets no backup attempts. */
   readonly asynchronous: boolean;
   /** Maximum number of unfinished calls of `map` in one task. */
@@ -70,7 +77,9 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   outputTable: aTable,
   outputGzip: aBoolean,
   outputInS3: aBoolean,
+  rewrite: fields({ snapshotTs: aString, prefixes: rule('a list', Array.isArray) }),
   mapOnly: aBoolean,
+  foldsColumns: aBoolean,
   asynchronous: aBoolean,
   concurrency: wholeNumber(1, 10_000),
   rate: positive,

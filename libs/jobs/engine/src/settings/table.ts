@@ -17,7 +17,20 @@ export interface TableSettings {
   readonly escapeFormulas?: boolean;
 }
 
-const aType = oneOf('string', 'integer', 'number', 'boolean', 'date', 'timestamp', 'json');
+const aType = oneOf(
+  'string',
+  'integer',
+  'number',
+  'boolean',
+  'date',
+  'timestamp',
+  'json',
+  'binary',
+  'timestamp-micros',
+  'timestamp-nanos',
+  'local-timestamp-micros',
+  'local-timestamp-nanos',
+);
 const aName = rule('a name', (name) => typeof name === 'string' && name !== '' && name !== '__proto__');
 
 /** Rules for the options that only a CSV table has. */

@@ -5,7 +5,7 @@ import type { Progress } from './progress';
 export function reportingProgress(fileSystem: FileSystem, progress: Progress): FileSystem {
   return {
     stat: (path) => fileSystem.stat(path),
-    list: (folder, signal) => fileSystem.list(folder, signal),
+    list: (folder, signal, prefix) => fileSystem.list(folder, signal, prefix),
     growingStamp: (path, info) => fileSystem.growingStamp(path, info),
     create: (path, spool) => fileSystem.create(path, spool),
     async open(path, stamp) {

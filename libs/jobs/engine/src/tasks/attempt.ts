@@ -2,7 +2,7 @@ import type { Counters } from '@synod/mapreduce';
 import type { JobContext } from '../api/context';
 import { Lookups } from '../user/lookups';
 import type { ExecutorPorts } from './ports';
-import type { Checkpoint } from '../output/result-sink';
+import type { Checkpoint, LeftAlone } from '../output/result-sink';
 import type { JobSettings } from '../settings/settings';
 import { AttemptError, type BadRecord } from './failure';
 import type { Finished, Order } from './orders';
@@ -34,6 +34,8 @@ export class Attempt {
     'reduce-groups': 0,
     'output-lines': 0,
     'output-bytes': 0,
+    'skipped-title-lines': 0,
+    'keys-left-alone': 0,
   };
   readonly userCounters = new Map<string, number>();
   /**
@@ -42,6 +44,7 @@ export class Attempt {
    */
   comparable = true;
   private readonly skipped: BadRecord[] = [];
+  private leftAlone: readonly BadRecord[] | undefined;
 
   constructor(
     order: Order,
@@ -85,8 +88,18 @@ export class Attempt {
     this.skipped.push(...skipped);
   }
 
+  leaveAlone({ count, keys }: LeftAlone, stage: Order['kind']): void {
+    this.counters['keys-left-alone'] = count;
+    this.leftAlone = keys.map((key) => ({
+      kind: 'user',
+      message: `left the key ${JSON.stringify(key)} alone, because it changed after the job's snapshot`,
+      place: { id: '', stage, document: key, offset: 0, preview: '' },
+    }));
+  }
+
   finished(): Finished {
-    return { kind: 'finished', counters: this.allCounters(), skipped: this.skipped };
+    const { skipped, leftAlone } = this;
+    return { kind: 'finished', counters: this.allCounters(), skipped, ...(leftAlone && { leftAlone }) };
   }
 
   private allCounters(): Counters {

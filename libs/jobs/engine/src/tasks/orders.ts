@@ -100,6 +100,8 @@ export interface Finished {
   readonly counters: Counters;
   /** Records and keys that the attempt skipped because user code threw. */
   readonly skipped: readonly BadRecord[];
+  /** First few keys of the store that the task did not replace. The job lists them with the skipped records, but they are no errors. */
+  readonly leftAlone?: readonly BadRecord[];
   /**
    * Output of a map task, for the reducers.
    * - `offsets`: start of each partition in the run file, followed by the end of the last partition.

@@ -19,7 +19,8 @@ export async function runMap(order: MapOrder, context: TaskContext): Promise<Fin
   }
   await writeResults(order, output, context, (results) => {
     const resumeAt = Number(results.resumeAfter ?? 0);
-    const input = readSplit(order.split, { attempt, store, fileSystem, separators: program.separators, resumeAt });
+    const { separators, demand } = program;
+    const input = readSplit(order.split, { attempt, store, fileSystem, separators, demand, resumeAt });
     return program.map(input, results, attempt);
   });
   return attempt.finished();
@@ -31,12 +32,16 @@ async function collect(
   program: MapReduceProgram,
   { attempt, store, fileSystem, memoryBytes }: TaskContext,
 ): Promise<Finished> {
-  const { fold, separators } = program;
+  const { fold, separators, demand } = program;
   const combine = program.combiner?.(attempt);
   const progress = (): void => attempt.progress.report();
   const collector = new Collector({ fold, partitions, combine, scratchPrefix, memoryBytes, progress });
   try {
-    await program.map(readSplit(split, { attempt, store, fileSystem, separators, resumeAt: 0 }), collector, attempt);
+    await program.map(
+      readSplit(split, { attempt, store, fileSystem, separators, demand, resumeAt: 0 }),
+      collector,
+      attempt,
+    );
     const { offsets, inline, digest, emitted, pairs, spills } = collector.finish(runFile, inlineBytes);
     const { counters } = attempt;
     counters['map-output-pairs'] = emitted;

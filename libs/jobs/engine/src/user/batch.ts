@@ -1,24 +1,11 @@
 // Batches as `mapBatch` sees them.
-import type { BatchCall } from '../api/job';
-import type { Columns, InputBlock } from '../input/block';
+import type { BatchCall, Vector } from '../api/job';
+import type { Columns } from '../input/block';
 import { badInput } from '../tasks/failure';
 import type { Call } from './call';
+import { cellOf, vectorOf } from './column-pairs';
 import { LazyRecord } from './record';
 import { Records, type RecordSpan } from './subjects';
-
-/** Number of Parquet rows in a batch. The columns and the pairs of such a batch stay in the processor's cache. */
-const BATCH_ROWS = 2_048;
-
-/** Divides a row group of Parquet into batches. Any other block is one batch. */
-export function batchesOf(block: InputBlock): InputBlock[] {
-  const { rows, offset, position } = block;
-  if (rows === undefined) return [block];
-  return Array.from({ length: Math.ceil(rows.count / BATCH_ROWS) }, (_, index) => {
-    const start = index * BATCH_ROWS;
-    const count = Math.min(BATCH_ROWS, rows.count - start);
-    return { ...block, offset: offset + start, position: position + start, rows: { ...rows, count } };
-  });
-}
 
 export function batchOf(span: RecordSpan, call: Call): BatchCall {
   const { block, start, next, offset } = span;
@@ -34,6 +21,7 @@ export function batchOf(span: RecordSpan, call: Call): BatchCall {
     emit: call.emit,
     count: call.count,
     emitSlice,
+    emitColumns: (keys: unknown, values: unknown) => call.emitColumns(keys, values),
     source,
     params,
     sideFiles,
@@ -48,6 +36,7 @@ class LazyColumns {
   readonly #span: RecordSpan;
   readonly #call: Call;
   #columns: Columns | undefined;
+  #vectors: Record<string, Vector> | undefined;
 
   constructor(span: RecordSpan, call: Call) {
     this.#span = span;
@@ -55,7 +44,14 @@ class LazyColumns {
   }
 
   get columns(): Columns {
-    return (this.#columns ??= columnsOf(this.#span, this.#call));
+    const span = this.#span;
+    return (this.#columns ??=
+      span.block.rows === undefined ? csvColumns(span, this.#call) : mapValues(this.vectors, cellsOf));
+  }
+
+  get vectors(): Record<string, Vector> {
+    const { block, offset, start, next } = this.#span;
+    return (this.#vectors ??= block.rows?.vectors(offset, offset + next - start) ?? mapValues(this.columns, vectorOf));
   }
 }
 
@@ -68,8 +64,17 @@ class ParquetBatch extends LazyColumns {
   }
 }
 
-function columnsOf({ block, start, next, offset }: RecordSpan, call: Call): Columns {
-  if (block.rows !== undefined) return block.rows.columns(offset, offset + next - start);
+function cellsOf(vector: Vector): unknown[] {
+  const cells = new Array<unknown>(vector.length);
+  for (let row = 0; row < cells.length; row++) cells[row] = cellOf(vector, row);
+  return cells;
+}
+
+function mapValues<From, To>(columns: Record<string, From>, map: (column: From) => To): Record<string, To> {
+  return Object.fromEntries(Object.entries(columns).map(([name, column]) => [name, map(column)]));
+}
+
+function csvColumns({ block, start, next, offset }: RecordSpan, call: Call): Columns {
   const { name: document, table } = block.document;
   if (table === undefined) throw badInput(`${document} is not read as a table and has no columns; use bytes`);
   const records = new Records({ ...block, offset, bytes: block.bytes.subarray(start, next) });

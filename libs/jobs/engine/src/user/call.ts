@@ -1,6 +1,7 @@
-import type { Count, Emit } from '../api/job';
+import type { Count, Emit, Key, Value } from '../api/job';
 import type { Attempt } from '../tasks/attempt';
 import type { Place } from '../tasks/failure';
+import { asVector, cellOf, vectorOf } from './column-pairs';
 import { asKey, type Encoded, type Encoder, shown } from './encoding';
 import type { Outbox } from './outboxes';
 
@@ -62,6 +63,23 @@ export class Call {
     this.context.outbox.addSlice(bytes, start, end, this.context.encode(value));
     this.limitMemory();
     this.pairCount++;
+  }
+
+  emitColumns(keyColumn: unknown, valueColumn: unknown): void {
+    if (!this.open) return this.context.late(this.subject);
+    const keys = asVector(keyColumn, 'keys');
+    const values =
+      typeof valueColumn === 'number'
+        ? vectorOf(new Float64Array(keys.length).fill(valueColumn))
+        : asVector(valueColumn, 'values');
+    if (keys.length !== values.length)
+      throw new RangeError(`emitColumns got ${keys.length} keys, but ${values.length} values`);
+    if (this.context.outbox.addFolded?.(keys, values) === true) {
+      this.limitMemory();
+      this.pairCount += keys.length;
+    } else {
+      for (let row = 0; row < keys.length; row++) this.emit(cellOf(keys, row) as Key, cellOf(values, row) as Value);
+    }
   }
 
   get count(): Count {

@@ -1,7 +1,7 @@
 import type { BatchCall, MapCall } from '../api/job';
 import type { Input } from '../input/block';
 import type { Results } from '../output/results';
-import { batchesOf, batchOf } from './batch';
+import { batchOf } from './batch';
 import type { Call } from './call';
 import { LazyRecord } from './record';
 import type { Stage } from './stage';
@@ -48,7 +48,7 @@ export async function mapBatches(map: (batch: BatchCall) => unknown, { input, st
   const singly = placeFile !== undefined || skipList.size > 0;
 
   for await (const blocks of input) {
-    for (const block of blocks.flatMap(batchesOf)) {
+    for (const block of blocks) {
       const whole = new BatchSpan(block);
       const call = singly ? undefined : stage.call(whole, run);
       if (call === undefined || (call.thrown !== undefined && stage.undo(call))) {

@@ -1,8 +1,10 @@
 import type { Fold } from '@synod/kernel';
+import type { Vector } from '../api/job';
 import { CALL_RESULTS_MAX } from '../output/result-sink';
 import type { Results } from '../output/results';
 import { rowEncoder } from '../output/table-rows';
 import type { Collector } from '../shuffle/collector';
+import { addFolded } from './column-pairs';
 import { asJson, asNumber, asText, asTextOrBytes, type Encoded, type Encoder, toBuffer } from './encoding';
 
 /** Buffers the pairs that a call of user code emits. The pairs reach the next stage only if the call succeeds. */
@@ -14,6 +16,8 @@ export interface Outbox {
   add(key: string | Uint8Array, value: Encoded): void;
   /** Copies a pair whose key is a range of `bytes`. */
   addSlice(bytes: Uint8Array, start: number, end: number, value: Encoded): void;
+  /** Buffers the pairs of two columns in a shorter form. Returns false if they must be added one by one. */
+  addFolded?(keys: Vector, values: Vector): boolean;
   /** Passes the buffered pairs to the next stage. */
   commit(): void;
   /** Drops the buffered pairs. */
@@ -39,7 +43,7 @@ export class ShuffleOutbox implements Outbox {
 
   constructor(
     private readonly collector: Collector,
-    fold: Fold,
+    private readonly fold: Fold,
   ) {
     this.encode = ENCODERS[fold];
   }
@@ -57,6 +61,10 @@ export class ShuffleOutbox implements Outbox {
     this.collector.pairs.addSlice(bytes, start, end, value);
   }
 
+  addFolded(keys: Vector, values: Vector): boolean {
+    return addFolded(this.collector.pairs, this.fold, keys, values);
+  }
+
   commit(): void {
     this.collector.commit();
   }
@@ -68,8 +76,8 @@ export class ShuffleOutbox implements Outbox {
 
 /** Receiver of the pairs that a `ListOutbox` commits. */
 export interface PairReceiver {
-  /** True if all pairs from one call of user code must fit into a single store transaction. */
-  readonly transactional?: boolean;
+  /** Maximum number of pairs from one call of user code, if they must fit into a single store transaction. */
+  readonly callPairsMax?: number | undefined;
   /** Returns the reason why the receiver cannot take a pair, or undefined. */
   refusal(key: Buffer, value: Buffer): string | undefined;
   add(key: Buffer, value: Buffer): void;
@@ -113,10 +121,10 @@ export class ListOutbox implements Outbox {
 
   /** Returns the reason why the call cannot emit another pair of the given size, or undefined. */
   private excess(pairBytes: number): string | undefined {
-    const { pairs, bytes } = CALL_RESULTS_MAX;
+    const { bytes } = CALL_RESULTS_MAX;
+    const pairs = this.receiver.callPairsMax;
     const heldBytes = this.size - this.pairs.length * PAIR_OVERHEAD_BYTES;
-    if (this.receiver.transactional !== true || (this.pairs.length < pairs && heldBytes + pairBytes <= bytes))
-      return undefined;
+    if (pairs === undefined || (this.pairs.length < pairs && heldBytes + pairBytes <= bytes)) return undefined;
     return `one call may write at most ${pairs} pairs and ${bytes / 2 ** 20} MiB into the store; emit less, or write to a folder`;
   }
 }

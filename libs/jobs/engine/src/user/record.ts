@@ -98,6 +98,9 @@ export class LazyRecord implements MapCall {
     if (rows !== undefined) return rows.at(this.span.offset);
     if (document.table !== undefined) return document.table.parse(this.value, this.span);
     const mayBePair = document.format === 'text' && this.settings.format === 'auto';
-    return (mayBePair ? pairIn(this.value, document.name) : undefined) ?? parseJson(this.value);
+    const data = (mayBePair ? pairIn(this.value, document.name) : undefined) ?? parseJson(this.value);
+    const { folders } = document;
+    if (!folders?.length || typeof data !== 'object' || data === null || Array.isArray(data)) return data;
+    return { ...data, ...Object.fromEntries(folders.filter(([name]) => !Object.hasOwn(data, name))) };
   }
 }

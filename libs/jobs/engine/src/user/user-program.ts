@@ -3,8 +3,9 @@ import { createRequire } from 'node:module';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import type { JobDefinition } from '../api/job';
 import type { PackedFile } from '../bundle/side-files';
+import type { Demand } from '../input/projection';
 import type { Program } from '../programs/program';
-import { checkedDefinition, isDefined } from '../settings/definition';
+import { checkedDefinition, foldsColumns, isDefined } from '../settings/definition';
 import { badInput } from '../tasks/failure';
 import { AsyncMap } from './async-map';
 import { describeThrown } from './errors';
@@ -13,6 +14,10 @@ import { mapBatches, mapRecords, type MapRun } from './map';
 import { resultOutbox, ShuffleOutbox } from './outboxes';
 import { combinerOf, reduceAll } from './reduce';
 import { Stage } from './stage';
+import { usedColumns } from './used-columns';
+
+/** Number of Parquet rows in a batch that is emitted by columns. The more rows share a key, the fewer pairs remain. */
+const COLUMN_BATCH_ROWS = 32_768;
 
 /**
  * Converts a user's job into the form that the engine runs.
@@ -24,9 +29,14 @@ export function userProgram(exported: unknown, sideFiles: readonly PackedFile[] 
   const strictness = isDefined(exported) ? 'strict' : 'lenient';
   const { combine, reduce } = job;
   const context: NonNullable<Program['context']> = (order, ports) => jobContext(job, sideFiles, order, ports);
+  const demand: Demand = {
+    usedColumns: usedColumns(job.map ?? job.mapBatch),
+    batchRows: foldsColumns(job) ? COLUMN_BATCH_ROWS : undefined,
+  };
   if (reduce === undefined) {
     return {
       context,
+      demand,
       kind: 'map-only',
       separators: LINE_SEPARATORS,
       map: (input, results, attempt) =>
@@ -36,6 +46,7 @@ export function userProgram(exported: unknown, sideFiles: readonly PackedFile[] 
   const fold = typeof reduce === 'function' ? 'list' : reduce;
   return {
     context,
+    demand,
     kind: 'map-reduce',
     separators: LINE_SEPARATORS,
     fold,

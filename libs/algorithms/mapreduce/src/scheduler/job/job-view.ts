@@ -25,6 +25,7 @@ export function jobView<P extends Payloads>(job: Job<P>): JobView<P> {
     submittedMs: atMs,
     elapsedMs: Math.max(0, Math.round(untilMs - atMs)),
     inputBytes: sum(state.maps, (task) => task.inputBytes),
+    ...(state.plan?.documents !== undefined && { documents: state.plan.documents }),
     ...estimateProgress(state, context.nowMs),
     maps: taskCounts(state, state.maps),
     reduces: taskCounts(state, state.reduces),

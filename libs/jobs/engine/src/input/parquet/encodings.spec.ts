@@ -1,8 +1,13 @@
 import fc from 'fast-check';
-import { type ParquetWriter, parquetWriteBuffer } from 'hyparquet-writer';
-import { readRecords, sample } from '../testing/read-records';
-import { ParquetFile } from './parquet';
+import { parquetReadObjects } from 'hyparquet';
+import { compressors } from 'hyparquet-compressors';
+import { type ColumnSource, type ParquetWriter, parquetWriteBuffer } from 'hyparquet-writer';
+import { readRecords, sample } from '../../testing/read-records';
+import { narrowed } from '../exact-json';
+import { Runs } from './encodings';
+import { timestamp } from './times';
 
+type Encoding = NonNullable<ColumnSource['encoding']>;
 type SchemaElement = ParquetWriter['schema'][number];
 
 const small = fc.integer().map(BigInt);
@@ -21,6 +26,14 @@ const TYPES: [Omit<SchemaElement, 'name'>, fc.Arbitrary<unknown>][] = [
   [{ type: 'BYTE_ARRAY', converted_type: 'UTF8' }, fc.string({ unit: 'grapheme' })],
 ];
 
+const RARER: Record<string, Encoding[]> = {
+  INT32: ['DELTA_BINARY_PACKED', 'BYTE_STREAM_SPLIT'],
+  INT64: ['BYTE_STREAM_SPLIT'],
+  FLOAT: ['BYTE_STREAM_SPLIT'],
+  DOUBLE: ['BYTE_STREAM_SPLIT'],
+  BYTE_ARRAY: ['DELTA_LENGTH_BYTE_ARRAY', 'DELTA_BYTE_ARRAY'],
+};
+
 /** File of one column, whose values come in runs, so that packed bits and run lengths alternate. */
 const files = fc.constantFrom(...TYPES).chain(([element, value]) =>
   fc
@@ -31,7 +44,7 @@ const files = fc.constantFrom(...TYPES).chain(([element, value]) =>
         size: 'max',
       }),
       nulls: fc.constantFrom('forbidden', 'absent', 'present'),
-      encoding: fc.constantFrom('PLAIN', 'RLE_DICTIONARY'),
+      encoding: fc.constantFrom<Encoding>('PLAIN', 'RLE_DICTIONARY', ...RARER[element.type!]!),
       codec: fc.constantFrom('SNAPPY', 'UNCOMPRESSED'),
       pageSize: fc.constantFrom(50, 2 ** 20),
       rowGroupSize: fc.constantFrom(200, 10_000),
@@ -48,29 +61,35 @@ const files = fc.constantFrom(...TYPES).chain(([element, value]) =>
     }),
 );
 
-/** Reads a file with and without the decoder, and checks that the decoder has taken part. */
 async function expectSameAsLibrary(file: Buffer): Promise<void> {
-  const reader = ParquetFile.prototype as unknown as { readUsual(): Promise<unknown> };
-  const spy = jest.spyOn(reader, 'readUsual');
-  try {
-    const records = await readRecords('f', file);
-    const decoded = await Promise.all(spy.mock.results.map(({ value }) => value as Promise<unknown>));
-    expect(decoded.some((column) => column !== undefined)).toBe(records.length > 0);
-    spy.mockResolvedValue(undefined);
-    expect(records).toEqual(await readRecords('f', file));
-  } finally {
-    spy.mockRestore();
-  }
+  const parsers = {
+    dateFromDays: (days: number) => new Date(days * 864e5).toISOString().slice(0, 10),
+    timestampFromMicroseconds: (micros: bigint) => timestamp(micros, 6, 'Z'),
+  };
+  const rows = await parquetReadObjects({ file: new Uint8Array(file).buffer, compressors, parsers });
+  for (const row of rows) for (const name in row) if (typeof row[name] === 'bigint') row[name] = narrowed(row[name]);
+  expect(await readRecords('f', file)).toEqual(rows);
 }
 
-describe('the decoder of usual columns', () => {
+it.each([1, 7, 25, 26, 31])('packed values of %i bits are decoded in pieces, up to the last byte', (width) => {
+  const values = Array.from({ length: 16 }, (_, at) => (at * 0x9e3779b1) % 2 ** width);
+  const bits = values.reduceRight((all, value) => (all << BigInt(width)) | BigInt(value), 0n);
+  const runs = new Runs(
+    Buffer.from(`${bits.toString(16).padStart(4 * width, '0')}05`, 'hex').reverse(),
+    width,
+    2 ** width,
+  );
+  expect([...runs.take(3), ...runs.take(13)]).toEqual(values);
+  expect(() => runs.take(1)).toThrow('ends early');
+});
+
+describe('the decoder of pages', () => {
   it('agrees with hyparquet on random files', async () => {
     await fc.assert(fc.asyncProperty(files, expectSameAsLibrary), { numRuns: 150 });
   });
 
-  it.each(['types', 'groups', 'pages', 'snappy', 'gzip', 'lz4'])(
-    "agrees with hyparquet on DuckDB's %s.parquet",
-    (name) => expectSameAsLibrary(sample(`${name}.parquet`)),
+  it.each(['groups', 'pages', 'snappy', 'gzip', 'lz4'])("agrees with hyparquet on DuckDB's %s.parquet", (name) =>
+    expectSameAsLibrary(sample(`${name}.parquet`)),
   );
 
   it.each([

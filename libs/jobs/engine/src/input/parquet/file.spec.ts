@@ -1,8 +1,8 @@
-import { defineJob } from '../api/define-job';
-import { runLocal } from '../local/run-local';
-import type { Checkpoint, ResultSink } from '../output/result-sink';
-import { runJob } from '../testing/local-engine';
-import { readRecords, sample } from '../testing/read-records';
+import { defineJob } from '../../api/define-job';
+import { runLocal } from '../../local/run-local';
+import type { Checkpoint, ResultSink } from '../../output/result-sink';
+import { runJob } from '../../testing/local-engine';
+import { readRecords, sample } from '../../testing/read-records';
 
 const rows = (count: number): object[] => Array.from({ length: count }, (_, id) => ({ id, city: `city ${id % 3}` }));
 const GROUPS = { 'f.parquet': sample('groups.parquet') };
@@ -107,5 +107,29 @@ describe('Parquet that DuckDB wrote', () => {
     await expect(readRecords('f.parquet', content)).rejects.toMatchObject({
       failure: { kind: 'input', message: expect.stringContaining(message) as string },
     });
+  });
+});
+
+describe('Parquet that pyarrow wrote', () => {
+  it.each(['lz4', 'checksums'])('is read with %s and a column of nulls', async (name) => {
+    expect(await readRecords('f', sample(`arrow-${name}.parquet`))).toEqual([
+      { id: 1, city: 'Oslo', note: null },
+      { id: 2, city: 'Rome', note: null },
+    ]);
+  });
+
+  it('is refused if a page does not match its checksum', async () => {
+    const file = sample('arrow-checksums.parquet');
+    file.write('D', file.indexOf('Rome'));
+    await expect(readRecords('f', file)).rejects.toThrow('in the column "city", the checksum of a page is wrong');
+  });
+
+  it('is refused where it is encrypted', async () => {
+    await expect(readRecords('f.parquet', sample('arrow-encrypted-footer.parquet'))).rejects.toThrow(
+      'is encrypted Parquet',
+    );
+    const file = sample('arrow-encrypted-column.parquet');
+    await expect(readRecords('f', file)).rejects.toThrow('the column "id" of f is encrypted');
+    expect(await readRecords('f', file, { columns: ['city'] })).toEqual([{ city: 'Oslo' }, { city: 'Rome' }]);
   });
 });
