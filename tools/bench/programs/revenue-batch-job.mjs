@@ -3,9 +3,9 @@
 import { defineJob } from 'synod/jobs';
 
 export default defineJob({
-  mapBatch({ columns, emit }) {
-    const { city, cents } = /** @type {{ city: string[], cents: number[] }} */ (columns);
-    for (let row = 0; row < city.length; row++) emit(/** @type {string} */ (city[row]), Number(cents[row]));
+  mapBatch({ vectors, emitColumns }) {
+    const { city, cents } = /** @type {Record<'city' | 'cents', import('synod/jobs').Vector>} */ (vectors);
+    emitColumns(city, cents);
   },
   reduce: 'sum',
 });

@@ -41,22 +41,27 @@ export function writeRecords(folder: string, bytes: number): Promise<void> {
   });
 }
 
-/** Writes one CSV file of orders in 1,000 cities. Every tenth row has a quoted field. Every run writes the same bytes. */
+/** Writes one CSV file of orders in 1,000 cities, with 12 columns. Every tenth row has a quoted field. Every run writes the same bytes. */
 export async function writeOrders(file: string, bytes: number): Promise<void> {
   const random = seededBytes();
   const names = (count: number): string[] =>
     Array.from({ length: count }, (_, rank) => Buffer.from(random(5 + (rank % 9)).map(toLetter)).toString());
   const [cities, products] = [names(1_000), names(5_000)];
   const days = Array.from({ length: 365 }, (_, day) => new Date(Date.UTC(2026, 0, day + 1)).toISOString().slice(0, 10));
-  await writeFile(file, 'id,day,customer,city,product,quantity,cents,note\n');
+  await writeFile(file, 'id,placed,customer,city,product,quantity,cents,note,kilos,tax,gift,channel\n');
   for (let id = 0, written = 0; written < bytes;) {
-    const draws = random(ORDERS_PER_WRITE * 24);
+    const draws = random(ORDERS_PER_WRITE * 36);
     let at = 0;
     const below = (bound: number): number => draws.readUInt32LE((at += 4) - 4) % bound;
     let text = '';
     for (let row = 0; row < ORDERS_PER_WRITE; row++) {
       const note = ++id % 10 === 0 ? '"ring twice, then wait"' : 'standard delivery';
-      text += `${id},${days[below(365)]},customer-${below(1e6)},${cities[below(1_000)]},${products[below(5_000)]},${1 + below(9)},${below(1e5)},${note}\n`;
+      const second = below(86_400);
+      const clock = [second / 3_600, (second / 60) % 60, second % 60].map((it) =>
+        String(Math.floor(it)).padStart(2, '0'),
+      );
+      text += `${id},${days[below(365)]} ${clock.join(':')},customer-${below(1e6)},${cities[below(1_000)]},${products[below(5_000)]},${1 + below(9)},${below(1e5)},${note}`;
+      text += `,${below(500) / 10},${below(20)},${id % 7 === 0},${id % 3 === 0 ? 'app' : 'web'}\n`;
     }
     await appendFile(file, text);
     written += text.length;

@@ -57,9 +57,9 @@ export class Peers {
     return this.duckDbRunner(`WITH words AS (${words}) ${QUERIES[query]}`, secondsOf);
   }
 
-  /** Sums the cents of each city in a CSV or Parquet file. The runner measures processor time. */
-  duckDbRevenue(file: string): Runner[] {
-    return this.duckDbRunner(`SELECT city, sum(cents) FROM '${file}' GROUP BY city`, processorSecondsOf);
+  /** Sums the cents of each city, or of each value of another expression, in a CSV or Parquet file. The runner measures processor time. */
+  duckDbRevenue(file: string, key = 'city'): Runner[] {
+    return this.duckDbRunner(`SELECT ${key}, sum(cents) FROM '${file}' GROUP BY 1`, processorSecondsOf);
   }
 
   /** Converts CSV into Parquet with DuckDB's default settings. Returns false if DuckDB is not installed. */

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { link, mkdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { JobProgress, JobRequest } from '@synod/client';
@@ -15,6 +15,7 @@ const TINY_BYTES = 1_000;
 const USER_WORD_COUNT = path.join(PROGRAMS, 'wordcount-job.mjs');
 const USER_REVENUE = path.join(PROGRAMS, 'revenue-job.mjs');
 const BATCH_REVENUE = path.join(PROGRAMS, 'revenue-batch-job.mjs');
+const DAILY_REVENUE = path.join(PROGRAMS, 'revenue-by-day-job.mjs');
 const REVENUE_COLUMNS = { columns: ['city', 'cents'] };
 
 interface Setup {
@@ -42,10 +43,11 @@ export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Recor
     input: string | undefined,
     settings: JobRequest['settings'] = {},
     file = USER_REVENUE,
+    key?: string,
   ): Promise<Race> => {
     if (input === undefined) return { runners: [] };
     const program = await prepareProgram(file);
-    return { runners: [jobs.processorRunner({ program, input, settings }), ...peers.duckDbRevenue(input)] };
+    return { runners: [jobs.processorRunner({ program, input, settings }), ...peers.duckDbRevenue(input, key)] };
   };
   const tiny = async (tasks: number, repeats: number): Promise<Race> => {
     const input = await generated(`tiny-${tasks}`, (target) => writeText(target, tasks * TINY_BYTES, tasks));
@@ -86,6 +88,29 @@ export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Recor
     'sum of CSV, named columns, processor': async () => revenue(await orders(), REVENUE_COLUMNS),
     'sum of Parquet, named columns, processor': async () => revenue(await parquetOrders(), REVENUE_COLUMNS),
     'sum of Parquet, mapBatch, processor': async () => revenue(await parquetOrders(), REVENUE_COLUMNS, BATCH_REVENUE),
+    'sum of Parquet, mapBatch, four tasks, processor': async () => {
+      const input = await parquetOrders();
+      if (input === undefined) return { runners: [] };
+      const request = {
+        program: await prepareProgram(BATCH_REVENUE),
+        input,
+        splitBytes: Math.ceil(statSync(input).size / 4),
+      };
+      return { runners: [jobs.processorRunner(request), ...peers.duckDbRevenue(input)] };
+    },
+    'sum of Parquet by day, processor': async () =>
+      revenue(await parquetOrders(), { columns: ['placed', 'cents'] }, DAILY_REVENUE, 'placed::DATE'),
+    'sum of Parquet, no columns named, processor': async () => {
+      const input = await parquetOrders();
+      if (input === undefined) return { runners: [] };
+      const request = { program: await prepareProgram(USER_REVENUE), input };
+      return {
+        runners: [
+          jobs.processorRunner(request),
+          jobs.processorRunner({ ...request, settings: REVENUE_COLUMNS }, 'named'),
+        ],
+      };
+    },
     'tiny job': () => tiny(1, 20),
     '1,000 tiny tasks': () => tiny(1_000, 1),
     'worker killed': () => killing(({ workers }) => workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId),
