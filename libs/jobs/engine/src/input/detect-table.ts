@@ -91,6 +91,9 @@ function tableIn(
 }
 
 function bestDelimiter(file: string, usual: string, samples: readonly Sample[], reading: Reading): Sample {
+  // Quotes show where fields begin and end, as in `a;"b,c"`.
+  const proper = samples.filter((sample) => sample.width > 1 && fits(sample) && !hasStrayQuotes(sample));
+  if (proper.length === 1 && samples.some((sample) => sample.rows[0]?.text.includes('"'))) return proper[0]!;
   const expected = samples.find(({ dialect }) => dialect.delimiter === usual)!;
   const others = samples.filter((sample) => sample !== expected && sample.width > 1);
   if (fits(expected) && expected.width > 1) {
@@ -118,6 +121,12 @@ function bestDelimiter(file: string, usual: string, samples: readonly Sample[], 
 function ambiguous(file: string, ...samples: readonly Sample[]): Error {
   const [one, other] = samples.map(({ dialect }) => JSON.stringify(dialect.delimiter));
   return badInput(`both ${one} and ${other} could be the delimiter of ${file}; set input.delimiter`);
+}
+
+/** Reports whether the first row has a quote inside a field that does not begin with one. */
+function hasStrayQuotes({ rows, dialect: { delimiter } }: Sample): boolean {
+  const quoted = new RegExp(`(?<=^|[${delimiter}]) *(?:"[^"]*")+`, 'g');
+  return rows[0]!.text.replace(quoted, '').includes('"');
 }
 
 /** Reports whether every comma below the first row lies inside a number. */
