@@ -59,7 +59,8 @@ function tableIn(
   rivals: readonly Sample[],
 ): { table: Table; start: number | undefined } {
   const { header, skipLines, format, invalidUtf8 } = reading;
-  const titleLines = skipLines === undefined ? titleRows(file, sample, reading) : 0;
+  const fromJob = JOB_PART.test(file);
+  const titleLines = skipLines === undefined && !fromJob ? titleRows(file, sample, reading) : 0;
   const rows = sample.rows.slice(titleLines);
   const dialect = { ...sample.dialect, trim: reading.trim ?? (sample.dialect.trim || isPadded(rows, sample.dialect)) };
   if (reading.quotes === undefined) refuseBareEscapes(file, rows, dialect);
@@ -73,8 +74,7 @@ function tableIn(
   const others = sample.width === 1 ? rivals : [sample];
   if (titleLines === 0 && skipLines === undefined && others.some((other) => provenTitles(other) > 0))
     remarks.push(`read ${file} from its first line, ${shown(rows[0]!)}; if that is a title, set input.skipLines`);
-  const keepsEmptyRows = JOB_PART.test(file);
-  const form = { dialect, header: undefined, keepsEmptyRows, guesses: { titleLines, remarks } };
+  const form = { dialect, header: undefined, keepsEmptyRows: fromJob, guesses: { titleLines, remarks } };
   const [first] = rows;
   if (first === undefined)
     return { table: new Table(file, { ...form, names: [] }, { format, invalidUtf8 }), start: undefined };
@@ -82,11 +82,11 @@ function tableIn(
     const names = header || Array.from({ length: sample.width }, (_, at) => `column${at + 1}`);
     return { table: new Table(file, { ...form, names }, reading), start: first.start };
   }
-  const certain = header === true || (keepsEmptyRows && quotesValues(first, dialect.delimiter));
+  const certain = header === true || (fromJob && quotesValues(first, dialect.delimiter));
   const doubt = certain ? undefined : checkHeader(file, rows);
   if (doubt !== undefined) remarks.push(doubt);
   const names = headerNames(file, first, dialect, reading);
-  const table = new Table(file, { ...form, names, header: keepsEmptyRows ? undefined : decoded(first.text) }, reading);
+  const table = new Table(file, { ...form, names, header: fromJob ? undefined : decoded(first.text) }, reading);
   return { table, start: first.next };
 }
 
