@@ -5,6 +5,7 @@ import { plannerArea } from './planner/area';
 import { playgroundArea } from './playground/area';
 import { queueArea } from './queue/area';
 import { rpcArea } from './rpc/area';
+import { sizeArea } from './size/area';
 import { elasticArea } from './store/elastic-area';
 import { engineArea } from './store/engine-area';
 import { IDLE_ROW, idleRow } from './store/idle-row';
@@ -24,6 +25,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
     return [await storeArea(say, only, keyCount()), ...(only.test(IDLE_ROW) ? [await idleRow(say)] : [])].join('\n\n');
   },
   engine: (say, keys) => engineArea(say, keys === '' ? 3_000_000 : Number(keys)),
+  size: (say) => sizeArea(say, process.argv.slice(3)),
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
   txn: (say, rows) => txnArea(say, new RegExp(rows), keyCount()),
   queue: (say, rows) => queueArea(say, new RegExp(rows), keyCount()),
