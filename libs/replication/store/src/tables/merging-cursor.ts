@@ -1,4 +1,4 @@
-import { compareCursors, type Cursor, NONE, recordEnd, type Span } from './record';
+import { compareRecords, type Cursor, NONE, recordEnd, type Span } from './record';
 
 interface Source {
   readonly cursor: Cursor;
@@ -42,7 +42,8 @@ export class MergingCursor implements Cursor {
     let place = queue.length;
     for (; place > 0 && source.cursor.at !== NONE; place--) {
       const other = queue[place - 1] as Source;
-      const order = direction * compareCursors(source.cursor, other.cursor);
+      const order =
+        direction * compareRecords(source.cursor.bytes, source.cursor.at, other.cursor.bytes, other.cursor.at);
       if (order < 0) break;
       if (order > 0) continue;
       // The newer record keeps the place. The older source skips its record, and looks for a later place.

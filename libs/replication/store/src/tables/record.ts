@@ -89,8 +89,8 @@ export function compareKey(bytes: Buffer, at: number, key: Uint8Array): number {
   return length - key.length;
 }
 
-/** Compares the keys of two cursors, like `compareKey`. */
-export function compareCursors({ bytes: a, at: atA }: Cursor, { bytes: b, at: atB }: Cursor): number {
+/** Compares the keys of two records, like `compareKey`. */
+export function compareRecords(a: Buffer, atA: number, b: Buffer, atB: number): number {
   const lengthA = keyLength(a, atA);
   const lengthB = keyLength(b, atB);
   for (let i = HEADER_BYTES, end = HEADER_BYTES + Math.min(lengthA, lengthB); i < end; i++) {

@@ -1,14 +1,17 @@
 import { hashKey } from './bloom-filter';
 import {
   compareKey,
+  compareRecords,
   copyValue,
   type Cursor,
   HEADER_BYTES,
   isRemoval,
+  keyLength,
   keyView,
   NONE,
   recordEnd,
   type Span,
+  valueStart,
   writeRecord,
 } from './record';
 
@@ -16,22 +19,29 @@ import {
 const LEVELS = 10;
 /** Size of the link in front of each record, which holds the offset of the key's previous record. */
 const LINK_BYTES = 4;
-/** Number of bits in the filter. A full memtable sets about a tenth of them. */
-const FILTER_BITS = 1 << 18;
+/** Number of new keys that are sorted at a time at the latest. They take about two milliseconds. */
+const UNSORTED_MAX = 4_096;
+/** Number of slots that a search by hash tries. Keys that were chosen to collide are found through the list instead. */
+const PROBES_MAX = 64;
 
 // Cells of a node.
 /** Offset of the key's first record. */
 const KEY = 0;
 /** Offset of the key's newest record; `NONE` if all were undone. */
 const NEWEST = 1;
+const HASH = 2;
+const HEIGHT = 3;
 /** Next node on level 0. The cells behind this one hold the next nodes on the higher levels. */
-const NEXT = 2;
+const NEXT = 4;
 /** Node before the first key. As a successor, it marks the end of the list. */
 const HEAD = 0;
 
 /**
  * Memtable of `TableStore`: the changes that are not in a table yet, sorted by key.
  * Source: Pugh, "Skip Lists: A Probabilistic Alternative to Balanced Trees", CACM 1990.
+ *
+ * Reads and writes of single keys use a hash table. New keys join the list in sorted batches, or when a cursor needs them, which takes far
+ * fewer comparisons than a search for each.
  *
  * Records are only appended to one buffer, and each links to the previous record of its key. The length of the buffer (a _mark_) therefore
  * names a moment, and a snapshot costs nothing. Nodes are cells of a typed array, so the garbage collector has nothing to trace.
@@ -40,11 +50,14 @@ export class SkipList {
   private records: Buffer;
   private cells = new Int32Array(256);
   private cellCount = NEXT + LEVELS;
-  /** One bit for the hash of each key, so that most reads of other keys need no search. */
-  private readonly filter = new Int32Array(FILTER_BITS / 32);
-  /** Last node before the key of the latest search, on each level. */
+  /** Nodes by the hash of their key, with linear probing. At least half of the slots are free, and hold `HEAD`. */
+  private slots = new Int32Array(256);
+  private nodeCount = 0;
+  /** Nodes that are not in the list yet. */
+  private unsorted: number[] = [];
+  /** Last node up to the key that was linked last, on each level. */
   private readonly path = new Int32Array(LEVELS);
-  /** State of the generator of node heights (xorshift). The seed is fixed, so that a simulation can be replayed. */
+  /** State of the generator of node heights and pivots (xorshift). The seed is fixed, so that a simulation can be replayed. */
   private coins = 0x2545_f491;
   /** Present moment: number of bytes that the records take. */
   mark = 0;
@@ -70,27 +83,27 @@ export class SkipList {
     const at = this.mark + LINK_BYTES;
     this.reserve(at + HEADER_BYTES + key.length + (value?.length ?? 0));
     this.mark = writeRecord(this.records, at, key, value);
-    const bit = hashKey(key, 0, key.length) & (FILTER_BITS - 1);
-    this.filter[bit >> 5] = (this.filter[bit >> 5] as number) | (1 << bit);
-    const found = this.find(key);
-    const node = found === HEAD ? this.insert(at) : found;
+    const hash = hashKey(key, 0, key.length);
+    const found = this.find(key, hash);
+    const node = found === HEAD ? this.addNode(at, hash) : found;
     this.records.writeInt32LE(this.cell(node, NEWEST), at - LINK_BYTES);
     this.cells[node + NEWEST] = at;
   }
 
   /** Returns a copy of the value that a key had at `mark`; null if the key was removed, undefined if the key had no change. */
   get(key: Uint8Array, hash: number, mark: number): Buffer | null | undefined {
-    if (((this.filter[(hash & (FILTER_BITS - 1)) >> 5] as number) & (1 << hash)) === 0) return undefined;
-    const node = this.find(key);
+    const node = this.find(key, hash);
     const at = node === HEAD ? NONE : this.recordAt(node, mark);
     return at === NONE ? undefined : copyValue(this.records, at);
   }
 
-  /** Undoes all changes after `mark`. Visits every key, because transactions rarely fail. */
+  /** Undoes all changes after `mark`. */
   undo(mark: number): void {
-    if (mark === this.mark) return;
-    for (let node = this.after(HEAD); node !== HEAD; node = this.after(node))
+    const { records } = this;
+    for (let at = mark + LINK_BYTES; at < this.mark; at = recordEnd(records, at) + LINK_BYTES) {
+      const node = this.find(keyView(records, at), hashKey(records, at + HEADER_BYTES, valueStart(records, at)));
       this.cells[node + NEWEST] = this.recordAt(node, mark);
+    }
   }
 
   /** Reports whether a key of a span has changed after `mark`. */
@@ -105,12 +118,13 @@ export class SkipList {
 
   /** Returns a cursor over the changes as they were at `mark`. Later changes do not disturb the cursor. */
   cursor(span: Span, mark: number): Cursor {
+    this.linkUnsorted();
     return new SkipListCursor(this, span, mark);
   }
 
-  /** Returns the last node with a key below `key`, and records the path to that node. An undefined key sorts last. */
+  /** Returns the last node with a key below `key`. An undefined key sorts last. */
   before(key: Uint8Array | undefined): number {
-    const { cells, records, path } = this;
+    const { cells, records } = this;
     let node = HEAD;
     let limit = HEAD;
     for (let level = LEVELS - 1; level >= 0; level--) {
@@ -120,7 +134,6 @@ export class SkipList {
         next = cells[node + NEXT + level] as number;
       }
       limit = next;
-      path[level] = node;
     }
     return node;
   }
@@ -151,37 +164,111 @@ export class SkipList {
   }
 
   /** Returns the node of a key; `HEAD` if the key has none. */
-  private find(key: Uint8Array): number {
+  private find(key: Uint8Array, hash: number): number {
+    const { slots, cells, records } = this;
+    for (let probe = 0; probe < PROBES_MAX; probe++) {
+      const node = slots[(hash + probe) & (slots.length - 1)] as number;
+      if (node === HEAD) return HEAD;
+      if (cells[node + HASH] === hash && compareKey(records, cells[node + KEY] as number, key) === 0) return node;
+    }
+    this.linkUnsorted();
     const node = this.after(this.before(key));
-    return node !== HEAD && compareKey(this.records, this.keyAt(node), key) === 0 ? node : HEAD;
+    return node !== HEAD && compareKey(records, this.keyAt(node), key) === 0 ? node : HEAD;
   }
 
-  /** Adds a node behind the path of the latest search. */
-  private insert(keyAt: number): number {
+  private addNode(keyAt: number, hash: number): number {
     const node = this.cellCount;
-    const height = this.drawHeight();
+    const height = Math.min(LEVELS, 1 + (Math.clz32(this.draw()) >> 1));
     this.cellCount += NEXT + height;
     if (this.cellCount > this.cells.length) {
       const grown = new Int32Array(4 * this.cells.length);
       grown.set(this.cells);
       this.cells = grown;
     }
-    const { cells, path } = this;
+    const { cells } = this;
     cells[node + KEY] = keyAt;
     cells[node + NEWEST] = NONE;
-    for (let level = 0; level < height; level++) {
-      const link = (path[level] as number) + NEXT + level;
-      cells[node + NEXT + level] = cells[link] as number;
-      cells[link] = node;
+    cells[node + HASH] = hash;
+    cells[node + HEIGHT] = height;
+    if (2 * ++this.nodeCount <= this.slots.length) this.fillSlot(node);
+    else {
+      this.slots = new Int32Array(4 * this.slots.length);
+      for (let each = NEXT + LEVELS; each < this.cellCount; each += NEXT + this.cell(each, HEIGHT)) this.fillSlot(each);
     }
+    if (this.unsorted.push(node) >= UNSORTED_MAX) this.linkUnsorted();
     return node;
   }
 
-  private drawHeight(): number {
+  private fillSlot(node: number): void {
+    const { slots } = this;
+    for (let probe = 0, hash = this.cell(node, HASH); probe < PROBES_MAX; probe++) {
+      const slot = (hash + probe) & (slots.length - 1);
+      if (slots[slot] === HEAD) return void (slots[slot] = node);
+    }
+  }
+
+  /** Links the new nodes in key order. Each search starts where the last one has ended (Pugh, "A Skip List Cookbook", 1990, §3.1). */
+  private linkUnsorted(): void {
+    const { unsorted, cells, path } = this;
+    if (unsorted.length === 0) return;
+    this.sort(0, unsorted.length, 0);
+    path.fill(HEAD);
+    let top = LEVELS;
+    for (const node of unsorted) {
+      while (top < LEVELS && this.precedes(this.cell(path[top] as number, NEXT + top), node)) top++;
+      for (let last = top === 0 ? HEAD : (path[top - 1] as number); top > 0; path[--top] = last)
+        while (this.precedes(this.cell(last, NEXT + top - 1), node)) last = this.cell(last, NEXT + top - 1);
+      for (let level = this.cell(node, HEIGHT) - 1; level >= 0; level--) {
+        const link = (path[level] as number) + NEXT + level;
+        cells[node + NEXT + level] = cells[link] as number;
+        cells[link] = node;
+        path[level] = node;
+      }
+    }
+    this.unsorted = [];
+  }
+
+  private precedes(next: number, node: number): boolean {
+    return next !== HEAD && compareRecords(this.records, this.keyAt(next), this.records, this.keyAt(node)) < 0;
+  }
+
+  /**
+   * Sorts a part of `unsorted` whose keys agree in their first `common` bytes. Reads a shared prefix only once for each key.
+   * Source: Bentley and Sedgewick, "Fast Algorithms for Sorting and Searching Strings", SODA 1997.
+   */
+  private sort(from: number, to: number, common: number): void {
+    const { unsorted } = this;
+    for (let low = from, high = to, depth = common; high - low > 1; depth++) {
+      const start = low;
+      const end = high;
+      const pivot = this.byteOf(unsorted[low + ((this.draw() >>> 2) % (high - low))] as number, depth);
+      for (let index = low; index < high;) {
+        const node = unsorted[index] as number;
+        const byte = this.byteOf(node, depth);
+        if (byte < pivot) {
+          unsorted[index++] = unsorted[low] as number;
+          unsorted[low++] = node;
+        } else if (byte > pivot) {
+          unsorted[index] = unsorted[--high] as number;
+          unsorted[high] = node;
+        } else index++;
+      }
+      this.sort(start, low, depth);
+      this.sort(high, end, depth);
+    }
+  }
+
+  /** Returns a byte of a node's key; -1 after its end. */
+  private byteOf(node: number, index: number): number {
+    const at = this.keyAt(node);
+    return index < keyLength(this.records, at) ? (this.records[at + HEADER_BYTES + index] as number) : -1;
+  }
+
+  private draw(): number {
     this.coins ^= this.coins << 13;
     this.coins ^= this.coins >>> 17;
     this.coins ^= this.coins << 5;
-    return Math.min(LEVELS, 1 + (Math.clz32(this.coins) >> 1));
+    return this.coins;
   }
 
   private reserve(size: number): void {
