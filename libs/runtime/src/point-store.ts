@@ -81,6 +81,11 @@ export interface PointStore extends PointReader {
    * the keys. The caller must not write to the range before the promise resolves. Calls take effect in their order.
    */
   dropRange?(range: ForwardRange): Promise<void>;
+  /**
+   * Fetches keys in the background, so that reading them soon will not wait for the disk. Never rejects.
+   * @returns undefined, without a call of `keys`, while reads are quick anyway
+   */
+  prefetch?(keys: () => readonly Uint8Array[]): Promise<void> | undefined;
   /** Estimates the size of a range without reading the range. The estimate may omit recent changes. */
   approximateBytes?(range: ForwardRange): Promise<number>;
   /** Waits until all transactions that committed before this call are durable. */

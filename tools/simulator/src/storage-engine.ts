@@ -33,7 +33,7 @@ export async function openEngine(
 ): Promise<Engine> {
   const { disk, timers, scheduler } = ports;
   const mode = clusterId === undefined ? 'create' : 'existing';
-  const sizes = draws.chance(1, 2) ? { sizes: TINY } : {};
+  const sizes = draws.chance(1, 2) ? { sizes: TINY, clock: coldClock() } : {};
   const tables = await TableStore.open({
     disk,
     timers,
@@ -55,4 +55,10 @@ export async function openEngine(
     },
   };
   return { tables, reader, store: draws.chance(1, 2) ? withSlowRanges(tables, timers, draws) : tables };
+}
+
+/** Returns a clock by which every read of the disk seems slow, so that the store prefetches. */
+function coldClock(): { monotonicUs(): number } {
+  let nowUs = 0;
+  return { monotonicUs: () => (nowUs += 1_000) };
 }

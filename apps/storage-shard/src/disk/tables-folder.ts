@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { openDisk, systemTimers } from '@synod/runtime';
+import { openDisk, systemClock, systemTimers } from '@synod/runtime';
 import type { TableStoreOptions } from '@synod/store';
 
 /** Folder of the store inside a storage node's data folder. */
@@ -8,5 +8,5 @@ export const TABLES_FOLDER = 'tables';
 /** Returns the options that open the store of a data folder. */
 export function tablesIn(dataFolder: string): TableStoreOptions {
   const location = path.join(dataFolder, TABLES_FOLDER);
-  return { disk: openDisk(dataFolder), timers: systemTimers, folder: TABLES_FOLDER, location };
+  return { disk: openDisk(dataFolder), timers: systemTimers, clock: systemClock, folder: TABLES_FOLDER, location };
 }

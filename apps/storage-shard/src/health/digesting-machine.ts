@@ -72,6 +72,10 @@ export class DigestingMachine implements StateMachine<ShardResult> {
     return { kind: 'digesting' };
   }
 
+  keysRead(command: Uint8Array): readonly Uint8Array[] {
+ return command[0] === DIGEST_KIND ? [] : (this.inner.keysRead?.(command) ?? []);
+}
+
   finish(transaction: PointTransaction): void {
     this.inner.finish?.(this.remembering(transaction));
   }

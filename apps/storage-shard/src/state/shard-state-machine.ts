@@ -214,6 +214,16 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     }
   }
 
+  keysRead(bytes: Uint8Array): Buffer[] {
+    const { versions } = this.keys;
+    const command = decodeCommand(bytes);
+    if (command.kind === 'mutate') return command.batch.mutations.map(({ key }) => versions.rowOf(key));
+    if (command.kind === 'expire') return command.keys.map((key) => versions.rowOf(key));
+    if (command.kind === 'collect') return command.versions.flatMap((id) => versions.rowsOf(id));
+    if (!('work' in command)) return [];
+    return [...command.work.reads, ...command.work.writes].map(({ key }) => versions.rowOf(keyBytes(key)));
+  }
+
   finish(transaction: PointTransaction): void {
     if (this.highest === 0n) return;
     const watermarks = { highestTs: this.highest, sessionFloor: this.sessions.floor };

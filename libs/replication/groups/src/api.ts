@@ -57,6 +57,8 @@ export interface StateMachine<R> {
    * with the current `prefix` (see `load`).
    */
   apply(transaction: PointTransaction, command: Uint8Array, position: Position): R;
+  /** Returns the store keys that `apply` will probably read. On a slow disk, the host fetches them before it sends its vote. */
+  keysRead?(command: Uint8Array): readonly Uint8Array[];
   /** Called at the end of each store transaction, so that the state machine can combine the writes of several commands. */
   finish?(transaction: PointTransaction): void;
   /** Called after the store commits the changes from `apply`, before the proposers receive their results. */

@@ -422,10 +422,22 @@ export class ReplicaHost {
     const durable = this.log.append(records);
     if (records.length > 0) this.syncTime.observe(durable);
     this.spans?.appended(records, durable);
-    return durable.catch((error: unknown) => {
+    // A vote also waits for the rows that its entry will read. Applying the entry would otherwise block the event loop on a cold disk.
+    const hasVotes = records.some(({ record }) => record.kind === 'voted');
+    const fetched = hasVotes ? this.options.store.prefetch?.(() => this.keysRead(records)) : undefined;
+    return (fetched === undefined ? durable : durable.then(() => fetched)).catch((error: unknown) => {
       this.fail(error);
       // The log has failed. This promise never resolves, so the caller never sends messages that depend on these records.
       return new Promise<never>(() => undefined);
+    });
+  }
+
+  private keysRead(records: readonly LoggedRecord[]): Uint8Array[] {
+    return records.flatMap(({ group, record }) => {
+      const machine = this.groups_.get(group)?.options.stateMachine;
+      // The commands of Paxos itself begin with a zero byte.
+      const commands = record.kind === 'voted' ? record.value.slice(0).filter(([tag]) => tag !== 0) : [];
+      return commands.flatMap((command) => machine?.keysRead?.(command) ?? []);
     });
   }
 

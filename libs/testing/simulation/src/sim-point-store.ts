@@ -36,6 +36,7 @@ export function withSlowRanges(
     },
     ...(store.approximateBytes && { approximateBytes: store.approximateBytes.bind(store) }),
     ...(store.dropRange && { dropRange: store.dropRange.bind(store) }),
+    ...(store.prefetch && { prefetch: store.prefetch.bind(store) }),
     flush: () => store.flush(),
     close: () => store.close(),
   };

@@ -183,6 +183,16 @@ export class Versions {
     return row && this.decode(reader, key, row);
   }
 
+  /** Returns the store key that a write of a key reads. */
+  rowOf(key: Uint8Array): Buffer {
+    return this.keys.newest(key).finish();
+  }
+
+  /** Returns the store keys that `remove` may read. */
+  rowsOf({ key, version, kind }: VersionId): Buffer[] {
+    return kind === 'plain' ? [] : [this.rowOf(key), this.keys.history(key, version).finish()];
+  }
+
   /** Returns the place of the row with the store key `stored`; undefined if the row belongs to no table. */
   placeOf(stored: Buffer): VersionRow | undefined {
     return this.keys.parse(stored);

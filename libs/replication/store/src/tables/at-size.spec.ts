@@ -231,6 +231,31 @@ describe('a store of a hundred tables', () => {
     expect(disk.writtenBytes / (40 * 32 * VALUE.length)).toBeLessThan(10);
   });
 
+  it('a cold disk is read ahead on other threads, and a warm one is not', async () => {
+    const pageCache = new Set<string>();
+    let waits = 0;
+    const openCold: Disk['open'] = async (name, options) => {
+      const file = await disk.disk.open(name, options);
+      const [read, readInto] = [file.read.bind(file), file.readInto.bind(file)];
+      file.read = (offset, length) => read(offset, length).finally(() => pageCache.add(`${name}@${offset}`));
+      file.readInto = (offset, target) => {
+        if (!pageCache.has(`${name}@${offset}`)) waits++;
+        pageCache.add(`${name}@${offset}`);
+        return readInto(offset, target);
+      };
+      return file;
+    };
+    await reopen({ disk: { ...disk.disk, open: openCold }, clock: { monotonicUs: () => 1_000 * waits } });
+    for (const first of numbers(0, ROWS, 20)) {
+      const keys = numbers(first, first + 20).map(keyOf);
+      await store.prefetch(() => keys);
+      for (const key of keys) store.get(key);
+    }
+    expect(waits).toBeLessThan(ROWS / 20);
+    for (const index of numbers(0, 2 * ROWS)) store.get(keyOf(index % ROWS));
+    expect(store.prefetch(() => [keyOf(0)])).toBeUndefined();
+  });
+
   it('dead tables are removed one at a time', async () => {
     let [inflight, most] = [0, 0];
     const remove: Disk['remove'] = (name) => {

@@ -4,8 +4,8 @@ const BLOCKS_MAX = 2 ** 24;
 const ENTRY_BYTES = 256;
 
 /**
- * Verified blocks at which range reads began. A list opens a cursor in every run of every shard, and mostly reads one block of each. The
- * cache keeps two generations, and drops the older one when the newer one is full.
+ * Verified blocks at which range reads began, or that point reads needed twice in a row. A list opens a cursor in every run of every shard,
+ * and mostly reads one block of each. The cache keeps two generations, and drops the older one when the newer one is full.
  */
 export class BlockCache {
   private newer = new Map<number, Buffer>();

@@ -7,7 +7,7 @@ export const HEADER_BYTES = 6;
 /** Offset that stands for no record. */
 export const NONE = -1;
 /** Largest size, in bytes, for which a plain loop copies faster than `Buffer.copy`. */
-const LOOP_BYTES_MAX = 48;
+const LOOP_BYTES_MAX = 64;
 
 /** Position in a sequence of records that is sorted by key, forwards or backwards. Each key occurs once. */
 export interface Cursor {
@@ -101,9 +101,9 @@ export function compareRecords(a: Buffer, atA: number, b: Buffer, atB: number): 
 }
 
 /** Returns how many of the sorted records at `offsets` have a key below `key`. */
-export function countBelow(bytes: Buffer, offsets: readonly number[], key: Uint8Array): number {
+export function countBelow(bytes: Buffer, offsets: Int32Array, key: Uint8Array, count = offsets.length): number {
   let low = 0;
-  for (let high = offsets.length; low < high;) {
+  for (let high = count; low < high;) {
     const middle = (low + high) >> 1;
     if (compareKey(bytes, offsets[middle] as number, key) < 0) low = middle + 1;
     else high = middle;
@@ -111,11 +111,22 @@ export function countBelow(bytes: Buffer, offsets: readonly number[], key: Uint8
   return low;
 }
 
+/** Offsets of the records of one block, which has fewer than 2^16. */
+const blockOffsets = new Int32Array(1 << 16);
+
+/** Returns the offset of a block's first record with a key at or above `key`; the size of the block if there is none. */
+export function seekInBlock(block: Buffer, key: Uint8Array): number {
+  let count = 0;
+  for (let at = 0, end = block.length; at < end; at = recordEnd(block, at)) blockOffsets[count++] = at;
+  blockOffsets[count] = block.length;
+  return blockOffsets[countBelow(block, blockOffsets, key, count)] as number;
+}
+
 /** Returns the offsets of the records that fill `bytes` from `start` to `end`. */
-export function recordOffsets(bytes: Buffer, start: number, end: number): number[] {
+export function recordOffsets(bytes: Buffer, start: number, end: number): Int32Array {
   const offsets: number[] = [];
   for (let at = start; at < end; at = recordEnd(bytes, at)) offsets.push(at);
-  return offsets;
+  return new Int32Array(offsets);
 }
 
 function valueField(bytes: Buffer, at: number): number {
@@ -125,7 +136,11 @@ function valueField(bytes: Buffer, at: number): number {
 
 function copyOf(bytes: Buffer, start: number, end: number): Buffer {
   const copy = Buffer.allocUnsafe(end - start);
-  if (end - start > LOOP_BYTES_MAX) bytes.copy(copy, 0, start, end);
-  else for (let i = 0; i < end - start; i++) copy[i] = bytes[start + i] as number;
+  copyBytes(bytes, start, end, copy, 0);
   return copy;
+}
+
+export function copyBytes(bytes: Buffer, start: number, end: number, target: Buffer, at: number): void {
+  if (end - start > LOOP_BYTES_MAX) bytes.copy(target, at, start, end);
+  else for (let i = 0; i < end - start; i++) target[at + i] = bytes[start + i] as number;
 }

@@ -7,13 +7,14 @@ import {
   type Cursor,
   NONE,
   recordEnd,
-  recordOffsets,
+  recordOffsets, seekInBlock,
   type Span,
 } from './record';
 import type { Blocks, Table } from './table';
 
 /** Largest amount that a cursor reads at a time. It begins with one block, and reads four times as much each time. */
 const READ_BYTES_MAX = 256 << 10;
+const NO_OFFSETS = new Int32Array(0);
 const NO_BYTES = Buffer.alloc(0);
 
 /** Sorted run: tables in key order that do not overlap. */
@@ -166,7 +167,7 @@ class Chunks {
   }
 }
 
-/** Cursor that touches only the records up to its position. A list opens many cursors, and takes few records from each. */
+/** Cursor that decodes only the records up to its position. A list opens many cursors, and takes few records from each. */
 class ForwardCursor implements Cursor {
   bytes: Buffer = NO_BYTES;
   at = NONE;
@@ -176,8 +177,7 @@ class ForwardCursor implements Cursor {
     private readonly span: Span,
   ) {
     this.moveTo(0);
-    while (this.at !== NONE && compareKey(this.bytes, this.at, span.start) < 0)
-      this.moveTo(recordEnd(this.bytes, this.at));
+    if (this.at !== NONE) this.moveTo(seekInBlock(this.bytes, span.start));
     this.checkEnd();
   }
 
@@ -204,7 +204,7 @@ class BackwardCursor implements Cursor {
   bytes: Buffer = NO_BYTES;
   at = NONE;
   /** Offsets of the records in `bytes`. */
-  private offsets: readonly number[] = [];
+  private offsets: Int32Array = NO_OFFSETS;
   /** Records of `bytes` that belong to the span and are not visited yet: from `low` up to, but excluding, `high`. */
   private low = 0;
   private high = 0;

@@ -14,7 +14,7 @@ export interface ShadowMark {
  */
 export class Shadows {
   readonly totalBytes: number;
-  private readonly offsets: readonly number[];
+  private readonly offsets: Int32Array;
 
   /** @param records marks in key order, from `encodeShadows` */
   constructor(private readonly records: Buffer) {

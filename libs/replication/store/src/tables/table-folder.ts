@@ -2,6 +2,7 @@ import type { Disk, DiskFile, OpenOptions } from '@synod/runtime';
 import { BlockCache } from './block-cache';
 import { type Faults, isMissing } from './faults';
 import { decodeManifest, encodeManifest, MANIFEST, type RunEntry } from './manifest';
+import type { Prefetcher } from './prefetcher';
 import { ALL_KEYS, type Bounds } from './record';
 import { Run } from './run';
 import type { TableSizes } from './sizes';
@@ -48,6 +49,7 @@ export class TableFolder {
     private readonly folder: string,
     readonly faults: Faults,
     private readonly sizes: Pick<TableSizes, 'residentBytes' | 'cacheBytes'>,
+    readonly prefetcher: Prefetcher,
   ) {
     this.cache = new BlockCache(sizes.cacheBytes);
   }
@@ -144,7 +146,7 @@ export class TableFolder {
     } finally {
       await file.close();
     }
-    const table = new Table(entry, summary, await this.disk.open(path, POOLED), this.faults, this.cache);
+    const table = new Table(entry, summary, await this.disk.open(path, POOLED), this.faults, this.cache, this.prefetcher);
     table.resident = resident;
     if (resident !== undefined) this.residents.add(table);
     this.tables.add(table);
@@ -206,7 +208,7 @@ export class TableFolder {
         await this.faults.reading(tableName(entry.number), file.read(entry.dataBytes, entry.summaryBytes)),
         file,
         this.faults,
-        this.cache,
+        this.cache, this.prefetcher,
       );
       this.tables.add(table);
       return table;

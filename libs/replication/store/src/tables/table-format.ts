@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, crc32 } from '@synod/runtime';
 import { buildFilter } from './bloom-filter';
-import { HEADER_BYTES, isRemoval, keyLength, keyView, recordEnd, writeRecord } from './record';
+import { copyBytes, HEADER_BYTES, isRemoval, keyLength, keyView, recordEnd, writeRecord } from './record';
 import { encodeShadows, type ShadowMark } from './shadows';
 import type { TableSizes } from './sizes';
 
@@ -139,7 +139,7 @@ export class TableBuilder {
       this.data.copy(grown, 0, 0, filled);
       this.data = grown;
     }
-    bytes.copy(this.data, filled, start, end);
+    copyBytes(bytes, start, end, this.data, filled);
   }
 
   private indexOf(data: Buffer): Buffer {

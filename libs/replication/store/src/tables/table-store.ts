@@ -1,5 +1,6 @@
 import { invariant } from '@synod/invariant';
 import {
+  type Clock,
   compareBytes,
   type Disk,
   type Entry,
@@ -19,6 +20,7 @@ import { Gaps } from './gaps';
 import { Compactor, isDamage } from './merges/compactor';
 import { garbageOf } from './merges/garbage-policy';
 import { Pacer } from './pacer';
+import { Prefetcher } from './prefetcher';
 import { RangeRead, type ReadContext } from './range-read';
 import { ALL_KEYS, type Bounds, copyKey, isRemoval, NONE, recordEnd } from './record';
 import { Run } from './run';
@@ -41,6 +43,8 @@ export interface TableStoreOptions {
   readonly timers: Timers;
   /** Scheduler of the node, from which long range reads take their slices. Without it, each read gets a slice in every turn. */
   readonly scheduler?: Pick<Scheduler, 'pause'> | undefined;
+  /** Clock with which the store notices a slow disk. Without it, `prefetch` does nothing. */
+  readonly clock?: Pick<Clock, 'monotonicUs'>;
   /** Folder on the disk. The caller must make sure that no other process writes to it. */
   readonly folder: string;
   /** Name of the folder in error messages. Default: `folder`. */
@@ -120,7 +124,7 @@ export class TableStore implements Store {
   /** @throws {SynodError} `corrupt` if the manifest or an index is damaged, or a file is missing; `unavailable` if the disk fails */
   static async open(options: TableStoreOptions): Promise<TableStore> {
     const faults = new Faults(options.location ?? options.folder, options.onCorruption ?? (() => undefined));
-    const folder = new TableFolder(options.disk, options.folder, faults, options.sizes ?? DEFAULT_SIZES);
+    const folder = new TableFolder(options.disk, options.folder, faults, options.sizes ?? DEFAULT_SIZES, new Prefetcher(options.clock));
     try {
       await folder.open(options.mode ?? 'create');
     } catch (error) {
@@ -151,6 +155,11 @@ export class TableStore implements Store {
   get(key: Uint8Array): Buffer | undefined {
     this.checkUsable();
     return this.view.get(key);
+  }
+
+  prefetch(keys: () => readonly Uint8Array[]): Promise<void> | undefined {
+    const { prefetcher } = this.folder;
+    return prefetcher.isNeeded ? prefetcher.fetch(keys().flatMap((key) => this.view.blockOf(key) ?? [])) : undefined;
   }
 
   range(range: KeyRange): Iterable<Entry> {

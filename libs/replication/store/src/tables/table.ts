@@ -2,7 +2,8 @@ import { compareBytes, crc32, type DiskFile } from '@synod/runtime';
 import type { BlockCache } from './block-cache';
 import { mayContain } from './bloom-filter';
 import type { Faults } from './faults';
-import { compareKey, copyValue, countBelow, keyView, recordEnd, recordOffsets, type Span, valueStart } from './record';
+import type { Prefetcher } from './prefetcher';
+import { compareKey, copyValue, countBelow, keyView, recordOffsets, seekInBlock, type Span, valueStart } from './record';
 import { encodeShadows, Shadows } from './shadows';
 import { decodeSummary, INDEX_VALUE, type Seal, type Summary } from './table-format';
 
@@ -58,7 +59,9 @@ export class Table {
   /** Blocks of a table that this process has written, while they stay in memory. They never were on the disk, so they need no check. */
   resident: Buffer | undefined;
   /** Offset of each block's record in the index. */
-  private readonly entries: readonly number[];
+  private readonly entries: Int32Array;
+  /** Block of the latest point read. */
+  private latestBlock = -1;
 
   /** @throws {SynodError} `corrupt` if the summary does not match the manifest */
   constructor(
@@ -67,6 +70,7 @@ export class Table {
     readonly file: DiskFile,
     private readonly faults: Faults,
     private readonly cache: BlockCache,
+    private readonly prefetcher: Pick<Prefetcher, 'timed'>,
   ) {
     this.verifySummary(summary);
     this.summary = decodeSummary(summary);
@@ -97,11 +101,8 @@ export class Table {
     const block = this.blockWith(key, hash);
     if (block === undefined) return undefined;
     const bytes = this.readBlock(block, reader);
-    for (let at = 0, end = bytes.length; at < end; at = recordEnd(bytes, at)) {
-      const order = compareKey(bytes, at, key);
-      if (order >= 0) return order === 0 ? copyValue(bytes, at) : undefined;
-    }
-    return undefined;
+    const at = seekInBlock(bytes, key);
+    return at < bytes.length && compareKey(bytes, at, key) === 0 ? copyValue(bytes, at) : undefined;
   }
 
   /** Estimates the size of a key's record without reading the file. Returns 0 only if the table certainly does not have the key. */
@@ -199,7 +200,10 @@ export class Table {
 
   private readBlock(block: number, reader: symbol | undefined): Buffer {
     const table = this.entry.number;
-    if (reader !== undefined && this.resident === undefined) {
+    // Deletions of a range and garbage collection read neighbouring keys, in turns with those of other tables.
+    if (this.resident !== undefined || (reader === undefined && block === this.latestBlock)) return this.readCached(block);
+    this.latestBlock = block;
+    if (reader !== undefined) {
       const own = (fetched: Fetched | undefined) =>
         fetched?.reader === reader && fetched.table === table && block >= fetched.low ? fetched : undefined;
       const [single, several] = [own(latest), own(ahead)];
@@ -210,7 +214,7 @@ export class Table {
       if (next !== undefined) return this.blockIn(next, block);
     }
     latest = undefined; // A read that fails has overwritten the buffer too.
-    const bytes = this.read({ low: block, high: block + 1 }, scratch);
+    const bytes = this.prefetcher.timed(() => this.read({ low: block, high: block + 1 }, scratch));
     if (reader !== undefined && bytes.buffer === scratch.buffer)
       latest = { reader, table, low: block, high: block + 1, bytes };
     return bytes;
@@ -231,7 +235,7 @@ export class Table {
   }
 
   /** Returns the only block that may have a key. */
-  private blockWith(key: Uint8Array, hash: number): number | undefined {
+  blockWith(key: Uint8Array, hash: number): number | undefined {
     const { filter, index } = this.summary;
     if (!mayContain(filter, hash)) return undefined;
     const block = countBelow(index, this.entries, key);

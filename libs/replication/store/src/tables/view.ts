@@ -1,6 +1,7 @@
 import { checkKey } from '../memtable-transaction';
 import { hashKey } from './bloom-filter';
 import { MergingCursor } from './merging-cursor';
+import type { BlockAddress } from './prefetcher';
 import type { Span } from './record';
 import type { Run } from './run';
 import type { SkipList } from './skip-list';
@@ -32,6 +33,18 @@ export class View {
     for (const run of this.runs) {
       const value = run.tableWith(key)?.get(key, hash, reader);
       if (value !== undefined) return value ?? undefined;
+    }
+    return undefined;
+  }
+
+  /** Returns the block that `get` would probably read from disk. */
+  blockOf(key: Uint8Array): BlockAddress | undefined {
+    const hash = hashKey(key, 0, key.length);
+    if (this.memtables.some((memtable) => memtable.get(key, hash, memtable.mark) !== undefined)) return undefined;
+    for (const run of this.runs) {
+      const table = run.tableWith(key);
+      const block = table?.blockWith(key, hash);
+      if (table !== undefined && block !== undefined) return table.resident === undefined ? { table, block } : undefined;
     }
     return undefined;
   }
