@@ -1,4 +1,5 @@
 import { slotPrefix } from '@synod/groups';
+import { crc32 } from '@synod/runtime';
 import { prefixOf } from '../shard-groups';
 import { DIGEST_KIND } from '../state/commands';
 import { MoveBench } from '../testing/move-bench';
@@ -34,6 +35,16 @@ const wrong = (bench: MoveBench): string[] =>
     .sort()
     .filter((name) => bench.rowCount(name, Buffer.of(...prefixOf(0), STRAY)) > 0);
 const stalemates = (bench: MoveBench): number => bench.world.probes.counts().get('digests-no-majority') ?? 0;
+
+it('a replica is outvoted for a change that keeps every CRC-32', async () => {
+  const bench = await ledByS1(1);
+  // The two values differ by the generator polynomial.
+  const [right, changed] = [Buffer.alloc(5), Buffer.from('410671db01', 'hex')];
+  expect(crc32(changed)).toBe(crc32(right));
+  for (const name of bench.voters) plant(bench, name, STRAY, name === 's2' ? changed : right);
+  await bench.pass(PERIOD_SECONDS);
+  expect(bench.world.probes.counts().get('digests-outvoted')).toBe(1);
+});
 
 describe('a wrong row of a leader', () => {
   it.each(['s1', 's3'])('is erased together with its copy, if %s finishes the move', async (leader) => {

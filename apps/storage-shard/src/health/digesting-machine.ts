@@ -73,8 +73,8 @@ export class DigestingMachine implements StateMachine<ShardResult> {
   }
 
   keysRead(command: Uint8Array): readonly Uint8Array[] {
- return command[0] === DIGEST_KIND ? [] : (this.inner.keysRead?.(command) ?? []);
-}
+    return command[0] === DIGEST_KIND ? [] : (this.inner.keysRead?.(command) ?? []);
+  }
 
   finish(transaction: PointTransaction): void {
     this.inner.finish?.(this.remembering(transaction));
@@ -116,12 +116,13 @@ async function digestParts(
   count: number,
   digest: (from: Buffer) => Promise<RowsDigest>,
 ): Promise<RowsDigest> {
-  let { hash, next } = await digest(start);
+  let { hash, strongHash, next } = await digest(start);
   for (let done = 1; done < count && next !== undefined; done++) {
     const part = await digest(next);
     // Even an empty part changes the hash, so that a replica that has hashed fewer parts never agrees.
     hash = BigInt.asUintN(64, hash * 0x9e3779b97f4a7c15n + part.hash + 1n);
+    strongHash = BigInt.asUintN(64, strongHash * 0x9e3779b97f4a7c15n + part.strongHash);
     next = part.next;
   }
-  return { hash, next };
+  return { hash, strongHash, next };
 }

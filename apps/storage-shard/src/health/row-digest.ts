@@ -1,6 +1,7 @@
+import { createHash } from 'node:crypto';
 import { hashRecord, SetHash } from '@synod/membership';
 import type { StoredRows } from '@synod/messages';
-import { type Entry, type ForwardRange, type PointSnapshot, prefixEnd, successor } from '@synod/runtime';
+import { ByteWriter, type Entry, type ForwardRange, type PointSnapshot, prefixEnd, successor } from '@synod/runtime';
 import { keyBytes, keyText } from '../state/key-text';
 
 /**
@@ -13,7 +14,10 @@ const ROW_BYTES = 1 << 10;
 
 /** Hash of consecutive rows of a shard. */
 export interface RowsDigest {
+  /** Hash made of CRC-32, the only one that earlier releases compare. A change that passes a block's checksum passes this hash too. */
   readonly hash: bigint;
+  /** First 64 bits of a SHA-256 of the rows. */
+  readonly strongHash: bigint;
   /** First key after the hashed rows, without the shard's prefix; undefined at the end of the shard. */
   readonly next: Buffer | undefined;
 }
@@ -32,16 +36,22 @@ export async function digestRows(
   start: Buffer,
 ): Promise<RowsDigest> {
   const range = { start: Buffer.concat([prefix, start]), end: prefixEnd(prefix) as Buffer };
-  const hash = new SetHash();
+  const [hash, strong] = [new SetHash(), createHash('sha256')];
+  const endAt = (next: Buffer | undefined): RowsDigest => ({
+    hash: hash.value,
+    strongHash: strong.digest().readBigUInt64BE(),
+    next,
+  });
   let bytes = 0;
   for await (const { key, value } of earlierRows(snapshot, earlier, range)) {
     const inShard = key.subarray(prefix.length);
     hash.add(hashRecord(inShard, value));
+    strong.update(new ByteWriter().blob(inShard).blob(value).lend());
     bytes += ROW_BYTES + value.length;
     // The next part must not start at this replica's next row. Another replica may have a stray row in between.
-    if (bytes >= DIGEST_BYTES) return { hash: hash.value, next: successor(inShard) };
+    if (bytes >= DIGEST_BYTES) return endAt(successor(inShard));
   }
-  return { hash: hash.value, next: undefined };
+  return endAt(undefined);
 }
 
 /** Returns the rows that a digest from `start` covers, up to `end` if given. All keys omit `prefix`. */

@@ -282,10 +282,15 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
     case 'read-index':
       return { id, readIndex: { instance: body.instance } };
     case 'digest': {
-      const { hash, snapshotThrough, listing } = body;
+      const { hash, strongHash, snapshotThrough, listing } = body;
       return {
         id,
-        digest: { hash: hash.toString(), snapshotThrough, ...(listing && { listing: listingToWire(listing) }) },
+        digest: {
+          hash: hash.toString(),
+          ...(strongHash !== undefined && { strongHash: strongHash.toString() }),
+          snapshotThrough,
+          ...(listing && { listing: listingToWire(listing) }),
+        },
       };
     }
     case 'dispute':
@@ -370,8 +375,13 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     case 'readIndex':
       return { kind: 'read-index', instance: Number(required(message.readIndex, 'read_index').instance) };
     case 'digest': {
-      const { hash, snapshotThrough, listing } = required(message.digest, 'digest');
-      const digest = { kind: 'digest', hash: BigInt(hash), snapshotThrough: Number(snapshotThrough) } as const;
+      const { hash, strongHash, snapshotThrough, listing } = required(message.digest, 'digest');
+      const digest = {
+        kind: 'digest',
+        hash: BigInt(hash),
+        ...(strongHash !== undefined && { strongHash: BigInt(strongHash) }),
+        snapshotThrough: Number(snapshotThrough),
+      } as const;
       return listing ? { ...digest, listing: listingFromWire(listing) } : digest;
     }
     case 'dispute':

@@ -178,7 +178,13 @@ export type StorageResponse =
   /** Answer to a `get-recent` request. The values were at most `ageUs` out of date when the request arrived. */
   | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }
   | { readonly kind: 'read-index'; readonly instance: number }
-  | { readonly kind: 'digest'; readonly hash: bigint; readonly snapshotThrough: number; readonly listing?: StoredRows }
+  | {
+      readonly kind: 'digest';
+      readonly hash: bigint;
+      readonly strongHash?: bigint;
+      readonly snapshotThrough: number;
+      readonly listing?: StoredRows;
+    }
   | ({ readonly kind: 'dispute' } & DisputePage)
   | { readonly kind: 'settling' }
   | { readonly kind: 'expelled' }
