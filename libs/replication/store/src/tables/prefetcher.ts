@@ -53,7 +53,8 @@ export class Prefetcher {
       if (seen.has(id)) continue;
       seen.add(id);
       if (++this.blockCount % BLOCKS_PER_PROBE === 0) continue;
-      const read = (): Promise<Buffer> => table.file.read(table.startOf(block), table.bytesOf({ low: block, high: block + 1 }));
+      const read = (): Promise<Buffer> =>
+        table.file.read(table.startOf(block), table.bytesOf({ low: block, high: block + 1 }));
       const done = (): number => this.waitingCount--;
       const lane = this.blockCount % LANES;
       this.waitingCount++;

@@ -1,7 +1,8 @@
 import { hashKey } from './bloom-filter';
 import type { MergingCursor } from './merging-cursor';
+import { OlderRecords } from './older-records';
 import { Pacer } from './pacer';
-import { HEADER_BYTES, isRemoval, keyView, NONE, recordEnd, valueStart } from './record';
+import { HEADER_BYTES, isRemoval, NONE, recordEnd, valueStart } from './record';
 import type { Run } from './run';
 import type { TableSizes } from './sizes';
 import type { Table } from './table';
@@ -30,6 +31,7 @@ export class RunWriter {
   private builder: TableBuilder;
   private writing: Promise<void> = Promise.resolve();
   private readonly pacer: Pacer;
+  private readonly older: OlderRecords;
   private smallPuts = 0;
   /** Size of the tables that this writer has built. */
   writtenBytes = 0;
@@ -37,8 +39,9 @@ export class RunWriter {
   /** @param older all runs that are older than the records */
   constructor(
     private readonly context: WriterContext,
-    private readonly older: readonly Run[],
+    older: readonly Run[],
   ) {
+    this.older = new OlderRecords(older);
     this.builder = new TableBuilder(context.sizes);
     this.pacer = new Pacer(context.sizes.stepBytes / STEPS, context.pause);
   }
@@ -106,14 +109,8 @@ export class RunWriter {
 
   /** Estimates the size of the newest older record of a key. Returns 0 only if there is none. */
   private estimateOlder(bytes: Buffer, at: number, hash: number): number {
-    if (this.older.length === 0) return 0;
-    const key = keyView(bytes, at);
-    for (const run of this.older) {
-      this.pacer.count(0);
-      const size = run.tableWith(key)?.estimateRecord(key, hash) ?? 0;
-      if (size > 0) return size;
-    }
-    return 0;
+    this.pacer.count(0);
+    return this.older.estimate(bytes, at, hash);
   }
 
   private async endTable(): Promise<void> {

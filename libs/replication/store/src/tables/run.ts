@@ -7,7 +7,8 @@ import {
   type Cursor,
   NONE,
   recordEnd,
-  recordOffsets, seekInBlock,
+  recordOffsets,
+  seekInBlock,
   type Span,
 } from './record';
 import type { Blocks, Table } from './table';

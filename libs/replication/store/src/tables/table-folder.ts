@@ -146,7 +146,14 @@ export class TableFolder {
     } finally {
       await file.close();
     }
-    const table = new Table(entry, summary, await this.disk.open(path, POOLED), this.faults, this.cache, this.prefetcher);
+    const table = new Table(
+      entry,
+      summary,
+      await this.disk.open(path, POOLED),
+      this.faults,
+      this.cache,
+      this.prefetcher,
+    );
     table.resident = resident;
     if (resident !== undefined) this.residents.add(table);
     this.tables.add(table);
@@ -208,7 +215,8 @@ export class TableFolder {
         await this.faults.reading(tableName(entry.number), file.read(entry.dataBytes, entry.summaryBytes)),
         file,
         this.faults,
-        this.cache, this.prefetcher,
+        this.cache,
+        this.prefetcher,
       );
       this.tables.add(table);
       return table;

@@ -124,7 +124,13 @@ export class TableStore implements Store {
   /** @throws {SynodError} `corrupt` if the manifest or an index is damaged, or a file is missing; `unavailable` if the disk fails */
   static async open(options: TableStoreOptions): Promise<TableStore> {
     const faults = new Faults(options.location ?? options.folder, options.onCorruption ?? (() => undefined));
-    const folder = new TableFolder(options.disk, options.folder, faults, options.sizes ?? DEFAULT_SIZES, new Prefetcher(options.clock));
+    const folder = new TableFolder(
+      options.disk,
+      options.folder,
+      faults,
+      options.sizes ?? DEFAULT_SIZES,
+      new Prefetcher(options.clock),
+    );
     try {
       await folder.open(options.mode ?? 'create');
     } catch (error) {

@@ -3,7 +3,17 @@ import type { BlockCache } from './block-cache';
 import { mayContain } from './bloom-filter';
 import type { Faults } from './faults';
 import type { Prefetcher } from './prefetcher';
-import { compareKey, copyValue, countBelow, keyView, recordOffsets, seekInBlock, type Span, valueStart } from './record';
+import {
+  compareKey,
+  compareRecords,
+  copyValue,
+  countBelow,
+  keyView,
+  recordOffsets,
+  seekInBlock,
+  type Span,
+  valueStart,
+} from './record';
 import { encodeShadows, Shadows } from './shadows';
 import { decodeSummary, INDEX_VALUE, type Seal, type Summary } from './table-format';
 
@@ -105,10 +115,18 @@ export class Table {
     return at < bytes.length && compareKey(bytes, at, key) === 0 ? copyValue(bytes, at) : undefined;
   }
 
-  /** Estimates the size of a key's record without reading the file. Returns 0 only if the table certainly does not have the key. */
-  estimateRecord(key: Uint8Array, hash: number): number {
-    const block = this.blockWith(key, hash);
-    return block === undefined ? 0 : Math.ceil(this.bytesOf({ low: block, high: block + 1 }) / this.countOf(block));
+  /** Returns the block for the key of the record at `at`. The key must lie in the table, and not before block `first`. */
+  blockFrom(first: number, bytes: Buffer, at: number): number {
+    const { index } = this.summary;
+    if (compareRecords(index, this.entries[first] as number, bytes, at) >= 0) return first;
+    return countBelow(index, this.entries, keyView(bytes, at));
+  }
+
+  /** Estimates the size that a block gives to the key of the record at `at`. Returns 0 only if the block certainly does not have the key. */
+  estimateRecord(block: number, bytes: Buffer, at: number): number {
+    const count = this.countOf(block);
+    if (count === 1 && compareRecords(this.summary.index, this.entries[block] as number, bytes, at) !== 0) return 0;
+    return Math.ceil((this.startOf(block + 1) - this.startOf(block)) / count);
   }
 
   /** Returns the blocks that may hold keys of a span. */
@@ -201,7 +219,8 @@ export class Table {
   private readBlock(block: number, reader: symbol | undefined): Buffer {
     const table = this.entry.number;
     // Deletions of a range and garbage collection read neighbouring keys, in turns with those of other tables.
-    if (this.resident !== undefined || (reader === undefined && block === this.latestBlock)) return this.readCached(block);
+    if (this.resident !== undefined || (reader === undefined && block === this.latestBlock))
+      return this.readCached(block);
     this.latestBlock = block;
     if (reader !== undefined) {
       const own = (fetched: Fetched | undefined) =>

@@ -44,7 +44,8 @@ export class View {
     for (const run of this.runs) {
       const table = run.tableWith(key);
       const block = table?.blockWith(key, hash);
-      if (table !== undefined && block !== undefined) return table.resident === undefined ? { table, block } : undefined;
+      if (table !== undefined && block !== undefined)
+        return table.resident === undefined ? { table, block } : undefined;
     }
     return undefined;
   }
