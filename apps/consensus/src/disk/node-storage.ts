@@ -51,6 +51,7 @@ export class NodeStorage {
       mode: this.identity.joined ? 'existing' : 'create',
       // If the space cannot be measured, the next write reports what is wrong with the disk.
       freeBytes: () => freeBytesOf([this.data.folder]).catch(() => Infinity),
+      reserveBytes: this.config.diskReserveBytes,
       onCorruption,
     });
     const flush = store.flush.bind(store);
