@@ -123,6 +123,8 @@ const storageResponses: StorageResponse[] = [
   { kind: 'record', record: { state: 'none' } },
   { kind: 'record', record: committed },
   { kind: 'held', leaseMs: 3_000 },
+  { kind: 'digest', hash: 1n, snapshotThrough: 0 },
+  { kind: 'digest', hash: 1n, strongHash: 2n ** 64n - 1n, snapshotThrough: 7 },
   { kind: 'floor', floor: TS, settledTs: TS - 1n, idle: true, cutoverTs: TS - 2n },
   { kind: 'resolved' },
   { kind: 'packed', rows: Buffer.from('rows'), resume: Buffer.from('next') },
