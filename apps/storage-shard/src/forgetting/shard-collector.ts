@@ -13,6 +13,11 @@ import { later, spanOf } from './timestamps';
 const BYTES_PER_WRITE = 512;
 /** Limit on the total size of the keys in one `collect` command. */
 const COMMAND_BYTES = 512 << 10;
+/**
+ * Limit on the work of one `collect` command, and the work for each kind of version, in about a microsecond each. The commands of several
+ * shards may be applied in one turn of the event loop.
+ */
+const WORK = { command: 6_144, plain: 1, copy: 4, linked: 8 };
 
 /** Garbage collector that runs on a shard's leader. Deletions go through the replicated log, so all replicas keep exactly the same rows. */
 export class ShardCollector {
@@ -93,10 +98,19 @@ export class ShardCollector {
       versions.push(...removable);
       // Each command waits for the log. To keep up, a command must remove more versions than a batch of writes can add.
       if (versions.length > this.options.collectRows || bytesOf(versions) >= COMMAND_BYTES)
-        await this.remove(term, { versions: versions.splice(0) });
+        await this.removeVersions(term, versions.splice(0));
     }
-    if (versions.length > 0) await this.remove(term, { versions });
+    await this.removeVersions(term, versions);
     this.schedule.searched(this.ports.clock.monotonicUs(), this.state.highestTs, kept);
+  }
+
+  /** Removes versions in their order, with as many commands as their work needs. */
+  private async removeVersions(term: Term, versions: VersionId[]): Promise<void> {
+    while (versions.length > 0) {
+      let work = 0;
+      const count = versions.findIndex(({ kind }) => (work += WORK[kind]) > WORK.command);
+      await this.remove(term, { versions: versions.splice(0, count < 0 ? versions.length : count) });
+    }
   }
 
   private remove(term: Term, { versions = [], txns = [] }: Partial<Garbage>): Promise<void> {
