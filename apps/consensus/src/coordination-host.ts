@@ -100,6 +100,8 @@ export interface CoordinationHostOptions {
   readonly times?: Pick<ReplicationTimes, 'electionTimeoutUs'>;
   /** Called once if this member's state differs from the state of a majority. */
   readonly stateDiffers?: () => void;
+  /** Called if the history for a watch cannot be read. */
+  readonly failed?: (error: unknown) => void;
   readonly maintenance?: MaintenanceOptions;
 }
 
@@ -150,7 +152,7 @@ export class CoordinationHost {
     this.electionTimeoutUs = electionTimeoutUs;
 
     // These parts use only this member's own state.
-    this.watches = new Watches(keySpaces, store, ports.scheduler);
+    this.watches = new Watches(keySpaces, store, ports.scheduler, options.failed);
     this.snapshots = new SnapshotViews(store, keySpace, machine.authSpace, ports.scheduler);
     this.leaderWatch = new LeaderWatch(ports, electionTimeoutUs, () => this.hasLeader);
     this.waits = new AppliedWaits(ports.timers, timeoutUs);

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { type StoreTransaction, SynodError } from '@synod/runtime';
+import { ByteWriter, type StoreTransaction, SynodError } from '@synod/runtime';
 import { hashRecord, SetHash } from '@synod/membership';
 import type { KeySpace } from './key-space';
 
@@ -26,7 +26,8 @@ export function checkState(
   start: Buffer,
   entries: number,
 ): CheckedStretch | undefined {
-  const [hash, strong] = [new SetHash(), createHash('sha256')];
+  const hash = new SetHash();
+  const fields: Buffer[] = [];
   let left = entries;
   let bytes = 0;
   let next: Buffer | undefined;
@@ -37,12 +38,14 @@ export function checkState(
         break;
       }
       hash.add(hashRecord(key, value));
-      strong.update(`${key.length},${value.length},`).update(key).update(value);
+      fields.push(key, value);
       bytes += key.length + value.length;
     }
   } catch (error) {
     if (error instanceof SynodError && error.kind === 'corrupt') return undefined;
     throw error;
   }
-  return { hash: hash.value, strongHash: strong.digest().readBigUInt64BE(), next };
+  // One call for all records, because a native call costs more than hashing a small record.
+  const joined = fields.reduce((writer, field) => writer.blob(field), new ByteWriter()).lend();
+  return { hash: hash.value, strongHash: createHash('sha256').update(joined).digest().readBigUInt64BE(), next };
 }

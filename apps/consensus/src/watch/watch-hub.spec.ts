@@ -50,10 +50,12 @@ class Client {
 
 class Bench extends StateBench {
   readonly time = new ManualTime();
+  readonly failed = jest.fn();
   readonly hub = new WatchHub(
     this.machine.keySpace,
     this.store,
     new Scheduler({ clock: this.time, timers: this.time, log: silentLog }),
+    this.failed,
   );
   private published = 0;
   private away = false;
@@ -311,4 +313,16 @@ it('each event arrives once and in order, during writes and compactions, whateve
     }),
     { numRuns: 80 },
   );
+});
+
+it('a history that cannot be read is reported to the member', async () => {
+  const bench = new Bench();
+  bench.put('a', '1');
+  const damage = new Error('a block is damaged');
+  jest.spyOn(bench.store, 'range').mockImplementation(() => {
+    throw damage;
+  });
+  new Client(bench, { startRevision: 1n });
+  await bench.time.advance(1_000);
+  expect(bench.failed).toHaveBeenCalledWith(damage);
 });

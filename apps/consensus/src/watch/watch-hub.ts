@@ -114,6 +114,8 @@ export class WatchHub implements BackgroundTask {
     private readonly keySpace: KeySpace,
     private readonly store: StoreReader,
     private readonly scheduler: Pick<Scheduler, 'pause'>,
+    /** Called if the history cannot be read. The watches then stall, so the member must stop. */
+    private readonly failed?: (error: unknown) => void,
   ) {
     this.now = keySpace.meta(store).revision;
   }
@@ -274,7 +276,7 @@ export class WatchHub implements BackgroundTask {
   private catchUpLater(): void {
     if (this.isCatchingUp) return;
     this.isCatchingUp = true;
-    void this.catchUp();
+    void this.catchUp().catch(this.failed);
   }
 
   private async catchUp(): Promise<void> {

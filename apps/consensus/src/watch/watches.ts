@@ -18,9 +18,10 @@ export class Watches implements BackgroundTask {
     private readonly keySpaces: KeySpaces,
     private readonly store: StoreReader,
     scheduler: Pick<Scheduler, 'pause'>,
+    failed: ((error: unknown) => void) | undefined,
   ) {
-    this.clients = new WatchHub(keySpaces.clients, store, scheduler);
-    this.cluster = new WatchHub(keySpaces.cluster, store, scheduler);
+    this.clients = new WatchHub(keySpaces.clients, store, scheduler, failed);
+    this.cluster = new WatchHub(keySpaces.cluster, store, scheduler, failed);
   }
 
   /** Latest revision of the clients' keys that this member has applied. */
