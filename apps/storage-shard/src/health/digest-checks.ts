@@ -6,6 +6,7 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { DisputeKeeper, Listings } from '../disputes/dispute-keeper';
 import type { ShardReplicas } from '../replicas/shard-replicas';
+import { groupOf } from '../shard-groups';
 import { DigestExchange, type PartDigests } from './digest-exchange';
 import { type Proof, Proofs } from './proofs';
 
@@ -19,8 +20,6 @@ const RETRY_US = 1_000_000;
 const TRIES_MAX = 3;
 /** Number of parts that a comparison at full speed covers with one exchange, which takes two round trips. */
 const PARTS_AT_ONCE = 8;
-/** Ratio of a move's pause after an exchange to the time for which the hashing has competed with clients' writes. */
-const YIELD_RATIO = 3;
 
 /** Progress of a comparison of a shard's voters. */
 interface Pass {
@@ -107,7 +106,7 @@ export class DigestChecks implements BackgroundTask {
   }
 
   /**
-   * Compares all rows of all voters, at full speed unless clients write to the shard. Retries each key range until the voters' digests match.
+   * Compares all rows of all voters, at full speed unless clients keep the node busy. Retries each key range until the voters' digests match.
    * @param leaving id of the replica that the replica move will remove
    * @returns true once all key ranges have matched; false as soon as `isWanted` returns false or rows are disputed
    */
@@ -119,8 +118,10 @@ export class DigestChecks implements BackgroundTask {
       const next = await this.checkPart(pass, pass.start);
       if (next?.agreed !== undefined && this.canSpare(shard, leaving, next.agreed)) pass = next;
       else if (goesOn()) await this.pause(RETRY_US);
-      const contendedUs = next?.agreed?.contendedUs ?? 0;
-      if (contendedUs > 0 && pass.start !== undefined) await this.pause(YIELD_RATIO * contendedUs);
+      let pauseUs = this.node.replicas.replication.movePauseUs(groupOf(shard), next?.agreed?.workUs ?? 0);
+      // A repair of the shard must not wait for the whole pause.
+      for (; pauseUs > 0 && pass.start !== undefined && goesOn(); pauseUs -= RETRY_US)
+        await this.pause(Math.min(pauseUs, RETRY_US));
     }
     this.moving.delete(shard);
     return pass.start === undefined && goesOn();

@@ -18,8 +18,8 @@ export interface PartDigests {
   /** One digest for each voter that has answered. */
   readonly digests: readonly (GroupMember & Digest)[];
   readonly voterCount: number;
-  /** Time that the leader's hashing took; 0 if the shard had no writes meanwhile. */
-  readonly contendedUs: number;
+  /** Time that the leader's hashing took. */
+  readonly workUs: number;
   /** First key of the next part to compare; undefined at the end of the shard. */
   readonly next: Buffer | undefined;
 }
@@ -61,8 +61,7 @@ export class DigestExchange {
     const appliedUs = this.ports.clock.monotonicUs();
     const own = await hosts.get(shard)?.digesting.digestAt(instance);
     if (own === undefined) return undefined;
-    const hasWrites = group.status().chosenThrough > instance;
-    const contendedUs = hasWrites ? this.ports.clock.monotonicUs() - appliedUs : 0;
+    const workUs = this.ports.clock.monotonicUs() - appliedUs;
     const digests = await Promise.all(
       voters.map(async (voter) => {
         const request = {
@@ -77,7 +76,7 @@ export class DigestExchange {
         return answer?.kind === 'digest' ? { ...voter, ...answer } : [];
       }),
     );
-    return { digests: digests.flat(), voterCount: voters.length, next: own.next, contendedUs };
+    return { digests: digests.flat(), voterCount: voters.length, next: own.next, workUs };
   }
 
   /**

@@ -27,6 +27,7 @@ import { putGroupState, readGroupState, slotPrefix } from './disk/group-states';
 import { HostedGroup } from './hosted-group';
 import { Erasures } from './moves/erasures';
 import { LogArchives } from './moves/log-archives';
+import { WriteLoad } from './moves/write-load';
 import { NodeLog, type LoggedRecord } from './disk/node-log';
 import {
   DEFAULT_BACKLOG_BYTES,
@@ -69,6 +70,7 @@ export class ReplicaHost {
   private readonly snapshotServer: SnapshotServer;
   private readonly snapshotInstalls: SnapshotInstalls;
   private readonly archives: LogArchives;
+  private readonly load: WriteLoad;
   private readonly erasures: Erasures;
   private readonly spans: ReplicationSpans | undefined;
   private readonly syncTime: SyncTime;
@@ -94,6 +96,7 @@ export class ReplicaHost {
       isResponsive: ({ nodeId = '', incarnation }) => this.isResponsive(nodeId, incarnation),
       storeFailed: (error) => this.fail(error),
     });
+    this.load = new WriteLoad(ports.clock);
     this.erasures = new Erasures(store, ports.timers, (error) => this.fail(error));
     this.syncTime = new SyncTime(ports.clock);
     this.peers = new Peers(options, this.times, {
@@ -113,7 +116,8 @@ export class ReplicaHost {
         const group = this.groups_.get(id);
         if (group === undefined) return undefined;
         const { options, bootstrap, configuration, awaitsRebuild } = group;
-        return { prefix: options.prefix, initialMembers: bootstrap.members, configuration, awaitsRebuild };
+        const pauseUs = (workUs: number): number => this.movePauseUs(id, workUs);
+        return { prefix: options.prefix, initialMembers: bootstrap.members, configuration, awaitsRebuild, pauseUs };
       },
       (error) => this.fail(error),
     );
@@ -294,6 +298,17 @@ export class ReplicaHost {
     return this.peers.isResponsive(nodeId, incarnation);
   }
 
+  /** Returns the time for which a move should yield to clients after a step of work. A group that lacks a voter does not yield. */
+  movePauseUs(id: GroupId, workUs: number): number {
+    const group = this.groups_.get(id);
+    if (group === undefined || this.options.moves === undefined) return 0;
+    const isWhole = group.configuration.members.every(
+      ({ replicaId, nodeId = '', incarnation }) =>
+        replicaId === group.self.replicaId || this.isResponsive(nodeId, incarnation),
+    );
+    return isWhole ? this.load.pauseUs(workUs) : 0;
+  }
+
   /** Returns the bytes of a snapshot sent to a replica so far; undefined if this node is not sending a snapshot to the replica. */
   snapshotBytesSent(group: GroupId, to: ReplicaId): number | undefined {
     return this.snapshotServer.sentBytes(group, to);
@@ -332,6 +347,7 @@ export class ReplicaHost {
 
   /** Flushes the store, then truncates the log. */
   private async flush(): Promise<void> {
+    this.load.measure();
     const applied = [...this.groups_.values()].map((group) => ({ group, through: group.state.appliedThrough }));
     await this.options.store.flush();
     if (this.stopped) return;
@@ -402,6 +418,7 @@ export class ReplicaHost {
     const { store, observer } = this.options;
     store.transaction((transaction) => {
       for (const { group, entries } of applying) {
+        this.load.applied(entries.length);
         group.apply(transaction, entries);
         putGroupState(transaction, group.stateKey, group.state);
         // Store the configuration if one of these entries changes it. The replica already uses the new configuration.

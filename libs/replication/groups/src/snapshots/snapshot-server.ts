@@ -1,5 +1,6 @@
 import {
   type Cancel,
+  type Clock,
   type Random,
   type PointStore,
   type PointSnapshot,
@@ -23,6 +24,8 @@ const VIEWS_MAX = 4;
 const IDLE_US = 30_000_000;
 /** Grace period before a fully sent snapshot is released. A receiver that has lost the last chunks asks again after its timeout. */
 const DONE_US = 12_000_000;
+/** Longest pause before a chunk. The receiver takes a much longer one for a broken connection. */
+const PAUSE_US_MAX = 1_000_000;
 
 const EXPIRED: SnapshotResponse = { kind: 'refused', reason: 'the snapshot has expired' };
 
@@ -34,6 +37,8 @@ export interface ServedGroup {
   readonly configuration: GroupConfiguration;
   /** Whether the state is known to be wrong. */
   readonly awaitsRebuild: boolean;
+  /** Returns the pause that a move owes after a step of work. */
+  readonly pauseUs: (workUs: number) => number;
 }
 
 /** Snapshot that another member is fetching from this node. */
@@ -59,7 +64,12 @@ export class SnapshotServer {
 
   constructor(
     private readonly clusterId: string,
-    private readonly ports: { readonly transport: Transport; readonly timers: Timers; readonly random: Random },
+    private readonly ports: {
+      readonly transport: Transport;
+      readonly timers: Timers;
+      readonly random: Random;
+      readonly clock: Clock;
+    },
     private readonly store: PointStore,
     private readonly archives: Pick<LogArchives, 'keep'>,
     private readonly groupOf: (group: GroupId) => ServedGroup | undefined,
@@ -88,7 +98,9 @@ export class SnapshotServer {
     this.expireAfter(served, IDLE_US);
     const isReleased = (): boolean => !this.served.has(snapshot.snapshotId);
     try {
+      const startUs = this.ports.clock.monotonicUs();
       const chunk = await readChunk(view, prefix, snapshot, request.after);
+      await this.yieldToClients(served, this.ports.clock.monotonicUs() - startUs);
       if (isReleased()) return EXPIRED;
       for (const { key, value } of chunk.entries) served.sentBytes += key.length + value.length;
       served.complete = chunk.last;
@@ -104,6 +116,14 @@ export class SnapshotServer {
       }
       throw error;
     }
+  }
+
+  /** Slows the snapshot for a learner. A voter gets its snapshot at full speed, because the group may need it for a quorum. */
+  private async yieldToClients({ group: id, replicaId }: Served, workUs: number): Promise<void> {
+    const group = this.groupOf(id);
+    if (group?.configuration.members.find((member) => member.replicaId === replicaId)?.learner !== true) return;
+    const pauseUs = Math.min(group.pauseUs(workUs), PAUSE_US_MAX);
+    if (pauseUs > 0) await new Promise<void>((resolve) => this.ports.timers.after(pauseUs, resolve));
   }
 
   /**
