@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { median, table, whole } from '../measure';
 import { fill, uniform } from '../store/keys';
+import { measureReplicas } from './replicas';
 import { writeAmplification } from './tight-disk';
 import { WatchedNode } from './watched-node';
 
@@ -20,6 +21,7 @@ type Report = (name: string, result: string, detail?: string) => void;
 
 const PARTS: Readonly<Record<string, (megabytes: number, report: Report, say: Say) => Promise<void>>> = {
   node: measureNode,
+  replicas: measureReplicas,
   disk: async (megabytes, report) =>
     report(
       'bytes written for a byte of overwrites, disk 80% full',

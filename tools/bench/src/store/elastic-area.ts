@@ -110,7 +110,7 @@ function leadersBalanced(client: Client): Promise<StoreState> {
 }
 
 /** Returns the first state of the store that meets a condition. */
-async function until(client: Client, condition: (store: StoreState) => boolean): Promise<StoreState> {
+export async function until(client: Client, condition: (store: StoreState) => boolean): Promise<StoreState> {
   for (;;) {
     const store = await readStoreState(client.etcd);
     if (condition(store)) return store;
