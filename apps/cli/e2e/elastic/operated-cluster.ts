@@ -22,7 +22,7 @@ import { clientTlsFiles } from '@synod/rpc';
 import { SteadyLoad } from './steady-load';
 
 /** Folder of each earlier release's programs, below `testdata`. */
-const KEPT_RELEASES = { 'version-2': '', 'version-3': 'store-version-3' } as const;
+const KEPT_RELEASES = { 'version-2': '', 'version-3': 'store-version-3', 'version-4': 'store-version-4' } as const;
 
 export type Release = keyof typeof KEPT_RELEASES | 'present';
 
@@ -104,7 +104,7 @@ export class OperatedCluster {
     await this.supervisor.ready(READY_MS, ids);
   }
 
-  /** Stops a storage node, and converts its folder back for the previous release. */
+  /** Stops a member or a storage node, and converts its folder back for the previous release. */
   async revert(id: string): Promise<void> {
     await this.supervisor.terminate([id]);
     await this.synod('upgrade', 'revert', '--data-dir', path.join(this.folder, id));
