@@ -82,6 +82,17 @@ it('the waiting requests are bounded in bytes, with room left for other connecti
   expect(scheduler.waitingIn('write')).toBe(16);
 });
 
+it.each([
+  [false, 4],
+  [true, 2],
+])('if running writes outlast their callers (%s), %i MiB of the waiting ones start', async (isLate, count) => {
+  const { admit, turn } = aNode();
+  const finish = admit('a', { ...FULL_WINDOW, isAbandoned: () => isLate });
+  for (let index = 0; index < 8; index++) admit('b', { lane: 'write', bytes: 1 << 20 });
+  finish();
+  expect(await turn()).toHaveLength(1 + count);
+});
+
 it('a full limit still admits a light connection, up to its double', () => {
   expect([exceedsShare(1_024, 1_024, 4), exceedsShare(1_024, 1_024, 3), exceedsShare(1_024, 2_048, 0)]).toEqual([
     true,

@@ -1,7 +1,7 @@
 import type { Clock, Timers } from '../clock';
 import type { SynodError } from '../errors';
 import type { Log } from '../log';
-import { FairQueue } from './fair-queue';
+import { RoundRobin } from './round-robin';
 import { Shedding } from './shedding';
 import { ABANDONED, type Lane, SHED, type Task } from './task';
 
@@ -24,21 +24,37 @@ const QUEUED_BYTES_MAX = 32 << 20;
 const STEPS_MAX = 128;
 /** Number of paused reads at which no further long work begins. Each holds a snapshot and a part of its answer. */
 const PAUSED_MAX = 16;
+/** Ratio of the largest window of a lane to its smallest, and the number of bytes that must finish in time to widen it by one. */
+const WINDOW_RANGE = 8;
+const WINDOW_GROWTH = 32;
 
 class LaneState {
-  readonly starts = new FairQueue<unknown, Waiter>();
-  readonly slices = new FairQueue<unknown, Waiter>();
+  readonly starts = new RoundRobin<unknown, Waiter>();
+  readonly slices = new RoundRobin<unknown, Waiter>();
   queuedBytes = 0;
   runningBytes = 0;
   /** Time that queued work has taken in this turn. */
   spentUs = 0;
+  private windowBytes: number;
 
   constructor(
     /** Processor time in each turn. */
     readonly budgetUs: number,
     /** Size of the running requests at which further ones wait. It bounds work that is done elsewhere, such as the apply of writes. */
-    private readonly windowBytes: number,
-  ) {}
+    private readonly windowBytesMax: number,
+  ) {
+    this.windowBytes = windowBytesMax;
+  }
+
+  /** Counts a request out. While others wait, a request that has outlasted its caller shows that too many run at once. */
+  finish(task: Task): void {
+    this.runningBytes -= task.bytes;
+    const change = this.starts.size > 0 && task.isAbandoned() ? -task.bytes / 2 : task.bytes / WINDOW_GROWTH;
+    this.windowBytes = Math.max(
+      this.windowBytesMax / WINDOW_RANGE,
+      Math.min(this.windowBytesMax, this.windowBytes + change),
+    );
+  }
 
   get hasRoom(): boolean {
     return this.runningBytes < this.windowBytes;
@@ -106,7 +122,7 @@ export class Scheduler {
 
   finish(task: Task): void {
     const lane = this.lanes[task.lane];
-    lane.runningBytes -= task.bytes;
+    lane.finish(task);
     if (lane.canStart) this.stepLater();
   }
 

@@ -1,7 +1,17 @@
 import { ownedTxnId } from '@synod/access';
 import { invariant } from '@synod/invariant';
 import { checkTransaction, type Claim, expires, type Footprint, type Write } from '@synod/messages';
-import { Backoff, type Call, callWithin, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
+import {
+  Backoff,
+  type Call,
+  callWithin,
+  type Cancel,
+  orWithin,
+  SynodError,
+  Turnstiles,
+  UNLIMITED,
+  waitFor,
+} from '@synod/runtime';
 import { datedTxnId, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 import type { AttemptOutcome, Committer } from './committer';
 import { LocalTurns } from './local-turns';
@@ -91,6 +101,8 @@ interface Pace {
 export class TransactionClient {
   private readonly waves: Waves;
   private readonly turns: LocalTurns;
+  /** Queues of the transactions that have met a conflict, by its key. They hold calls back only while calls on that key time out. */
+  private readonly contended: Turnstiles;
   /** Number of transactions that have met no contention. */
   private running = 0;
   /** Name of this client's user in a secure cluster. The client fetches the name from a storage node at its first commit. */
@@ -108,7 +120,9 @@ export class TransactionClient {
     },
   ) {
     this.waves = new Waves(ports.timers, ports.tracer);
-    this.turns = new LocalTurns({ clock: ports.clock, timers: ports.timers, closed: parts.router.closed });
+    const waits = { clock: ports.clock, timers: ports.timers, closed: parts.router.closed };
+    this.turns = new LocalTurns(waits);
+    this.contended = new Turnstiles(waits);
   }
 
   /**
@@ -165,6 +179,7 @@ export class TransactionClient {
     const settling = (): Call => orWithin(call, clock, settleUs);
     let run: Run<T> | undefined;
     let committed: Footprint | undefined;
+    let leave: Cancel | undefined;
     try {
       for (let attempt = 1, runs = 0; ; attempt++) {
         if (run === undefined) {
@@ -199,11 +214,22 @@ export class TransactionClient {
         this.leaveWaves(pace);
         // After the first conflict, the queue takes the place of a pause.
         if (!queues || attempt > 1) await backoff.pause(limited);
+        if (queues) leave ??= await this.awaitRoom(key, limited, () => aborted(ended, attempt));
         await claims.queue();
         if (clock.monotonicUs() >= limited.deadlineUs) throw aborted(ended, attempt);
       }
     } finally {
       claims.release(committed);
+      leave?.();
+    }
+  }
+
+  /** Waits until a transaction may queue for a contended key at its shard. @param late returns the error if the time does not suffice */
+  private async awaitRoom(key: Buffer, call: Call, late: () => SynodError): Promise<Cancel> {
+    try {
+      return await this.contended.of(key.toString('latin1')).enter(call);
+    } catch (error) {
+      throw call.signal?.aborted === true || this.parts.router.closed.aborted ? error : late();
     }
   }
 

@@ -1,5 +1,5 @@
 /** Queue that serves its flows in rotation, and the items of each flow in order. Source: Nagle, RFC 970. */
-export class FairQueue<Flow, Item> {
+export class RoundRobin<Flow, Item> {
   size = 0;
   /** Flows that have items. The next one to be served stands first. */
   private readonly flows = new Map<Flow, Item[]>();
