@@ -189,6 +189,19 @@ describe('a moving shard', () => {
     },
   );
 
+  it('arrives with its only replica, although the flush of the new leader is the last thing that happens', async () => {
+    // A truncation of the log would be another event.
+    const bench = await MoveBench.start(16, undefined, { tailInstances: 1_000 });
+    for (const name of ['s2', 's3']) await bench.move(name);
+    const move = bench.order('s1', 's4');
+    const version = () => bench.node('s4').host?.groups.get(0)?.configuration.version ?? 0;
+    await bench.until(() => version() >= move.version + 2);
+    bench.stalled.add('s4');
+    await bench.pass(5);
+    bench.stalled.delete('s4');
+    await bench.until(() => bench.isDone(move));
+  });
+
   it('survives if its only remaining voter forgets in a crash that the other voter has left', async () => {
     const bench = await filled(15);
     for (const name of ['s2', 's3']) await bench.move(name);

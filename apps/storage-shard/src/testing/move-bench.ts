@@ -30,8 +30,8 @@ export const VALUE_BYTES = 16 << 10;
 export class MoveBench extends StorageCluster {
   private readonly written: string[] = [];
 
-  static async start(seed: number, checkPeriodUs?: number): Promise<MoveBench> {
-    const bench = new MoveBench(new World({ seed, shape: calmBut({}) }), 2, TINY_LOG, checkPeriodUs);
+  static async start(seed: number, checkPeriodUs?: number, log: Partial<typeof TINY_LOG> = {}): Promise<MoveBench> {
+    const bench = new MoveBench(new World({ seed, shape: calmBut({}) }), 2, { ...TINY_LOG, ...log }, checkPeriodUs);
     await bench.ready();
     bench.planner.host?.stop();
     for (const name of ['s4', 's5']) bench.addNode(name).start();

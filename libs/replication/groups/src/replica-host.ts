@@ -353,7 +353,10 @@ export class ReplicaHost {
     if (this.stopped) return;
     for (const { group, through } of applied) {
       group.flushed(through);
-      if (group.durability.flushed(through)) this.reportProgress(group);
+      if (!group.durability.flushed(through)) continue;
+      this.reportProgress(group);
+      // A leader's own flush may establish the configuration, and an idle group takes no other step.
+      this.wake(group);
     }
     await Promise.all([this.archives.truncateTails(), this.log.truncate(this.groups_)]);
   }
