@@ -13,6 +13,8 @@ const PAGE_ROWS = 20;
 const COUNTS = { put: 30_000, get: 30_000, page: 600 };
 const ROUNDS = 3;
 const RETENTION_MS = 10_000;
+/** Time after which an idle engine has begun to merge its scattered garbage. */
+const QUIET_MS = 12_000;
 const RECLAIM_MS = 120_000;
 
 type Say = (text: string) => void;
@@ -155,6 +157,8 @@ async function measureReclaim(node: WatchedNode, report: Report): Promise<void> 
   // The garbage of the earlier measurements must not count as space that has come back.
   await node.change({ retentionMs: RETENTION_MS });
   await pause(2.5 * RETENTION_MS);
+  await node.idle();
+  await pause(QUIET_MS);
   await node.idle();
   const before = node.tableBytes();
   const shareBack = (): number => (before - node.tableBytes()) / (before / 2);

@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } 
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { inspect } from 'node:util';
 import { type Client, openClient } from '@synod/client';
 import { freePorts, listedPorts, planStorageNode, withProcess } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
@@ -13,7 +14,9 @@ import { usageOf } from '../store/system';
 const SHAPE = { consensus: 1, 'storage-shard': 1, 'txn-coordinator': 0, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
 const POLL_MS = 1_000;
 /** Share of a processor below which a node has no merge running. */
-const IDLE_SHARE = 0.1;
+const IDLE_SHARE = 0.15;
+/** Time after which moves without any progress fail the benchmark. */
+const STUCK_MS = 120_000;
 
 /** Longest turn of the event loop, with and without the time for which other programs had the processors. */
 export interface Stall {
@@ -53,7 +56,7 @@ export class WatchedNode {
   }
 
   async idle(): Promise<void> {
-    while ((await this.cpuUs(() => pause(POLL_MS))) > IDLE_SHARE * POLL_MS * 1_000);
+    while ((await this.cpuUs(() => pause(POLL_MS))) > this.nodes.length * IDLE_SHARE * POLL_MS * 1_000);
   }
 
   anonymousBytes(): number {
@@ -95,8 +98,12 @@ export class WatchedNode {
       listedPorts(await freePorts(3)),
     );
     await supervisor.replan(await withProcess(supervisor.plan, added));
+    let latest = { state: '', sinceMs: 0 };
     for (let hasStarted = false; ; await pause(POLL_MS / 10)) {
       const store = await readStoreState(this.client.etcd);
+      const state = inspect(store.shards, { depth: 4, breakLength: Infinity });
+      if (state !== latest.state) latest = { state, sinceMs: performance.now() };
+      else if (performance.now() - latest.sinceMs > STUCK_MS) throw new Error(`the moves are stuck: ${state}`);
       if (!store.shards.some(({ report }) => report.members.some(({ nodeId }) => nodeId === added.id))) continue;
       // The time for which the new process loads its program is no stall.
       if (!hasStarted) this.takeStall();
