@@ -214,6 +214,21 @@ describe('a store of a hundred tables', () => {
     expect(disk.usedBytes).toBeLessThan(1.2 * usedBytes);
   });
 
+  it('a flush leaves the last space to the merges that wait for a snapshot', async () => {
+    disk.capacityBytes = disk.usedBytes + 20 * TABLE;
+    const snapshot = store.snapshot();
+    await write(numbers(0, ROWS, 2), undefined);
+    const written = write(numbers(ROWS, ROWS + 400), VALUE);
+    // The snapshot lasts for more waits than the flush has tables.
+    let waitCount = 0;
+    const after = jest.spyOn(timers, 'after').mockImplementation((us, fire) => {
+      if (us > 0 && ++waitCount === 50) snapshot.release();
+      return systemTimers.after(0, fire);
+    });
+    await written.finally(() => after.mockRestore());
+    expect(disk.leastFreeBytes).toBeGreaterThan(8 * TABLE);
+  });
+
   it('scattered removals make room on a disk with space for five tables', async () => {
     disk.capacityBytes = disk.usedBytes + 5 * TABLE;
     await write(numbers(0, ROWS, 40), undefined);

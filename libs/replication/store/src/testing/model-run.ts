@@ -1,6 +1,6 @@
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { type Entry, type PointReader, type PointSnapshot, type PointStore, SynodError } from '@synod/runtime';
 import { Dice, ModelRows } from './model-rows';
 
@@ -91,7 +91,19 @@ export class ModelRun {
     // The oldest snapshot lives through many compactions.
     const ending = dice.below(64) === 0 ? 0 : 1 + dice.below(4 * READERS_MAX);
     for (const reader of readers.splice(ending, 1)) await release(reader);
-    await (dice.below(16) === 0 || store.pendingBytes > 16 << 20 ? store.flush() : nextTurn());
+    await (dice.below(16) === 0 || store.pendingBytes > 16 << 20 ? this.whileReading(store.flush()) : nextTurn());
+  }
+
+  /** Waits for a write. On a full disk, it may wait for snapshots, so the readers go on meanwhile, and end one by one. */
+  private async whileReading(write: Promise<void>): Promise<void> {
+    const { options, readers } = this;
+    const flushed = write.then(() => true);
+    while (options.isFull !== undefined && readers.length > 0 && !(await Promise.race([flushed, pause(1, false)]))) {
+      if (!(await options.isFull())) continue;
+      await this.read(readers[0] as Reader);
+      if (this.dice.below(16) === 0) await release(readers.shift() as Reader);
+    }
+    await flushed;
   }
 
   /** Takes a snapshot of all keys, or of a range. */
@@ -107,7 +119,7 @@ export class ModelRun {
     const { dice, model, options } = this;
     const low = dice.below(options.keys);
     const high = low + dice.below(options.keys / 8);
-    await this.store.dropRange(model.scan(low, high, false).range);
+    await this.whileReading(this.store.dropRange(model.scan(low, high, false).range));
     model.versions.fill(0, low, high);
     this.counts.drops++;
   }
@@ -124,7 +136,7 @@ export class ModelRun {
           model.versions[index] = 0;
         }
       });
-      await store.flush();
+      await this.whileReading(store.flush());
       for (const reader of this.readers) await this.read(reader);
       for (const reader of this.readers.splice(0, 1)) await release(reader);
       await store.settle();

@@ -1,6 +1,6 @@
 import type { Disk } from '@synod/runtime';
 
-/** Wraps an empty disk, counts its bytes, and refuses a write beyond its capacity. */
+/** Wraps an empty disk, counts its bytes, and refuses a write beyond its capacity. It skips syncs, so it is not for tests of crashes. */
 export class SmallDisk {
   readonly disk: Disk;
   capacityBytes = Infinity;
@@ -20,8 +20,10 @@ export class SmallDisk {
           if (name.endsWith('.table')) this.writtenBytes += bytes.length;
           await write(offset, bytes);
         };
+        file.sync = () => Promise.resolve();
         return file;
       },
+      syncDirectory: () => Promise.resolve(),
       remove: (name) => inner.remove(name).then(() => this.resize(name, 0)),
     };
   }

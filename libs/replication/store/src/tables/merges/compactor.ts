@@ -93,13 +93,18 @@ export class Compactor {
     while (this.options.folder.runs.length >= RUNS_MAX && this.running.size > 0) await Promise.race(this.running);
   }
 
-  /** Waits until a table fits on the disk. Running merges go first, because only they make room. */
+  /** Waits until a table fits on the disk. The table takes the workspace of the merges only if none of them can make room, now or later. */
   async waitForSpace(bytes: number): Promise<void> {
     const { freeBytes, sizes, timers } = this.options;
-    const neededBytes = (): number =>
-      bytes + (this.running.size > 0 ? WORKSPACE_TABLES : SPARE_TABLES) * sizes.tableBytes;
-    while ((await freeBytes()) < neededBytes() && !this.stopped)
-      await new Promise<void>((resolve) => timers.after(ROOM_POLL_US, resolve));
+    const leaves = async (tables: number): Promise<boolean> => (await freeBytes()) >= bytes + tables * sizes.tableBytes;
+    while (!(await leaves(WORKSPACE_TABLES)) && !this.stopped) {
+      this.wake();
+      const polled = new Promise<void>((resolve) => timers.after(ROOM_POLL_US, resolve));
+      await Promise.race([polled, this.settle()]);
+      const isNeeded = this.running.size > 0 || (this.planner.awaitsSnapshot && !this.isDropping);
+      if (!isNeeded && (await leaves(SPARE_TABLES))) return;
+      await polled;
+    }
   }
 
   /** Cuts a range out of all runs. Interrupts the running merges. Calls must not overlap. */

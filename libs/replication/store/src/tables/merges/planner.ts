@@ -39,6 +39,8 @@ export interface Conditions {
 export class Planner {
   /** Ranges in which reads have passed tombstones, and the cost of those reads in copied bytes. The latest stands last. */
   private slowRanges: { readonly bounds: Bounds; readonly costBytes: number }[] = [];
+  /** Whether the latest choice has put off a merge until a snapshot ends. */
+  awaitsSnapshot = false;
   private round = 0;
   /** Circumstances of the last search, if it found no range worth its merge. */
   private fruitless: { readonly garbage: number; readonly shareMin: number } | undefined;
@@ -52,6 +54,7 @@ export class Planner {
   next(conditions: Conditions): Plan | undefined {
     const { freeBytes, isHeld } = conditions;
     const { runs } = this.folder;
+    this.awaitsSnapshot = false;
     const firstHeld = runs.findIndex(isHeld);
     const oldest = runs.slice(runs.findLastIndex(isHeld) + 1);
     return (
@@ -136,7 +139,10 @@ export class Planner {
   }
 
   private fits(plan: Plan, freeBytes: number): boolean {
-    return plan.bytes + SPARE_TABLES * this.tableBytes <= freeBytes && this.mayReplace(plan, freeBytes);
+    if (plan.bytes + SPARE_TABLES * this.tableBytes > freeBytes) return false;
+    if (this.mayReplace(plan, freeBytes)) return true;
+    this.awaitsSnapshot = true;
+    return false;
   }
 
   private rangeBytesMax(freeBytes: number): number {
