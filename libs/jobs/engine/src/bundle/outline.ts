@@ -12,8 +12,8 @@ const HEAP_MB = 1_024;
 interface Outline {
   /** True if the program's default export was created with `defineJob`. */
   readonly defined: boolean;
-  /** Constructor name, such as `AsyncFunction`, for each function-valued field of the default export. */
-  readonly functions: Readonly<Record<string, string>>;
+  /** Constructor name, such as `AsyncFunction`, and text of each function-valued field of the default export. */
+  readonly functions: Readonly<Record<string, { readonly kind: string; readonly text: string }>>;
   readonly data: object;
   /** Name of the function, such as `Number`, for each parameter that is declared by a function. */
   readonly paramTypes: Readonly<Record<string, string>>;
@@ -27,7 +27,7 @@ const loaded = require(workerData);
 const job = Object(loaded?.default ?? loaded);
 const outline = { defined: Symbol.for('synod.job') in job, functions: {}, data: {}, paramTypes: {} };
 for (const name of outline.defined ? Object.keys(job) : ['map', 'combine', 'reduce']) {
-  if (typeof job[name] === 'function') outline.functions[name] = job[name].constructor.name;
+  if (typeof job[name] === 'function') outline.functions[name] = { kind: job[name].constructor.name, text: String(job[name]) };
   else outline.data[name] = job[name];
 }
 for (const [name, declared] of Object.entries(Object(outline.data.params))) {
@@ -38,16 +38,19 @@ for (const [name, declared] of Object.entries(Object(outline.data.params))) {
 parentPort.postMessage(outline);
 `;
 
-const EMPTY_FUNCTIONS: Readonly<Record<string, unknown>> = {
-  Function() {},
-  async AsyncFunction() {},
-  *GeneratorFunction() {},
-  async *AsyncGeneratorFunction() {},
-};
+function stubOf({ kind, text }: Outline['functions'][string]): unknown {
+  const stubs: Readonly<Record<string, object>> = {
+    Function() {},
+    async AsyncFunction() {},
+    *GeneratorFunction() {},
+    async *AsyncGeneratorFunction() {},
+  };
+  return stubs[kind] && Object.assign(stubs[kind], { toString: () => text });
+}
 
 /**
  * Loads a bundle in a short-lived thread, so that the program's timers, loops and exits cannot affect the caller.
- * @returns a copy of the default export, with each function replaced by an empty stub
+ * @returns a copy of the default export, with each function replaced by an empty stub that prints as the function
  * @throws {SynodError} `invalid-argument` if the program throws, exits or exceeds the time limit
  */
 export async function outlineOf(bundle: Uint8Array, timeoutMs: number): Promise<unknown> {
@@ -60,7 +63,7 @@ export async function outlineOf(bundle: Uint8Array, timeoutMs: number): Promise<
       Object.assign((data as { params: object }).params, {
         [name]: Object.defineProperty(() => undefined, 'name', { value: type }),
       });
-    const emptied = Object.entries(functions).map(([name, kind]) => [name, EMPTY_FUNCTIONS[kind]] as const);
+    const emptied = Object.entries(functions).map(([name, outline]) => [name, stubOf(outline)] as const);
     return { ...data, ...Object.fromEntries(emptied), ...(defined && { [Symbol.for('synod.job')]: true }) };
   } finally {
     rmSync(folder, { recursive: true, force: true });

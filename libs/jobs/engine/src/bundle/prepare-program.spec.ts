@@ -17,6 +17,13 @@ function prepare(source: string, timeoutMs?: number, others: Record<string, stri
 }
 
 describe('prepareProgram', () => {
+  it('tells the planner that a job folds whole columns', async () => {
+    const { settings } = await prepare(
+      `export default defineJob({ mapBatch: (it) => it.emitColumns([], 1), reduce: 'sum' });`,
+    );
+    expect(settings.foldsColumns).toBe(true);
+  });
+
   it('reads the settings of a program that leaves a timer running', async () => {
     const { input, output, settings } = await prepare(`
       setInterval(() => {}, 1000);
