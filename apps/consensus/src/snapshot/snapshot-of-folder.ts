@@ -5,8 +5,8 @@ import { type Disk, FolderInUse, openDisk, RELEASE, type Store, SynodError } fro
 import { DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { DATA_FOLDER, STORE_PREFIX, WAL_FOLDER } from '../data-format';
-import { LMDB_FORMAT, openLmdbCopy } from '../disk/lmdb-folder';
-import { tablesIn } from '../disk/tables-folder';
+import { LMDB_FORMAT, openLmdbCopy } from '../engine/lmdb-folder';
+import { tablesIn } from '../engine/tables-folder';
 import { CONSENSUS_GROUP } from '../membership/bootstrap-protocol';
 import { BootstrapStore, type BootstrapRecord } from '../membership/bootstrap-store';
 import { snapshotFile } from './snapshot-file';
