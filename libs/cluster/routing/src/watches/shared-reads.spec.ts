@@ -27,7 +27,7 @@ function aGroup({ floorTs = 0n, value = Buffer.alloc(1) } = {}) {
       return seen;
     };
   };
-  return { calls, watch };
+  return { calls, watch, time };
 }
 
 it('watches with different starting points share one read, and each sees only its own changes', async () => {
@@ -44,6 +44,16 @@ it.each([
   const [quick, slow] = [watch(0n), watch(0n)];
   expect(await quick(50n)).toEqual(await slow(50n));
   expect(calls).toHaveLength(count);
+});
+
+it('a crowd of watches receives its changes over several turns of the event loop', async () => {
+  const { watch, time } = aGroup();
+  let done = 0;
+  for (let count = 0; count < 1_000; count++) void watch(0n)(10n).then(() => done++);
+  await new Promise(setImmediate);
+  expect(done).toBe(820);
+  await time.settle();
+  expect(done).toBe(1_000);
 });
 
 it('the expiry of one watch ends no other', async () => {

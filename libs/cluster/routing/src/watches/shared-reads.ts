@@ -8,6 +8,8 @@ const KEPT_BYTES_MAX = 8 << 20;
 const KEPT_READS_MAX = 256;
 /** Approximate memory of a change without its key and value, in bytes. */
 const CHANGE_BYTES = 256;
+/** Number of changes that the watches receive together before the application's other work gets a turn. */
+const TURN_CHANGES = 8_192;
 
 /** Progress of one watch. */
 export interface Reader {
@@ -47,6 +49,8 @@ export class SharedReads {
   private finished: Finished[] = [];
   /** Highest timestamp that any watch wants to reach. All reads go this far, so that the positions meet. */
   private wantedTs = 0n;
+  private turnChanges = 0;
+  private nextTurn: Promise<void> | undefined;
   private starting: { ts: Timestamp } | undefined;
 
   constructor(
@@ -65,9 +69,12 @@ export class SharedReads {
     if (isNew && this.covering(position) === undefined) {
       // A read from a little earlier will probably pass this position. Its failure says nothing about this watch.
       const earliest = await this.earliestOf(position);
-      if (earliest < position) await this.join(this.readAfter(earliest), call).catch(() => call.signal?.throwIfAborted());
+      if (earliest < position)
+        await this.join(this.readAfter(earliest), call).catch(() => call.signal?.throwIfAborted());
     }
     const read = this.covering(position) ?? (await this.join(this.readAfter(position), call));
+    while (this.turnChanges >= TURN_CHANGES) await this.endOfTurn();
+    this.turnChanges += read.changes.length;
     reader.position = read.throughTs;
     return read.afterTs === position ? read.changes : read.changes.filter(({ version }) => version > position);
   }
@@ -79,6 +86,16 @@ export class SharedReads {
     await Promise.resolve();
     this.starting = undefined;
     return [...this.running].findLast(({ afterTs }) => afterTs <= position)?.afterTs ?? starting.ts;
+  }
+
+  private endOfTurn(): Promise<void> {
+    return (this.nextTurn ??= new Promise((resolve) =>
+      this.ports.timers.after(0, () => {
+        this.turnChanges = 0;
+        this.nextTurn = undefined;
+        resolve();
+      }),
+    ));
   }
 
   private covering(position: Timestamp): Finished | undefined {
