@@ -9,5 +9,5 @@ it('a move pauses while clients write much, hardly beside a trickle, and not at 
     nowUs += 1_000_000;
     return load.pauseUs(1_000);
   });
-  expect(pauses).toEqual([16_000, 40, 0]);
+  expect(pauses).toEqual([8_000, 20, 0]);
 });

@@ -7,7 +7,7 @@ const WINDOW_US = 1_000_000;
  * Ratio of a pause to the step of work before it, on a busy node. A step causes as much work on up to three other nodes, and several
  * nodes send at a time.
  */
-const PAUSE_RATIO = 16;
+const PAUSE_RATIO = 8;
 /** Longest pause. A step may seem very long because the process was suspended. */
 const PAUSE_US_MAX = 10_000_000;
 
