@@ -1,7 +1,7 @@
 import { type Guard, guardedService, type Permit } from '@synod/access';
 import { serviceDefinition } from '@synod/messages';
 import type { CallContext, GrpcChannels, ServiceHandlers } from '@synod/rpc';
-import { type CalledMethod, SynodError } from '@synod/runtime';
+import { type CalledMethod, callWithin, SynodError, systemClock, systemTimers, Turnstile } from '@synod/runtime';
 import { Leader } from '../leader/leader';
 import type { Master, RemoteLeader } from '../master';
 import { either } from '../waiting';
@@ -12,6 +12,8 @@ const SERVICE = 'synod.mapreduce.v1.MapReduce';
 const VIEWERS = ['submitter', 'operator'] as const;
 /** Time limit for a forwarded unary call. The client's own deadline usually ends the call sooner. */
 const FORWARD_MS = 60_000;
+/** Number of submissions that the leader prepares at a time. The others wait, and are dropped if their callers leave. */
+const SUBMISSIONS_MAX = 8;
 
 export interface ClientServiceParts extends RequestParts {
   readonly master: Master;
@@ -23,6 +25,7 @@ export interface ClientServiceParts extends RequestParts {
 export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof SERVICE> {
   const { master, guard, channels } = parts;
   const methods = serviceDefinition(SERVICE);
+  const submissions = new Turnstile({ clock: systemClock, timers: systemTimers }, SUBMISSIONS_MAX);
 
   async function route({ signal }: CallContext, permit: Permit): Promise<JobRequests | RemoteLeader> {
     const leader = await master.findLeader(signal);
@@ -34,12 +37,12 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
 
   function unary<Request, Response, Answer>(
     method: CalledMethod<NoInfer<Request>, Response>,
-    answer: (requests: JobRequests, request: Request) => Answer | Promise<Answer>,
+    answer: (requests: JobRequests, request: Request, context: CallContext) => Answer | Promise<Answer>,
     forwarded: (response: Response, leader: string) => Response = (response) => response,
   ) {
     return async (request: Request, context: CallContext, permit: Permit): Promise<Answer | Response> => {
       const to = await route(context, permit);
-      if (to instanceof JobRequests) return answer(to, request);
+      if (to instanceof JobRequests) return answer(to, request, context);
       const { signal, unlink } = either(context.signal, to.ended);
       const response = channels.callUnary(to.address, method, request, { deadlineMs: FORWARD_MS, signal });
       return forwarded(await response.finally(unlink), to.address);
@@ -68,7 +71,8 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
       handle: trusted(
         unary(
           methods.SubmitJob,
-          (to, request) => to.submit(request),
+          (to, request, { remainingMs, signal }) =>
+            submissions.run(callWithin(systemClock, remainingMs * 1_000, signal), () => to.submit(request)),
           (response, leader) => ({ ...response, leader }),
         ),
       ),

@@ -6,7 +6,7 @@ import { ServiceTime, waitedTooLong } from './service-time';
 /** Time limit for the wait, if the caller has set none. */
 const WAIT_US = 30_000_000;
 /** Number of calls, running or waiting, below which slow calls are no sign of an overload. */
-const CROWD = 8;
+const CROWD = 4;
 /** Share of its time limit that a call should take once it runs. */
 const TARGET_SHARE = 1 / 4;
 
@@ -28,13 +28,13 @@ export class Turnstile {
   private limit: number;
   private readonly waiting = new Set<Waiter>();
   private readonly serviceTime = new ServiceTime();
-  /** Time at which a call last ended before its deadline. If none does, the cause is an outage, and a lower limit would not help. */
-  private progressUs = -Infinity;
 
-  /** @param emptied called when the last call has left */
   constructor(
     private readonly ports: WaitPorts,
     private readonly runningMax: number,
+    /** Time at which a call last ended before its deadline. If none does, the cause is an outage, and a lower limit would not help. */
+    private readonly progress = { atUs: -Infinity },
+    /** Called when the last call has left. */
     private readonly emptied?: () => void,
   ) {
     this.limit = runningMax;
@@ -69,8 +69,9 @@ export class Turnstile {
       const nowUs = clock.monotonicUs();
       const slowness = (nowUs - startUs) / (TARGET_SHARE * timeoutUs);
       const isLate = nowUs >= deadlineUs;
-      const isCongested = isLate && this.progressUs > startUs - timeoutUs && this.running + this.waiting.size >= CROWD;
-      if (!isLate) this.progressUs = nowUs;
+      const isCongested =
+        isLate && this.progress.atUs > startUs - 4 * timeoutUs && this.running + this.waiting.size >= CROWD;
+      if (!isLate) this.progress.atUs = nowUs;
       if (slowness > 1 && (isCongested || this.limit < this.runningMax))
         this.limit = Math.max(1, Math.min(this.limit, Math.floor(company / slowness)));
       else if (!isLate && slowness < 1 / 2) this.limit = Math.min(this.runningMax, this.limit + 1 / this.limit);
@@ -115,12 +116,14 @@ export class Turnstile {
 /** One turnstile for each name that has calls, such as a lock. It sets no limit until calls of that name reach their deadlines. */
 export class Turnstiles {
   private readonly byName = new Map<string, Turnstile>();
+  private readonly progress = { atUs: -Infinity };
 
   constructor(private readonly ports: WaitPorts) {}
 
   /** The caller must enter the turnstile at once. */
   of(name: string): Turnstile {
-    const turnstile = this.byName.get(name) ?? new Turnstile(this.ports, Infinity, () => this.byName.delete(name));
+    const turnstile =
+      this.byName.get(name) ?? new Turnstile(this.ports, Infinity, this.progress, () => this.byName.delete(name));
     this.byName.set(name, turnstile);
     return turnstile;
   }

@@ -64,6 +64,8 @@ function throughSdk<Prepared = undefined>(
 
 /** Writes 200 rows under each of ten prefixes. Returns a timestamp from before. */
 async function fill({ kv, store }: Client): Promise<bigint> {
+  // The nodes record the changes of watched keys. Otherwise the first seconds would measure scans of the history.
+  await Promise.all(times(10, (index) => kv.watch(`row/${index}/`).ready));
   const before = await store.timestamps.next();
   await Promise.all(times(2_000, (index) => kv.put(`row/${index % 10}/${index}`, SMALL)));
   return before;

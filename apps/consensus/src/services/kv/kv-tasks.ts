@@ -8,6 +8,8 @@ type Body = Partial<Pick<consensusV1.KvRequest__Output, 'put' | 'range' | 'txn' 
 
 /** Longest wait of a request in a queue. It is long, because most etcd clients do not repeat a refused request. */
 const PATIENCE_US_MAX = 7_000_000;
+/** Weight of a transaction beside its operations. Unlike puts, transactions travel to the leader one by one. */
+const TXN_BYTES = 8 << 10;
 const ONE_READ: Demand = { lane: 'read', bytes: KEY_COST_BYTES };
 /** The size of a range is unknown until it is read. This weight lets 64 ranges run at a time, each of which may hold a large answer. */
 const RANGE: Demand = { lane: 'long', bytes: 512 << 10 };
@@ -24,7 +26,10 @@ function demandOfTxn({ success, failure }: etcdserverpb.TxnRequest__Output): Dem
   const operations = [...success, ...failure];
   return {
     lane: operations.every(({ requestRange }) => requestRange != null) ? 'read' : 'write',
-    bytes: operations.reduce((sum, { requestPut }) => sum + KEY_COST_BYTES + (requestPut?.value.length ?? 0), 0),
+    bytes: operations.reduce(
+      (sum, { requestPut }) => sum + KEY_COST_BYTES + (requestPut?.value.length ?? 0),
+      TXN_BYTES,
+    ),
   };
 }
 

@@ -13,7 +13,6 @@ import {
   pause,
   SynodError,
   type Target,
-  Turnstile,
   UNLIMITED,
   waitFor,
 } from '@synod/runtime';
@@ -55,8 +54,6 @@ const REOPEN_US = 100_000;
 export class Masters {
   private readonly methods = serviceDefinition('synod.mapreduce.v1.MapReduce');
   private readonly failover: Failover;
-  /** Queue that holds submissions back while they time out. A master may accept a job whose submitter has given up. */
-  private readonly submissions: Turnstile;
   private readonly target: Target;
 
   /** @param addresses returns the addresses of the running masters */
@@ -65,10 +62,6 @@ export class Masters {
     addresses: () => readonly string[],
   ) {
     this.failover = new Failover(ports);
-    this.submissions = new Turnstile(
-      { clock: ports.clock, timers: ports.timers, closed: this.failover.closed },
-      Infinity,
-    );
     this.target = { name: 'the MapReduce master', candidates: addresses, led: true, leader: undefined };
   }
 
@@ -89,9 +82,7 @@ export class Masters {
    */
   async submit(request: JobRequest, call = UNLIMITED, requestId = this.requestId()): Promise<string> {
     const submission = { requestId, spec: jobSpec(request) };
-    const { jobId, leader } = await this.submissions.run(call, () =>
-      this.ask(this.methods.SubmitJob, submission, CHANGE, call),
-    );
+    const { jobId, leader } = await this.ask(this.methods.SubmitJob, submission, CHANGE, call);
     // An unknown address may be out of this client's reach.
     if (this.target.candidates().includes(leader)) this.target.leader = leader;
     return jobId;
