@@ -1,6 +1,6 @@
 import type { nodeV1 } from '@synod/messages';
 import type { GrpcChannels, GrpcServer, RpcObserver } from '@synod/rpc';
-import type { Transport } from '@synod/runtime';
+import type { Demand, Transport } from '@synod/runtime';
 import type { OpenNode, Vitals } from '@synod/service-kit';
 import type { ConsensusConfig } from './config/config';
 import type { MemberHashes } from './health/initial-check';
@@ -32,6 +32,16 @@ const COUNTED_APART = [
   '/synod.consensus.v1.TimestampOracle/Exchange',
   '/synod.consensus.v1.TimestampOracle/GetTimestamp',
 ];
+/** Start of a call that may last for days. It takes a slice of long work, and holds no room afterwards. */
+const LASTING: Demand = { lane: 'long', bytes: 0 };
+/** Methods beside those of `KV` that wait for the scheduler. A grant weighs much, because an urgent revocation or expiry follows it. */
+const DEMANDS = new Map<string, Demand>([
+  ['/etcdserverpb.Watch/Watch', LASTING],
+  ['/v3lockpb.Lock/Lock', LASTING],
+  ['/v3electionpb.Election/Campaign', LASTING],
+  ['/v3electionpb.Election/Observe', LASTING],
+  ['/etcdserverpb.Lease/LeaseGrant', { lane: 'write', bytes: 128 << 10 }],
+]);
 
 /** Servers and connections of a member. There are separate servers for peers, clients and monitoring, so that none of them can block the others. */
 export class MemberServers {
@@ -71,6 +81,7 @@ export class MemberServers {
         ...config.clientKeepalive,
       },
       countedApart: COUNTED_APART,
+      demands: DEMANDS,
       pages: node.status.answer,
       pagesApart: config.clientHttp.length > 0,
       access: config.httpAccess,

@@ -62,7 +62,7 @@ const CATCH_UP_BYTES = 256 * 1024;
 const LIVE_RESPONSES = { base: 256, perEvent: 4 };
 /** Work of one slice of a catch-up, in responses. A response counts once more for every `RESPONSE_BYTES`. */
 const SLICE_RESPONSES = 128;
-const RESPONSE_BYTES = 8 << 10;
+const RESPONSE_BYTES = 32 << 10;
 
 /** Watches with the same range and options. They share their batches of events, and so the encoding of each batch. */
 interface Selection {

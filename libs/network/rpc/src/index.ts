@@ -3,6 +3,7 @@ export { GrpcServer, type GrpcServerOptions, type ServiceOptions } from './serve
 export type { Undecodable } from './server/served-method';
 export type { Handler, ResponseWriter, ServiceHandlers } from './server/handlers';
 export type { CallContext } from './server/call-context';
+export { CallTask, patienceOf } from './server/call-task';
 export type { Health } from './server/health';
 export { listenAt } from './server/listen';
 export { Http1Exchange } from './http/http-exchange';

@@ -1,7 +1,7 @@
 import type { consensusV1 } from '@synod/messages';
 import { invariant } from '@synod/invariant';
 import { spanNameOf } from '@synod/metadata';
-import { type CallContext, failureOf, type ResponseWriter, type ServiceHandlers } from '@synod/rpc';
+import { type CallContext, failureOf, patienceOf, type ResponseWriter, type ServiceHandlers } from '@synod/rpc';
 import {
   type Clock,
   exceedsShare,
@@ -17,7 +17,7 @@ import {
 } from '@synod/runtime';
 import { DirectPuts } from './direct-puts';
 import { bytesOf } from './kv-answer-bytes';
-import { demandOf, type KvHandlers, patienceOf } from './kv-tasks';
+import { demandOf, type KvHandlers } from './kv-tasks';
 import { asStatus, type ServedMember } from '../member';
 
 /** Limit on a member's in-flight requests across all streams. Further requests fail with `too-many-requests`, except releases. */

@@ -1,13 +1,11 @@
 import type { consensusV1, etcdserverpb } from '@synod/messages';
-import type { CallContext, ServiceHandlers } from '@synod/rpc';
-import { type Demand, KEY_COST_BYTES, type Lane, type Scheduler, type Task, type Work } from '@synod/runtime';
+import { type CallContext, CallTask, type ServiceHandlers } from '@synod/rpc';
+import { type Demand, KEY_COST_BYTES, type Scheduler } from '@synod/runtime';
 import { asStatus } from '../member';
 
 export type KvHandlers = Required<ServiceHandlers<'etcdserverpb.KV'>>;
 type Body = Partial<Pick<consensusV1.KvRequest__Output, 'put' | 'range' | 'txn' | 'deleteRange'>>;
 
-/** Longest wait of a request in a queue. It is long, because most etcd clients do not repeat a refused request. */
-const PATIENCE_US_MAX = 7_000_000;
 /** Weight of a transaction beside its operations. Unlike puts, transactions travel to the leader one by one. */
 const TXN_BYTES = 8 << 10;
 const ONE_READ: Demand = { lane: 'read', bytes: KEY_COST_BYTES };
@@ -33,56 +31,10 @@ function demandOfTxn({ success, failure }: etcdserverpb.TxnRequest__Output): Dem
   };
 }
 
-/** Returns the longest wait in a queue for a request with a time limit. */
-export function patienceOf(timeoutMs: number): number {
-  return Math.min(PATIENCE_US_MAX, (timeoutMs * 1_000) / 3);
-}
-
-/** Work on behalf of one gRPC call. */
-export class CallTask implements Task, Work {
-  readonly lane: Lane;
-  readonly bytes: number;
-
-  constructor(
-    private readonly scheduler: Scheduler,
-    private readonly context: CallContext,
-    demand = ONE_READ,
-  ) {
-    this.lane = demand.lane;
-    this.bytes = demand.bytes;
-  }
-
-  get flow(): string {
-    return this.context.peer;
-  }
-
-  get patienceUs(): number {
-    return patienceOf(this.context.remainingMs);
-  }
-
-  isAbandoned(): boolean {
-    return this.context.aborted;
-  }
-
-  slice(lane?: Lane): Promise<void> | undefined {
-    return this.scheduler.slice(this, lane);
-  }
-}
-
 /** Returns the handlers of single calls, which wait for the scheduler before they start. */
 export function scheduled(kv: KvHandlers, scheduler: Scheduler): KvHandlers {
   function admit<T>(body: Body, context: CallContext, run: () => Promise<T> | T): Promise<T> {
-    const task = new CallTask(scheduler, context, demandOf(body));
-    const running = async (): Promise<T> => {
-      try {
-        return await run();
-      } finally {
-        scheduler.finish(task);
-      }
-    };
-    return new Promise((resolve, reject) =>
-      scheduler.admit(task, { start: () => resolve(running()), refuse: (error) => reject(asStatus(error)) }),
-    );
+    return new CallTask(scheduler, context, demandOf(body)).run(run, asStatus);
   }
   return {
     ...kv,

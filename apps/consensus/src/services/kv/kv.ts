@@ -1,10 +1,9 @@
-import type { ServiceHandlers } from '@synod/rpc';
+import { CallTask, type ServiceHandlers } from '@synod/rpc';
 import type { PutResult } from '../../state/results';
 import { callerOf } from '../guards/caller-of';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn, isSerializable } from '../wire/decode';
 import { encodeDeleteRange, encodePut, encodeRange, encodeRangeInSlices, encodeTxn } from '../wire/encode';
 import type { ServedMember } from '../member';
-import { CallTask } from './kv-tasks';
 
 const RANGE_METHOD = '/etcdserverpb.KV/Range';
 

@@ -1,8 +1,17 @@
 import { performance } from 'node:perf_hooks';
 import { status } from '@grpc/grpc-js';
 import { InvariantViolation } from '@synod/invariant';
-import { exceedsShare, type Log, type Scheduler, type Span, SynodError, type Tracer } from '@synod/runtime';
+import {
+  type Demand,
+  exceedsShare,
+  type Log,
+  type Scheduler,
+  type Span,
+  SynodError,
+  type Tracer,
+} from '@synod/runtime';
 import { CallContext } from './call-context';
+import { CallTask } from './call-task';
 import { failedStatus, StatusError, type FailedStatus } from '../error-table';
 import type { IncomingCall } from './incoming-call';
 import type { RpcLimits } from '../limits';
@@ -33,6 +42,14 @@ export type Tracing = 'ambient' | 'explicit';
 
 /** Maximum delay of a Node timer, about 24 days. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** Part of a server in the scheduling of its node. */
+export interface CallSchedule {
+  /** Scheduler of the node. It also records the calls that fail as `overloaded`. */
+  readonly scheduler?: Scheduler;
+  /** Needs of the methods whose calls wait for the scheduler before they start, by `/package.Service/Method`. */
+  readonly demands?: ReadonlyMap<string, Demand>;
+}
 
 /** Calls that share a limit. */
 class Pool {
@@ -81,7 +98,7 @@ export class CallGate {
     private readonly tracing: Tracing,
     private readonly tracer?: Tracer,
     countedApart: readonly string[] = [],
-    private readonly shedding?: Scheduler['shedding'],
+    private readonly schedule: CallSchedule = {},
   ) {
     this.pools = {
       calls: new Pool(limits.inflightMax, 'calls are being served'),
@@ -147,17 +164,27 @@ export class CallGate {
     work: (context: CallContext) => Promise<T>,
   ): Promise<Outcome<T>> {
     const pool = this.poolOf(policy);
-    try {
+    const start = (): Promise<T> => {
       this.admit(policy, pool, context.peer);
-    } catch (error) {
-      return this.failed(error, context);
-    }
-    const running = policy.stream ? this.runStream(context, pool, work) : this.runUnary(context, pool, work);
+      return policy.stream ? this.runStream(context, pool, work) : this.runUnary(context, pool, work);
+    };
     try {
-      return { kind: 'done', value: await running, trailers: { [TRACE_ID_KEY]: context.traceId } };
+      return {
+        kind: 'done',
+        value: await this.scheduled(context, start),
+        trailers: { [TRACE_ID_KEY]: context.traceId },
+      };
     } catch (error) {
       return this.failed(error, context);
     }
+  }
+
+  private scheduled<T>(context: CallContext, start: () => Promise<T>): Promise<T> {
+    const { scheduler, demands } = this.schedule;
+    const demand = demands?.get(context.method);
+    if (scheduler === undefined || demand === undefined) return start();
+    const task = new CallTask(scheduler, context, demand);
+    return task.run(() => task.slice()?.then(start) ?? start());
   }
 
   private admit({ exempt, stream }: CallPolicy, pool: Pool, peer: string): void {
@@ -223,7 +250,7 @@ export class CallGate {
     const failure = failedStatus(error, traceId);
     if (error instanceof InvariantViolation) this.fault(error);
     if (failure.code === status.RESOURCE_EXHAUSTED && isOverload(error))
-      this.shedding?.note(method.slice(method.lastIndexOf('.') + 1), context.peer);
+      this.schedule.scheduler?.shedding.note(method.slice(method.lastIndexOf('.') + 1), context.peer);
     if (failure.bug && !aborted) {
       const stack = error instanceof Error ? error.stack : String(error);
       this.log.error('a call failed for a reason that nobody foresaw', { method, traceId, stack });

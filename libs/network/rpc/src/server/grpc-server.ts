@@ -1,9 +1,9 @@
 import { fileDescriptors, type ServiceName } from '@synod/messages';
 import type { InvariantViolation } from '@synod/invariant';
-import type { Identify, Log, Scheduler, Tracer, Traffic } from '@synod/runtime';
+import type { Identify, Log, Tracer, Traffic } from '@synod/runtime';
 import type { Address } from '../address';
 import type { CallContext } from './call-context';
-import { CallGate, type CallPolicy, type Tracing } from './call-gate';
+import { CallGate, type CallPolicy, type CallSchedule, type Tracing } from './call-gate';
 import type {
   AnyBidiHandler,
   AnyClientStreamHandler,
@@ -26,13 +26,11 @@ import { finish, refuseUndecodable, ServedMethod, type ServeCall, type Undecodab
 import type { AnyMethod, GrpcEngine, Route, ServerEngine } from './server-engine';
 import type { TlsMaterial } from '../tls/tls-material';
 
-export interface GrpcServerOptions {
+export interface GrpcServerOptions extends CallSchedule {
   readonly log: Log;
   /** Called when a handler has broken an invariant, after the client has received INTERNAL. The process must stop. */
   readonly fault: (error: InvariantViolation) => void;
   readonly observer?: RpcObserver;
-  /** Record of the calls that fail as `overloaded`. */
-  readonly shedding?: Scheduler['shedding'];
   readonly limits?: Partial<RpcLimits>;
   /**
    * Methods that each have a limit of their own, as `/package.Service/Method`. Their calls neither displace other calls nor are displaced
@@ -100,16 +98,7 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.limits = { ...DEFAULT_RPC_LIMITS, ...options.limits };
     const { log, observer = noObserver, fault, tracing = 'ambient' } = options;
-    this.gate = new CallGate(
-      this.limits,
-      log,
-      observer,
-      fault,
-      tracing,
-      options.tracer,
-      options.countedApart,
-      options.shedding,
-    );
+    this.gate = new CallGate(this.limits, log, observer, fault, tracing, options.tracer, options.countedApart, options);
     const pages = options.pages && new Pages(options.pages);
     const serveHttp =
       pages &&

@@ -201,7 +201,7 @@ export class OpenNode {
       fault,
       observer: metrics.rpc,
       tracer: ports.tracer,
-      shedding: ports.scheduler.shedding,
+      scheduler: ports.scheduler,
       ...options,
     });
   }

@@ -1,0 +1,59 @@
+import { type Demand, KEY_COST_BYTES, type Lane, type Scheduler, type Task, type Work } from '@synod/runtime';
+import type { CallContext } from './call-context';
+
+/** Longest wait of a request in a queue. It is long, because most etcd clients do not repeat a refused request. */
+const PATIENCE_US_MAX = 7_000_000;
+const ONE_READ: Demand = { lane: 'read', bytes: KEY_COST_BYTES };
+
+/** Returns the longest wait in a queue for a request with a time limit. */
+export function patienceOf(timeoutMs: number): number {
+  return Math.min(PATIENCE_US_MAX, (timeoutMs * 1_000) / 3);
+}
+
+/** Work on behalf of one gRPC call. */
+export class CallTask implements Task, Work {
+  readonly lane: Lane;
+  readonly bytes: number;
+
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly context: CallContext,
+    demand = ONE_READ,
+  ) {
+    this.lane = demand.lane;
+    this.bytes = demand.bytes;
+  }
+
+  get flow(): string {
+    return this.context.peer;
+  }
+
+  get patienceUs(): number {
+    return patienceOf(this.context.remainingMs);
+  }
+
+  isAbandoned(): boolean {
+    return this.context.aborted;
+  }
+
+  /**
+   * Runs the call's handler once the scheduler admits it.
+   * @param refusal converts the error of a refusal
+   */
+  run<T>(handle: () => Promise<T> | T, refusal = (error: Error): unknown => error): Promise<T> {
+    const running = async (): Promise<T> => {
+      try {
+        return await handle();
+      } finally {
+        this.scheduler.finish(this);
+      }
+    };
+    return new Promise((resolve, reject) =>
+      this.scheduler.admit(this, { start: () => resolve(running()), refuse: (error) => reject(refusal(error)) }),
+    );
+  }
+
+  slice(lane?: Lane): Promise<void> | undefined {
+    return this.scheduler.slice(this, lane);
+  }
+}
