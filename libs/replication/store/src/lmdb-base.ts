@@ -49,8 +49,8 @@ export class LmdbBase implements StoreBase {
   ) {}
 
   static open(folder: string, mapBytes: number): LmdbBase {
-    // oxlint-disable-next-line typescript/no-require-imports
     const { open } = loadNative<{ open: typeof openLmdb }>('lmdb', 'converts the folders of earlier releases', () =>
+      // oxlint-disable-next-line typescript/no-require-imports
       require('lmdb'),
     );
     const db = open<Buffer, Uint8Array>({

@@ -34,7 +34,7 @@ function demandOfTxn({ success, failure }: etcdserverpb.TxnRequest__Output): Dem
 /** Returns the handlers of single calls, which wait for the scheduler before they start. */
 export function scheduled(kv: KvHandlers, scheduler: Scheduler): KvHandlers {
   function admit<T>(body: Body, context: CallContext, run: () => Promise<T> | T): Promise<T> {
-    return new CallTask(scheduler, context, demandOf(body)).run(run, asStatus);
+    return new CallTask(scheduler, context, demandOf(body)).run(run, (error) => asStatus(error) as Error);
   }
   return {
     ...kv,

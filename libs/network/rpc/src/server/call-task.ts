@@ -40,7 +40,7 @@ export class CallTask implements Task, Work {
    * Runs the call's handler once the scheduler admits it.
    * @param refusal converts the error of a refusal
    */
-  run<T>(handle: () => Promise<T> | T, refusal = (error: Error): unknown => error): Promise<T> {
+  run<T>(handle: () => Promise<T> | T, refusal = (error: Error): Error => error): Promise<T> {
     const running = async (): Promise<T> => {
       try {
         return await handle();

@@ -112,7 +112,9 @@ describe('against a model', () => {
     const small = new SmallDisk(openDisk(root));
     const reserveBytes = 20 * SMALL.tableBytes;
     small.capacityBytes = reserveBytes + (256 << 10);
-    const run = new ModelRun({
+    const rarest = (): number => Math.min(run.counts.fullDisks, run.counts.drops, merges.mock.calls.length / 10);
+    const run: ModelRun = new ModelRun({
+      needsMore: () => rarest() <= 2 && run.counts.writes < 60_000,
       open: () => open({ disk: small.disk, freeBytes: small.freeBytes, reserveBytes }),
       isFull: async () => (await small.freeBytes()) < reserveBytes,
       folder: join(root, 't'),
@@ -123,8 +125,7 @@ describe('against a model', () => {
       flips: 0,
     });
     await run.play();
-    const { fullDisks, drops } = run.counts;
-    expect(Math.min(fullDisks, drops, merges.mock.calls.length / 10)).toBeGreaterThan(2);
+    expect(rarest()).toBeGreaterThan(2);
   });
 
   it('an engine whose gaps ignore later puts is caught', async () => {

@@ -2,7 +2,6 @@ import { compareBytes, crc32, type DiskFile } from '@synod/runtime';
 import type { BlockCache } from './block-cache';
 import { mayContain } from './bloom-filter';
 import type { Faults } from './faults';
-import type { Prefetcher } from './prefetcher';
 import {
   compareKey,
   compareRecords,
@@ -80,7 +79,7 @@ export class Table {
     readonly file: DiskFile,
     private readonly faults: Faults,
     private readonly cache: BlockCache,
-    private readonly prefetcher: Pick<Prefetcher, 'timed'>,
+    private readonly prefetcher: { timed(read: () => Buffer): Buffer },
   ) {
     this.verifySummary(summary);
     this.summary = decodeSummary(summary);

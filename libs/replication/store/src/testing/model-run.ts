@@ -22,6 +22,8 @@ export interface ModelRunOptions {
   readonly batch: number;
   /** Number of times that the engine is reopened. Each time, one bit is flipped for a while. */
   readonly flips: number;
+  /** Reports whether the run must go on after its writes. With a real disk, timing decides how often a rare state occurs. */
+  readonly needsMore?: () => boolean;
   /** Reports whether the disk is down to its reserve. The run then only removes keys, as a node does, until there is room again. */
   readonly isFull?: () => Promise<boolean>;
 }
@@ -66,6 +68,7 @@ export class ModelRun {
     try {
       for (let round = 0; round <= flips; round++) {
         while (this.counts.writes < ((round + 1) * writes) / (flips + 1)) await this.step();
+        while (this.options.needsMore?.() === true) await this.step();
         await this.checkAll();
         await this.reopen();
         if (round < flips) await this.withFlippedBit(PLACES[round % PLACES.length] as (typeof PLACES)[number]);
