@@ -55,5 +55,7 @@ export function demandOf(request: StorageRequest): Demand | undefined {
 }
 
 function bytesOf({ reads, writes }: Footprint): number {
-  return writes.reduce((sum, { value }) => sum + KEY_COST_BYTES + (value?.length ?? 0), reads.length * KEY_COST_BYTES);
+  let bytes = (reads.length + writes.length) * KEY_COST_BYTES;
+  for (const { value } of writes) bytes += value?.length ?? 0;
+  return bytes;
 }

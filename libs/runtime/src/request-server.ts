@@ -213,7 +213,8 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
   }
 
   slice(lane?: Lane): Promise<void> | undefined {
-    return this.schedule.scheduler.slice(this, lane)?.then(() => this.unlessCongested()) ?? this.unlessCongested();
+    const slice = this.schedule.scheduler.slice(this, lane);
+    return slice === undefined ? this.unlessCongested() : slice.then(() => this.unlessCongested());
   }
 
   private unlessCongested(): Promise<never> | undefined {

@@ -196,7 +196,9 @@ export class ShardReads {
 
   /** Asks for a slice. Fails if this replica no longer leads after a wait, because its rows may have been erased meanwhile. */
   private slice(work: Work): Promise<unknown> | undefined {
-    return work.slice()?.then(() => this.leadership.current());
+    const slice = work.slice();
+    if (slice === undefined) return undefined;
+    return slice.then(() => this.leadership.current());
   }
 
   /**

@@ -143,22 +143,26 @@ export function batchToWire<Body, Message>(
   batch: readonly Numbered<Body>[],
   toWire: (request: Numbered<Body>) => Message,
 ): WireBatch<Message> {
-  const requests = batch.filter(({ cancels }) => cancels === undefined);
+  const requests = batch.filter(isRequest);
   // The id of the last request is valid for all, because a client's cluster id never changes once it is known.
   const clusterId = requests.at(-1)?.clusterId;
   return {
     requests: requests.map(toWire),
     ...(clusterId !== undefined && { clusterId }),
     timeoutsMs: timeoutsOf(requests),
-    cancelledIds: batch.filter(({ cancels }) => cancels).map(({ id }) => id),
+    cancelledIds: requests.length === batch.length ? [] : batch.filter(({ cancels }) => cancels).map(({ id }) => id),
   };
+}
+
+function isRequest({ cancels }: Numbered<unknown>): boolean {
+  return cancels === undefined;
 }
 
 /** Returns the field `timeouts_ms` of a batch. */
 export function timeoutsOf(requests: readonly Numbered<unknown>[]): number[] {
-  return requests.some(({ timeoutMs }) => timeoutMs !== undefined)
-    ? requests.map(({ timeoutMs = 0 }) => timeoutMs)
-    : [];
+  const timeoutsMs: number[] = [];
+  for (const { timeoutMs = 0 } of requests) timeoutsMs.push(timeoutMs);
+  return timeoutsMs.some(Boolean) ? timeoutsMs : [];
 }
 
 /** @param cancellation see `RequestProtocol.cancellation` */

@@ -144,7 +144,7 @@ export class SkipList {
 
   /** Returns the offset of a record that holds a node's key. */
   keyAt(node: number): number {
-    return this.cell(node, KEY);
+    return this.cells[node + KEY] as number;
   }
 
   /** Returns the offset of a node's newest record before `mark`, or `NONE`. */
@@ -229,7 +229,10 @@ export class SkipList {
   }
 
   private precedes(next: number, node: number): boolean {
-    return next !== HEAD && compareRecords(this.records, this.keyAt(next), this.records, this.keyAt(node)) < 0;
+    const { records, cells } = this;
+    return (
+      next !== HEAD && compareRecords(records, cells[next + KEY] as number, records, cells[node + KEY] as number) < 0
+    );
   }
 
   /**
@@ -237,14 +240,17 @@ export class SkipList {
    * Source: Bentley and Sedgewick, "Fast Algorithms for Sorting and Searching Strings", SODA 1997.
    */
   private sort(from: number, to: number, common: number): void {
-    const { unsorted } = this;
+    const { unsorted, cells, records } = this;
     for (let low = from, high = to, depth = common; high - low > 1; depth++) {
       const start = low;
       const end = high;
       const pivot = this.byteOf(unsorted[low + ((this.draw() >>> 2) % (high - low))] as number, depth);
       for (let index = low; index < high;) {
         const node = unsorted[index] as number;
-        const byte = this.byteOf(node, depth);
+        // This loop runs for each byte of each key, so it reads the record itself.
+        const at = cells[node + KEY] as number;
+        const length = (records[at] as number) | ((records[at + 1] as number) << 8);
+        const byte = depth < length ? (records[at + HEADER_BYTES + depth] as number) : -1;
         if (byte < pivot) {
           unsorted[index++] = unsorted[low] as number;
           unsorted[low++] = node;
@@ -253,8 +259,8 @@ export class SkipList {
           unsorted[high] = node;
         } else index++;
       }
-      this.sort(start, low, depth);
-      this.sort(high, end, depth);
+      if (low - start > 1) this.sort(start, low, depth);
+      if (end - high > 1) this.sort(high, end, depth);
     }
   }
 
