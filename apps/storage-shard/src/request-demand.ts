@@ -1,4 +1,4 @@
-import { type Footprint, mutationBytes, type StorageRequest } from '@synod/messages';
+import { type Footprint, type Mutation, mutationBytes, type StorageRequest } from '@synod/messages';
 import { type Demand, KEY_COST_BYTES } from '@synod/runtime';
 
 /** A page holds little memory until it gets its slice. */
@@ -23,7 +23,7 @@ export function demandOf(request: StorageRequest): Demand | undefined {
     case 'mutate':
       return {
         lane: 'write',
-        bytes: request.mutations.reduce((sum, each) => sum + KEY_COST_BYTES + mutationBytes(each), 0),
+        bytes: request.mutations.reduce(withMutation, 0),
       };
     case 'prepare':
     case 'commit-one-phase':
@@ -52,6 +52,10 @@ export function demandOf(request: StorageRequest): Demand | undefined {
     case 'settle-dispute':
       return undefined;
   }
+}
+
+function withMutation(bytes: number, mutation: Mutation): number {
+  return bytes + KEY_COST_BYTES + mutationBytes(mutation);
 }
 
 function bytesOf({ reads, writes }: Footprint): number {

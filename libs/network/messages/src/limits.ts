@@ -135,13 +135,13 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
   reads.forEach(({ version }, index) => checkTimestamp(version, `reads[${index}].version`));
   let bytes = 0;
   for (const { key } of reads) bytes += key.length;
-  writes.forEach((write, index) => {
+  for (const [index, write] of writes.entries()) {
     const { key, value, by } = write;
     checkExpiry(write, `writes[${index}]`);
     if (by !== undefined) checkInteger(by, `writes[${index}].increment.by`);
     if (value !== undefined) checkValue(value, `writes[${index}].value`);
     bytes += key.length + (value?.length ?? 0);
-  });
+  }
   if (bytes > TRANSACTION_BYTES_MAX) {
     throw invalid(`reads and writes have ${bytes} bytes: a transaction has at most ${TRANSACTION_BYTES_MAX}`);
   }
@@ -154,24 +154,24 @@ function checkRanges(ranges: readonly ReadRange[]): void {
   }
   // The bound right after the longest key has one more byte than that key.
   const bytesMax = KEY_BYTES_MAX + 1;
-  ranges.forEach((range, index) => {
+  for (const [index, range] of ranges.entries()) {
     checkTimestamp(range.readTs, `ranges[${index}].readTs`);
     for (const bound of ['start', 'end'] as const) {
       const { length } = range[bound];
       if (length < 1 || length > bytesMax)
         throw invalid(`ranges[${index}].${bound} has ${length} bytes: 1 to ${bytesMax}`);
     }
-  });
+  }
 }
 
 function checkDistinctKeys(items: readonly { readonly key: Buffer }[], field: string): void {
   const seen = new Set<string>();
-  items.forEach(({ key }, index) => {
+  for (const [index, { key }] of items.entries()) {
     checkKey(key, `${field}[${index}].key`);
     const name = key.toString('latin1');
     if (seen.has(name)) throw invalid(`${field}[${index}].key occurs twice`);
     seen.add(name);
-  });
+  }
 }
 
 function invalid(message: string): SynodError {

@@ -159,10 +159,10 @@ export class ShardBatcher<Op, Result> {
 
   /** Takes a batch from a queue. While more calls wait than fit, refuses those that can no longer finish. */
   private nextBatch(queue: Entry<Op, Result>[], nowUs: number): Entry<Op, Result>[] {
-    const isTooLate = ({ call }: Entry<Op, Result>): boolean => this.serviceTime.isTooLate(call, nowUs);
     for (;;) {
       const taken = takeBatch(queue, this.batchBytes);
-      if (queue.length === 0 || !taken.every(isTooLate)) return taken;
+      if (queue.length === 0) return taken;
+      if (!taken.every(({ call }) => this.serviceTime.isTooLate(call, nowUs))) return taken;
       for (const entry of taken) this.end(entry)?.reject(waitedTooLong(entry.call));
     }
   }
