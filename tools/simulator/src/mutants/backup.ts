@@ -19,7 +19,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'shard.id, readTs)',
     replace: 'shard.id, await client.timestamps.next())',
     killedBy: ['backup-shows-one-moment', 'bank-total-constant'],
-    seed: 10,
+    seed: 3,
   },
   {
     name: 'restore-skips-an-unfinished-part',

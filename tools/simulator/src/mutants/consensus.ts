@@ -19,7 +19,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'if (lastBatch === undefined) return Math.max(newestSegment, oldestSegment);',
     replace: 'return Math.max(newestSegment + Number(lastBatch?.segment === newestSegment), oldestSegment);',
     killedBy: ['acked-is-durable', 'only-corruption-is-quarantined'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'last-batch-cut-off-first',
@@ -30,7 +30,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     replace:
       'if (!isAlone) await cut(disk, folder, lastBatch);\n  const file = await createSegment(disk, folder, headerOf(number, sequence), batch);',
     killedBy: ['acked-is-durable', 'only-corruption-is-quarantined', ...HISTORIES],
-    seed: 127,
+    seed: 76,
   },
   {
     name: 'zeros-left-in-a-full-segment',
@@ -40,7 +40,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.writer.trim();\n    const file',
     replace: 'const file',
     killedBy: ['only-corruption-is-quarantined'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'forget-a-promise',
@@ -50,7 +50,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'else this.acceptor.restore(record);',
     replace: "else if (record.kind === 'voted') this.acceptor.restore(record);",
     killedBy: ['acked-is-durable', 'one-command-per-instance'],
-    seed: 3,
+    seed: 8,
   },
   {
     name: 'carry-the-wrong-value',
@@ -101,7 +101,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'const base = oldBound > wall ? oldBound : wall;',
     replace: 'const base = wall;',
     killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 6,
+    seed: 1,
   },
   {
     name: 'snapshot-of-another-index',
@@ -143,7 +143,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.waits.until(() => this.group.status().appliedThrough >= applied);',
     replace: 'await this.waits.until(() => this.group.status().appliedThrough >= applied - 1);',
     killedBy: HISTORIES,
-    seed: 23,
+    seed: 16,
   },
   {
     name: 'entry-applied-one-instance-late',
@@ -178,7 +178,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
       'replicas-agree',
       ...HISTORIES,
     ],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'configuration-not-stored',
@@ -196,7 +196,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
       'replicas-agree',
       ...HISTORIES,
     ],
-    seed: 1,
+    seed: 6,
   },
   {
     name: 'old-quorum-only',
@@ -216,7 +216,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: "if (compareBallots(ballot, this.promised_) > 0) this.record({ kind: 'promised', ballot });",
     replace: "if (compareBallots(ballot, this.promised_) > 0) this.apply({ kind: 'promised', ballot });",
     killedBy: ['acked-is-durable', 'one-value-per-ballot', 'one-command-per-instance', ...HISTORIES],
-    seed: 3,
+    seed: 1,
   },
   {
     name: 'read-joins-a-running-round',
@@ -226,7 +226,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'for (const { resolve } of group) resolve();',
     replace: 'for (const { resolve } of [...group, ...this.waiting.splice(0)]) resolve();',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 29,
   },
   {
     name: 'lease-not-checked-after-pause',
@@ -289,7 +289,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'return ballot !== undefined && compareBallots(ballot, term) < 0;',
     replace: 'return ballot !== undefined && compareBallots(ballot, term) < 0 && term.round < 0;',
     killedBy: ['deposed-values-change-nothing', ...HISTORIES],
-    seed: 12,
+    seed: 6,
   },
   {
     name: 'deposed-leader-expires-leases',
@@ -301,7 +301,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     replace:
       "      { applied: (effects) => lessor.applied(effects), lead: () => lessor.lead(), resign: () => void Object.assign(leaseCommands, { revoke: (id: bigint) => proposals.propose({ kind: 'lease-revoke', id }, 'service').catch(() => undefined) }) },\n      digests,\n",
     killedBy: HISTORIES,
-    seed: 12,
+    seed: 4,
   },
   {
     name: 'lock-granted-by-the-next-ahead',
@@ -311,7 +311,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: '      seen = await this.requireOwn(place);\n',
     replace: '      seen = await this.requireOwn(place);\n      break;\n',
     killedBy: HISTORIES,
-    seed: 17,
+    seed: 9,
   },
   {
     name: 'metadata-among-the-keys-of-clients',
@@ -341,7 +341,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: "return request.revision > 0n && request.revision < compacted ? 'compacted' : undefined;",
     replace: 'return compacted < 0n ? undefined : undefined;',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 3,
   },
   {
     name: 'failed-disk-goes-unnoticed',
@@ -371,6 +371,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'this.free = await this.gauge.freeBytes();',
     replace: 'await this.gauge.freeBytes();',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 3,
   },
 ];

@@ -9,7 +9,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     find: 'later(state.floor, allowed)',
     replace: 'later(state.floor, target.floor)',
     killedBy: ['floor-respects-holds'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'floor-passes-an-intent',

@@ -80,6 +80,6 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     find: 'this.allSpeak(JOINT_PEER_VERSION, true)',
     replace: 'false',
     killedBy: ['tolerance-never-drops'],
-    seed: 6,
+    seed: 4,
   },
 ];

@@ -39,7 +39,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: ', ...scanned]',
     replace: ']',
     killedBy: ['no-phantoms'],
-    seed: 9,
+    seed: 7,
   },
   {
     name: 'refusal-not-recorded',
@@ -49,7 +49,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (!vote.final) return this.abort(cause);',
     replace: '',
     killedBy: ['decision-never-changes', 'one-attempt-commits', ...HISTORIES],
-    seed: 59,
+    seed: 2,
   },
   {
     name: 'read-only-shard-left-out',
@@ -214,7 +214,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'for (const prepared of all) this.add(prepared);',
     replace: '',
     killedBy: ['commit-needs-every-vote', 'prepared-keeps-its-intents', 'replicas-agree', ...HISTORIES],
-    seed: 4,
+    seed: 2,
   },
   {
     name: 'collected-session-taken-for-new',
@@ -234,7 +234,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: "return 'superseded';",
     replace: "return this.remove(known), 'new';",
     killedBy: HISTORIES,
-    seed: 14,
+    seed: 2,
   },
   {
     name: 'refusal-not-stored',
@@ -254,7 +254,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'throw lost ?? error;',
     replace: 'throw error;',
     killedBy: HISTORIES,
-    seed: 17,
+    seed: 3,
   },
   {
     name: 'scan-checks-only-its-start',
@@ -315,7 +315,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     replace:
       'const entries = taken; for (const entry of taken) if (entry.hasEnded) Object.assign(entry, { hasEnded: false, reject: () => undefined });',
     killedBy: HISTORIES,
-    seed: 5,
+    seed: 2,
   },
   {
     name: 'late-write-reported-as-failed',
@@ -325,7 +325,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (delivery?.inDoubt === true) {',
     replace: 'if (false as boolean) {',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 10,
   },
   {
     name: 'aborted-write-reported-as-failed',

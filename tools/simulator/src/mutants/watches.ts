@@ -71,7 +71,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'below(this.intentsIn(bounds, this.highestTs), this.highestTs)',
     replace: 'this.highestTs',
     killedBy: COPIES,
-    seed: 20,
+    seed: 3,
   },
   {
     name: 'watch-ignores-the-floor',
