@@ -80,7 +80,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'snapshotThrough > this.proofs.verifiedThrough(shard)',
     replace: 'false',
     killedBy: ['right-copy-survives', 'disputed-rows-are-not-served'],
-    seed: 21,
+    seed: 29,
   },
   {
     name: 'voter-leaves-uncompared',
@@ -100,7 +100,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'if (wait) await this.waitForIntents(names, horizon);\n    this.state.dispute?.checkKeys(names);',
     replace: 'if (wait) await this.waitForIntents(names, horizon);',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 21,
+    seed: 29,
   },
   {
     name: 'disputed-key-is-scanned',
@@ -110,7 +110,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'this.checkSpan(keyText(start), end && keyText(end));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 77,
+    seed: 29,
   },
   {
     name: 'follower-ignores-dispute',
@@ -130,7 +130,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'this.checkKeys(mutations.map(({ key }) => keyText(key)));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 21,
+    seed: 29,
   },
   {
     name: 'copy-settles-dispute',
@@ -140,7 +140,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'isCopy: !witness',
     replace: 'isCopy: false',
     killedBy: ['disputed-rows-are-not-served', 'replicas-agree'],
-    seed: 21,
+    seed: 29,
   },
   {
     name: 'repair-is-not-compared',
