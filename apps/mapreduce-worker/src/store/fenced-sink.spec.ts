@@ -152,8 +152,8 @@ describe('a job that rewrites its input', () => {
     const { open, write, values } = await rewriting();
     await write(
       await open('1.1'),
-      Array.from({ length: 499 + 4_000 }, (_, index) => `in/${index}`),
+      Array.from({ length: 499 + 5_000 }, (_, index) => `in/${index}`),
     );
-    expect(await values(['in/4498'])).toEqual(['result']);
+    expect(await values(['in/5498'])).toEqual(['result']);
   });
 });

@@ -527,6 +527,16 @@ describe('bounds', () => {
       'a transaction has at most 10000',
     ],
     [
+      'too many keys, of which those that are read and written count once',
+      () =>
+        prepareOf(0, {
+          txn: 't',
+          reads: Object.fromEntries(Array.from({ length: 10_000 }, (_, n) => [`0/${n}`, 0n])),
+          writes: { '0/1': 'x', '0/2': 'x', '0/unread': 'x' },
+        }),
+      'name 10001 keys',
+    ],
+    [
       'one phase away from the anchor',
       () => onePhaseOf(0, { txn: 't', anchor: 1, writes: { '0/a': 'x' } }),
       'txn.anchor is 1',

@@ -11,7 +11,7 @@ export const KEY_BYTES_MAX = 1_024;
 export const VALUE_BYTES_MAX = 1 << 20;
 /** Maximum size of all keys and values in a transaction, in bytes. */
 export const TRANSACTION_BYTES_MAX = 8 << 20;
-/** Maximum number of reads plus writes in a transaction. */
+/** Maximum number of keys in a transaction. A key that is both read and written counts once. */
 export const TRANSACTION_KEYS_MAX = 10_000;
 /** Maximum number of ranges that a writing transaction may scan. */
 export const TRANSACTION_RANGES_MAX = 100;
@@ -125,7 +125,9 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
   checkHandle(attempt.txn);
   checkAttemptNumber(attempt.attempt, 'attempt.attempt');
   checkTimestamp(attempt.priority, 'attempt.priority');
-  const keys = reads.length + writes.length;
+  let keys = reads.length + writes.length;
+  // Outside these bounds, the overlap cannot change the verdict.
+  if (keys > TRANSACTION_KEYS_MAX && keys <= 2 * TRANSACTION_KEYS_MAX) keys -= countRewritten(transaction);
   if (keys > TRANSACTION_KEYS_MAX) {
     throw invalid(`reads and writes name ${keys} keys: a transaction has at most ${TRANSACTION_KEYS_MAX}`);
   }
@@ -146,6 +148,12 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
     throw invalid(`reads and writes have ${bytes} bytes: a transaction has at most ${TRANSACTION_BYTES_MAX}`);
   }
   return bytes;
+}
+
+/** Returns the number of writes whose key is also read. */
+function countRewritten({ reads, writes }: Footprint): number {
+  const read = new Set(reads.map(({ key }) => key.toString('latin1')));
+  return writes.filter(({ key }) => read.has(key.toString('latin1'))).length;
 }
 
 function checkRanges(ranges: readonly ReadRange[]): void {

@@ -77,6 +77,8 @@ export class BufferedTransaction implements Transaction {
   private readonly versions = new Map<string, ReadVersion>();
   private readonly buffered = new Map<string, Write>();
   private bytes = 0;
+  /** Number of distinct keys that were read or written. */
+  private keyCount = 0;
   private readonly ranges: ReadRange[] = [];
   /** Reads that were requested together and have not been sent yet. */
   private round: { readonly keys: Buffer[]; readonly values: Promise<VersionedValue[]> } | undefined;
@@ -202,7 +204,7 @@ export class BufferedTransaction implements Transaction {
 
   /** Reads a key from its shard. Reads that the caller starts together are batched into one request per shard. */
   private fetch(key: Buffer, text: string): Promise<VersionedValue> {
-    this.checkRoomForKey();
+    this.countKey(text);
     this.fetches++;
     this.round ??= { keys: [], values: Promise.resolve().then(() => this.sendRound()) };
     const index = this.round.keys.push(key) - 1;
@@ -215,6 +217,7 @@ export class BufferedTransaction implements Transaction {
       },
       (error: unknown) => {
         this.seen.delete(text); // The caller may ask for the key again.
+        if (!this.buffered.has(text)) this.keyCount--;
         throw error;
       },
     );
@@ -283,8 +286,8 @@ export class BufferedTransaction implements Transaction {
     checkExpiry(write, 'the write');
     if (write.deadline !== undefined && (write.deadline - this.readTs) >> LOGICAL_BITS > TTL_MS_MAX)
       throw new SynodError('invalid-argument', 'the deadline of the key lies more than 100 years ahead');
-    const before = this.buffered.get(name(write.key));
-    if (before === undefined) this.checkRoomForKey();
+    const text = name(write.key);
+    const before = this.buffered.get(text);
     const bytes = this.bytes - sizeOf(before) + sizeOf(write);
     if (bytes > TRANSACTION_BYTES_MAX) {
       throw new SynodError(
@@ -292,14 +295,17 @@ export class BufferedTransaction implements Transaction {
         `the transaction writes ${bytes} bytes: at most ${TRANSACTION_BYTES_MAX}`,
       );
     }
+    this.countKey(text);
     this.bytes = bytes;
-    this.buffered.set(name(write.key), write);
+    this.buffered.set(text, write);
   }
 
-  private checkRoomForKey(): void {
-    const count = this.seen.size + this.buffered.size + 1;
-    if (count <= TRANSACTION_KEYS_MAX) return;
-    throw new SynodError('invalid-argument', `the transaction uses ${count} keys: at most ${TRANSACTION_KEYS_MAX}`);
+  private countKey(text: string): void {
+    if (this.seen.has(text) || this.buffered.has(text)) return;
+    const count = this.keyCount + 1;
+    if (count > TRANSACTION_KEYS_MAX)
+      throw new SynodError('invalid-argument', `the transaction uses ${count} keys: at most ${TRANSACTION_KEYS_MAX}`);
+    this.keyCount = count;
   }
 }
 

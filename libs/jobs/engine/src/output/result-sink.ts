@@ -16,9 +16,6 @@ export interface Checkpoint {
  */
 export const CALL_RESULTS_MAX = { pairs: 5_000, bytes: 4 * 2 ** 20 } as const;
 
-/** Lower limit on the pairs for a job that rewrites its input. Its transactions also read each key, and a read counts like a write. */
-export const CALL_REWRITES_MAX = 4_000;
-
 /** Keys of the store that a task did not replace, because they changed after the job's snapshot. */
 export interface LeftAlone {
   readonly count: number;

@@ -7,7 +7,7 @@ import type { Order, OutputOrder } from '../tasks/orders';
 import type { StorePort } from '../tasks/store-port';
 import { ParquetFile } from './parquet-file';
 import { createPart, PartFile } from './part-file';
-import { CALL_RESULTS_MAX, CALL_REWRITES_MAX, type ResultSink } from './result-sink';
+import type { ResultSink } from './result-sink';
 
 /**
  * Sentinel value of a checkpoint's cursor, meaning that the task has saved all its results. It cannot collide with a real cursor, which is
@@ -51,9 +51,8 @@ export class Results {
     return this.sink.due;
   }
 
-  get callPairsMax(): number | undefined {
-    if (this.format !== 'store') return undefined;
-    return this.attempt.settings.rewrite === undefined ? CALL_RESULTS_MAX.pairs : CALL_REWRITES_MAX;
+  get transactional(): boolean {
+    return this.format === 'store';
   }
 
   /** Returns the reason why the output cannot hold a pair, or undefined. */

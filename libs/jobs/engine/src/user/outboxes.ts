@@ -76,8 +76,8 @@ export class ShuffleOutbox implements Outbox {
 
 /** Receiver of the pairs that a `ListOutbox` commits. */
 export interface PairReceiver {
-  /** Maximum number of pairs from one call of user code, if they must fit into a single store transaction. */
-  readonly callPairsMax?: number | undefined;
+  /** True if all pairs from one call of user code must fit into a single store transaction. */
+  readonly transactional?: boolean;
   /** Returns the reason why the receiver cannot take a pair, or undefined. */
   refusal(key: Buffer, value: Buffer): string | undefined;
   add(key: Buffer, value: Buffer): void;
@@ -121,10 +121,10 @@ export class ListOutbox implements Outbox {
 
   /** Returns the reason why the call cannot emit another pair of the given size, or undefined. */
   private excess(pairBytes: number): string | undefined {
-    const { bytes } = CALL_RESULTS_MAX;
-    const pairs = this.receiver.callPairsMax;
+    const { pairs, bytes } = CALL_RESULTS_MAX;
     const heldBytes = this.size - this.pairs.length * PAIR_OVERHEAD_BYTES;
-    if (pairs === undefined || (this.pairs.length < pairs && heldBytes + pairBytes <= bytes)) return undefined;
+    if (this.receiver.transactional !== true || (this.pairs.length < pairs && heldBytes + pairBytes <= bytes))
+      return undefined;
     return `one call may write at most ${pairs} pairs and ${bytes / 2 ** 20} MiB into the store; emit less, or write to a folder`;
   }
 }
