@@ -5,8 +5,10 @@ import { SimGauge } from './sim-gauge';
 
 /** Simulated machine that can host a member. Tracks its data folder and disk faults. */
 export class Machine {
-  /** Counter that increases each time the machine gets a new data folder; 0 while the machine hosts no member. */
-  private folder = 0;
+  /** Whether the machine hosts no member. */
+  idle = true;
+  /** Number of data folders that the machine has had. It never falls: real folders have random ids, so none repeats. */
+  private folders = 0;
   /** Id of the machine's current data folder. */
   incarnation = '';
   /** Whether the member joins a running cluster instead of taking part in the bootstrap. */
@@ -49,10 +51,6 @@ export class Machine {
     this.node_ = node;
   }
 
-  get idle(): boolean {
-    return this.folder === 0;
-  }
-
   /** Address for peers and clients. A simulated machine has only one. */
   get address(): string {
     return addressOf(this.name);
@@ -65,8 +63,9 @@ export class Machine {
 
   /** Gives the machine a new, empty data folder. */
   install(joins: boolean): void {
-    this.folder++;
-    this.incarnation = `${this.name}-disk-${this.folder}`;
+    this.idle = false;
+    this.folders++;
+    this.incarnation = `${this.name}-disk-${this.folders}`;
     this.joins = joins;
     this.removalAsked = this.ended = false;
     this.damage = this.recorded = this.clusterId = this.returnsTo = this.failing = undefined;
@@ -77,7 +76,7 @@ export class Machine {
     this.node.kill('process');
     this.node.replaceDisk();
     this.install(false);
-    this.folder = 0;
+    this.idle = true;
   }
 
   /** Replaces the disk of a replica by an empty one. The cluster is not notified. */
