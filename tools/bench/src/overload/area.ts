@@ -11,7 +11,10 @@ import { STORE_LOADS } from './store-loads';
 import { pin, type Target, threeMembers, totalOf, wholeCluster } from './target';
 
 const OVERLOAD = 10;
-const SECONDS = { capacity: 5, load: 8 };
+const SECONDS = { capacity: 4, load: 8 };
+/** Growth of the rate from one round to the next, above which the nodes are still compiling their code. */
+const WARMING = 1.08;
+const ROUNDS = { min: 3, max: 10 };
 const OUTAGE_MS = 3_000;
 const WITH_JOBS = { 'mapreduce-master': 1, 'mapreduce-worker': 1 };
 
@@ -60,7 +63,7 @@ async function flood(starting: Promise<Target>, name: string, { inflight }: Load
   await using bystander = await Bystander.join(target);
   using flooder = new Flooder();
   await flooder.order({ kind: 'open', api: target.api, load: name, endpoints: target.endpoints });
-  const capacity = (await flooder.order({ kind: 'saturate', inflight, seconds: SECONDS.capacity })).useful;
+  const capacity = await warmCapacity(flooder, inflight);
   const atCapacity = flooder.order({ kind: 'arrive', perSecond: capacity, seconds: SECONDS.load });
   const normal = await bystander.during(atCapacity);
   const peak = Math.max(capacity, (await atCapacity).useful);
@@ -80,6 +83,17 @@ async function flood(starting: Promise<Target>, name: string, { inflight }: Load
     memory.toFixed(1),
     await bystander.losses(seen),
   ];
+}
+
+/** Saturates the cluster until its rate stops growing. Returns the highest rate. */
+async function warmCapacity(flooder: Flooder, inflight: number): Promise<number> {
+  let best = 0;
+  for (let round = 1; ; round++) {
+    const { useful } = await flooder.order({ kind: 'saturate', inflight, seconds: SECONDS.capacity });
+    const isWarm = round >= ROUNDS.min && useful < WARMING * best;
+    best = Math.max(best, useful);
+    if (isWarm || round === ROUNDS.max) return best;
+  }
 }
 
 async function fanOut(starting: Promise<Target>, crowd: keyof typeof CROWDS): Promise<string[]> {

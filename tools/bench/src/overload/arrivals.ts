@@ -10,14 +10,13 @@ export interface Rates {
 /** Longest time by which an arrival may be late. Older ones are left out, and show as a lower offered rate. */
 const LATE_MS_MAX = 50;
 
-/** Counts calls from `CALL_MS` after its start on. By then the queues are full, and their first calls have expired. */
+/** Counts the calls that start or end after a moment. */
 class Tally {
-  private readonly fromMs = performance.now() + CALL_MS;
   private offered = 0;
   private useful = 0;
   lastError: unknown;
 
-  constructor(private readonly call: () => Promise<unknown>) {}
+  constructor(private readonly call: () => Promise<unknown>, private readonly fromMs: number) {}
 
   run(): Promise<void> {
     const startMs = performance.now();
@@ -39,7 +38,7 @@ class Tally {
 
 /** Keeps a number of calls in flight, to find the capacity. */
 export async function saturate(call: () => Promise<unknown>, inflight: number, seconds: number): Promise<Rates> {
-  const tally = new Tally(call);
+  const tally = new Tally(call, performance.now());
   const endMs = performance.now() + seconds * 1_000;
   await Promise.all(
     times(inflight, async () => {
@@ -52,7 +51,8 @@ export async function saturate(call: () => Promise<unknown>, inflight: number, s
 
 /** Starts calls at random moments (a Poisson process), without waiting for any. Returns after the last start. */
 export async function arrive(call: () => Promise<unknown>, perSecond: number, seconds: number): Promise<Rates> {
-  const tally = new Tally(call);
+  // The count begins when the queues are full, and their first calls have expired.
+  const tally = new Tally(call, performance.now() + CALL_MS);
   let dueMs = performance.now();
   for (const endMs = dueMs + seconds * 1_000; performance.now() < endMs; await sleep(1)) {
     const nowMs = performance.now();
