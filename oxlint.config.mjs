@@ -162,6 +162,7 @@ export default {
         'libs/network/messages/src/**/*.ts',
         'libs/runtime/src/request-stream.ts',
         'apps/*/src/node.ts',
+        'apps/storage-shard/src/node/storage-node.ts',
       ],
       excludeFiles: ['**/*.spec.ts'],
       rules: ports,

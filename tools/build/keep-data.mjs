@@ -132,7 +132,7 @@ async function leaveInDoubt(client, state) {
   assert.equal(vote.kind, 'prepared');
   if (state !== 'committed') return keys;
   let answer;
-  if (inCheckout('apps/storage-shard/src/host/prepares.ts') !== undefined)
+  if (inCheckout('apps/storage-shard/src/leader', 'apps/storage-shard/src/host/prepares.ts') !== undefined)
     answer = await ask(0, { kind: 'commit-one-phase', afterTs: vote.prepTs, ...work(0) });
   else {
     // Release 0.1 prepares the anchor too.
@@ -148,7 +148,12 @@ async function storedRows(nodeId) {
   const copy = path.join(folder, 'copy');
   rmSync(copy, { recursive: true, force: true });
   cpSync(path.join(folder, nodeId), copy, { recursive: true, filter: (file) => !file.endsWith('LOCK') });
-  const { NodeStorage } = await load(inCheckout('apps/storage-shard/src/disk/node-storage.ts'));
+  const { NodeStorage } = await load(
+    inCheckout(
+      'apps/storage-shard/src/maintenance/disk/node-storage.ts',
+      'apps/storage-shard/src/disk/node-storage.ts',
+    ),
+  );
   let storage, store;
   if (NodeStorage !== undefined) {
     const log = { debug() {}, info() {}, warn() {}, error() {} };

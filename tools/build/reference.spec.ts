@@ -3,7 +3,7 @@ import path from 'node:path';
 import { COMMANDS } from '../../apps/cli/src/program';
 import { readConfig as master } from '../../apps/mapreduce-master/src/config';
 import { readConfig as worker } from '../../apps/mapreduce-worker/src/config';
-import { readConfig as storage } from '../../apps/storage-shard/src/config';
+import { readConfig as storage } from '../../apps/storage-shard/src/node/config';
 import { readConfig as coordinator } from '../../apps/txn-coordinator/src/config';
 import { type ConfigSources, InfoRequested } from '../../libs/service/service-kit/src/config';
 

@@ -10,7 +10,7 @@ import { readConfig as master } from '../../apps/mapreduce-master/src/config';
 import { readConfig as worker } from '../../apps/mapreduce-worker/src/config';
 import { EXECUTORS_PER_SLOT } from '../../apps/mapreduce-worker/src/pool/executor-pool';
 import { limitsOf } from '../../apps/mapreduce-worker/src/pool/limits';
-import { readConfig as storage } from '../../apps/storage-shard/src/config';
+import { readConfig as storage } from '../../apps/storage-shard/src/node/config';
 import { readConfig as coordinator } from '../../apps/txn-coordinator/src/config';
 
 type Environment = Record<string, string>;

@@ -6,9 +6,9 @@ import { stateRange } from '@synod/groups';
 import { builtProgram, eventually, type Finished, freePorts, LoggedProcess, synod } from '@synod/harness';
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts, planCluster, portCount } from '@synod/launcher';
 import { silentLog } from '@synod/runtime';
-import { NodeStorage } from '../src/disk/node-storage';
-import { groupOf, prefixOf } from '../src/shard-groups';
-import { RowKeys } from '../src/state/shard-rows';
+import { NodeStorage } from '../src/maintenance/disk/node-storage';
+import { groupOf, prefixOf } from '../src/state/shard-groups';
+import { RowKeys } from '../src/state/rows/shard-rows';
 
 const SHAPE = { consensus: 1, 'storage-shard': 3, 'txn-coordinator': 1, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
 const SHARDS = 2;

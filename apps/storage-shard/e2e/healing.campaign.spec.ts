@@ -14,8 +14,8 @@ import {
 } from '@synod/launcher';
 import { readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
 import { TableStore } from '@synod/store';
-import { tablesIn } from '../src/disk/tables-folder';
-import { prefixOf } from '../src/shard-groups';
+import { tablesIn } from '../src/maintenance/folders';
+import { prefixOf } from '../src/state/shard-groups';
 
 const SHAPE = { consensus: 1, 'storage-shard': 3, 'txn-coordinator': 0, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
 const KEYS = Array.from({ length: 200 }, (_, index) => `key-${index}`);

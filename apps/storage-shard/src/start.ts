@@ -3,24 +3,24 @@ import { reportQuarantine } from '@synod/membership';
 import type { GrpcServer } from '@synod/rpc';
 import { openDisk } from '@synod/runtime';
 import { ClusterLink, commonOptions, openNode, type Running, type ServiceContext, timedDisk } from '@synod/service-kit';
-import { activityService } from './activity/activity-service';
-import { HotKeys } from './activity/hot-keys';
-import { requestMeter } from './activity/request-meter';
-import { readConfig } from './config';
-import { DiskWatch } from './disk/disk-watch';
-import { DATA_FOLDER, NodeStorage } from './disk/node-storage';
-import { recoverDisk } from './health/disk-recovery';
-import { ReadinessChecks } from './health/readiness-checks';
-import { StorageNode } from './node';
-import { exposeNode } from './node-metrics';
-import { OutageLog } from './rescue/outage-log';
-import { storageService } from './service';
-import { watchService } from './watches/watch-service';
+import { activityService } from './node/activity/activity-service';
+import { HotKeys } from './node/activity/hot-keys';
+import { requestMeter } from './node/activity/request-meter';
+import { readConfig } from './node/config';
+import { DiskWatch } from './maintenance/disk/disk-watch';
+import { DATA_FOLDER, NodeStorage } from './maintenance/disk/node-storage';
+import { recoverDisk } from './maintenance/disk/disk-recovery';
+import { ReadinessChecks } from './node/readiness-checks';
+import { StorageNode } from './node/storage-node';
+import { exposeNode } from './node/node-metrics';
+import { OutageLog } from './maintenance/disk/outage-log';
+import { storageService } from './node/service';
+import { watchService } from './node/watch-service';
 
-export { revertFolder } from './older-formats/revert-folder';
+export { revertFolder } from './maintenance/older-formats/revert-folder';
 // `synod backup save --data-dir` reads the folders of stopped nodes.
-export { type Rescue, rescue, type RescuedShard, shardsText } from './rescue/rescue';
-export { StoppedFolders } from './rescue/stopped-folders';
+export { type Rescue, rescue, type RescuedShard, shardsText } from './maintenance/rescue/rescue';
+export { StoppedFolders } from './maintenance/rescue/stopped-folders';
 
 /** Starts a storage node, which stores replicas of shards and serves the shards that it leads. */
 export async function startStorageShard(context: ServiceContext): Promise<Running> {

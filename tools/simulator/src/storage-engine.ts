@@ -1,7 +1,7 @@
 import type { PointStore, StoreReader, SynodError } from '@synod/runtime';
 import { type Draws, type NodePorts, withSlowRanges } from '@synod/simulation';
 import { type TableSizes, TableStore } from '@synod/store';
-import type { StorageNodeOptions } from '../../../apps/storage-shard/src/node-options';
+import type { StorageNodeOptions } from '../../../apps/storage-shard/src/maintenance/node-options';
 
 /** Folder of the store on a simulated disk. */
 export const TABLES_FOLDER = 'tables';

@@ -3,8 +3,8 @@ import type { FloorTarget, Mutation, MutationBatch } from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import type { VersionId } from '@synod/store';
 import type { Decision, Key, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
-import type { Hold } from '../forgetting/floor';
-import { keyBytes, keyText } from './key-text';
+import type { Hold } from './rows/floor';
+import { keyBytes, keyText } from './rows/key-text';
 import {
   laterRelease,
   readAttempt,
@@ -23,7 +23,7 @@ import {
   writeValue,
   type Update,
   type Value,
-} from './row-codec';
+} from './rows/row-codec';
 
 /** Data that a shard no longer needs. */
 export interface Garbage {

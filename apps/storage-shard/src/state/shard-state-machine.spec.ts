@@ -4,8 +4,8 @@ import type { Decision, TxnHandle, Work } from '@synod/two-phase-commit';
 import { NaiveShard } from '../testing/naive-shard';
 import { aborted, committed, handleOf } from '../testing/requests';
 import { encodeCommand, type ShardCommand } from './commands';
-import type { Value } from './row-codec';
-import type { ShardRowsReader } from './shard-rows';
+import type { Value } from './rows/row-codec';
+import type { ShardRowsReader } from './rows/shard-rows';
 import { ShardStateMachine, type LockEvent, type ShardResult } from './shard-state-machine';
 
 /** Replica of one shard for tests. Records all its lock events. */

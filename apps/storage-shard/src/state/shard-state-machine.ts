@@ -20,11 +20,11 @@ import {
   type TxnHandle,
   WORKING,
 } from '@synod/two-phase-commit';
-import { Dispute, DISPUTE_ROW } from '../disputes/dispute';
-import { expire } from '../expiry/expire';
-import { type FloorState, raised, withHold } from '../forgetting/floor';
-import { duplicating, keepsDuplicates, type VersionWriter } from '../older-formats/duplicated-versions';
-import { rejectFirstLayout } from '../older-formats/first-snapshots';
+import { Dispute, DISPUTE_ROW } from './disputes/dispute';
+import { expire } from './apply/expire';
+import { type FloorState, raised, withHold } from './rows/floor';
+import { duplicating, keepsDuplicates, type VersionWriter } from './apply/duplicated-versions';
+import { rejectFirstLayout } from './apply/first-snapshots';
 import {
   decodeCommand,
   encodedMutationsOf,
@@ -33,13 +33,13 @@ import {
   type RowWrite,
   type ShardCommand,
 } from './commands';
-import { type BadIncrement, evaluateIncrements, type Stored } from './increments';
-import { keyBytes, keyText } from './key-text';
-import type { Prepared } from './lock-table';
-import { mutate } from './mutate';
-import { decodePrepared, decodeSession } from './row-codec';
-import { type Session, type SessionRefusal, Sessions } from './sessions';
-import { RowKeys, ROWS, ShardMemory, ShardRowsReader, ShardRowsWriter } from './shard-rows';
+import { type BadIncrement, evaluateIncrements, type Stored } from './apply/increments';
+import { keyBytes, keyText } from './rows/key-text';
+import type { Prepared } from './rows/lock-table';
+import { mutate } from './apply/mutate';
+import { decodePrepared, decodeSession } from './rows/row-codec';
+import { type Session, type SessionRefusal, Sessions } from './rows/sessions';
+import { RowKeys, ROWS, ShardMemory, ShardRowsReader, ShardRowsWriter } from './rows/shard-rows';
 
 /** Maximum number of sessions that one `collect` command removes. */
 const COLLECTED_SESSIONS_MAX = 1_024;

@@ -17,8 +17,8 @@ import {
   targetKey,
 } from '@synod/metadata';
 import { calmBut, type SimNode, World } from '@synod/simulation';
-import type { StorageNode } from '../node';
-import { groupOf, prefixOf } from '../shard-groups';
+import type { StorageNode } from '../node/storage-node';
+import { groupOf, prefixOf } from '../state/shard-groups';
 import { onePhaseOf, readOf } from './requests';
 import { StorageCluster } from './storage-cluster';
 

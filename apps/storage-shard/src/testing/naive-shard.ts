@@ -1,5 +1,5 @@
 import type { Decision, DecisionRecord, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
-import type { Value } from '../state/row-codec';
+import type { Value } from '../state/rows/row-codec';
 
 interface Attempt {
   readonly work: Work<Value>;

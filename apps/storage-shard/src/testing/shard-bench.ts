@@ -3,11 +3,11 @@ import { isJobRowKey, type StorageRequest, type StorageResponse } from '@synod/m
 import { noProbes, silentLog, STORE_VERSION, storeSupports, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
-import { ShardHost } from '../host/shard-host';
-import { WriteFlow } from '../host/write-flow';
-import { WriteRounds } from '../host/write-rounds';
-import type { ShardHostOptions } from '../host/options';
-import { prefixOf } from '../shard-groups';
+import { ShardHost } from '../leader/shard-host';
+import { WriteFlow } from '../leader/pipeline/write-flow';
+import { GroupCommit } from '../leader/pipeline/group-commit';
+import type { ShardHostOptions } from '../leader/options';
+import { prefixOf } from '../state/shard-groups';
 import type { ShardResult } from '../state/shard-state-machine';
 import { MemoryGroup } from './memory-group';
 
@@ -104,7 +104,7 @@ export class ShardBench {
       const timestamps = { next: (count: number) => this.timestamp(count) };
       const made = new ShardHost({
         flow,
-        rounds: new WriteRounds(timestamps, flow, { timers: this.time }),
+        rounds: new GroupCommit(timestamps, flow, { timers: this.time }),
         watches: {
           written: () => undefined,
           replaced: () => undefined,

@@ -8,9 +8,9 @@ import { oracleProtocol, type StorageRequest, type StorageResponse } from '@syno
 import { serveRequests } from '@synod/runtime';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import type { ShardId } from '@synod/two-phase-commit';
-import { CHECK_PERIOD_US } from '../health/digest-checks';
-import { StorageNode } from '../node';
-import type { StorageNodeOptions } from '../node-options';
+import { CHECK_PERIOD_US } from '../maintenance/consistency/consistency-checks';
+import { StorageNode } from '../node/storage-node';
+import type { StorageNodeOptions } from '../maintenance/node-options';
 
 export const BACKLOG_BYTES = 1 << 20;
 

@@ -8,7 +8,7 @@ import {
 } from '@synod/messages';
 import { changeIn } from '@synod/paxos';
 import type { Numbered } from '@synod/runtime';
-import { shardOfGroup } from '../../../../apps/storage-shard/src/shard-groups';
+import { shardOfGroup } from '../../../../apps/storage-shard/src/state/shard-groups';
 import type { Sighting } from '../engine/wire';
 import type { Topic } from '../model/topics';
 import { paxosMessageIn, sightElection } from './paxos-sightings';

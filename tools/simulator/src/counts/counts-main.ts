@@ -1,7 +1,7 @@
 import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import { calmBut } from '@synod/simulation';
 import { TableStore } from '@synod/store';
-import { StorageNode } from '../../../../apps/storage-shard/src/node';
+import { StorageNode } from '../../../../apps/storage-shard/src/node/storage-node';
 import { SimulatedCluster } from '../simulated-cluster';
 import { TABLES_FOLDER } from '../storage-engine';
 import type { ClientHost } from '../workload/workload';

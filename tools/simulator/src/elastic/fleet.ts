@@ -1,7 +1,7 @@
 import type { GroupMember } from '@synod/groups';
 import type { StoreState } from '@synod/metadata';
 import type { SimNode } from '@synod/simulation';
-import type { StorageNode } from '../../../../apps/storage-shard/src/node';
+import type { StorageNode } from '../../../../apps/storage-shard/src/node/storage-node';
 import type { SimulatedCluster } from '../simulated-cluster';
 import { type ClientHost, sleep } from '../workload/workload';
 import { MemberWatcher } from './member-watcher';

@@ -1,7 +1,7 @@
 import { slotPrefix } from '@synod/groups';
 import { DEFAULT_SETTINGS, readStoreState, remainingMoves, type StoreState } from '@synod/metadata';
 import { prefixEnd, type StoreReader } from '@synod/runtime';
-import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/shard-groups';
+import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/state/shard-groups';
 import { Broken } from '../broken';
 import { membersText } from '../tolerance-check';
 import { type ClientHost, endOfFailure, sleep } from '../workload/workload';

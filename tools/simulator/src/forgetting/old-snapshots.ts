@@ -1,7 +1,7 @@
 import { FLOOR_SHARD } from '@synod/messages';
 import { rangeOf } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
-import { spanOf } from '../../../../apps/storage-shard/src/forgetting/timestamps';
+import { spanOf } from '../../../../apps/storage-shard/src/state/rows/timestamps';
 import { Broken } from '../broken';
 import { type ClientHost, counted, pause, type Workload, type WorkloadContext } from '../workload/workload';
 

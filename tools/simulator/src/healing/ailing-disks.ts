@@ -1,10 +1,10 @@
 import { SynodError } from '@synod/runtime';
 import { RestartRequested } from '@synod/service-kit';
 import type { SimNode } from '@synod/simulation';
-import { DiskWatch, type WatchedFolder } from '../../../../apps/storage-shard/src/disk/disk-watch';
-import { checkLog, recoverDisk } from '../../../../apps/storage-shard/src/health/disk-recovery';
-import { StorageNode } from '../../../../apps/storage-shard/src/node';
-import type { StorageNodeOptions } from '../../../../apps/storage-shard/src/node-options';
+import { DiskWatch, type WatchedFolder } from '../../../../apps/storage-shard/src/maintenance/disk/disk-watch';
+import { checkLog, recoverDisk } from '../../../../apps/storage-shard/src/maintenance/disk/disk-recovery';
+import { StorageNode } from '../../../../apps/storage-shard/src/node/storage-node';
+import type { StorageNodeOptions } from '../../../../apps/storage-shard/src/maintenance/node-options';
 import type { SimulatedCluster } from '../simulated-cluster';
 import type { Engine, OpenEngine } from '../storage-engine';
 

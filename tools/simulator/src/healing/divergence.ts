@@ -2,7 +2,7 @@ import type { GroupConfiguration, GroupMember } from '@synod/groups';
 import { invariant } from '@synod/invariant';
 import { uncomparedShards } from '@synod/metadata';
 import { changeIn } from '@synod/paxos';
-import { groupOf } from '../../../../apps/storage-shard/src/shard-groups';
+import { groupOf } from '../../../../apps/storage-shard/src/state/shard-groups';
 import { Broken } from '../broken';
 import type { ClientHost } from '../workload/workload';
 import type { Machine } from './ailing-disks';

@@ -1,5 +1,5 @@
 import { drawFaultPlan, Draws, Nemesis, World } from '@synod/simulation';
-import { CHECK_PERIOD_US } from '../../../../apps/storage-shard/src/health/digest-checks';
+import { CHECK_PERIOD_US } from '../../../../apps/storage-shard/src/maintenance/consistency/consistency-checks';
 import { Broken } from '../broken';
 import { DATAGRAM_PROTOCOLS } from '../cluster-area';
 import { drawLogLimits } from '../log-limits';

@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/runtime';
 import type { Draws } from '@synod/simulation';
-import { WAL_FOLDER } from '../../../../apps/storage-shard/src/health/disk-recovery';
-import { StorageNode } from '../../../../apps/storage-shard/src/node';
+import { WAL_FOLDER } from '../../../../apps/storage-shard/src/maintenance/folders';
+import { StorageNode } from '../../../../apps/storage-shard/src/node/storage-node';
 import { Broken } from '../broken';
 import { corruptLog } from '../consensus/bit-rot';
 import type { SeedRun } from '../seed-run';

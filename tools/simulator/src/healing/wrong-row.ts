@@ -1,9 +1,9 @@
 import { stateRange } from '@synod/groups';
 import { invariant } from '@synod/invariant';
 import { type PointStore, SynodError } from '@synod/runtime';
-import { readEvidence } from '../../../../apps/storage-shard/src/disputes/evidence';
-import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/shard-groups';
-import { RowKeys, ROWS } from '../../../../apps/storage-shard/src/state/shard-rows';
+import { readEvidence } from '../../../../apps/storage-shard/src/state/disputes/evidence';
+import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/state/shard-groups';
+import { RowKeys, ROWS } from '../../../../apps/storage-shard/src/state/rows/shard-rows';
 import { type ClientHost, pause } from '../workload/workload';
 import type { Machine } from './ailing-disks';
 import type { Scene } from './incidents';

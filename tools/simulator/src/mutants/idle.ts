@@ -25,7 +25,7 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     name: 'idle-shard-misses-deadline',
     area: 'idle',
     breaks: 'A storage node returns to short ticks before a key is due to expire.',
-    file: 'apps/storage-shard/src/host/shard-host.ts',
+    file: 'apps/storage-shard/src/leader/shard-host.ts',
     find: 'this.expiry.mayBeDue(us)',
     replace: 'us < 0',
     killedBy: ['idle-key-expires'],

@@ -5,7 +5,7 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     name: 'every-request-runs-at-once',
     area: 'overload',
     breaks: 'A storage node runs long work in slices, and only for callers that still wait.',
-    file: 'apps/storage-shard/src/node.ts',
+    file: 'apps/storage-shard/src/node/storage-node.ts',
     find: 'schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf },',
     replace: '',
     killedBy: ['turns-stay-short'],

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant';
 
-const SERVER = 'apps/storage-shard/src/watches';
+const SERVER = 'apps/storage-shard/src';
 const CLIENT = 'libs/cluster/routing/src/watches';
 /** Checks that notice a missing or misplaced change. */
 const COPIES = [
@@ -17,7 +17,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     name: 'mark-passes-an-intent',
     area: 'watches',
     breaks: 'An undecided transaction holds the mark of its shard back.',
-    file: `${SERVER}/shard-changes.ts`,
+    file: `${SERVER}/leader/reads/shard-changes.ts`,
     find: 'return below(held, throughTs);',
     replace: 'return throughTs;',
     killedBy: COPIES,
@@ -27,7 +27,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     name: 'mark-passes-a-latch',
     area: 'watches',
     breaks: 'A shard waits for its stamped writes before it calls itself complete.',
-    file: `${SERVER}/shard-changes.ts`,
+    file: `${SERVER}/leader/reads/shard-changes.ts`,
     find: 'if (this.highestTs < throughTs) await read.catchUp();',
     replace: '',
     killedBy: COPIES,
@@ -47,7 +47,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     name: 'answer-ends-within-a-commit',
     area: 'watches',
     breaks: 'A full answer still takes the rest of its last commit.',
-    file: `${SERVER}/node-watches.ts`,
+    file: `${SERVER}/requests/watches/node-watches.ts`,
     find: 'if (id.ts > completeTs) break;',
     replace: 'if (id.ts > completeTs || bytes >= this.limits.answerBytes) break;',
     killedBy: COPIES,
@@ -57,7 +57,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     name: 'feed-hides-its-cut',
     area: 'watches',
     breaks: 'A watch behind a cut log continues from the history.',
-    file: `${SERVER}/change-log.ts`,
+    file: `${SERVER}/leader/reads/change-log.ts`,
     find: 'this.afterTs = last.ts;',
     replace: '',
     killedBy: COPIES,
@@ -67,7 +67,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     name: 'history-passes-an-intent',
     area: 'watches',
     breaks: 'A scan of the history ends below the undecided transactions.',
-    file: `${SERVER}/shard-changes.ts`,
+    file: `${SERVER}/leader/reads/shard-changes.ts`,
     find: 'below(this.intentsIn(bounds, this.highestTs), this.highestTs)',
     replace: 'this.highestTs',
     killedBy: COPIES,
@@ -77,7 +77,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     name: 'watch-ignores-the-floor',
     area: 'watches',
     breaks: 'A watch behind the floor reports that it has expired.',
-    file: `${SERVER}/node-watches.ts`,
+    file: `${SERVER}/requests/watches/node-watches.ts`,
     find: 'host.rangeRead(start, bounds.end, afterTs)',
     replace: 'host.rangeRead(start, bounds.end, 1n << 62n)',
     killedBy: COPIES,

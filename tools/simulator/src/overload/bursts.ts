@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/runtime';
 import type { Draws } from '@synod/simulation';
-import type { StorageNode } from '../../../../apps/storage-shard/src/node';
+import type { StorageNode } from '../../../../apps/storage-shard/src/node/storage-node';
 import { Broken } from '../broken';
 import { type ClientHost, sleep } from '../workload/workload';
 

@@ -1,6 +1,6 @@
 import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import { calmBut, Draws, type NodePorts, World } from '@synod/simulation';
-import { StorageNode } from '../../../../apps/storage-shard/src/node';
+import { StorageNode } from '../../../../apps/storage-shard/src/node/storage-node';
 import { Broken } from '../broken';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { runSeed, type SeedOptions, SeedRun } from '../seed-run';

@@ -2,7 +2,7 @@ import type { ChangeBatch, KeyWatch } from '@synod/sdk';
 import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import { ShardRouter } from '@synod/routing';
 import { calmBut, World } from '@synod/simulation';
-import type { StorageNode } from '../../../../apps/storage-shard/src/node';
+import type { StorageNode } from '../../../../apps/storage-shard/src/node/storage-node';
 import { type ClusterShape, SimulatedCluster } from '../simulated-cluster';
 import { type ClientHost, sleep } from '../workload/workload';
 

@@ -1,0 +1,130 @@
+import type { Clock, Probes } from '@synod/runtime';
+import type { VersionId } from '@synod/store';
+import type { Timestamp } from '@synod/two-phase-commit';
+import type { Leadership, Term } from '../leadership';
+import type { ShardHostOptions } from '../options';
+import type { WriteFlow } from '../pipeline/write-flow';
+import type { Garbage } from '../../state/commands';
+import type { ShardStateMachine } from '../../state/shard-state-machine';
+import { SearchSchedule } from './search-schedule';
+import { later, spanOf } from '../../state/rows/timestamps';
+
+/** Number of written bytes that the garbage collector counts as one extra write. Large values thus trigger a collection sooner. */
+const BYTES_PER_WRITE = 512;
+/** Limit on the total size of the keys in one `collect` command. */
+const COMMAND_BYTES = 512 << 10;
+/**
+ * Limit on the work of one `collect` command, and the work for each kind of version, in about a microsecond each. The commands of several
+ * shards may be applied in one turn of the event loop.
+ */
+const WORK = { command: 6_144, plain: 1, copy: 4, linked: 8 };
+
+/** Garbage collector that runs on a shard's leader. Deletions go through the replicated log, so all replicas keep exactly the same rows. */
+export class ShardCollector {
+  private schedule = new SearchSchedule();
+  /**
+   * Rows object that the shard had when `schedule` was created. If the shard now has a different rows object, a snapshot has been
+   * installed.
+   */
+  private scheduledRows: object | undefined;
+  /**
+   * Value of `cutoverTs` (the time of the switch to store version 3) at the last check. A change resets the schedule, because the switch
+   * turns duplicate values into garbage, even in a shard without writes.
+   */
+  private scheduledCutoverTs: Timestamp | undefined;
+  private scheduledFloor: Timestamp = 0n;
+  /** Timestamp below which all transaction records have been garbage-collected. */
+  private collectedTs: Timestamp = 0n;
+  private sessionFloor: Timestamp = 0n;
+
+  constructor(
+    private readonly state: ShardStateMachine,
+    private readonly leadership: Leadership,
+    private readonly flow: WriteFlow,
+    private readonly options: ShardHostOptions,
+    private readonly ports: { readonly clock: Clock; readonly probes: Probes },
+  ) {}
+
+  /** Records the timestamp oracle's current time, which is used to expire idle sessions. */
+  setClock(clockTs: Timestamp): void {
+    this.sessionFloor = later(this.sessionFloor, clockTs - spanOf(this.options.sessionRetentionMs));
+  }
+
+  /**
+   * Removes old sessions, transaction records and versions. Calls must not overlap.
+   * @param urgent whether to search for old versions even if there have been only a few writes
+   * @throws {SynodError} if this replica loses its leadership
+   */
+  async collect(urgent: boolean): Promise<void> {
+    const term = this.leadership.current();
+    while ((this.state.oldestSessionTs ?? this.sessionFloor) < this.sessionFloor) await this.remove(term, {});
+    await this.collectRecords(term);
+    if (this.isSearchDue(urgent)) await this.collectVersions(term);
+  }
+
+  private async collectRecords(term: Term): Promise<void> {
+    const { horizon } = this.state.limits;
+    if (horizon === this.collectedTs) return;
+    for await (const txns of this.state.rows.endedTxns(this.collectedTs, horizon, this.options.collectRows)) {
+      await this.remove(term, { txns });
+      this.ports.probes.sometimes('records-collected');
+    }
+    this.leadership.assertStill(term);
+    this.collectedTs = horizon;
+  }
+
+  private isSearchDue(urgent: boolean): boolean {
+    const { rows, memory, highestTs, limits } = this.state;
+    if (rows.floor === 0n) return false;
+    if (rows !== this.scheduledRows || limits.cutoverTs !== this.scheduledCutoverTs)
+      this.schedule = new SearchSchedule();
+    if (rows.floor !== this.scheduledFloor)
+      this.schedule.advance(rows.floor, highestTs, memory.versionsWritten + memory.bytesWritten / BYTES_PER_WRITE);
+    this.scheduledRows = rows;
+    this.scheduledCutoverTs = limits.cutoverTs;
+    this.scheduledFloor = rows.floor;
+    return this.schedule.isDue(this.ports.clock.monotonicUs(), urgent);
+  }
+
+  private async collectVersions(term: Term): Promise<void> {
+    // Before the cutover, an overwrite relies on the copy in the history.
+    const { keepsDuplicates } = this.state;
+    let kept = 0;
+    const versions: VersionId[] = [];
+    for await (const { garbage, visited } of this.state.rows.oldVersions(this.options.collectRows)) {
+      this.leadership.assertStill(term);
+      const removable = keepsDuplicates ? garbage.filter(({ kind }) => kind !== 'copy') : garbage;
+      kept += visited - removable.length;
+      versions.push(...removable);
+      // Each command waits for the log. To keep up, a command must remove more versions than a batch of writes can add.
+      if (versions.length > this.options.collectRows || bytesOf(versions) >= COMMAND_BYTES)
+        await this.removeVersions(term, versions.splice(0));
+    }
+    await this.removeVersions(term, versions);
+    this.schedule.searched(this.ports.clock.monotonicUs(), this.state.highestTs, kept);
+  }
+
+  /** Removes versions in their order, with as many commands as their work needs. */
+  private async removeVersions(term: Term, versions: VersionId[]): Promise<void> {
+    while (versions.length > 0) {
+      let work = 0;
+      const count = versions.findIndex(({ kind }) => (work += WORK[kind]) > WORK.command);
+      await this.remove(term, { versions: versions.splice(0, count < 0 ? versions.length : count) });
+    }
+  }
+
+  private remove(term: Term, { versions = [], txns = [] }: Partial<Garbage>): Promise<void> {
+    const propose = async (): Promise<void> => {
+      this.leadership.assertStill(term);
+      await this.leadership.propose({ kind: 'collect', versions, txns, sessionFloor: this.sessionFloor });
+      if (versions.length > 0) this.ports.probes.sometimes('versions-collected');
+    };
+    return new Promise((resolve, reject) =>
+      this.flow.schedule(bytesOf(versions), () => propose().then(resolve, reject)),
+    );
+  }
+}
+
+function bytesOf(versions: readonly VersionId[]): number {
+  return versions.reduce((sum, { key }) => sum + key.length, 0);
+}

@@ -1,0 +1,116 @@
+import { ManualTime } from '@synod/metadata/testing';
+import { SynodError } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
+import { WriteFlow } from './write-flow';
+import { GroupCommit } from './group-commit';
+
+/** Rounds with an oracle that answers when the test says so. `events` lists what happens, in order. */
+class Bench {
+  readonly time = new ManualTime();
+  readonly events: string[] = [];
+  /** Function that ends a shard's proposed batch, by the shard's name. */
+  readonly ends = new Map<string, () => void>();
+  readonly asked: { resolve(first: Timestamp): void; reject(error: Error): void }[] = [];
+  private readonly rounds = new GroupCommit(
+    {
+      next: (count) => {
+        this.events.push(`ask ${count}`);
+        return new Promise((resolve, reject) => this.asked.push({ resolve, reject }));
+      },
+    },
+    new WriteFlow({ congestion: () => undefined }),
+    { timers: this.time },
+  );
+
+  join(name: string, { timestampCount = 1, bytes = 100, leads = true } = {}): void {
+    this.rounds.join({
+      takeBatch: () => ({
+        writes: [],
+        bytes,
+        timestampCount,
+        latch: () => leads && this.events.push(`latch ${name}`) > 0,
+        propose: (firstTs, ended) => {
+          this.events.push(`propose ${name} at ${firstTs}`);
+          this.ends.set(name, ended);
+        },
+        fail: () => this.events.push(`fail ${name}`),
+      }),
+    });
+  }
+
+  /** Advances the time, and returns the new events. */
+  async pass(us = 1): Promise<string[]> {
+    await this.time.advance(us);
+    return this.events.splice(0);
+  }
+
+  /** Runs a round of the given shards until they have proposed. */
+  async propose(...names: string[]): Promise<void> {
+    for (const name of names) this.join(name);
+    await this.pass();
+    this.asked.shift()?.resolve(1n);
+    await this.pass();
+  }
+}
+
+describe('the rounds of a node', () => {
+  it('latch the keys of all shards, then ask the oracle once, and give each shard timestamps of its own', async () => {
+    const bench = new Bench();
+    bench.join('a', { timestampCount: 3 });
+    bench.join('lost', { leads: false });
+    bench.join('b', { timestampCount: 2 });
+    expect(await bench.pass()).toEqual(['latch a', 'latch b', 'ask 5']);
+    bench.asked.shift()?.resolve(10n);
+    expect(await bench.pass()).toEqual(['propose a at 10', 'propose b at 13']);
+  });
+
+  it('collect new writes, unlatched, until the last batch of the previous round has ended', async () => {
+    const bench = new Bench();
+    await bench.propose('a', 'b');
+    bench.join('c');
+    bench.ends.get('a')?.();
+    bench.join('a');
+    expect(await bench.pass()).toEqual([]);
+    bench.ends.get('b')?.();
+    expect(await bench.pass()).toEqual(['latch c', 'latch a', 'ask 2']);
+  });
+
+  it('wait for a stuck shard only once, and only for 20 ms', async () => {
+    const bench = new Bench();
+    await bench.propose('stuck');
+    bench.join('a');
+    expect(await bench.pass(19_000)).toEqual([]);
+    expect(await bench.pass(1_001)).toEqual(['latch a', 'ask 1']);
+    bench.asked.shift()?.resolve(5n);
+    await bench.pass();
+    bench.ends.get('a')?.();
+    bench.join('b');
+    expect(await bench.pass()).toEqual(['latch b', 'ask 1']);
+  });
+
+  it('do not take the end of an abandoned round for the end of the present one', async () => {
+    const bench = new Bench();
+    await bench.propose('slow');
+    bench.join('a');
+    await bench.pass(20_001);
+    bench.join('b');
+    bench.ends.get('slow')?.();
+    expect(await bench.pass()).toEqual([]);
+  });
+
+  it('overlap if they are large, up to the window of the node', async () => {
+    const bench = new Bench();
+    for (const name of ['a', 'b', 'c']) bench.join(name, { bytes: 1 << 20 });
+    expect(await bench.pass()).toEqual(['latch a', 'ask 1', 'latch b', 'ask 1']);
+  });
+
+  it('fail all their batches if the oracle fails, and go on', async () => {
+    const bench = new Bench();
+    bench.join('a');
+    bench.join('b');
+    await bench.pass();
+    bench.join('c');
+    bench.asked.shift()?.reject(new SynodError('unavailable', 'no oracle'));
+    expect(await bench.pass()).toEqual(['fail a', 'fail b', 'latch c', 'ask 1']);
+  });
+});

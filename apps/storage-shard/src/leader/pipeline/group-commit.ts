@@ -1,0 +1,130 @@
+import type { Cancel, Timers, Traced, Tracer } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
+import type { TimestampSource } from '../ports';
+import type { WriteFlow } from './write-flow';
+
+/** Writes of one shard that share a log entry. */
+export interface WriteBatch {
+  readonly writes: readonly Traced[];
+  readonly bytes: number;
+  readonly timestampCount: number;
+  /** Latches the keys. Returns false, and ends the batch, if the node does not lead the shard. */
+  latch(): boolean;
+  /** Proposes the writes. Calls `ended` once each has its outcome. */
+  propose(firstTs: Timestamp, ended: () => void): void;
+  /** Ends the batch without proposing it. */
+  fail(error: unknown): void;
+}
+
+/** Shard with queued writes and no batch in flight. */
+export interface ReadyShard {
+  takeBatch(): WriteBatch;
+}
+
+/** Size limits of a round. A round is full when it reaches either limit. */
+const ROUND_BYTES_MAX = 1 << 20;
+const ROUND_TIMESTAMPS_MAX = 1 << 16;
+/** Size from which a round does not delay the next one. Its bytes then cost more than its messages and its sync. */
+const LARGE_ROUND_BYTES = 128 << 10;
+/** Maximum time for which writes wait for the previous round, so that a shard without a majority does not block the others. */
+const ROUND_WAIT_US_MAX = 20_000;
+
+/**
+ * Group commit for all shards that a node leads. A round takes one batch from every shard with queued writes. The batches share one
+ * timestamp request, one message to each peer, one sync, and one answer to each client. Writes that arrive meanwhile form the next round.
+ * Source: DeWitt et al., "Implementation Techniques for Main Memory Database Systems", SIGMOD 1984, §5.2.
+ */
+export class GroupCommit {
+  /** Shards for the next round, in the order of their arrival. */
+  private readonly ready: ReadyShard[] = [];
+  /** Batches of the round for which the next round waits. */
+  private awaited: readonly WriteBatch[] | undefined;
+  private cancelWait: Cancel | undefined;
+  private scheduled = false;
+
+  constructor(
+    private readonly timestamps: TimestampSource,
+    private readonly flow: WriteFlow,
+    private readonly ports: { readonly timers: Timers; readonly tracer?: Tracer | undefined },
+  ) {}
+
+  /** Adds a shard to the next round. The shard must not join again before its batch has ended. */
+  join(shard: ReadyShard): void {
+    this.ready.push(shard);
+    this.startSoon();
+  }
+
+  private startSoon(): void {
+    if (this.scheduled || this.ready.length === 0) return;
+    const { timers } = this.ports;
+    if (this.awaited !== undefined) {
+      this.cancelWait ??= timers.after(ROUND_WAIT_US_MAX, () => this.stopWaiting());
+      return;
+    }
+    this.scheduled = true;
+    timers.after(0, () => this.start());
+  }
+
+  private stopWaiting(): void {
+    this.cancelWait?.();
+    this.awaited = this.cancelWait = undefined;
+    this.startSoon();
+  }
+
+  private start(): void {
+    const batches: WriteBatch[] = [];
+    let bytes = 0;
+    let timestampCount = 0;
+    while (this.ready.length > 0 && bytes < ROUND_BYTES_MAX && timestampCount < ROUND_TIMESTAMPS_MAX) {
+      const batch = (this.ready.shift() as ReadyShard).takeBatch();
+      batches.push(batch);
+      bytes += batch.bytes;
+      timestampCount += batch.timestampCount;
+    }
+    this.scheduled = false;
+    if (bytes < LARGE_ROUND_BYTES) this.awaited = batches;
+    // The round waits for the disk before it latches its keys, so reads do not wait with it.
+    this.flow.schedule(bytes, () => this.run(batches));
+    this.startSoon();
+  }
+
+  /** Stamps and proposes the batches. Resolves when all have ended, and never rejects. */
+  private run(round: readonly WriteBatch[]): Promise<void> {
+    return new Promise((resolve) => {
+      // Invariant `prep-ts-after-locks`: latch first. A read that finds no latch then has a lower timestamp than the batch.
+      const batches = round.filter((batch) => batch.latch());
+      const end = (): void => {
+        if (this.awaited === round) this.stopWaiting();
+        resolve();
+      };
+      if (batches.length === 0) return end();
+      this.stamp(batches).then(
+        (firstTs) => propose(batches, firstTs, end),
+        (error: unknown) => {
+          for (const batch of batches) batch.fail(error);
+          end();
+        },
+      );
+    });
+  }
+
+  private stamp(batches: readonly WriteBatch[]): Promise<Timestamp> {
+    const count = batches.reduce((sum, batch) => sum + batch.timestampCount, 0);
+    const { tracer } = this.ports;
+    if (tracer === undefined) return this.timestamps.next(count);
+    const writes = batches.flatMap((batch) => batch.writes);
+    return tracer.shared(writes, () => this.timestamps.next(count));
+  }
+}
+
+function propose(batches: readonly WriteBatch[], firstTs: Timestamp, ended: () => void): void {
+  let open = batches.length;
+  const batchEnded = (): void => {
+    if (--open === 0) ended();
+  };
+  let ts = firstTs;
+  for (const batch of batches) {
+    batch.propose(ts, batchEnded);
+    ts += BigInt(batch.timestampCount);
+  }
+}

@@ -1,0 +1,210 @@
+import { type Probes, SynodError, type Traced, type Tracer } from '@synod/runtime';
+import type { Key, Timestamp } from '@synod/two-phase-commit';
+import type { ShardCommand } from '../../state/commands';
+import type { ShardResult } from '../../state/shard-state-machine';
+import type { Leadership, Term } from '../leadership';
+import { rejection } from '../rejection';
+import type { ReadyShard, WriteBatch, GroupCommit } from './group-commit';
+
+/** Pending write. The sequencer assigns its timestamps before proposing it to the log. */
+export interface UnstampedWrite {
+  /** Keys that the write may change. */
+  readonly keys: readonly Key[];
+  readonly timestampCount: number;
+  /** Total size of the keys and values. */
+  readonly bytes: number;
+  /**
+   * Builds the command for the log.
+   * @param firstTs first of the timestamps reserved for the command
+   */
+  stamp(firstTs: Timestamp): ShardCommand;
+}
+
+/** In-memory lock that blocks reads of a batch's keys until the batch finishes. */
+export interface Latch {
+  readonly keys: ReadonlySet<Key>;
+  /**
+   * Promise that resolves when the write batch has been applied, the batch has failed, or this replica has lost leadership (invariant
+   * `latch-until-applied`).
+   */
+  readonly released: Promise<void>;
+}
+
+interface Queued extends Traced {
+  readonly write: UnstampedWrite;
+  /** Number of timestamps that the shard has rejected as too low. */
+  stamps: number;
+  readonly resolve: (result: ShardResult) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Size limits of a batch. A batch is full when it reaches either limit. */
+const BATCH_BYTES_MAX = 1 << 20;
+const BATCH_TIMESTAMPS_MAX = 4_096;
+/** Maximum number of timestamp requests per write. The write fails if the oracle keeps returning timestamps that are too low. */
+const STAMPS_MAX = 3;
+
+/**
+ * Assigns timestamps to a shard's writes and proposes them, one batch at a time. Each batch is one log entry, and travels in a round of the
+ * node. New writes wait for the next batch, so log order equals timestamp order.
+ */
+export class Sequencer implements ReadyShard {
+  private readonly queue: Queued[] = [];
+  /** Whether the shard waits for a round or has a batch in flight. */
+  private busy = false;
+  private held: BatchLatch | undefined;
+
+  constructor(
+    private readonly leadership: Leadership,
+    private readonly rounds: GroupCommit,
+    private readonly ports: { readonly probes: Probes; readonly tracer?: Tracer | undefined },
+  ) {}
+
+  /**
+   * Latch held by the in-flight write batch, if any. It blocks reads of the batch's keys. Queued writes need no latch, because they have
+   * not requested timestamps yet.
+   */
+  get latch(): Latch | undefined {
+    return this.held;
+  }
+
+  /**
+   * Assigns timestamps to a write and proposes it. Returns the result once the write is applied.
+   * @throws {SynodError} `outcome-unknown` if the write may take effect. Any other kind means that the write had no effect.
+   */
+  submit(write: UnstampedWrite): Promise<ShardResult> {
+    return new Promise((resolve, reject) => {
+      this.queue.push({ write, stamps: 0, resolve, reject, span: this.ports.tracer?.active() });
+      this.joinRound();
+    });
+  }
+
+  /** Wakes the reads blocked by the in-flight batch. */
+  releaseLatch(): void {
+    this.held?.release();
+    this.held = undefined;
+  }
+
+  takeBatch(): WriteBatch {
+    let bytes = 0;
+    let timestampCount = 0;
+    let count = 0;
+    while (count < this.queue.length && bytes < BATCH_BYTES_MAX && timestampCount < BATCH_TIMESTAMPS_MAX) {
+      const { write } = this.queue[count++] as Queued;
+      bytes += write.bytes;
+      timestampCount += write.timestampCount;
+    }
+    const writes = this.queue.splice(0, count);
+    let term: Term;
+    return {
+      writes,
+      bytes,
+      timestampCount,
+      latch: () => {
+        if (!this.leadership.leads) {
+          this.fail(writes, this.leadership.notLeader());
+          return false;
+        }
+        term = this.leadership.current();
+        this.held = new BatchLatch(writes);
+        return true;
+      },
+      propose: (firstTs, ended) => this.proposeBatch(writes, firstTs, term, ended),
+      fail: (error) => this.fail(writes, error),
+    };
+  }
+
+  private joinRound(): void {
+    if (this.busy || this.queue.length === 0) return;
+    this.busy = true;
+    this.rounds.join(this);
+  }
+
+  private proposeBatch(writes: readonly Queued[], firstTs: Timestamp, term: Term, ended: () => void): void {
+    let open = writes.length;
+    const writeEnded = (): void => {
+      if (--open > 0) return;
+      this.endBatch();
+      ended();
+    };
+    let ts = firstTs;
+    for (const queued of writes) {
+      this.propose(queued, ts, term).then(
+        (result) => {
+          this.applied(queued, result);
+          writeEnded();
+        },
+        (error: unknown) => {
+          queued.reject(error);
+          writeEnded();
+        },
+      );
+      ts += BigInt(queued.write.timestampCount);
+    }
+  }
+
+  private propose({ write, span }: Queued, ts: Timestamp, term: Term): Promise<ShardResult> {
+    const { leadership } = this;
+    const { tracer } = this.ports;
+    try {
+      // Invariant `proposed-in-its-term`: if another replica has led meanwhile, it may have served reads above this timestamp.
+      leadership.assertStill(term);
+      const command = write.stamp(ts);
+      return tracer === undefined
+        ? leadership.propose(command)
+        : tracer.within(span, () => leadership.propose(command));
+    } catch (error) {
+      return rejection(error);
+    }
+  }
+
+  private applied(queued: Queued, result: ShardResult): void {
+    if (result.kind !== 'stale-timestamp') return queued.resolve(result);
+    this.ports.probes.sometimes('write-stamped-again');
+    if (++queued.stamps === STAMPS_MAX) queued.reject(oracleBehind(result.highestTs));
+    else this.queue.push(queued);
+  }
+
+  private fail(writes: readonly Queued[], error: unknown): void {
+    for (const { reject } of writes) reject(error);
+    this.endBatch();
+  }
+
+  private endBatch(): void {
+    this.releaseLatch();
+    this.busy = false;
+    this.joinRound();
+  }
+}
+
+/** Latch of one batch. Most latches meet no read, so the set of keys and the promise are made on demand. */
+class BatchLatch implements Latch {
+  private keySet: Set<Key> | undefined;
+  private promise: Promise<void> | undefined;
+  private resolve: (() => void) | undefined;
+  private isReleased = false;
+
+  constructor(private readonly writes: readonly Queued[]) {}
+
+  get keys(): ReadonlySet<Key> {
+    return (this.keySet ??= new Set(this.writes.flatMap(({ write }) => write.keys)));
+  }
+
+  get released(): Promise<void> {
+    if (this.isReleased) return Promise.resolve();
+    return (this.promise ??= new Promise((resolve) => (this.resolve = resolve)));
+  }
+
+  release(): void {
+    this.isReleased = true;
+    this.resolve?.();
+  }
+}
+
+export function oracleBehind(highestTs: Timestamp): SynodError {
+  return new SynodError(
+    'unavailable',
+    `the oracle issues timestamps below ${highestTs}, which a shard has already used; ` +
+      'if this lasts, check the clocks of the consensus members and whether their data comes from a backup',
+  );
+}

@@ -1,0 +1,120 @@
+import { access } from 'node:fs/promises';
+import path from 'node:path';
+import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
+import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, SynodError } from '@synod/runtime';
+import { createFolder, DataFolder } from '@synod/service-kit';
+import { TableStore } from '@synod/store';
+import { checkLog } from './disk-recovery';
+import { convertFolder } from '../older-formats/convert-store';
+import type { WatchedFolder } from './disk-watch';
+import { TABLES_FOLDER, tablesIn, WAL_FOLDER } from '../folders';
+
+/** Owner and formats of a storage node's data folder. */
+export const DATA_FOLDER = {
+  service: 'storage-shard',
+  format: FORMATS.storageFolder,
+  oldestFormat: OLDEST_FORMATS.storageFolder,
+} as const;
+
+export interface NodeStorageOptions {
+  /** Number of bytes to keep free on the file system. */
+  readonly reserveBytes: number;
+  readonly log: Log;
+  readonly scheduler?: Scheduler;
+}
+
+/** Locked data folder of a storage node. */
+export class NodeStorage implements WatchedFolder {
+  onCorruption: (corruption: SynodError) => void = () => undefined;
+
+  constructor(
+    readonly data: DataFolder,
+    private readonly options: NodeStorageOptions,
+  ) {}
+
+  /** Opens and locks the data folder of a node that does not run. Throws the same errors as `DataFolder.open`. */
+  static async open(options: NodeStorageOptions & { folder: string; nodeId: string }): Promise<NodeStorage> {
+    return new NodeStorage(await DataFolder.open({ ...options, ...DATA_FOLDER }), options);
+  }
+
+  get reserveBytes(): number {
+    return this.options.reserveBytes;
+  }
+
+  /** Operations that move the folder's contents to quarantine. */
+  get corrupt(): CorruptFolder {
+    const { data, reserveBytes } = this;
+    return corruptFolder(data, {
+      storeFolder: this.pathOf(TABLES_FOLDER),
+      freeBytes: () => this.freeBytes(),
+      reserveBytes,
+    });
+  }
+
+  checkQuarantineRoom(): Promise<void> {
+    return this.corrupt.checkQuarantineRoom();
+  }
+
+  async recordCorruption(description: string): Promise<void> {
+    // A deleted folder gets the record too. Files that the deletion has missed then go to quarantine.
+    await createFolder(this.data.folder);
+    await this.data.recordCorruption(description);
+  }
+
+  freeBytes(): Promise<number> {
+    return freeBytesOf([this.data.folder]);
+  }
+
+  /**
+   * Checks the log and opens the store. If the data folder has an older format, converts the folder first.
+   * @param recover called if this call finds corruption, or if an earlier run recorded corruption. It must either empty the folder or
+   * throw.
+   */
+  async openStore(recover: (corruption: SynodError) => Promise<void>): Promise<TableStore> {
+    try {
+      return await this.openIntactStore();
+    } catch (error) {
+      if (!(error instanceof SynodError) || error.kind !== 'corrupt') throw error;
+      await recover(error);
+      return this.openIntactStore();
+    }
+  }
+
+  /** Returns an error if a part of the data folder was deleted. Writes cannot detect a deletion, because open files stay writable. */
+  async findLoss(): Promise<SynodError | undefined> {
+    if (this.data.version.clusterId === undefined) return undefined;
+    for (const file of [this.pathOf('VERSION'), this.pathOf(WAL_FOLDER), this.pathOf(TABLES_FOLDER)]) {
+      if (await isMissing(file)) return new SynodError('corrupt', `${file} was deleted while the node was running`);
+    }
+    return undefined;
+  }
+
+  private async openIntactStore(): Promise<TableStore> {
+    const { data } = this;
+    const { log } = this.options;
+    const { harm, clusterId } = data.version;
+    if (harm !== undefined) throw new SynodError('corrupt', harm);
+    if (clusterId !== undefined) await checkLog(openDisk(data.folder));
+    await convertFolder(data, log);
+    return TableStore.open({
+      ...tablesIn(data.folder),
+      scheduler: this.options.scheduler,
+      mode: clusterId === undefined ? 'create' : 'existing',
+      // If the space cannot be measured, the next write reports what is wrong with the disk.
+      freeBytes: () => this.freeBytes().catch(() => Infinity),
+      reserveBytes: this.reserveBytes,
+      onCorruption: (corruption) => this.onCorruption(corruption),
+    });
+  }
+
+  private pathOf(name: string): string {
+    return path.join(this.data.folder, name);
+  }
+}
+
+function isMissing(file: string): Promise<boolean> {
+  return access(file).then(
+    () => false,
+    ({ code }: NodeJS.ErrnoException) => code === 'ENOENT',
+  );
+}

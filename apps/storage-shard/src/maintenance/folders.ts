@@ -1,0 +1,14 @@
+import path from 'node:path';
+import { openDisk, systemClock, systemTimers } from '@synod/runtime';
+import type { TableStoreOptions } from '@synod/store';
+
+/** Folder of the write-ahead log inside a storage node's data folder. */
+export const WAL_FOLDER = 'wal';
+/** Folder of the store inside a storage node's data folder. */
+export const TABLES_FOLDER = 'tables';
+
+/** Returns the options that open the store of a data folder. */
+export function tablesIn(dataFolder: string): TableStoreOptions {
+  const location = path.join(dataFolder, TABLES_FOLDER);
+  return { disk: openDisk(dataFolder), timers: systemTimers, clock: systemClock, folder: TABLES_FOLDER, location };
+}

@@ -1,0 +1,141 @@
+import type { Routing } from '@synod/routing';
+import type { GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
+import { isReady, leaderView, type Standing, withChanged, withoutMember } from '@synod/membership';
+import type { StorageRequest, StorageResponse } from '@synod/messages';
+import type { Registration } from '@synod/metadata';
+import { hasQuorum } from '@synod/paxos';
+import { SynodError } from '@synod/runtime';
+import type { BackgroundTask, BackgroundTasks } from '../background-task';
+import { successors } from './next-action';
+import type { ShardReplicas } from '../replicas/shard-replicas';
+
+type ShardGroup = ReconfigurableGroup<unknown>;
+
+/**
+ * Task that takes corrupt replicas out of service. A replica is taken out only if its shard still has a majority without that replica
+ * (invariant `withdraws-when-spared`).
+ */
+export class Withdrawal implements BackgroundTask, Standing {
+  private reason: string | undefined;
+
+  constructor(
+    private readonly node: {
+      readonly nodeId: NodeId;
+      readonly replicas: ShardReplicas;
+      readonly routing: Routing;
+      readonly tasks: BackgroundTasks;
+    },
+    private readonly registration: Registration,
+  ) {}
+
+  /** Reason why this node has stopped serving requests; undefined unless its store was found to be corrupt. */
+  get obstacle(): string | undefined {
+    return this.reason;
+  }
+
+  /**
+   * Whether each of this node's shards would still have a responsive majority without this node. Shards with a single voter are ignored.
+   *
+   * Always false until the registry shows this node as corrupt. Without this wait, two corrupt nodes could each count on the other and
+   * restart at the same time.
+   */
+  get canBeSpared(): boolean {
+    if (this.node.routing.find('storage-shard', this.node.nodeId)?.corrupt !== true) return false;
+    return [...this.node.replicas.groups.values()].every(
+      (group) =>
+        votersOf(group).length === 1 || hasQuorum(group.configuration, (voter) => this.isResponsiveOther(voter)),
+    );
+  }
+
+  /** Number of corrupt peers that must restart before this node does. Corrupt nodes restart in the order of their node ids. */
+  get position(): number {
+    const { replicas, nodeId } = this.node;
+    const peers = [...replicas.groups.values()].flatMap((group) => this.responsiveOthers(group));
+    return new Set(peers.filter((peer) => peer < nodeId && !this.node.routing.serves(peer))).size;
+  }
+
+  /**
+   * Makes this node stop serving requests and leading shards, because its store is corrupt. The node's replicas keep voting, because votes
+   * depend only on the log.
+   */
+  begin(corruption: SynodError): void {
+    if (this.reason !== undefined) return;
+    this.reason = `the data folder of ${this.node.nodeId} is corrupt: ${corruption.message}`;
+    this.registration.update({ corrupt: true });
+    this.tick();
+    this.node.tasks.wake();
+  }
+
+  /** Returns the error for a request that has failed. If the request has met this node's damage, the caller should try a sound replica. */
+  explain(error: unknown): unknown {
+    if (this.reason === undefined || !(error instanceof SynodError) || error.kind !== 'corrupt') return error;
+    return new SynodError('outcome-unknown', this.reason, { cause: error });
+  }
+
+  tick(): void {
+    if (this.reason !== undefined) for (const group of this.node.replicas.groups.values()) void this.stepDown(group);
+  }
+
+  hasWork(): boolean {
+    return this.reason !== undefined;
+  }
+
+  /**
+   * Discards the rows of a replica, in a shard that this node leads. For its own replica, the leader transfers leadership instead.
+   * @throws {SynodError} `unavailable` if the replica may still use its rows; the caller must retry
+   */
+  async expel({ shard, replicaId }: StorageRequest & { kind: 'expel' }): Promise<StorageResponse> {
+    const group = this.node.replicas.groups.get(shard);
+    if (group?.status().replicaId === replicaId) await this.stepDown(group);
+    else if (group?.status().role === 'leader' && (await this.discard(group, replicaId))) return { kind: 'expelled' };
+    throw new SynodError('unavailable', `${this.node.nodeId} cannot remove replica ${replicaId} of shard ${shard} now`);
+  }
+
+  /**
+   * Makes a voter replace its rows by this leader's snapshot. The voter keeps its vote, so the shard tolerates as many failures as before
+   * (invariant `tolerance-never-drops`). A learner is removed instead, and so is a voter below store version 4.
+   */
+  private async discard(group: ShardGroup, replicaId: number): Promise<boolean> {
+    const { configuration } = group;
+    const voter = votersOf(group).find((member) => member.replicaId === replicaId);
+    if (voter === undefined || !this.node.routing.store.supports('joint-configurations'))
+      return this.remove(group, replicaId);
+    const marked = withChanged(configuration, { ...voter, rebuildAfter: group.status().chosenThrough });
+    if ((await group.change(marked)).kind !== 'changed') return false;
+    // The voter stops at the first change. It needs a snapshot from later in the log, even if the shard is idle.
+    await group.change(withChanged(marked, voter));
+    return true;
+  }
+
+  /**
+   * Removes another node's replica from a shard, unless the shard would lose its majority. Returns true if the replica is no longer a
+   * member.
+   */
+  private async remove(group: ShardGroup, replicaId: number): Promise<boolean> {
+    if (!group.configuration.members.some((member) => member.replicaId === replicaId)) return true;
+    // Unlike a move, this removal skips the demotion. A crash can make the other voters forget the removal, so they must be a majority
+    // of the present voters too.
+    const view = leaderView(group, this.node.replicas.replication);
+    if (!hasQuorum(group.configuration, (voter) => voter.replicaId !== replicaId && isReady(view, voter))) return false;
+    return (await group.change(withoutMember(group.configuration, replicaId))).kind === 'changed';
+  }
+
+  private async stepDown(group: ShardGroup): Promise<void> {
+    if (group.status().role !== 'leader') return;
+    const view = leaderView(group, this.node.replicas.replication);
+    const successor = successors(view, group.status().replicaId).find((peer) => this.node.routing.serves(peer));
+    if (successor !== undefined) await group.transferLeadership(successor);
+  }
+
+  private responsiveOthers(group: ShardGroup): NodeId[] {
+    return votersOf(group).flatMap((voter) => (this.isResponsiveOther(voter) ? (voter.nodeId ?? []) : []));
+  }
+
+  private isResponsiveOther({ nodeId = this.node.nodeId, incarnation }: GroupMember): boolean {
+    return nodeId !== this.node.nodeId && this.node.replicas.replication.isResponsive(nodeId, incarnation);
+  }
+}
+
+function votersOf({ configuration }: ShardGroup): GroupMember[] {
+  return configuration.members.filter(({ learner }) => !learner);
+}

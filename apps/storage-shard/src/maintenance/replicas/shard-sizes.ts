@@ -1,0 +1,75 @@
+import { stateRange } from '@synod/groups';
+import { type ForwardRange, withSnapshot } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
+import type { BackgroundTask } from '../background-task';
+import type { StorageNodeOptions } from '../node-options';
+import { groupOf, prefixOf } from '../../state/shard-groups';
+import type { ShardReplicas } from './shard-replicas';
+
+/** Maximum amount of data to read when measuring the size of a small shard. */
+const COUNTED_MAX = { rows: 2_000, bytes: 4 << 20 };
+
+/** Task that estimates the sizes of the shards that this node leads, one shard per tick. */
+export class ShardSizes implements BackgroundTask {
+  private readonly sizes = new Map<ShardId, { readonly bytes: number; readonly appliedThrough: number }>();
+  private turn = 0;
+  private measuring = false;
+  private stopped = false;
+
+  constructor(
+    private readonly options: Pick<StorageNodeOptions, 'store' | 'failed'>,
+    private readonly replicas: ShardReplicas,
+  ) {}
+
+  /** Returns the approximate size of a shard in bytes; undefined before the first measurement. */
+  of(shard: ShardId): number | undefined {
+    return this.sizes.get(shard)?.bytes;
+  }
+
+  tick(): void {
+    const led = this.replicas.led();
+    const next = this.measuring ? undefined : led[this.turn++ % led.length];
+    if (next === undefined) return;
+    const [shard, group] = next;
+    this.measuring = true;
+    this.measure(shard, group.status().appliedThrough).then(
+      () => (this.measuring = false),
+      (error: unknown) => {
+        if (!this.stopped) this.options.failed(error); // Closing the store ends running reads with an error.
+      },
+    );
+  }
+
+  hasWork(): boolean {
+    return this.replicas
+      .led()
+      .some(([shard, group]) => this.sizes.get(shard)?.appliedThrough !== group.status().appliedThrough);
+  }
+
+  leadershipChanged(shard: ShardId): void {
+    this.sizes.delete(shard);
+  }
+
+  stop(): void {
+    this.stopped = true;
+  }
+
+  private async measure(shard: ShardId, appliedThrough: number): Promise<void> {
+    const { store } = this.options;
+    const range = stateRange(store, groupOf(shard), prefixOf(shard));
+    const inFiles = (await store.approximateBytes?.(range)) ?? 0;
+    if (inFiles === 0 && this.sizes.get(shard)?.appliedThrough === appliedThrough) return;
+    this.sizes.set(shard, { bytes: inFiles > 0 ? inFiles : await this.count(range), appliedThrough });
+  }
+
+  private count(range: ForwardRange): Promise<number> {
+    return withSnapshot(this.options.store, async (snapshot) => {
+      let bytes = 0;
+      for await (const { key, value } of snapshot.range({ ...range, limit: COUNTED_MAX.rows })) {
+        bytes += key.length + value.length;
+        if (bytes >= COUNTED_MAX.bytes) break;
+      }
+      return bytes;
+    });
+  }
+}

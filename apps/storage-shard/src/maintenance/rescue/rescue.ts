@@ -1,0 +1,163 @@
+import { SLOT_COUNT } from '@synod/consistent-hashing';
+import { isJobRowKey } from '@synod/messages';
+import { LOGICAL_BITS } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import type { ScanEntry } from '@synod/store';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { later } from '../../state/rows/timestamps';
+import { BestCopies, type BestCopy, type StoppedFolder } from './best-copies';
+import { Rollback } from './rollback';
+import { shardCountOf } from './shard-count';
+import { type Copies, findTears, resolveInDoubt, type Tears } from './torn-transactions';
+
+export interface RescueOptions {
+  /** Number of shards of the cluster. Needed only if the keys do not show it. */
+  readonly shardCount?: number | undefined;
+  /** True to continue if no folder has a copy of some shard. */
+  readonly allowMissingShards?: boolean | undefined;
+  /** True to keep every write, even if a transaction then appears in part. */
+  readonly allowPartialTransactions?: boolean | undefined;
+  readonly warn: (warning: string) => void;
+  /** Called with the share of the shards that have been replayed, from 0 to 1. */
+  readonly onProgress?: (fraction: number) => void;
+}
+
+/** Origin and age of the saved copy of a shard. */
+export interface RescuedShard {
+  readonly shard: ShardId;
+  readonly folder: string;
+  readonly nodeId: string;
+  /** Last instance of the shard's log that the copy includes. */
+  readonly instance: number;
+  /** Number of entries that only the write-ahead logs had. */
+  readonly fromLog: number;
+  /** Number of those entries that may never have been chosen. */
+  readonly unconfirmed: number;
+  /** Timestamp of the last write; 0 if there is none. */
+  readonly lastWriteTs: Timestamp;
+  /** Whether the folders of a majority were read, so that the copy has every acknowledged write. */
+  readonly isComplete: boolean;
+  /** Number of rows that `Rescue.pages` has yielded. */
+  keyCount: number;
+  /** Number of keys that `Rescue.pages` has given an earlier value, or none. */
+  rolledBackKeyCount: number;
+}
+
+/** Contents of a store, put together from the folders of stopped nodes. Decision 0057 explains the steps. */
+export interface Rescue {
+  readonly shardCount: number;
+  readonly shards: readonly RescuedShard[];
+  readonly missingShards: readonly ShardId[];
+  /** Highest timestamp in any copy. */
+  readonly timestamp: Timestamp;
+  /** Outcomes of the transactions that some copy held as prepared. */
+  readonly inDoubt: { readonly committed: number; readonly aborted: number };
+  readonly tears: Tears;
+  /** Timestamp above which transactions are left out; undefined if nothing is left out. */
+  readonly rolledBackToTs: Timestamp | undefined;
+  /** Yields all rows in pages, each with the share of the shards that are done. Call it once. */
+  pages(): AsyncGenerator<{ readonly rows: readonly ScanEntry[]; readonly fraction: number }>;
+}
+
+/**
+ * Takes the most recent copy of each shard from the folders, and resolves all transactions. Writes to the folders' `store`.
+ * @throws {SynodError} `failed-precondition` if a shard is missing or a transaction would appear in part, unless the options allow it
+ */
+export async function rescue(folders: readonly StoppedFolder[], options: RescueOptions): Promise<Rescue> {
+  const { best, shardCount } = await bestCopiesIn(folders, options);
+  const copies: Copies = new Map(best.map(({ copy }) => [copy.shard, copy]));
+  const missingShards = Array.from({ length: shardCount }, (_, shard) => shard).filter((shard) => !copies.has(shard));
+  if (missingShards.length > 0 && options.allowMissingShards !== true) {
+    throw refusal(
+      `the folders have no readable copy of ${shardsText(missingShards)} (of ${shardCount}); add the folders of other nodes with --data-dir, or save the rest with --allow-missing-shards`,
+    );
+  }
+  for (const { copy, folder } of best.filter((each) => each.copy.isDisputed)) {
+    options.warn(
+      `the replicas of shard ${copy.shard} differed, and no operator had named the right copy; the backup has the rows of ${folder.nodeId}, which may be wrong; to use another node's rows, leave out ${folder.name}`,
+    );
+  }
+  const tears = await findTears(copies);
+  const inDoubt = await resolveInDoubt(copies);
+  const rollback = options.allowPartialTransactions === true ? undefined : await rollbackFor(tears, copies);
+  const described = best.map((each) => ({ copy: each.copy, report: describe(each, tears) }));
+  return {
+    shardCount,
+    shards: described.map(({ report }) => report),
+    missingShards,
+    timestamp: best.map(({ copy }) => copy.highestTs).reduce(later),
+    inDoubt,
+    tears,
+    rolledBackToTs: rollback?.afterTs,
+    async *pages() {
+      for (const [index, { copy, report }] of described.entries()) {
+        for await (const page of rollback?.pages(copy, () => report.rolledBackKeyCount++) ?? copy.pages()) {
+          const rows = page.filter(({ key }) => !isJobRowKey(key));
+          report.keyCount += rows.length;
+          yield { rows, fraction: index / described.length };
+        }
+      }
+    },
+  };
+}
+
+/** Formats shards with their noun, for example as `shards 0-3, 7`. */
+export function shardsText(shards: readonly ShardId[]): string {
+  const runs: [ShardId, ShardId][] = [];
+  for (const shard of shards) {
+    const run = runs.at(-1);
+    if (run?.[1] === shard - 1) run[1] = shard;
+    else runs.push([shard, shard]);
+  }
+  const text = runs.map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`)).join(', ');
+  return `${shards.length === 1 ? 'shard' : 'shards'} ${text}`;
+}
+
+async function bestCopiesIn(
+  folders: readonly StoppedFolder[],
+  { shardCount, warn, onProgress }: RescueOptions,
+): Promise<{ best: BestCopy[]; shardCount: number }> {
+  const copies = await BestCopies.open(folders, warn);
+  const { highestShard, areLogsWhole } = copies;
+  const best: BestCopy[] = [];
+  for (let shard = 0; shard < (areLogsWhole ? highestShard + 1 : SLOT_COUNT); shard++) {
+    if (shard <= highestShard) onProgress?.(shard / (highestShard + 1));
+    const found = await copies.replayed(shard);
+    if (found !== undefined) best.push(found);
+  }
+  const last = best.at(-1);
+  if (last === undefined) throw refusal('the folders have no readable copy of any shard');
+  const found = best.map(({ copy }) => copy);
+  return { best, shardCount: await shardCountOf(found, Math.max(highestShard, last.copy.shard), shardCount) };
+}
+
+async function rollbackFor(tears: Tears, copies: Copies): Promise<Rollback | undefined> {
+  const afterTs = Rollback.targetOf(tears);
+  if (afterTs === undefined) return undefined;
+  const changed = [...copies.values()].filter(({ highestTs }) => highestTs > afterTs);
+  if (changed.every(({ limits }) => limits.floor <= afterTs)) return Rollback.plan(copies, afterTs, tears.blindAfterTs);
+  const older = [...new Set([...tears.outdated, ...tears.named.flatMap(({ missingOn }) => missingOn)])];
+  const time = new Date(Number(afterTs >> LOGICAL_BITS)).toISOString();
+  throw refusal(
+    `transactions after ${time} may be missing on ${shardsText(older.sort((a, b) => a - b))}, and other shards no longer have their values of that time; add folders with newer copies, or keep all writes with --allow-partial-transactions`,
+  );
+}
+
+function describe({ copy, folder }: BestCopy, { behind }: Tears): RescuedShard {
+  return {
+    shard: copy.shard,
+    folder: folder.name,
+    nodeId: folder.nodeId,
+    instance: copy.log.state.appliedThrough + copy.replayedCount,
+    fromLog: copy.replayedCount,
+    unconfirmed: copy.unconfirmedCount,
+    lastWriteTs: copy.highestTs,
+    isComplete: copy.log.hasQuorum && !behind.has(copy.shard),
+    keyCount: 0,
+    rolledBackKeyCount: 0,
+  };
+}
+
+function refusal(message: string): SynodError {
+  return new SynodError('failed-precondition', message);
+}

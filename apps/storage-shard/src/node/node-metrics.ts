@@ -1,0 +1,85 @@
+import { disputedShards, LOGICAL_BITS, remainingMoves, type StoreState, underReplicated } from '@synod/metadata';
+import type { Metrics } from '@synod/service-kit';
+import type { StorageNode } from './storage-node';
+
+/** Registers the metrics of a storage node and its shards. */
+export function exposeNode(metrics: Metrics, node: StorageNode): void {
+  metrics.gauge('synod_disk_backlog_bytes', 'Data that waits in memory for the log or the store.', [], () => [
+    { labels: {}, value: node.backlogBytes },
+  ]);
+  metrics.gauge('synod_disk_full', 'Whether the free space is below the reserve.', [], () => [
+    { labels: {}, value: Number(node.space.isFull) },
+  ]);
+  metrics.counter('synod_digest_checks_total', 'Comparisons of the replicas of shards led here.', ['result'], () =>
+    Object.entries(node.digests.counts).map(([result, value]) => ({ labels: { result }, value })),
+  );
+  const { watches, notifier } = node;
+  metrics.gauge('synod_store_watches', 'Watches of the store that wait at this node.', [], () => [
+    { labels: {}, value: notifier.count },
+  ]);
+  metrics.gauge('synod_store_watch_cache_bytes', 'Memory for the recent changes of watched keys.', [], () => [
+    { labels: {}, value: watches.feeds.bytes + watches.backlogs.bytes },
+  ]);
+  metrics.counter('synod_store_watch_changes_total', 'Changes that this node has sent to watches.', [], () => [
+    { labels: {}, value: watches.sentChanges },
+  ]);
+  metrics.counter(
+    'synod_store_watch_scans_total',
+    'Scans of a shard for watches that were behind the cache.',
+    [],
+    () => [{ labels: {}, value: watches.backlogs.scans }],
+  );
+  const ofStore = (name: string, help: string, list: (store: StoreState) => readonly unknown[]): void =>
+    metrics.gauge(name, help, [], () => {
+      const store = node.routing.storeState();
+      return store === undefined ? [] : [{ labels: {}, value: list(store).length }];
+    });
+  ofStore('synod_shards_under_replicated', 'Shards of the cluster with too few running replicas.', underReplicated);
+  ofStore('synod_shards_disputed', 'Shards of the cluster whose replicas differ without a majority.', disputedShards);
+  ofStore('synod_moves_remaining', 'Running and waiting moves of replicas in the cluster.', remainingMoves);
+  type Status = ReturnType<StorageNode['statuses']>[number];
+  const perGroup = (name: string, help: string, value: (status: Status) => number): void =>
+    metrics.gauge(name, help, ['group'], () =>
+      node.statuses().map((status) => ({ labels: { group: status.status.group }, value: value(status) })),
+    );
+  metrics.counter(
+    'synod_recent_gets_total',
+    'Gets with an age limit, answered or redirected to the leader.',
+    ['result'],
+    () =>
+      (['answered', 'redirected'] as const).map((result) => ({
+        labels: { result },
+        value: node.replicas.recentGets(result),
+      })),
+  );
+  perGroup('synod_group_leader', 'Whether this replica leads its group.', ({ status }) =>
+    Number(status.role === 'leader'),
+  );
+  perGroup('synod_group_ballot_round', 'Round of the highest ballot promised.', ({ status }) => status.promised.round);
+  perGroup(
+    'synod_group_horizon_lag_seconds',
+    'Time from the horizon of garbage collection to the last write.',
+    ({ shard }) => {
+      const state = node.replicas.hosts.get(shard)?.stateMachine;
+      if (state === undefined || state.limits.horizon === 0n) return 0;
+      return Math.max(0, Number((state.highestTs - state.limits.horizon) >> LOGICAL_BITS) / 1_000);
+    },
+  );
+  perGroup('synod_group_chosen', 'Last instance known to be chosen.', ({ status }) => status.chosenThrough);
+  perGroup('synod_group_applied', 'Last instance applied.', ({ status }) => status.appliedThrough);
+  perGroup(
+    'synod_group_truncated',
+    'Last instance forgotten; a member that is behind it is sent a snapshot.',
+    ({ status }) => status.truncatedThrough,
+  );
+  perGroup(
+    'synod_transactions_in_doubt',
+    'Prepared transactions that this leader was not told the outcome of.',
+    ({ inDoubtCount }) => inDoubtCount,
+  );
+  perGroup(
+    'synod_transactions_overdue',
+    'Transactions in doubt for so long that this leader asks their anchors.',
+    ({ shard }) => node.replicas.hosts.get(shard)?.overdueCount ?? 0,
+  );
+}

@@ -1,0 +1,173 @@
+import { type Guard, guardedService } from '@synod/access';
+import {
+  coversAllKeys,
+  cursorAfter,
+  deleteKeys,
+  type DirectClient,
+  keyOfCursor,
+  type Mutated,
+  rangeAfter,
+  rangeOf,
+  type RangeOptions,
+  readTimestamp,
+  type RecentReader,
+  type Routing,
+  scanShards,
+  type ShardRouter,
+  type TimestampClient,
+} from '@synod/routing';
+import { checkKey, checkMutations, mutationFromWire, rowToWire, SCAN_ROWS_MAX, type storageV1 } from '@synod/messages';
+import type { GroupStatus } from '@synod/groups';
+import type { ServiceHandlers } from '@synod/rpc';
+import { callWithin, SynodError, systemClock } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
+import { authorizeMutations } from '../requests/access';
+
+/** The parts of a storage node that `storageService` uses. */
+export interface ServedNode {
+  readonly nodeId: string;
+  readonly routing: Routing;
+  readonly router: ShardRouter;
+  readonly direct: DirectClient;
+  readonly recent: RecentReader;
+  readonly timestamps: TimestampClient;
+  statuses(): readonly { readonly shard: ShardId; readonly status: GroupStatus }[];
+}
+
+const SCAN_ROWS_DEFAULT = 1_000;
+/** Upper limit on a unary call's timeout. It overrides longer client deadlines. */
+const TIMEOUT_US_MAX = 10_000_000;
+
+/**
+ * Returns the storage node's unary gRPC handlers, for simple clients such as grpcurl. Any node accepts any key. Other clients use the
+ * streaming API.
+ */
+export function storageService(
+  node: ServedNode,
+  guard: Guard,
+  clock = systemClock,
+): ServiceHandlers<'synod.storage.v1.Storage'> {
+  return guardedService(guard, 'synod.storage.v1.Storage', {
+    Get: {
+      admits: ['store-user'],
+      handle: async ({ key, maxAgeMs }, { remainingMs }, permit) => {
+        permit.checkKey('read', key);
+        checkKey(key, 'key');
+        const call = callWithin(clock, timeoutUs(remainingMs));
+        const { value, version, deadline } = await (maxAgeMs === 0
+          ? node.direct.get(key, call)
+          : node.recent.get(key, maxAgeMs, call));
+        return {
+          ...(value && { value }),
+          version: version.toString(),
+          ...(deadline !== undefined && { deadline: deadline.toString() }),
+        };
+      },
+    },
+    Mutate: {
+      admits: ['store-user'],
+      handle: async (request, { remainingMs }, permit) => {
+        const mutations = request.mutations.map(mutationFromWire);
+        authorizeMutations(mutations, permit);
+        checkMutations(mutations);
+        const call = callWithin(clock, timeoutUs(remainingMs));
+        const running = mutations.map((mutation) => node.direct.mutate(mutation, call));
+        return { results: (await Promise.allSettled(running)).map(mutationResult) };
+      },
+    },
+    Scan: {
+      admits: ['store-user'],
+      handle: async (request, { remainingMs }, permit) => {
+        const { limit, reverse, keysOnly, readTs: asked } = request;
+        const bounds = boundsOf(request);
+        const order = { ...rangeOf(bounds), reverse };
+        permit.checkScan(order.start, order.end);
+        if (request.cursor !== '' && request.after.length > 0)
+          throw new SynodError('invalid-argument', 'a scan takes a cursor or after, not both');
+        const after = request.cursor === '' ? request.after : keyOfCursor(order, request.cursor, 'cursor');
+        // The page never leaves the range, wherever `after` lies.
+        const range = rangeOf({ ...bounds, reverse, ...(after.length > 0 && { after }) });
+        const rowsMax = rowsMaxOf(limit);
+        const { shardCount } = await node.routing.ready();
+        const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
+        const options = { limit: rowsMax, readTs, reverse, keysOnly, timeoutUs: timeoutUs(remainingMs) };
+        const { rows, more } = await scanShards(node.router, shardCount, range, options);
+        const last = more ? rows.at(-1) : undefined;
+        return {
+          rows: rows.map((row) => rowToWire(keysOnly ? { ...row, value: Buffer.alloc(0) } : row)),
+          more,
+          readTs: readTs.toString(),
+          cursor: last === undefined ? '' : cursorAfter(order, last.key),
+        };
+      },
+    },
+    DeleteRange: {
+      admits: ['store-user'],
+      handle: async (request, { remainingMs }, permit) => {
+        const order = { ...rangeOf(boundsOf(request)), reverse: false };
+        permit.checkScan(order.start, order.end);
+        if (coversAllKeys(order) && !request.all)
+          throw new SynodError('invalid-argument', 'the range covers all keys; set all to delete them');
+        const range =
+          request.cursor === '' ? order : rangeAfter(order, keyOfCursor(order, request.cursor, 'cursor'), order);
+        const limit = rowsMaxOf(request.limit);
+        const call = callWithin(clock, timeoutUs(remainingMs));
+        const { shardCount } = await node.routing.ready();
+        const readTs = await node.timestamps.nextFor(call);
+        const { rows, more } = await scanShards(node.router, shardCount, range, {
+          limit,
+          readTs,
+          keysOnly: true,
+          call,
+        });
+        for (const { key } of rows) permit.checkKey('write', key);
+        await deleteKeys(node.direct, rows, call);
+        const last = more ? rows.at(-1) : undefined;
+        return { deleted: rows.length, cursor: last === undefined ? '' : cursorAfter(order, last.key) };
+      },
+    },
+    Status: {
+      admits: ['operator'],
+      handle: () => ({
+        nodeId: node.nodeId,
+        replicas: node.statuses().map(({ shard, status }) => replicaStatus(shard, status)),
+      }),
+    },
+  });
+}
+
+function boundsOf({ prefix, start, end }: Record<'prefix' | 'start' | 'end', Buffer>): RangeOptions {
+  return { ...(prefix.length > 0 && { prefix }), ...(start.length + end.length > 0 && { start, end }) };
+}
+
+function rowsMaxOf(limit: number): number {
+  if (limit > SCAN_ROWS_MAX) throw new SynodError('invalid-argument', `limit is ${limit}: at most ${SCAN_ROWS_MAX}`);
+  return limit === 0 ? SCAN_ROWS_DEFAULT : limit;
+}
+
+function mutationResult(settled: PromiseSettledResult<Mutated>): storageV1.MutationResult {
+  if (settled.status === 'fulfilled') {
+    const { outcome, ts, number } = settled.value;
+    return outcome === 'written' ? { written: true, version: ts.toString(), number } : { written: false };
+  }
+  const error: unknown = settled.reason;
+  if (!(error instanceof SynodError)) throw error;
+  return { written: false, error: { kind: error.kind, message: error.message } };
+}
+
+function replicaStatus(shard: ShardId, status: GroupStatus): storageV1.ReplicaStatus {
+  return {
+    shard,
+    replicaId: status.replicaId,
+    role: status.role,
+    leaderNodeId: status.leader ?? '',
+    ballotRound: status.promised.round,
+    chosenThrough: status.chosenThrough,
+    appliedThrough: status.appliedThrough,
+    memberNodeIds: status.members.map(({ nodeId }) => nodeId),
+  };
+}
+
+function timeoutUs(remainingMs: number): number {
+  return Math.min(remainingMs * 1_000, TIMEOUT_US_MAX);
+}

@@ -1,0 +1,283 @@
+import { identifyWith, Permit } from '@synod/access';
+import {
+  DirectClient,
+  RecentReader,
+  Routing,
+  ShardRouter,
+  SnapshotHolds,
+  StoreWatches,
+  TimestampClient,
+} from '@synod/routing';
+import { type BootstrappedCluster, Registration, type ShardPlacement } from '@synod/metadata';
+import { type Caller, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
+import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
+import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
+import type { ShardId } from '@synod/two-phase-commit';
+import { BackgroundTasks, IDLE_TICK_US } from '../maintenance/background-task';
+import { Admission, otherCluster } from '../maintenance/disk/admission';
+import { ConsistencyChecks } from '../maintenance/consistency/consistency-checks';
+import { DiskSpace } from '../maintenance/disk/disk-space';
+import { PromptChecks } from '../maintenance/consistency/prompt-checks';
+import { Vacancies } from '../maintenance/replicas/vacancies';
+import { Withdrawal } from '../maintenance/moves/withdrawal';
+import { Collection } from '../maintenance/gc/collection';
+import { FloorDriver } from '../maintenance/gc/floor-driver';
+import { ShardHost } from '../leader/shard-host';
+import { attest } from '../requests/attestation';
+import { WriteFlow } from '../leader/pipeline/write-flow';
+import { listAtNode } from '../requests/list';
+import { GroupCommit } from '../leader/pipeline/group-commit';
+import { LocalFirstRouter } from './local-first-router';
+import type { StorageNodeOptions } from '../maintenance/node-options';
+import { checkFeatures } from '../requests/feature-gate';
+import { UpgradeFence } from '../maintenance/older-formats/upgrade-fence';
+import { Mover } from '../maintenance/moves/mover';
+import { PeerAddresses } from '../maintenance/replicas/peer-addresses';
+import { Reconciler } from '../maintenance/replicas/reconciler';
+import { Reporter } from '../maintenance/moves/reporter';
+import { ShardReplicas } from '../maintenance/replicas/shard-replicas';
+import { ShardSizes } from '../maintenance/replicas/shard-sizes';
+import { Throttle } from '../maintenance/replicas/throttle';
+import { AUDIENCES, authorize } from '../requests/access';
+import { demandOf } from '../requests/request-demand';
+import { NodeWatches } from '../requests/watches/node-watches';
+import { Notifier } from './notifier';
+
+/** Maximum number of requests that this node handles at the same time. */
+const REQUESTS_INFLIGHT_MAX = 8_192;
+
+/** Storage node. Stores replicas of shards, and handles requests for the shards that it leads. */
+export class StorageNode {
+  readonly routing: Routing;
+  readonly timestamps: TimestampClient;
+  readonly router: ShardRouter;
+  readonly direct: DirectClient;
+  readonly recent: RecentReader;
+  /** Watches that this node runs for simple clients. */
+  readonly clientWatches: StoreWatches;
+  readonly watches: NodeWatches;
+  readonly notifier: Notifier;
+  readonly replicas: ShardReplicas;
+  readonly space: DiskSpace;
+  readonly digests: ConsistencyChecks;
+  readonly withdrawal: Withdrawal;
+  readonly tasks: BackgroundTasks;
+  private readonly holds: SnapshotHolds;
+  private readonly admission: Admission;
+  private readonly vacancies: Vacancies;
+  private readonly mover: Mover;
+  private readonly registration: Registration;
+  private readonly local: LocalFirstRouter;
+  private readonly flow = new WriteFlow({ congestion: () => this.replicas.replication.backlog.congestion() });
+  private readonly rounds: GroupCommit;
+  private hosting = false;
+  private stopped = false;
+
+  constructor(private readonly options: StorageNodeOptions) {
+    const { nodeId, incarnation, advertised, coordination } = options;
+    const ports = { ...options.ports, transport: options.clientTransport };
+    this.routing = new Routing({ ...ports, coordination });
+    this.timestamps = new TimestampClient(ports, () => this.oracleAddresses());
+    this.router = new ShardRouter(ports, this.routing);
+    this.direct = new DirectClient(ports, this.routing, this.router, this.timestamps);
+    this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
+    this.rounds = new GroupCommit(this.timestamps, this.flow, ports);
+    this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
+    const { router, timestamps, holds } = this;
+    this.clientWatches = new StoreWatches(ports, { router, timestamps, holds });
+    this.watches = new NodeWatches(() => this.replicas.hosts, ports, options.watchLimits);
+    this.notifier = new Notifier(this.watches, options.guard, () => this.routing.cluster?.clusterId, ports);
+    this.tasks = new BackgroundTasks(ports);
+    this.routing.onChange(() => this.tasks.wake());
+    this.routing.store.onChange(() => this.tasks.wake());
+    const throttle = new Throttle(options, this.routing);
+    this.replicas = new ShardReplicas(options, this.tasks, throttle, (shard, shardCount) =>
+      this.createHost(shard, shardCount),
+    );
+    this.local = new LocalFirstRouter(this.replicas.hosts, this.router);
+    const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
+    this.registration = new Registration({ ...ports, coordination }, self);
+    this.admission = new Admission({ ...ports, coordination }, options);
+    this.space = new DiskSpace(options, this.routing, this.registration);
+    this.digests = new ConsistencyChecks(ports, this, options.checkPeriodUs);
+    this.withdrawal = new Withdrawal(this, this.registration);
+    this.vacancies = new Vacancies(this.replicas);
+    this.tasks.add(this.admission, this.space, this.digests, this.withdrawal, this.vacancies);
+    this.tasks.add(new PromptChecks(options, this.routing, this.replicas, this.digests));
+    this.mover = new Mover(options, this.routing, this.replicas, this.digests);
+    const sizes = new ShardSizes(options, this.replicas);
+    this.tasks.add(this.mover, throttle, new Reconciler(options, this.routing, this.replicas));
+    this.tasks.add(sizes, new Reporter(options, this.routing, this.replicas, sizes, this.digests, this.mover));
+    this.tasks.add(new UpgradeFence(options, this.routing, this.replicas));
+    this.tasks.add(new PeerAddresses(this.routing, this.replicas));
+    this.tasks.add(
+      new FloorDriver(ports, this, this.local),
+      new Collection(ports.log, this.replicas.hosts, this.routing),
+    );
+    this.tasks.add({
+      tick: () => this.replicas.hosts.forEach((host) => host.sweep()),
+      hasWork: () => [...this.replicas.hosts.values()].some((host) => host.needsSweepWithin(IDLE_TICK_US)),
+    });
+    const handle = this.handle.bind(this);
+    serveRequests(ports, storageProtocol(), options.metered?.(handle) ?? handle, {
+      identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
+      inflightMax: REQUESTS_INFLIGHT_MAX,
+      schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf },
+      clusterId: () => this.routing.cluster?.clusterId,
+      failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),
+    });
+  }
+
+  /**
+   * Starts the replicas of this node. A new node first waits until the cluster is created.
+   * @throws {SynodError} `failed-precondition` if this data folder must not join the cluster; `corrupt` if stored data is invalid
+   */
+  async start(): Promise<void> {
+    const { clusterId } = this.options;
+    await this.admission.pass();
+    if (this.stopped) return;
+    // Read the log before creating shards, because a shard that is already in the log must not be created again.
+    if (clusterId !== undefined) await this.replicas.open(clusterId);
+    this.registration.update({ heldShards: this.replicas.logged().size });
+    this.registration.start();
+    const bootstrapped = await this.meetCluster();
+    if (clusterId === undefined) await this.replicas.open(bootstrapped.cluster.clusterId);
+    await this.replicas.start(bootstrapped);
+    if (this.stopped) return;
+    this.hosting = true;
+    this.registration.update({ heldShards: this.replicas.hosts.size });
+    this.tasks.start();
+  }
+
+  /** Paxos group of each shard on this node. */
+  get groups(): ReadonlyMap<ShardId, ReconfigurableGroup<unknown>> {
+    return this.replicas.groups;
+  }
+
+  get nodeId(): NodeId {
+    return this.options.nodeId;
+  }
+
+  /** Size of the data that waits in memory for the disk, in bytes. */
+  get backlogBytes(): number {
+    return this.hosting ? this.replicas.replication.backlog.bytes : 0;
+  }
+
+  /** Number of this node's shards that have been without a leader for longer than an election. */
+  get vacantCount(): number {
+    return this.vacancies.count();
+  }
+
+  /** Reason why this node is not ready; undefined if the node is ready. */
+  get obstacle(): string | undefined {
+    if (this.withdrawal.obstacle !== undefined) return this.withdrawal.obstacle;
+    if (!this.hosting) return 'waiting to learn which shards are placed here';
+    const vacant = this.vacancies.count();
+    return vacant === 0 ? undefined : `${vacant} of ${this.replicas.hosts.size} shards have no leader`;
+  }
+
+  /** Returns the status of each replica on this node. */
+  statuses(): { readonly shard: ShardId; readonly status: GroupStatus; readonly inDoubtCount: number }[] {
+    return [...this.groups].map(([shard, group]) => ({
+      shard,
+      status: group.status(),
+      inDoubtCount: this.replicas.hosts.get(shard)?.inDoubtCount ?? 0,
+    }));
+  }
+
+  /** Prepares a planned stop: removes the node's registration and transfers its leaderships. The node still redirects clients. */
+  async resign(): Promise<void> {
+    await Promise.all([this.registration.stop(), this.mover.resign()]);
+  }
+
+  /** Removes the node's registration, then closes the connections and the log. The store stays open, because it belongs to the caller. */
+  async stop(): Promise<void> {
+    this.stopped = true;
+    this.tasks.stop();
+    await this.registration.stop();
+    this.watches.stop();
+    this.holds.close();
+    this.timestamps.close();
+    this.router.close();
+    this.routing.close();
+    await this.replicas.stop();
+  }
+
+  /**
+   * Handles a request for a shard.
+   * @throws {SynodError} `not-leader` if this node does not lead the shard; the errors of `Guard.admit`
+   */
+  async handle(asked: StorageRequest, caller?: Caller, work: Work = URGENT): Promise<StorageResponse> {
+    const admitted = this.options.guard.admit(caller, asked.kind, AUDIENCES[asked.kind]);
+    const permit = admitted instanceof Permit ? admitted : await admitted;
+    const request = authorize(asked, permit);
+    if (request.kind === 'identify') return { kind: 'identity', user: permit.user?.name };
+    if (request.kind === 'ping') return this.admission.pong;
+    if (this.withdrawal.obstacle !== undefined) throw new SynodError('unavailable', this.withdrawal.obstacle);
+    if (request.kind === 'attest') return attest(this.groups, request.shards);
+    if (request.kind === 'digest') return this.digests.exchange.answer(request);
+    if (request.kind === 'expel') return this.withdrawal.expel(request);
+    checkFeatures(request, this.routing.store);
+    const host = this.replicas.hosts.get(request.shard);
+    if (host?.leads === true) this.space.check(request);
+    try {
+      if (host !== undefined && request.kind === 'list') return await listAtNode(this.replicas.hosts, request, work);
+      if (host !== undefined && request.kind === 'changes')
+        return { kind: 'changes', ...(await this.watches.changes(request, work)) };
+      if (host !== undefined) return await host.handle(request, work);
+    } catch (error) {
+      throw this.withdrawal.explain(error);
+    }
+    const { cluster } = this.routing;
+    if (cluster !== undefined && request.shard >= cluster.shardCount) {
+      throw new SynodError(
+        'invalid-argument',
+        `shard ${request.shard} does not exist: there are ${cluster.shardCount}`,
+      );
+    }
+    const hint = this.routing
+      .shard(request.shard)
+      .candidates()
+      .find((address) => address !== this.options.advertised.address);
+    const message = `shard ${request.shard} is not held by ${this.nodeId}`;
+    throw new SynodError('not-leader', message, hint === undefined ? {} : { hint });
+  }
+
+  /** Waits until the cluster is created, and checks that this data folder belongs to the cluster. */
+  private async meetCluster(): Promise<BootstrappedCluster> {
+    const cluster = await this.routing.ready();
+    const { clusterId, nodeId } = this.options;
+    if (clusterId !== undefined && clusterId !== cluster.clusterId)
+      throw otherCluster(nodeId, clusterId, cluster.clusterId);
+    const placements = Array.from({ length: cluster.shardCount }, (_, shard) => this.routing.placementOf(shard)).filter(
+      (placement): placement is ShardPlacement => placement !== undefined,
+    );
+    return { cluster, placements };
+  }
+
+  private createHost(shard: ShardId, shardCount: number): ShardHost {
+    const { ports, shardOptions } = this.options;
+    return new ShardHost({
+      shard,
+      shardCount,
+      initialStoreVersion: this.routing.cluster?.initialStoreVersion ?? 1,
+      ports,
+      timestamps: this.timestamps,
+      flow: this.flow,
+      rounds: this.rounds,
+      router: this.local,
+      watches: this.watches,
+      retentionMs: () =>
+        this.routing.store.supports('garbage-collection') ? this.routing.store.settings.retentionMs : undefined,
+      listsParticipants: () => this.routing.store.supports('listed-participants'),
+      owns: (key) => this.routing.shardOf(key) === shard,
+      addressOf: (node) => this.routing.find('storage-shard', node)?.address,
+      ...(shardOptions === undefined ? {} : { options: shardOptions }),
+    });
+  }
+
+  private oracleAddresses(): readonly string[] {
+    const known = this.routing.nodes('consensus').map(({ address }) => address);
+    return known.length > 0 ? known : this.options.consensus;
+  }
+}

@@ -1,0 +1,100 @@
+import { addToCounter, type Mutation, type MutationResult, VALUE_BYTES_MAX } from '@synod/messages';
+import { deadlineAt } from '@synod/metadata';
+import type { Key, Timestamp } from '@synod/two-phase-commit';
+import { keyText } from '../rows/key-text';
+import type { LockTable } from '../rows/lock-table';
+import type { Value } from '../rows/row-codec';
+import type { ShardRowsWriter } from '../rows/shard-rows';
+
+/**
+ * Maximum number of bytes that a mutation batch may read. The limit also bounds the bytes that appends write, because an append reads the
+ * whole value before it rewrites the value.
+ */
+const READ_BYTES_MAX = 4 << 20;
+const WRITTEN: MutationResult = { outcome: 'written', number: 0 };
+
+interface KeyState {
+  readonly value: Value;
+  readonly deadline?: Timestamp | undefined;
+}
+
+/** Result of a mutation, and the state of the key afterwards. */
+interface Evaluated extends KeyState {
+  readonly result: MutationResult;
+}
+
+/**
+ * Applies mutations in order, each at its own timestamp. Later mutations see earlier writes. Puts are blind writes.
+ * @param claimed keys to treat as locked
+ * @returns one result per executed mutation; never empty
+ */
+export function mutate(
+  rows: ShardRowsWriter,
+  locks: LockTable,
+  mutations: readonly Mutation[],
+  firstTs: Timestamp,
+  claimed?: ReadonlySet<Key>,
+): MutationResult[] {
+  const results: MutationResult[] = [];
+  // Values that this batch has read and updated. Many increments of one key need only one read.
+  const current = new Map<Key, KeyState>();
+  let readBytes = 0;
+  const run = (mutation: Mutation, ts: Timestamp): Evaluated => {
+    if (!locks.isEmpty && locks.blocksWrite(keyText(mutation.key)) !== undefined) return refused('locked', undefined);
+    if (claimed?.has(keyText(mutation.key))) return refused('locked', undefined);
+    if (mutation.kind === 'put') {
+      if (current.size > 0) current.delete(keyText(mutation.key));
+      return { result: WRITTEN, value: mutation.value, deadline: deadlineOf(mutation, ts) };
+    }
+    const key = keyText(mutation.key);
+    const before = current.get(key) ?? rows.newest(mutation.key);
+    const { result, value } = evaluate(mutation, before?.value);
+    readBytes += before?.value?.length ?? 0;
+    const deadline = result.outcome === 'written' ? deadlineOf(mutation, ts, before) : before?.deadline;
+    const evaluated = { result, value, deadline };
+    current.set(key, evaluated);
+    return evaluated;
+  };
+  for (const mutation of mutations) {
+    const ts = firstTs + BigInt(results.length);
+    const { result, value, deadline } = run(mutation, ts);
+    if (result.outcome === 'written') rows.putVersion(mutation.key, ts, value, deadline);
+    results.push(result);
+    if (readBytes >= READ_BYTES_MAX) break;
+  }
+  return results;
+}
+
+/** Returns the expiry timestamp of the version that a mutation writes at `ts`. */
+function deadlineOf(mutation: Mutation, ts: Timestamp, before?: KeyState): Timestamp | undefined {
+  const asked = deadlineAt(ts, mutation);
+  if (mutation.kind === 'increment' || mutation.kind === 'append') return before?.deadline ?? asked;
+  return mutation.kind !== 'renew' && mutation.value === undefined ? undefined : asked;
+}
+
+function evaluate(mutation: Exclude<Mutation, { kind: 'put' }>, before: Value): Evaluated {
+  switch (mutation.kind) {
+    case 'compare-and-set': {
+      const { expected, value } = mutation;
+      const matches = expected === undefined ? before === undefined : before?.equals(expected) === true;
+      return matches ? { result: WRITTEN, value } : refused('mismatch', before);
+    }
+    case 'renew':
+      return before === undefined ? refused('mismatch', before) : { result: WRITTEN, value: before };
+    case 'increment': {
+      const number = addToCounter(before, mutation.by);
+      if (typeof number === 'string') return refused(number, before);
+      return { result: { outcome: 'written', number }, value: Buffer.from(String(number), 'latin1') };
+    }
+    case 'append': {
+      const number = (before?.length ?? 0) + mutation.value.length;
+      if (number > VALUE_BYTES_MAX) return refused('too-large', before);
+      const value = before === undefined ? mutation.value : Buffer.concat([before, mutation.value]);
+      return { result: { outcome: 'written', number }, value };
+    }
+  }
+}
+
+function refused(outcome: MutationResult['outcome'], value: Value): Evaluated {
+  return { result: { outcome, number: 0 }, value };
+}

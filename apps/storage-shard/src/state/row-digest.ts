@@ -1,0 +1,96 @@
+import { createHash } from 'node:crypto';
+import { hashRecord, SetHash } from '@synod/membership';
+import type { StoredRows } from '@synod/messages';
+import { ByteWriter, type Entry, type ForwardRange, type PointSnapshot, prefixEnd, successor } from '@synod/runtime';
+import { keyBytes, keyText } from './rows/key-text';
+
+/**
+ * Number of bytes of row data that one digest covers. All replicas must use the same value, so changing it or `ROW_BYTES` requires a new
+ * kind of log command.
+ */
+const DIGEST_BYTES = 2 << 20;
+/** Number of bytes that each row counts in addition to its value, to account for the fixed cost of hashing a row. */
+const ROW_BYTES = 1 << 10;
+
+/** Hash of consecutive rows of a shard. */
+export interface RowsDigest {
+  /** Hash made of CRC-32, the only one that earlier releases compare. A change that passes a block's checksum passes this hash too. */
+  readonly hash: bigint;
+  /** First 64 bits of a SHA-256 of the rows. */
+  readonly strongHash: bigint;
+  /** First key after the hashed rows, without the shard's prefix; undefined at the end of the shard. */
+  readonly next: Buffer | undefined;
+}
+
+/** Previous values of the changed rows, indexed by `keyText`. Undefined means that the row did not exist. */
+export type EarlierValues = Map<string, Buffer | undefined>;
+
+/**
+ * Hashes a limited number of a shard's rows, beginning at `start`. If a row has been overwritten, hashes its old value from `earlier`. Keys
+ * are hashed without `prefix`, because the prefix differs between replicas.
+ */
+export async function digestRows(
+  snapshot: PointSnapshot,
+  earlier: EarlierValues,
+  prefix: Buffer,
+  start: Buffer,
+): Promise<RowsDigest> {
+  const range = { start: Buffer.concat([prefix, start]), end: prefixEnd(prefix) as Buffer };
+  const [hash, strong] = [new SetHash(), createHash('sha256')];
+  const endAt = (next: Buffer | undefined): RowsDigest => ({
+    hash: hash.value,
+    strongHash: strong.digest().readBigUInt64BE(),
+    next,
+  });
+  let bytes = 0;
+  for await (const { key, value } of earlierRows(snapshot, earlier, range)) {
+    const inShard = key.subarray(prefix.length);
+    hash.add(hashRecord(inShard, value));
+    strong.update(new ByteWriter().blob(inShard).blob(value).lend());
+    bytes += ROW_BYTES + value.length;
+    // The next part must not start at this replica's next row. Another replica may have a stray row in between.
+    if (bytes >= DIGEST_BYTES) return endAt(successor(inShard));
+  }
+  return endAt(undefined);
+}
+
+/** Returns the rows that a digest from `start` covers, up to `end` if given. All keys omit `prefix`. */
+export async function listRows(
+  snapshot: PointSnapshot,
+  prefix: Buffer,
+  start: Buffer,
+  end?: Buffer,
+): Promise<StoredRows> {
+  const range = {
+    start: Buffer.concat([prefix, start]),
+    end: end === undefined ? (prefixEnd(prefix) as Buffer) : Buffer.concat([prefix, end]),
+  };
+  const rows: Entry[] = [];
+  let bytes = 0;
+  for await (const { key, value } of snapshot.range(range)) {
+    const inShard = key.subarray(prefix.length);
+    rows.push({ key: inShard, value });
+    bytes += ROW_BYTES + value.length;
+    if (bytes >= DIGEST_BYTES) return { rows, next: successor(inShard) };
+  }
+  return { rows, next: undefined };
+}
+
+/**
+ * Yields the rows of a range in key order, as they were before the latest writes. `earlier` holds the old values of the overwritten rows.
+ */
+async function* earlierRows(
+  snapshot: PointSnapshot,
+  earlier: EarlierValues,
+  range: ForwardRange,
+): AsyncGenerator<Entry> {
+  const descending = [...earlier]
+    .flatMap(([key, value]) => (value === undefined ? [] : { key: keyBytes(key), value }))
+    .filter(({ key }) => key.compare(range.start) >= 0)
+    .sort((a, b) => b.key.compare(a.key));
+  for await (const row of snapshot.range(range)) {
+    while (descending.at(-1)?.key.compare(row.key) === -1) yield descending.pop() as Entry;
+    if (!earlier.has(keyText(row.key))) yield row;
+  }
+  yield* descending.reverse();
+}

@@ -1,0 +1,442 @@
+import { invariant } from '@synod/invariant';
+import type { Expiry } from '@synod/messages';
+import { deadlineAt } from '@synod/metadata';
+import {
+  type GarbagePage,
+  mergedPage,
+  type MergedPageOptions,
+  type Piece,
+  type ScanPage,
+  type SurveyOptions,
+  type Version,
+  type VersionId,
+  Versions,
+  type WriteSpan,
+} from '@synod/store';
+import {
+  ByteReader,
+  ByteWriter,
+  type KeyRange,
+  type PointReader,
+  type PointStore,
+  readRange,
+  successor,
+  type PointTransaction,
+} from '@synod/runtime';
+import {
+  beganBefore,
+  datedTxnId,
+  type DecisionRecord,
+  type Key,
+  type Lock,
+  type ParticipantState,
+  type ShardView,
+  type Timestamp,
+  type TxnHandle,
+  UNDECIDED,
+  WORKING,
+} from '@synod/two-phase-commit';
+import { DeadlineIndex } from './deadline-index';
+import { decodeFloor, encodeFloor, type FloorState, NO_FLOOR } from './floor';
+import { keyBytes } from './key-text';
+import { LockTable, type Prepared } from './lock-table';
+import {
+  decodeDecision,
+  decodeIntent,
+  decodePrepared,
+  decodeSession,
+  decodeStoredDecision,
+  decodeWatermarks,
+  encodeDecision,
+  encodeIntent,
+  encodePrepared,
+  encodeSession,
+  encodeStoredDecision,
+  encodeWatermarks,
+  readHandle,
+  type StoredDecision,
+  type Value,
+  type Watermarks,
+  writeHandle,
+} from './row-codec';
+import type { Session, SessionName } from './sessions';
+
+/**
+ * Kinds of rows of a shard. The key of each row starts with the shard's prefix. The next byte is the number of the row's kind. These
+ * numbers are part of the disk format and are never reused.
+ *
+ * | number | rest of the key | value |
+ * | --- | --- | --- |
+ * | 1 | encoded user key, inverted commit timestamp (newest first) | version in folder format 1; converted at startup |
+ * | 2 | user key | intent: lock with an uncommitted value |
+ * | 3 | user key | shared locks of release 0.1; ignored |
+ * | 4 | transaction id, anchor shard | locked keys and attempt of a prepared transaction |
+ * | 5 | transaction id, anchor shard | outcome of a finished transaction, to reject late requests |
+ * | 6 | transaction id, anchor shard | decision record; only at the anchor shard |
+ * | 7 | session id, owner if any | latest batch of the session, with its results |
+ * | 8 | nothing | watermarks |
+ * | 9 | nothing | floor, horizon, holds and cutover |
+ * | 13 | deadline, user key | nothing; see `DeadlineIndex` |
+ * | 14 | user key | deadline of the key's row of kind 13 |
+ * | 15 | nothing | open dispute; see `Dispute` |
+ * | 16 | key of a disputed row | the row on each replica; see `Evidence` |
+ * | 32 | see `Versions` | committed values and deletions |
+ */
+export const ROWS = {
+  formerVersions: 1,
+  intents: 2,
+  prepared: 4,
+  ended: 5,
+  decisions: 6,
+  sessions: 7,
+  watermarks: 8,
+  floor: 9,
+  keysByDeadline: 13,
+  deadlinesByKey: 14,
+  dispute: 15,
+  evidence: 16,
+  versions: 32,
+} as const;
+
+/** Approximate maximum size of a scan page, so that the page fits into one message. */
+const PAGE_BYTES_MAX = 1 << 20;
+
+/** Builds the store keys for the rows of one shard. */
+export class RowKeys {
+  readonly deadlines: DeadlineIndex;
+  readonly versions: Versions;
+  readonly watermarks: Buffer;
+  readonly floor: Buffer;
+
+  /** @param prefix prefix of all keys of the shard in the store */
+  constructor(private readonly prefix: Buffer) {
+    this.deadlines = new DeadlineIndex(
+      this.start(ROWS.keysByDeadline).finish(),
+      this.start(ROWS.deadlinesByKey).finish(),
+    );
+    this.versions = new Versions(this.start(ROWS.versions).finish());
+    this.watermarks = this.start(ROWS.watermarks).finish();
+    this.floor = this.start(ROWS.floor).finish();
+  }
+
+  /** Returns the store key of a row. `inShard` begins with the row's kind. */
+  row(inShard: Buffer): Buffer {
+    return Buffer.concat([this.prefix, inShard]);
+  }
+
+  intent(key: Key): Buffer {
+    return this.start(ROWS.intents).raw(keyBytes(key)).finish();
+  }
+
+  session({ id, owner }: SessionName): Buffer {
+    const to = this.start(ROWS.sessions).int64(id);
+    return (owner === undefined ? to : to.int64(owner)).finish();
+  }
+
+  txn(kind: number, txn: TxnHandle): Buffer {
+    const to = this.start(kind);
+    writeHandle(to, txn);
+    return to.finish();
+  }
+
+  /** Returns the key range of the rows of all transactions that began in `[fromTs, toTs)`, according to the timestamps in their ids. */
+  datedTxns(kind: number, fromTs: Timestamp, toTs: Timestamp): KeyRange {
+    const bound = (ts: Timestamp): Buffer => this.txn(kind, { id: datedTxnId(ts), anchor: 0 });
+    return { start: bound(fromTs), end: bound(toTs) };
+  }
+
+  /** Decodes the transaction handle from the key of a row. */
+  txnOf(stored: Buffer): TxnHandle {
+    return readHandle(new ByteReader(stored.subarray(this.prefix.length + 1), 'key of a transaction'));
+  }
+
+  all(kind: number): KeyRange {
+    return { start: this.start(kind).finish(), end: this.start(kind + 1).finish() };
+  }
+
+  private start(kind: number): ByteWriter {
+    return new ByteWriter().raw(this.prefix).byte(kind);
+  }
+}
+
+/** Observer of a replica's versions. It is called while a command is applied, and must not change the replica. */
+export interface VersionListener {
+  written(key: Uint8Array, ts: Timestamp): void;
+  /** Called when rows have changed without `written`: at startup, by a snapshot, or by the settlement of a dispute. */
+  replaced(): void;
+}
+
+/** State that a replica keeps in memory beside its rows. */
+export class ShardMemory {
+  readonly locks = new LockTable();
+  /** In-memory copy of the row that stores the garbage-collection limits. */
+  limits = NO_FLOOR;
+  /** Number of versions written since the replica started. Not replicated. */
+  versionsWritten = 0;
+  /** Total size of the written values, in bytes. */
+  bytesWritten = 0;
+  listener: VersionListener | undefined;
+}
+
+/** Replicated state of one shard, stored as rows in the node's store. Locks are looked up in memory. */
+export class ShardRows implements ShardView {
+  constructor(
+    private readonly reader: PointReader,
+    protected readonly keys: RowKeys,
+    protected readonly memory: ShardMemory,
+  ) {}
+
+  get floor(): Timestamp {
+    return this.memory.limits.floor;
+  }
+
+  get undatedTs(): Timestamp | undefined {
+    return this.memory.limits.cutoverTs;
+  }
+
+  participation(txn: TxnHandle): ParticipantState {
+    const prepared = this.memory.locks.prepared(txn);
+    if (prepared !== undefined) return prepared;
+    const ended = this.reader.get(this.keys.txn(ROWS.ended, txn));
+    if (ended === undefined) return WORKING;
+    const decision = decodeDecision(ended);
+    return decision.state === 'committed'
+      ? { phase: 'committed', attempt: decision.attempt, commitTs: decision.commitTs }
+      : { phase: 'aborted', attempt: decision.attempt };
+  }
+
+  decision(txn: TxnHandle): DecisionRecord {
+    return this.storedDecision(txn)?.record ?? UNDECIDED;
+  }
+
+  storedDecision(txn: TxnHandle): StoredDecision | undefined {
+    const row = this.reader.get(this.keys.txn(ROWS.decisions, txn));
+    return row === undefined ? undefined : decodeStoredDecision(row);
+  }
+
+  newestVersion(key: Key): Timestamp {
+    return this.keys.versions.newestTimestamp(this.reader, keyBytes(key)) ?? 0n;
+  }
+
+  intent(key: Key): Lock | undefined {
+    return this.memory.locks.intent(key);
+  }
+
+  keysWithIntents(): Iterable<Key> {
+    return this.memory.locks.keysWithIntents();
+  }
+
+  sharedLocks(key: Key): readonly Lock[] {
+    return this.memory.locks.sharedLocks(key);
+  }
+
+  /** Returns the newest committed version of a key. The version may be a deletion. */
+  newest(key: Uint8Array): Version | undefined {
+    return this.keys.versions.newest(this.reader, key);
+  }
+
+  /** Returns the timestamp at which a key expires; undefined for a permanent or missing key. */
+  newestDeadline(key: Uint8Array): Timestamp | undefined {
+    return this.keys.versions.newestDeadline(this.reader, key);
+  }
+
+  storedLimits(): FloorState {
+    const row = this.reader.get(this.keys.floor);
+    return row === undefined ? NO_FLOOR : decodeFloor(row);
+  }
+
+  watermarks(): Watermarks {
+    const row = this.reader.get(this.keys.watermarks);
+    return row === undefined ? { highestTs: 0n, sessionFloor: 0n } : decodeWatermarks(row);
+  }
+}
+
+/** Extension of `ShardRows` with range reads. Range reads are asynchronous, so they cannot be used while a log command is applied. */
+export class ShardRowsReader extends ShardRows {
+  constructor(
+    private readonly store: PointStore,
+    keys: RowKeys,
+    memory: ShardMemory,
+  ) {
+    super(store, keys, memory);
+  }
+
+  /** Returns the newest committed version of a key at or below `ts`. The version may be a deletion. */
+  readAt(key: Uint8Array, ts: Timestamp): Promise<Version | undefined> {
+    return this.keys.versions.readAt(this.store, key, ts);
+  }
+
+  /**
+   * Returns a page of the keys in `[start, end)` that exist at `ts`, with their values. The page can be empty even if more keys follow.
+   * Commands that are applied after this call do not change the page.
+   * @param end undefined for no upper limit
+   */
+  page(start: Uint8Array, end: Uint8Array | undefined, ts: Timestamp, limit: number): Promise<ScanPage> {
+    return this.keys.versions.page(this.store, { start, end, timestamp: ts, limit, bytesMax: PAGE_BYTES_MAX });
+  }
+
+  /** Returns a page of the keys of this shard and of other shards in the same store, merged into one order. */
+  pageWith(others: readonly ShardRowsReader[], options: Omit<MergedPageOptions, 'bytesMax'>): Promise<ScanPage> {
+    const sources = [this, ...others].map(({ keys }) => keys.versions);
+    return mergedPage(this.store, sources, { ...options, bytesMax: PAGE_BYTES_MAX });
+  }
+
+  /** Returns the version of a key that was written at exactly `ts`. With `keysOnly`, its value is empty. */
+  writtenAt(key: Uint8Array, ts: Timestamp, keysOnly: boolean): Version | undefined {
+    return this.keys.versions.writtenAt(this.store, key, ts, keysOnly);
+  }
+
+  /** Calls `visit` for each version in a span. Commands that are applied after this call do not change the result. */
+  visitWrites(span: WriteSpan, visit: (key: Buffer, ts: Timestamp) => void): Promise<void> {
+    return this.keys.versions.visitWrites(this.store, span, visit);
+  }
+
+  /** Divides a key range into pieces of similar size. */
+  survey(options: SurveyOptions): Promise<Piece[]> {
+    return this.keys.versions.survey(this.store, options);
+  }
+
+  /** Lower bound on the expiry deadlines of all keys. The bound may be too low until `findEarliestDeadline` updates it. */
+  get earliestDeadline(): Timestamp {
+    return this.keys.deadlines.earliest;
+  }
+
+  findEarliestDeadline(): Promise<void> {
+    return this.keys.deadlines.findEarliest(this.store);
+  }
+
+  /** Yields the keys that may have expired before `now`, in batches. */
+  dueKeys(now: Timestamp): AsyncIterable<Buffer[]> {
+    return this.keys.deadlines.due(this.store, now);
+  }
+
+  /** Searches for old versions that are safe to delete. Reads at or above the garbage-collection floor do not need them. */
+  oldVersions(pageRows: number): AsyncGenerator<GarbagePage> {
+    return this.keys.versions.garbage(this.store, this.floor, pageRows);
+  }
+
+  /** Yields, in pages, the transactions that began in `[fromTs, toTs)`. Includes only those with a stored decision record or outcome. */
+  async *endedTxns(fromTs: Timestamp, toTs: Timestamp, limit: number): AsyncGenerator<TxnHandle[]> {
+    const { undatedTs } = this;
+    // Undated ids are random, so only a read of all rows finds them.
+    const includesUndated = undatedTs !== undefined && fromTs <= undatedTs && undatedTs < toTs;
+    const isWanted = (txn: TxnHandle): boolean =>
+      beganBefore(txn, toTs, undatedTs) && !beganBefore(txn, fromTs, undatedTs);
+    for (const kind of [ROWS.ended, ROWS.decisions]) {
+      const range = includesUndated ? this.keys.all(kind) : this.keys.datedTxns(kind, fromTs, toTs);
+      for (let start: Uint8Array | undefined = range.start; start !== undefined;) {
+        const keys: Buffer[] = (await readRange(this.store, { start, end: range.end, limit })).map(({ key }) => key);
+        const txns = keys.map((key) => this.keys.txnOf(key)).filter(isWanted);
+        if (txns.length > 0) yield txns;
+        const last = keys[limit - 1];
+        start = last && successor(last);
+      }
+    }
+  }
+
+  /** Reads all transactions that are prepared at this shard and not finished. */
+  async allPrepared(): Promise<Prepared[]> {
+    return (await readRange(this.store, this.keys.all(ROWS.prepared))).map(({ value }) => decodePrepared(value));
+  }
+
+  async allSessions(): Promise<Session[]> {
+    return (await readRange(this.store, this.keys.all(ROWS.sessions))).map(({ value }) => decodeSession(value));
+  }
+}
+
+/** Writable view of a shard's rows within one store transaction. */
+export class ShardRowsWriter extends ShardRows {
+  constructor(
+    private readonly transaction: PointTransaction,
+    keys: RowKeys,
+    memory: ShardMemory,
+    private readonly versions: Pick<Versions, 'put'> = keys.versions,
+  ) {
+    super(transaction, keys, memory);
+  }
+
+  putIntent(key: Key, lock: Lock, value: Value, expiry?: Expiry): void {
+    this.transaction.put(this.keys.intent(key), encodeIntent(lock, value, expiry));
+  }
+
+  dropIntent(key: Key): void {
+    this.transaction.remove(this.keys.intent(key));
+  }
+
+  putSession(session: Session): void {
+    this.transaction.put(this.keys.session(session), encodeSession(session));
+  }
+
+  dropSession(name: SessionName): void {
+    this.transaction.remove(this.keys.session(name));
+  }
+
+  putLimits(limits: FloorState): void {
+    this.memory.limits = limits;
+    this.transaction.put(this.keys.floor, encodeFloor(limits));
+  }
+
+  dropVersion(id: VersionId): void {
+    this.keys.versions.remove(this.transaction, id);
+  }
+
+  /** Removes the decision record and the outcome of a transaction. */
+  dropTxn(txn: TxnHandle): void {
+    for (const kind of [ROWS.ended, ROWS.decisions]) this.transaction.remove(this.keys.txn(kind, txn));
+  }
+
+  putWatermarks(watermarks: Watermarks): void {
+    this.transaction.put(this.keys.watermarks, encodeWatermarks(watermarks));
+  }
+
+  /** Makes the uncommitted value of a key visible from `commitTs` on. */
+  commitIntent(key: Key, commitTs: Timestamp): void {
+    const intent = this.transaction.get(this.keys.intent(key));
+    invariant(intent !== undefined, 'prepared-keeps-its-intents');
+    this.dropIntent(key);
+    const stored = decodeIntent(intent);
+    this.putVersion(keyBytes(key), commitTs, stored.value, deadlineAt(commitTs, stored));
+  }
+
+  putVersion(key: Uint8Array, commitTs: Timestamp, value: Value, deadline?: Timestamp): void {
+    this.memory.versionsWritten++;
+    this.memory.bytesWritten += value?.length ?? 0;
+    this.versions.put(this.transaction, key, commitTs, value, deadline);
+    this.memory.listener?.written(key, commitTs);
+    if (deadline !== undefined) this.keys.deadlines.set(this.transaction, key, deadline);
+  }
+
+  /** Removes a key from the index of deadlines. */
+  dropDeadline(key: Uint8Array): void {
+    this.keys.deadlines.remove(this.transaction, key);
+  }
+
+  putParticipation(txn: TxnHandle, state: ParticipantState): void {
+    const prepared = this.keys.txn(ROWS.prepared, txn);
+    const ended = this.keys.txn(ROWS.ended, txn);
+    switch (state.phase) {
+      case 'working':
+        this.transaction.remove(prepared);
+        this.transaction.remove(ended);
+        return;
+      case 'prepared':
+        this.transaction.put(prepared, encodePrepared(state));
+        return;
+      case 'committed':
+        this.transaction.remove(prepared);
+        this.transaction.put(
+          ended,
+          encodeDecision({ state: 'committed', attempt: state.attempt, commitTs: state.commitTs }),
+        );
+        return;
+      case 'aborted':
+        this.transaction.remove(prepared);
+        this.transaction.put(ended, encodeDecision({ state: 'aborted', attempt: state.attempt }));
+        return;
+    }
+  }
+
+  putDecision(txn: TxnHandle, stored: StoredDecision): void {
+    this.transaction.put(this.keys.txn(ROWS.decisions, txn), encodeStoredDecision(stored));
+  }
+}
