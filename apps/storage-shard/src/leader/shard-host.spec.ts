@@ -12,7 +12,7 @@ import {
   resolveOf,
   scanOf,
 } from '../testing/requests';
-import { ShardBench } from '../testing/shard-bench';
+import { sendTo, ShardBench } from '../testing/shard-bench';
 import { watch } from '../testing/watch';
 
 const SECOND_US = 1_000_000;
@@ -182,7 +182,7 @@ describe('a reader', () => {
     bench.group(0).depose();
     await bench.time.settle();
     expect(read.error).toMatchObject({ kind: 'not-leader' });
-    const hinted = watch(bench.host(0).handle(readOf(0, ['0/a'], bench.now())));
+    const hinted = watch(sendTo(bench.host(0), readOf(0, ['0/a'], bench.now())));
     bench.group(0).appoint('s2');
     await bench.time.settle();
     expect(hinted.error).toMatchObject({ kind: 'not-leader', details: { hint: 's2:2500' } });
@@ -191,7 +191,7 @@ describe('a reader', () => {
   it('reads nothing before its leadership is confirmed', async () => {
     const bench = new ShardBench(1);
     bench.group(0).barriersHeld = true;
-    const read = watch(bench.host(0).handle(readOf(0, ['0/a'], bench.now())));
+    const read = watch(sendTo(bench.host(0), readOf(0, ['0/a'], bench.now())));
     await bench.time.settle();
     // The old leader loses its leadership while the read waits, and does not know the new leader yet.
     bench.group(0).depose();
@@ -433,7 +433,7 @@ describe('leadership', () => {
       resolveOf(0, txn, aborted()),
     ];
     for (const request of requests) {
-      const answer = bench.time.until(bench.successor(0).handle(request));
+      const answer = bench.time.until(sendTo(bench.successor(0), request));
       await expect(answer).rejects.toMatchObject({ kind: 'not-leader', details: { hint: 's1:2500' } });
     }
     expect(bench.group(0).log).toEqual([]);
@@ -449,7 +449,7 @@ describe('leadership', () => {
     bench.group(0).depose();
     bench.group(0).appoint('s2');
     const readTs = bench.now();
-    expect(texts(await bench.time.until(bench.successor(0).handle(readOf(0, ['0/a'], readTs))))).toEqual([undefined]);
+    expect(texts(await bench.time.until(sendTo(bench.successor(0), readOf(0, ['0/a'], readTs))))).toEqual([undefined]);
     bench.group(0).depose();
     bench.group(0).appoint('s1');
     bench.releaseOracle();
@@ -472,7 +472,7 @@ describe('leadership', () => {
     const bench = new ShardBench(1);
     const host = bench.host(0);
     bench.oracleHeld = true;
-    const write = watch(host.handle(onePhaseOf(0, { txn: 't', writes: { '0/a': 'x' } })));
+    const write = watch(sendTo(host, onePhaseOf(0, { txn: 't', writes: { '0/a': 'x' } })));
     await bench.time.settle();
     bench.group(0).depose();
     bench.group(0).appoint('s1');

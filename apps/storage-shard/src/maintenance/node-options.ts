@@ -14,7 +14,7 @@ import type {
   Tracer,
   Transport,
 } from '@synod/runtime';
-import type { StorageHandler } from '../node/activity/request-meter';
+import type { StorageHandler } from '../requests/declaration';
 import type { ShardHostOptions } from '../leader/options';
 import type { WatchLimits } from '../requests/watches/node-watches';
 

@@ -4,6 +4,7 @@ import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardHost } from '../leader/shard-host';
 import type { ShardRouter as ShardRouterPort } from '../leader/ports';
+import { runAtShard } from '../requests/dispatch';
 
 /** Sends requests to the leaders of shards. If the leader is on this node, calls it directly instead of over the network. */
 export class LocalFirstRouter implements ShardRouterPort {
@@ -16,7 +17,7 @@ export class LocalFirstRouter implements ShardRouterPort {
     const host = this.hosts.get(shard);
     if (host?.leads === true) {
       try {
-        return await host.handle(request);
+        return await runAtShard(host, request);
       } catch (error) {
         if (!(error instanceof SynodError) || error.kind !== 'not-leader') throw error;
       }

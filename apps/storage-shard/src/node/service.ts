@@ -21,7 +21,7 @@ import type { GroupStatus } from '@synod/groups';
 import type { ServiceHandlers } from '@synod/rpc';
 import { callWithin, SynodError, systemClock } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import { authorizeMutations } from '../requests/access';
+import { authorizeWrites } from '../requests/access';
 
 /** The parts of a storage node that `storageService` uses. */
 export interface ServedNode {
@@ -68,7 +68,7 @@ export function storageService(
       admits: ['store-user'],
       handle: async (request, { remainingMs }, permit) => {
         const mutations = request.mutations.map(mutationFromWire);
-        authorizeMutations(mutations, permit);
+        authorizeWrites(mutations, permit);
         checkMutations(mutations);
         const call = callWithin(clock, timeoutUs(remainingMs));
         const running = mutations.map((mutation) => node.direct.mutate(mutation, call));

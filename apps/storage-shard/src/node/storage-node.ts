@@ -23,13 +23,10 @@ import { Withdrawal } from '../maintenance/moves/withdrawal';
 import { Collection } from '../maintenance/gc/collection';
 import { FloorDriver } from '../maintenance/gc/floor-driver';
 import { ShardHost } from '../leader/shard-host';
-import { attest } from '../requests/attestation';
 import { WriteFlow } from '../leader/pipeline/write-flow';
-import { listAtNode } from '../requests/list';
 import { GroupCommit } from '../leader/pipeline/group-commit';
 import { LocalFirstRouter } from './local-first-router';
 import type { StorageNodeOptions } from '../maintenance/node-options';
-import { checkFeatures } from '../requests/feature-gate';
 import { UpgradeFence } from '../maintenance/older-formats/upgrade-fence';
 import { Mover } from '../maintenance/moves/mover';
 import { PeerAddresses } from '../maintenance/replicas/peer-addresses';
@@ -38,8 +35,10 @@ import { Reporter } from '../maintenance/moves/reporter';
 import { ShardReplicas } from '../maintenance/replicas/shard-replicas';
 import { ShardSizes } from '../maintenance/replicas/shard-sizes';
 import { Throttle } from '../maintenance/replicas/throttle';
-import { AUDIENCES, authorize } from '../requests/access';
-import { demandOf } from '../requests/request-demand';
+import { authorize } from '../requests/access';
+import type { RequestNode } from '../requests/declaration';
+import { checkFeature, demandOf, runAtShard } from '../requests/dispatch';
+import { declarationOf } from '../requests/table';
 import { NodeWatches } from '../requests/watches/node-watches';
 import { Notifier } from './notifier';
 
@@ -47,7 +46,7 @@ import { Notifier } from './notifier';
 const REQUESTS_INFLIGHT_MAX = 8_192;
 
 /** Storage node. Stores replicas of shards, and handles requests for the shards that it leads. */
-export class StorageNode {
+export class StorageNode implements RequestNode {
   readonly routing: Routing;
   readonly timestamps: TimestampClient;
   readonly router: ShardRouter;
@@ -61,15 +60,15 @@ export class StorageNode {
   readonly space: DiskSpace;
   readonly digests: ConsistencyChecks;
   readonly withdrawal: Withdrawal;
+  readonly admission: Admission;
   readonly tasks: BackgroundTasks;
   private readonly holds: SnapshotHolds;
-  private readonly admission: Admission;
   private readonly vacancies: Vacancies;
   private readonly mover: Mover;
   private readonly registration: Registration;
   private readonly local: LocalFirstRouter;
   private readonly flow = new WriteFlow({ congestion: () => this.replicas.replication.backlog.congestion() });
-  private readonly rounds: GroupCommit;
+  private readonly groupCommit: GroupCommit;
   private hosting = false;
   private stopped = false;
 
@@ -81,7 +80,7 @@ export class StorageNode {
     this.router = new ShardRouter(ports, this.routing);
     this.direct = new DirectClient(ports, this.routing, this.router, this.timestamps);
     this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
-    this.rounds = new GroupCommit(this.timestamps, this.flow, ports);
+    this.groupCommit = new GroupCommit(this.timestamps, this.flow, ports);
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     const { router, timestamps, holds } = this;
     this.clientWatches = new StoreWatches(ports, { router, timestamps, holds });
@@ -208,38 +207,36 @@ export class StorageNode {
    * @throws {SynodError} `not-leader` if this node does not lead the shard; the errors of `Guard.admit`
    */
   async handle(asked: StorageRequest, caller?: Caller, work: Work = URGENT): Promise<StorageResponse> {
-    const admitted = this.options.guard.admit(caller, asked.kind, AUDIENCES[asked.kind]);
+    const declaration = declarationOf(asked);
+    const admitted = this.options.guard.admit(caller, asked.kind, declaration.callers);
     const permit = admitted instanceof Permit ? admitted : await admitted;
     const request = authorize(asked, permit);
-    if (request.kind === 'identify') return { kind: 'identity', user: permit.user?.name };
-    if (request.kind === 'ping') return this.admission.pong;
-    if (this.withdrawal.obstacle !== undefined) throw new SynodError('unavailable', this.withdrawal.obstacle);
-    if (request.kind === 'attest') return attest(this.groups, request.shards);
-    if (request.kind === 'digest') return this.digests.exchange.answer(request);
-    if (request.kind === 'expel') return this.withdrawal.expel(request);
-    checkFeatures(request, this.routing.store);
-    const host = this.replicas.hosts.get(request.shard);
-    if (host?.leads === true) this.space.check(request);
+    const { obstacle } = this.withdrawal;
+    if (obstacle !== undefined && !('needsNoData' in declaration)) throw new SynodError('unavailable', obstacle);
+    checkFeature(request, this.routing.store);
     try {
-      if (host !== undefined && request.kind === 'list') return await listAtNode(this.replicas.hosts, request, work);
-      if (host !== undefined && request.kind === 'changes')
-        return { kind: 'changes', ...(await this.watches.changes(request, work)) };
-      if (host !== undefined) return await host.handle(request, work);
+      if ('runAtNode' in declaration) return await declaration.runAtNode(this, request, work, permit);
+      const host = this.hostOf(request.shard);
+      const writes = declaration.keys.writes?.(request);
+      if (writes !== undefined && host.leads) this.space.check(request.shard, writes);
+      return await runAtShard(host, request, work);
     } catch (error) {
       throw this.withdrawal.explain(error);
     }
+  }
+
+  hostOf(shard: ShardId): ShardHost {
+    const host = this.replicas.hosts.get(shard);
+    if (host !== undefined) return host;
     const { cluster } = this.routing;
-    if (cluster !== undefined && request.shard >= cluster.shardCount) {
-      throw new SynodError(
-        'invalid-argument',
-        `shard ${request.shard} does not exist: there are ${cluster.shardCount}`,
-      );
+    if (cluster !== undefined && shard >= cluster.shardCount) {
+      throw new SynodError('invalid-argument', `shard ${shard} does not exist: there are ${cluster.shardCount}`);
     }
     const hint = this.routing
-      .shard(request.shard)
+      .shard(shard)
       .candidates()
       .find((address) => address !== this.options.advertised.address);
-    const message = `shard ${request.shard} is not held by ${this.nodeId}`;
+    const message = `shard ${shard} is not held by ${this.nodeId}`;
     throw new SynodError('not-leader', message, hint === undefined ? {} : { hint });
   }
 
@@ -264,7 +261,7 @@ export class StorageNode {
       ports,
       timestamps: this.timestamps,
       flow: this.flow,
-      rounds: this.rounds,
+      groupCommit: this.groupCommit,
       router: this.local,
       watches: this.watches,
       retentionMs: () =>

@@ -3,7 +3,7 @@ import { type Change, checkWatchedKeys, type storageV1 } from '@synod/messages';
 import type { StoreWatches } from '@synod/routing';
 import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import { authorizeWatch } from '../requests/access';
+import { authorizeWatch } from '../requests/kinds/changes';
 
 /** Returns the handler of `Watch`, for simple clients such as grpcurl. The node watches the shards as any client does. */
 export function watchService(watches: StoreWatches, guard: Guard): ServiceHandlers<'synod.storage.v1.Storage'> {

@@ -7,9 +7,15 @@ import { ShardHost } from '../leader/shard-host';
 import { WriteFlow } from '../leader/pipeline/write-flow';
 import { GroupCommit } from '../leader/pipeline/group-commit';
 import type { ShardHostOptions } from '../leader/options';
+import { runAtShard } from '../requests/dispatch';
 import { prefixOf } from '../state/shard-groups';
 import type { ShardResult } from '../state/shard-state-machine';
 import { MemoryGroup } from './memory-group';
+
+/** Sends a request to one replica. Every error arrives through the promise. */
+export function sendTo(host: ShardHost, request: StorageRequest): Promise<StorageResponse> {
+  return new Promise((resolve) => resolve(runAtShard(host, request)));
+}
 
 /** Shard with replicas on the nodes `s1` and `s2`. `s1` is the first leader. */
 export interface BenchShard {
@@ -79,7 +85,7 @@ export class ShardBench {
   /** Sends a request to the current leader. The answer arrives only when the test advances the time. */
   send(request: StorageRequest): Promise<StorageResponse> {
     const { hosts } = this.shards[request.shard] as BenchShard;
-    return (hosts.find((host) => host.leads) ?? hosts[0]).handle(request);
+    return sendTo(hosts.find((host) => host.leads) ?? hosts[0], request);
   }
 
   /** Fails a shard over to node `s2`. That node first reloads its state from disk, as after a restart. */
@@ -104,7 +110,7 @@ export class ShardBench {
       const timestamps = { next: (count: number) => this.timestamp(count) };
       const made = new ShardHost({
         flow,
-        rounds: new GroupCommit(timestamps, flow, { timers: this.time }),
+        groupCommit: new GroupCommit(timestamps, flow, { timers: this.time }),
         watches: {
           written: () => undefined,
           replaced: () => undefined,

@@ -6,7 +6,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     area: 'cluster',
     breaks:
       'A read is served only after a majority has confirmed the leader, in a round that began after the read arrived.',
-    file: 'apps/storage-shard/src/leader/reads/reads.ts',
+    file: 'apps/storage-shard/src/leader/gate/gate.ts',
     find: "? this.leadership.barrier('local') :",
     replace: '? Promise.resolve(undefined) :',
     killedBy: HISTORIES,
@@ -26,7 +26,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     name: 'ignore-an-intent',
     area: 'cluster',
     breaks: 'A read waits for a prepared transaction that may commit at or below the read timestamp.',
-    file: 'apps/storage-shard/src/leader/reads/reads.ts',
+    file: 'apps/storage-shard/src/leader/gate/gate.ts',
     find: 'return lock.prepTs <= readTs;',
     replace: 'return lock.prepTs < 0n && lock.prepTs <= readTs;',
     killedBy: HISTORIES,

@@ -4,14 +4,14 @@ import type { Timestamp } from '@synod/two-phase-commit';
 import { WriteFlow } from './write-flow';
 import { GroupCommit } from './group-commit';
 
-/** Rounds with an oracle that answers when the test says so. `events` lists what happens, in order. */
+/** Group commits with an oracle that answers when the test says so. `events` lists what happens, in order. */
 class Bench {
   readonly time = new ManualTime();
   readonly events: string[] = [];
   /** Function that ends a shard's proposed batch, by the shard's name. */
   readonly ends = new Map<string, () => void>();
   readonly asked: { resolve(first: Timestamp): void; reject(error: Error): void }[] = [];
-  private readonly rounds = new GroupCommit(
+  private readonly groupCommit = new GroupCommit(
     {
       next: (count) => {
         this.events.push(`ask ${count}`);
@@ -23,7 +23,7 @@ class Bench {
   );
 
   join(name: string, { timestampCount = 1, bytes = 100, leads = true } = {}): void {
-    this.rounds.join({
+    this.groupCommit.join({
       takeBatch: () => ({
         writes: [],
         bytes,
@@ -44,7 +44,7 @@ class Bench {
     return this.events.splice(0);
   }
 
-  /** Runs a round of the given shards until they have proposed. */
+  /** Runs a group commit of the given shards until they have proposed. */
   async propose(...names: string[]): Promise<void> {
     for (const name of names) this.join(name);
     await this.pass();
@@ -53,7 +53,7 @@ class Bench {
   }
 }
 
-describe('the rounds of a node', () => {
+describe('the group commits of a node', () => {
   it('latch the keys of all shards, then ask the oracle once, and give each shard timestamps of its own', async () => {
     const bench = new Bench();
     bench.join('a', { timestampCount: 3 });
@@ -64,7 +64,7 @@ describe('the rounds of a node', () => {
     expect(await bench.pass()).toEqual(['propose a at 10', 'propose b at 13']);
   });
 
-  it('collect new writes, unlatched, until the last batch of the previous round has ended', async () => {
+  it('collect new writes, unlatched, until the last batch of the previous group commit has ended', async () => {
     const bench = new Bench();
     await bench.propose('a', 'b');
     bench.join('c');
@@ -88,7 +88,7 @@ describe('the rounds of a node', () => {
     expect(await bench.pass()).toEqual(['latch b', 'ask 1']);
   });
 
-  it('do not take the end of an abandoned round for the end of the present one', async () => {
+  it('do not take the end of an abandoned group commit for the end of the present one', async () => {
     const bench = new Bench();
     await bench.propose('slow');
     bench.join('a');

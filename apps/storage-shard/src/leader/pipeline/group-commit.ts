@@ -21,23 +21,23 @@ export interface ReadyShard {
   takeBatch(): WriteBatch;
 }
 
-/** Size limits of a round. A round is full when it reaches either limit. */
-const ROUND_BYTES_MAX = 1 << 20;
-const ROUND_TIMESTAMPS_MAX = 1 << 16;
-/** Size from which a round does not delay the next one. Its bytes then cost more than its messages and its sync. */
-const LARGE_ROUND_BYTES = 128 << 10;
-/** Maximum time for which writes wait for the previous round, so that a shard without a majority does not block the others. */
-const ROUND_WAIT_US_MAX = 20_000;
+/** Size limits of a group commit. It is full when it reaches either limit. */
+const GROUP_COMMIT_BYTES_MAX = 1 << 20;
+const GROUP_COMMIT_TIMESTAMPS_MAX = 1 << 16;
+/** Size from which a group commit does not delay the next one. Its bytes then cost more than its messages and its sync. */
+const LARGE_GROUP_COMMIT_BYTES = 128 << 10;
+/** Maximum time for which writes wait for the previous group commit, so that a shard without a majority does not block the others. */
+const GROUP_COMMIT_WAIT_US_MAX = 20_000;
 
 /**
- * Group commit for all shards that a node leads. A round takes one batch from every shard with queued writes. The batches share one
- * timestamp request, one message to each peer, one sync, and one answer to each client. Writes that arrive meanwhile form the next round.
+ * Group commit for all shards that a node leads. It takes one batch from every shard with queued writes. The batches share one
+ * timestamp request, one message to each peer, one sync, and one answer to each client. Writes that arrive meanwhile form the next one.
  * Source: DeWitt et al., "Implementation Techniques for Main Memory Database Systems", SIGMOD 1984, §5.2.
  */
 export class GroupCommit {
-  /** Shards for the next round, in the order of their arrival. */
+  /** Shards for the next group commit, in the order of their arrival. */
   private readonly ready: ReadyShard[] = [];
-  /** Batches of the round for which the next round waits. */
+  /** Batches of the group commit for which the next one waits. */
   private awaited: readonly WriteBatch[] | undefined;
   private cancelWait: Cancel | undefined;
   private scheduled = false;
@@ -48,7 +48,7 @@ export class GroupCommit {
     private readonly ports: { readonly timers: Timers; readonly tracer?: Tracer | undefined },
   ) {}
 
-  /** Adds a shard to the next round. The shard must not join again before its batch has ended. */
+  /** Adds a shard to the next group commit. The shard must not join again before its batch has ended. */
   join(shard: ReadyShard): void {
     this.ready.push(shard);
     this.startSoon();
@@ -58,7 +58,7 @@ export class GroupCommit {
     if (this.scheduled || this.ready.length === 0) return;
     const { timers } = this.ports;
     if (this.awaited !== undefined) {
-      this.cancelWait ??= timers.after(ROUND_WAIT_US_MAX, () => this.stopWaiting());
+      this.cancelWait ??= timers.after(GROUP_COMMIT_WAIT_US_MAX, () => this.stopWaiting());
       return;
     }
     this.scheduled = true;
@@ -75,26 +75,26 @@ export class GroupCommit {
     const batches: WriteBatch[] = [];
     let bytes = 0;
     let timestampCount = 0;
-    while (this.ready.length > 0 && bytes < ROUND_BYTES_MAX && timestampCount < ROUND_TIMESTAMPS_MAX) {
+    while (this.ready.length > 0 && bytes < GROUP_COMMIT_BYTES_MAX && timestampCount < GROUP_COMMIT_TIMESTAMPS_MAX) {
       const batch = (this.ready.shift() as ReadyShard).takeBatch();
       batches.push(batch);
       bytes += batch.bytes;
       timestampCount += batch.timestampCount;
     }
     this.scheduled = false;
-    if (bytes < LARGE_ROUND_BYTES) this.awaited = batches;
-    // The round waits for the disk before it latches its keys, so reads do not wait with it.
+    if (bytes < LARGE_GROUP_COMMIT_BYTES) this.awaited = batches;
+    // The group commit waits for the disk before it latches its keys, so reads do not wait with it.
     this.flow.schedule(bytes, () => this.run(batches));
     this.startSoon();
   }
 
   /** Stamps and proposes the batches. Resolves when all have ended, and never rejects. */
-  private run(round: readonly WriteBatch[]): Promise<void> {
+  private run(all: readonly WriteBatch[]): Promise<void> {
     return new Promise((resolve) => {
       // Invariant `prep-ts-after-locks`: latch first. A read that finds no latch then has a lower timestamp than the batch.
-      const batches = round.filter((batch) => batch.latch());
+      const batches = all.filter((batch) => batch.latch());
       const end = (): void => {
-        if (this.awaited === round) this.stopWaiting();
+        if (this.awaited === all) this.stopWaiting();
         resolve();
       };
       if (batches.length === 0) return end();

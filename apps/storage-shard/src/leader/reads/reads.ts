@@ -1,26 +1,21 @@
 import {
   isJobRowKey,
-  type Lead,
   packRows,
-  SCAN_ROWS_MAX,
   type StorageRequest,
   type StorageResponse,
   TRANSACTION_BYTES_MAX,
 } from '@synod/messages';
-import { type Clock, KEY_COST_BYTES, type Probes, SynodError, type Work } from '@synod/runtime';
+import { KEY_COST_BYTES, type Probes, SynodError, type Work } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
-import { type Key, type Lock, type Timestamp } from '@synod/two-phase-commit';
-import type { ShardClaims } from '../gate/shard-claims';
+import type { Key, Timestamp } from '@synod/two-phase-commit';
+import type { Gate } from '../gate/gate';
 import type { Dispute } from '../../state/disputes/dispute';
 import { snapshotExpired } from '../gc/floor-requests';
-import { keyText, printableKey } from '../../state/rows/key-text';
+import { keyText } from '../../state/rows/key-text';
 import type { ShardRowsReader } from '../../state/rows/shard-rows';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
-import type { LockWaits } from '../gate/lock-waits';
 import { NEVER_WRITTEN, newestValues } from './newest-values';
-import type { ShardHostOptions } from '../options';
-import type { Sequencer } from '../pipeline/sequencer';
 
 type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
 
@@ -49,26 +44,23 @@ export class ShardReads {
   constructor(
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
-    private readonly sequencer: Sequencer,
-    private readonly waits: LockWaits,
-    private readonly claims: ShardClaims,
-    private readonly options: ShardHostOptions,
-    private readonly ports: { readonly clock: Clock; readonly probes: Probes },
+    private readonly gate: Gate,
+    private readonly ports: { readonly probes: Probes },
   ) {}
 
   /** Reads the newest value of each key, without asking the oracle. Each key is a separate linearizable read. */
   async get({ keys, wait, attested }: Request<'get'>, work: Work): Promise<StorageResponse> {
     const names = keys.map(keyText);
-    const lead = await this.catchUp((latched) => names.some((name) => latched.has(name)), attested);
+    const lead = await this.gate.catchUp((latched) => names.some((name) => latched.has(name)), attested);
     const slice = this.slice(work);
     if (slice !== undefined) await slice;
-    const horizon = this.newestIntentTs(names);
-    if (wait) await this.waitForIntents(names, horizon);
+    const horizon = this.gate.newestIntentTs(names);
+    if (wait) await this.gate.awaitIntents(names, horizon);
     this.state.dispute?.checkKeys(names);
     const values = newestValues(
       this.state.rows,
       keys,
-      (_, index) => this.intentAtOrBelow(names[index] as Key, horizon) !== undefined,
+      (_, index) => this.gate.intentAtOrBelow(names[index] as Key, horizon) !== undefined,
     );
     return { kind: 'got', values, lead };
   }
@@ -79,8 +71,8 @@ export class ShardReads {
    */
   async read({ keys, readTs, attested }: Request<'read'>, work: Work): Promise<StorageResponse> {
     const names = keys.map(keyText);
-    const lead = await this.catchUp((latched) => names.some((key) => latched.has(key)), attested);
-    await this.waitForIntents(names, readTs);
+    const lead = await this.gate.catchUp((latched) => names.some((key) => latched.has(key)), attested);
+    await this.gate.awaitIntents(names, readTs);
     this.state.dispute?.checkKeys(names);
     let bytes = 0;
     let sliceBytes = Infinity;
@@ -98,7 +90,7 @@ export class ShardReads {
       if (bytes > TRANSACTION_BYTES_MAX)
         throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
       this.checkRetained(readTs);
-      values.push(this.claims.isClaimed(names[values.length] as Key) ? { ...found, claimed: true } : found);
+      values.push(this.gate.claims.isClaimed(names[values.length] as Key) ? { ...found, claimed: true } : found);
     }
     this.state.dispute?.checkKeys(names);
     return { kind: 'read', values, lead };
@@ -148,12 +140,12 @@ export class ShardReads {
     let undecided: Key[] = [];
     let dispute: Dispute | undefined;
     return {
-      catchUp: () => this.catchUp((latched) => keysIn(latched, start, end).length > 0),
+      catchUp: () => this.gate.catchUp((latched) => keysIn(latched, start, end).length > 0),
       isLed: () => this.leadership.isStill(term),
       begin: () => {
         this.leadership.assertStill(term);
         // List the intents before reading. The page would miss a transaction that commits during the read.
-        undecided = [...this.state.locks.keysWithIntents()].filter((key) => this.intentAtOrBelow(key, readTs));
+        undecided = [...this.state.locks.keysWithIntents()].filter((key) => this.gate.intentAtOrBelow(key, readTs));
         // The page is a snapshot, so a dispute that is settled during the read still counts.
         ({ dispute } = this.state);
         return this.state.rows;
@@ -166,7 +158,7 @@ export class ShardReads {
         if (undecided.length > 0) undecided = keysIn(undecided, from, to);
         return undecided.length === 0;
       },
-      awaitIntents: () => this.waitForIntents(undecided, readTs),
+      awaitIntents: () => this.gate.awaitIntents(undecided, readTs),
     };
   }
 
@@ -210,73 +202,9 @@ export class ShardReads {
     this.ports.probes.sometimes('read-below-floor');
     throw snapshotExpired(readTs);
   }
-
-  /**
-   * Waits until this replica has applied every write that a read must see, including writes accepted by other leaders.
-   * @param overlaps reports whether the read touches any key in the in-flight write batch
-   * @param attested whether the client asks an attester
-   * @returns the leadership that the attester must confirm; undefined if a majority has confirmed this leader
-   */
-  private catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean, attested?: true): Promise<Lead | undefined> {
-    const { latch } = this.sequencer;
-    const barrier = (): Promise<Lead | undefined> => {
-      // No attester confirms an error, and the dispute of a deposed leader may be over.
-      const lead = attested && this.state.dispute === undefined ? this.leadership.lead() : undefined;
-      return lead === undefined ? this.leadership.barrier('local') : Promise.resolve(lead);
-    };
-    if (latch === undefined || !overlaps(latch.keys)) return barrier();
-    this.ports.probes.sometimes('read-met-latch');
-    return latch.released.then(barrier);
-  }
-
-  /** Waits until these keys have no pending writes that could commit at or below `readTs`. */
-  private async waitForIntents(keys: readonly Key[], readTs: Timestamp): Promise<void> {
-    const { clock, probes } = this.ports;
-    const giveUpUs = clock.monotonicUs() + this.options.readWaitUs;
-    for (const key of keys) {
-      for (let lock = this.intentAtOrBelow(key, readTs); lock !== undefined; lock = this.intentAtOrBelow(key, readTs)) {
-        this.state.dispute?.checkKeys([key]);
-        if (clock.monotonicUs() >= giveUpUs) throw inDoubtTooLong(key);
-        probes.sometimes('read-met-intent');
-        await this.waits.wait(lock);
-      }
-    }
-  }
-
-  /**
-   * Returns the highest prepare timestamp of the write intents on these keys; 0 if there are none. Intents created after the next commit
-   * will have higher timestamps.
-   */
-  private newestIntentTs(keys: readonly Key[]): Timestamp {
-    let newest = 0n;
-    for (const key of keys) {
-      const lock = this.state.locks.intent(key);
-      if (lock !== undefined && lock.prepTs > newest) newest = lock.prepTs;
-    }
-    return newest;
-  }
-
-  private intentAtOrBelow(key: Key, readTs: Timestamp): Lock | undefined {
-    const lock = this.state.locks.intent(key);
-    return lock !== undefined && mayCommitBelow(lock, readTs) ? lock : undefined;
-  }
-}
-
-/** Reports whether the lock holder could commit with a timestamp at or below `readTs`. */
-function mayCommitBelow(lock: Lock, readTs: Timestamp): boolean {
-  return lock.prepTs <= readTs;
 }
 
 function keysIn(keys: Iterable<Key>, start: Buffer, end: Buffer | undefined): Key[] {
   const [from, to] = [keyText(start), end === undefined ? undefined : keyText(end)];
   return [...keys].filter((key) => key >= from && (to === undefined || key < to));
-}
-
-export function checkRowLimit(limit: number): void {
-  if (limit < 1 || limit > SCAN_ROWS_MAX)
-    throw new SynodError('invalid-argument', `limit is ${limit}: 1 to ${SCAN_ROWS_MAX}`);
-}
-
-function inDoubtTooLong(key: Key): SynodError {
-  return new SynodError('unavailable', `key ${printableKey(key)} waits for another transaction; try again`);
 }

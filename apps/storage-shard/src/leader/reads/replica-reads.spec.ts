@@ -1,6 +1,6 @@
 import type { StorageResponse } from '@synod/messages';
 import { commitOf, handleOf, onePhaseOf, prepareOf } from '../../testing/requests';
-import { ShardBench } from '../../testing/shard-bench';
+import { sendTo, ShardBench } from '../../testing/shard-bench';
 import { watch } from '../../testing/watch';
 
 const MAX_AGE_US = 100_000;
@@ -13,7 +13,7 @@ beforeEach(async () => {
   await bench.ask(onePhaseOf(0, { txn: 'first', writes: { '0/a': '1' } }));
 });
 
-const atFollower = (): Promise<StorageResponse> => bench.successor(0).handle(GET);
+const atFollower = (): Promise<StorageResponse> => sendTo(bench.successor(0), GET);
 const expectRedirect = (): Promise<void> =>
   expect(atFollower()).rejects.toMatchObject({ kind: 'not-leader', details: { hint: 's1:2500' } });
 

@@ -1,7 +1,7 @@
 import type { Change } from '@synod/messages';
 import { type Probes, SynodError } from '@synod/runtime';
 import type { Key, Lock, ShardId, Timestamp } from '@synod/two-phase-commit';
-import type { LockWaits } from '../gate/lock-waits';
+import type { Gate } from '../gate/gate';
 import type { RangeRead } from './reads';
 import { keyBytes, keyText } from '../../state/rows/key-text';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
@@ -29,7 +29,7 @@ export class ShardChanges {
   constructor(
     readonly shard: ShardId,
     private readonly state: ShardStateMachine,
-    private readonly waits: LockWaits,
+    private readonly gate: Gate,
     private readonly probes: Probes,
   ) {}
 
@@ -50,7 +50,7 @@ export class ShardChanges {
     const undecided = this.intentsIn(bounds, throughTs);
     if (undecided.length === 0) return throughTs;
     this.probes.sometimes('watch-met-intent');
-    await Promise.all(undecided.map((lock) => this.waits.wait(lock)));
+    await Promise.all(undecided.map((lock) => this.gate.awaitLock(lock)));
     const held = undecided.filter((lock) => this.state.locks.prepared(lock.txn)?.lock.attempt === lock.attempt);
     return below(held, throughTs);
   }

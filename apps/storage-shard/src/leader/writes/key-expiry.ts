@@ -1,9 +1,9 @@
 import { LOGICAL_BITS } from '@synod/metadata';
 import { type Clock, type Log, type Probes, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import type { ShardMutations } from './mutations';
+import type { Gate } from '../gate/gate';
 import type { TimestampSource } from '../ports';
-import type { Sequencer } from '../pipeline/sequencer';
+import type { WritePipeline } from '../pipeline/write-pipeline';
 import { keyText } from '../../state/rows/key-text';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import { NEVER } from '../../state/rows/deadline-index';
@@ -16,8 +16,8 @@ export class KeyExpiry {
 
   constructor(
     private readonly state: ShardStateMachine,
-    private readonly sequencer: Sequencer,
-    private readonly mutations: ShardMutations,
+    private readonly pipeline: WritePipeline,
+    private readonly gate: Gate,
     private readonly timestamps: TimestampSource,
     private readonly ports: { readonly clock: Clock; readonly log: Log; readonly probes: Probes },
   ) {}
@@ -61,13 +61,13 @@ export class KeyExpiry {
       if (locked.length === 0) continue;
       // Without a place in the lock queue, overlapping readers could keep a key alive for ever.
       this.ports.probes.sometimes('expiry-met-lock');
-      await this.mutations.afterLocks(locked.map(keyText), () => this.propose(locked));
+      await this.gate.afterLocks(locked.map(keyText), () => this.propose(locked));
     }
   }
 
   /** Proposes to delete expired keys. Returns the keys that were not deleted because they are locked. */
   private async propose(keys: readonly Buffer[]): Promise<readonly Buffer[]> {
-    const result = await this.sequencer.submit({
+    const result = await this.pipeline.submit({
       keys: keys.map(keyText),
       timestampCount: 1,
       bytes: keys.reduce((sum, key) => sum + key.length, 0),

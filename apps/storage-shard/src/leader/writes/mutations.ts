@@ -1,16 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { mutationBytes, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { type Clock, type Probes, SynodError } from '@synod/runtime';
+import { type Probes, SynodError } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
-import type { ShardClaims } from '../gate/shard-claims';
+import type { Gate } from '../gate/gate';
 import type { ShardCommand } from '../../state/commands';
 import { keyText } from '../../state/rows/key-text';
 import type { SessionRefusal } from '../../state/rows/sessions';
-import type { ShardStateMachine } from '../../state/shard-state-machine';
-import type { LockWaits } from '../gate/lock-waits';
 import type { ShardHostOptions } from '../options';
-import type { Sequencer } from '../pipeline/sequencer';
+import type { WritePipeline } from '../pipeline/write-pipeline';
 
 type Mutate = StorageRequest & { kind: 'mutate' };
 
@@ -22,12 +20,10 @@ export class ShardMutations {
   private readonly running = new Map<Timestamp, { request: Mutate; response: Promise<StorageResponse> }>();
 
   constructor(
-    private readonly state: ShardStateMachine,
-    private readonly sequencer: Sequencer,
-    private readonly waits: LockWaits,
-    private readonly claims: ShardClaims,
-    private readonly options: ShardHostOptions,
-    private readonly ports: { readonly clock: Clock; readonly probes: Probes },
+    private readonly pipeline: WritePipeline,
+    private readonly gate: Gate,
+    options: ShardHostOptions,
+    private readonly ports: { readonly probes: Probes },
   ) {
     this.retention = BigInt(options.sessionRetentionMs) << LOGICAL_BITS;
   }
@@ -51,25 +47,12 @@ export class ShardMutations {
   private waitAndRun(request: Mutate): Promise<StorageResponse> {
     const keys = request.mutations.map(({ key }) => keyText(key));
     if (!request.wait) return this.run(request, keys);
-    return this.claims.betweenTurns(keys, () => this.afterLocks(keys, () => this.run(request, keys)));
-  }
-
-  /** Waits until the keys are unlocked or the time limit passes, then runs `write`. */
-  async afterLocks<T>(keys: readonly Key[], write: () => Promise<T>): Promise<T> {
-    // Transactions that begin from now on are younger than this batch, and cannot lock its keys first.
-    const place = { keys, priority: this.state.highestTs };
-    this.waits.queues.enter(place);
-    try {
-      await this.waitForLocks(keys);
-      return await write();
-    } finally {
-      this.waits.queues.leave(place);
-    }
+    return this.gate.afterClaimsAndLocks(keys, () => this.run(request, keys));
   }
 
   private async run(request: Mutate, keys: readonly Key[]): Promise<StorageResponse> {
     const { mutations } = request;
-    const result = await this.sequencer.submit({
+    const result = await this.pipeline.submit({
       keys,
       timestampCount: mutations.length,
       bytes: mutations.reduce((sum, mutation) => sum + mutationBytes(mutation), 0),
@@ -87,23 +70,8 @@ export class ShardMutations {
       throw new SynodError('invalid-argument', `session is ${batch.session}: the oracle has only reached ${firstTs}`);
     }
     // The refusal must be logged: a repeat of the batch has to get the same answer. A later claim leads to a snapshot above `firstTs`.
-    const claimed = this.claims.among(keys);
+    const claimed = this.gate.claims.among(keys);
     return { kind: 'mutate', batch, firstTs, sessionFloor: firstTs - this.retention, claimed };
-  }
-
-  /** Waits a limited time for transactions to release these keys. A mutation holds no locks, so its wait cannot cause a deadlock. */
-  private async waitForLocks(keys: readonly Key[]): Promise<void> {
-    const { clock, probes } = this.ports;
-    const { locks } = this.state;
-    const giveUpUs = clock.monotonicUs() + this.options.lockWaitUs;
-    for (const key of keys) {
-      for (let lock = locks.blocksWrite(key); lock !== undefined; lock = locks.blocksWrite(key)) {
-        this.state.dispute?.checkKeys([key]);
-        if (clock.monotonicUs() >= giveUpUs) return;
-        probes.sometimes('mutation-waited');
-        await this.waits.wait(lock);
-      }
-    }
   }
 }
 

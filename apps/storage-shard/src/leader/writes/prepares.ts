@@ -1,30 +1,21 @@
 import { counterError, expires, type StorageRequest, type StorageResponse, type Write } from '@synod/messages';
-import { type Clock, type Probes, SynodError } from '@synod/runtime';
+import { type Probes, SynodError } from '@synod/runtime';
 import {
-  covers,
   isFinal,
   type Key,
   type PrepareOutcome,
   type Refusal,
   type ShardId,
   type Timestamp,
-  validate,
-  waitOrDie,
   type Work,
 } from '@synod/two-phase-commit';
-import type { ShardClaims } from '../gate/shard-claims';
+import type { Gate, Yielded } from '../gate/gate';
 import { keyBytes, keyText, printableKey } from '../../state/rows/key-text';
 import { isExpiring, type Update } from '../../state/rows/row-codec';
 import type { ShardResult, ShardStateMachine } from '../../state/shard-state-machine';
-import type { Place } from '../gate/key-queues';
-import type { LazyResolves } from '../recovery/lazy-resolves';
 import type { Leadership } from '../leadership';
-import type { LockWaits } from '../gate/lock-waits';
-import type { ShardHostOptions } from '../options';
 import { isUnchanged } from './range-validation';
-import type { Recovery } from '../recovery/recovery';
-import { oracleBehind, type Sequencer } from '../pipeline/sequencer';
-import type { WriteFlow } from '../pipeline/write-flow';
+import { oracleBehind, type WritePipeline } from '../pipeline/write-pipeline';
 
 type Prepare = StorageRequest & { kind: 'prepare' | 'commit-one-phase' };
 
@@ -33,14 +24,9 @@ export class ShardPrepares {
   constructor(
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
-    private readonly sequencer: Sequencer,
-    private readonly flow: WriteFlow,
-    private readonly waits: LockWaits,
-    private readonly claims: ShardClaims,
-    private readonly resolves: LazyResolves,
-    private readonly recovery: Recovery,
-    private readonly options: ShardHostOptions,
-    private readonly ports: { readonly clock: Clock; readonly probes: Probes },
+    private readonly pipeline: WritePipeline,
+    private readonly gate: Gate,
+    private readonly ports: { readonly probes: Probes },
   ) {}
 
   /**
@@ -52,9 +38,10 @@ export class ShardPrepares {
     const work = workOf(request);
     const inOneEntry = request.kind === 'commit-one-phase' && request.ranges.length === 0;
     const term = this.leadership.current();
-    const vote = await this.inTurn(request, work, () =>
+    const outcome = await this.gate.vote(request, work, () =>
       inOneEntry ? this.commit(work, request.afterTs, otherShards) : this.lock(work),
     );
+    const vote = responseTo(outcome);
     if (vote.kind !== 'prepared') return vote;
     if (request.kind === 'prepare') return (await this.rangeConflict(request, term)) ?? vote;
     let response: StorageResponse | undefined;
@@ -99,60 +86,11 @@ export class ShardPrepares {
   }
 
   /**
-   * Waits for conflicting locks and older writes, then calls `propose`. Votes no if the transaction attempt is blocked and is not allowed
-   * to wait.
-   */
-  private async inTurn(
-    request: Prepare,
-    work: Work<Update>,
-    propose: () => Promise<PrepareOutcome>,
-  ): Promise<StorageResponse> {
-    const { clock, probes } = this.ports;
-    const { queues } = this.waits;
-    const giveUpUs = clock.monotonicUs() + this.options.lockWaitUs;
-    const place = this.placeOf(work);
-    try {
-      for (;;) {
-        this.state.dispute?.checkWork(work);
-        // A refusal or a repeat is answered from the applied state, without a log entry.
-        const known = validate(this.state.rows, work);
-        // A vote never waits for a claim: the claim's holder may be reading a key that this attempt has locked elsewhere.
-        const claimed = known === undefined ? this.claims.blocking(work) : undefined;
-        if (claimed !== undefined)
-          return conflict(`an older transaction has claimed key ${printableKey(claimed)}`, claimed);
-        const ahead = known === undefined ? queues.ahead(place) : undefined;
-        if (ahead !== undefined) {
-          if (!request.alone || clock.monotonicUs() >= giveUpUs)
-            return conflict(`an older write waits for key ${printableKey(ahead.key)}`, ahead.key);
-          probes.sometimes('queued-behind-older');
-          queues.enter(place);
-          await this.waits.sleep(ahead.place);
-          continue;
-        }
-        const outcome = known ?? (await this.claims.during(work, propose()));
-        if (outcome.kind !== 'refused' || clock.monotonicUs() >= giveUpUs) return responseTo(outcome);
-        if (!(await this.overcome(outcome.refusal, request, place))) return responseTo(outcome);
-      }
-    } finally {
-      queues.leave(place);
-    }
-  }
-
-  private placeOf({ attempt, reads, writes, ranges = [] }: Work<Update>): Place {
-    const keys = [...reads, ...writes].map(({ key }) => key);
-    const scanned = ranges.flatMap((range) => this.waits.queues.keys().filter((key) => covers(range, key)));
-    return { priority: attempt.priority, keys: keys.concat(scanned) };
-  }
-
-  /**
    * Writes the locks of a transaction attempt to the log. This step needs no timestamp, because the commit timestamp is chosen only after
    * this shard has voted. For the same reason, the step does not have to block concurrent reads.
    */
   private async lock(work: Work<Update>): Promise<PrepareOutcome> {
-    const result = await new Promise<ShardResult>((resolve, reject) => {
-      this.flow.schedule(bytesOf(work), () => this.leadership.propose({ kind: 'prepare', work }).then(resolve, reject));
-    });
-    return outcomeIn(result);
+    return outcomeIn(await this.pipeline.append({ kind: 'prepare', work }, bytesOf(work)));
   }
 
   private async commit(
@@ -160,7 +98,7 @@ export class ShardPrepares {
     afterTs: Timestamp,
     otherShards?: readonly ShardId[],
   ): Promise<PrepareOutcome> {
-    const result = await this.sequencer.submit({
+    const result = await this.pipeline.submit({
       keys: work.writes.map(({ key }) => key),
       timestampCount: 1,
       bytes: bytesOf(work),
@@ -168,32 +106,11 @@ export class ShardPrepares {
         // A migrated shard does not know its highest timestamp yet, so also compare with the versions that were read.
         const seenTs = work.reads.reduce((highest, { version }) => (version > highest ? version : highest), afterTs);
         if (commitTs <= seenTs) throw oracleBehind(seenTs); // Invariant `commit-ts-after-votes`.
-        this.claims.stamped(work);
+        this.gate.claims.stamped(work);
         return { kind: 'commit-one-phase', work, commitTs, ...(otherShards && { otherShards }) };
       },
     });
     return outcomeIn(result);
-  }
-
-  /**
-   * Tries to clear the lock conflict that made this shard reject a prepare. Uses wait-die to prevent deadlocks: a multi-shard attempt never
-   * waits for an older, undecided transaction.
-   * @returns whether to retry the prepare
-   */
-  private async overcome(refusal: Refusal, { attempt, alone }: Prepare, place: Place): Promise<boolean> {
-    if (refusal.kind !== 'locked' && refusal.kind !== 'earlier-attempt') return false;
-    const holder = refusal.kind === 'locked' ? refusal.holder : refusal.earlier;
-    if (!this.resolves.releases(holder)) {
-      if (refusal.kind === 'earlier-attempt') return this.recovery.supersede(holder);
-      if (!alone) {
-        const dies = waitOrDie(attempt, holder) === 'die';
-        this.ports.probes.sometimes(dies ? 'younger-died' : 'older-waited');
-        if (dies) return false;
-      }
-    }
-    this.waits.queues.enter(place);
-    await this.waits.wait(holder);
-    return true;
   }
 }
 
@@ -230,12 +147,16 @@ function workOf({ attempt, reads, ranges, writes }: Prepare): Work<Update> {
   };
 }
 
-function responseTo(outcome: PrepareOutcome): StorageResponse {
+function responseTo(outcome: PrepareOutcome | Yielded): StorageResponse {
   switch (outcome.kind) {
     case 'prepared':
       return { kind: 'prepared', prepTs: outcome.prepTs };
     case 'decided':
       return { kind: 'record', record: outcome.record };
+    case 'yielded': {
+      const older = outcome.to === 'claim' ? 'transaction has claimed' : 'write waits for';
+      return conflict(`an older ${older} key ${printableKey(outcome.key)}`, outcome.key);
+    }
     case 'refused': {
       const { refusal } = outcome;
       const cause = 'key' in refusal && { key: keyBytes(refusal.key) };

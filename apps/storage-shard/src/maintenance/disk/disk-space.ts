@@ -1,7 +1,8 @@
 import { noSpace, type Routing } from '@synod/routing';
 import { DiskReserve } from '@synod/membership';
-import { addsData, type StorageRequest } from '@synod/messages';
+import { addsData, type Mutation, type Write } from '@synod/messages';
 import type { Registration } from '@synod/metadata';
+import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { StorageNodeOptions } from '../node-options';
 
@@ -41,14 +42,12 @@ export class DiskSpace implements BackgroundTask {
   }
 
   /**
-   * Checks that there is enough disk space for a request. Always allows reads, deletions and the completion of prepared transactions.
+   * Checks that there is enough disk space for the writes of a request. Always allows deletions.
    * @throws {SynodError} `no-space` if the request adds data and a replica of the shard is on a full disk
    */
-  check(request: StorageRequest): void {
-    const fullNode = this.full ? this.options.nodeId : this.routing.fullNodeOf(request.shard);
-    if (fullNode === undefined) return;
-    const writes = request.kind === 'mutate' ? request.mutations : 'writes' in request ? request.writes : [];
-    if (writes.some(addsData)) throw noSpace(request.shard, fullNode);
+  check(shard: ShardId, writes: readonly (Mutation | Write)[]): void {
+    const fullNode = this.full ? this.options.nodeId : this.routing.fullNodeOf(shard);
+    if (fullNode !== undefined && writes.some(addsData)) throw noSpace(shard, fullNode);
   }
 
   private async measure(reserve: DiskReserve): Promise<void> {

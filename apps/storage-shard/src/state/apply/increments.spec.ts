@@ -1,6 +1,6 @@
 import type { StorageRequest } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { checkFeatures } from '../../requests/feature-gate';
+import { checkFeature } from '../../requests/dispatch';
 import { committed, handleOf, onePhaseOf, prepareOf, resolveOf } from '../../testing/requests';
 import { ShardBench } from '../../testing/shard-bench';
 import { decodeCommand, encodeCommand, encodedMutationsOf } from '../commands';
@@ -60,8 +60,8 @@ it.each<StorageRequest>([
   { kind: 'mutate', shard: 0, session: 1n, sequence: 1, mutations: [{ kind: 'renew', key: KEY }], wait: false },
   { kind: 'claim', shard: 0, priority: 1n, attempt: 1, claims: [], leaseMs: 1, wait: false },
 ])('a node rejects $kind with a new format until the upgrade is finalized', (request) => {
-  expect(() => checkFeatures(request, { supports: () => false })).toThrow('synod upgrade finalize');
-  expect(() => checkFeatures(request, { supports: () => true })).not.toThrow();
+  expect(() => checkFeature(request, { supports: () => false })).toThrow('synod upgrade finalize');
+  expect(() => checkFeature(request, { supports: () => true })).not.toThrow();
 });
 
 describe('the formats of store version 4 never change:', () => {

@@ -1,24 +1,34 @@
-import { checkScanBounds } from '@synod/routing';
 import { checkTimestamp, isJobRowKey, type ListRequest, type StorageResponse } from '@synod/messages';
 import { successor, SynodError, type Work } from '@synod/runtime';
 import type { ScanPage } from '@synod/store';
 import type { ShardId } from '@synod/two-phase-commit';
-import { checkRowLimit, type RangeRead } from '../leader/reads/reads';
-import type { ShardHost } from '../leader/shard-host';
+import type { RangeRead } from '../../leader/reads/reads';
+import type { ShardHost } from '../../leader/shard-host';
+import { type NodeRequest, PAGE } from '../declaration';
+import { checkPage } from './checks';
+
+export const list: NodeRequest<'list'> = {
+  callers: ['store-user', 'storage-shard'],
+  keys: { scans: (range) => [range] },
+  cost: PAGE,
+  runAtNode(node, request, work) {
+    node.hostOf(request.shard);
+    checkPage(request);
+    checkTimestamp(request.readTs, 'readTs');
+    return listAtNode(node.replicas.hosts, request, work);
+  },
+};
 
 /**
  * Reads one page of a range from all the requested shards that this node leads. The shards share a store, so one merge reads just the
  * rows of the page. Each shard takes the same steps as for a scan (invariant `reads-see-stamped-writes`).
  * @throws {SynodError} `not-leader` if this node does not lead `request.shard`; the other errors of a scan
  */
-export async function listAtNode(
+async function listAtNode(
   hosts: ReadonlyMap<ShardId, ShardHost>,
   request: ListRequest,
   work: Work,
 ): Promise<StorageResponse> {
-  checkScanBounds(request);
-  checkTimestamp(request.readTs, 'readTs');
-  checkRowLimit(request.limit);
   const { shard, otherShards, start, readTs, limit, reverse, keysOnly } = request;
   const end = request.end.length === 0 ? undefined : request.end;
   const reads = new Map<ShardId, RangeRead>();

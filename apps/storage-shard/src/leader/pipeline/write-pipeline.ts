@@ -1,3 +1,18 @@
+// A write passes five stages. Each has at most one queue.
+//
+//   1. admit    refuses above 1,024 writes of a shard, or 64 MiB of a node, in progress     `admit`
+//   2. batch    collects the writes of one shard while its previous batch is in flight      `submit`
+//   3. group    takes one batch from each shard; they share a timestamp request and a sync  group-commit.ts
+//   4. window   waits while 2 MiB are in flight, or while the disk is congested             write-flow.ts
+//   5. propose  latches the keys, then takes timestamps, then appends to the logs           `takeBatch`
+//
+// Between 1 and 2, the write waits for its keys at the gate. A command without a timestamp skips 2 and 3, and takes no latch (`append`).
+//
+// Invariants:
+//   `prep-ts-after-locks`   Stage 5 keeps its order. A read that finds no latch then has a lower timestamp than the write.
+//   `latch-until-applied`   A latch ends only with its batch or with the leadership, never at a time limit.
+//   `proposed-in-its-term`  A timestamp is used only under the leadership that asked for it.
+//   `backlog-is-bounded`    Stage 1 bounds the bytes in all later queues.
 import { type Probes, SynodError, type Traced, type Tracer } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { ShardCommand } from '../../state/commands';
@@ -5,8 +20,9 @@ import type { ShardResult } from '../../state/shard-state-machine';
 import type { Leadership, Term } from '../leadership';
 import { rejection } from '../rejection';
 import type { ReadyShard, WriteBatch, GroupCommit } from './group-commit';
+import type { WriteFlow } from './write-flow';
 
-/** Pending write. The sequencer assigns its timestamps before proposing it to the log. */
+/** Pending write. The pipeline assigns its timestamps before proposing it to the log. */
 export interface UnstampedWrite {
   /** Keys that the write may change. */
   readonly keys: readonly Key[];
@@ -44,19 +60,21 @@ const BATCH_TIMESTAMPS_MAX = 4_096;
 /** Maximum number of timestamp requests per write. The write fails if the oracle keeps returning timestamps that are too low. */
 const STAMPS_MAX = 3;
 
-/**
- * Assigns timestamps to a shard's writes and proposes them, one batch at a time. Each batch is one log entry, and travels in a round of the
- * node. New writes wait for the next batch, so log order equals timestamp order.
- */
-export class Sequencer implements ReadyShard {
+/** Carries the writes of one shard to its log. One batch is in flight at a time, so log order equals timestamp order. */
+export class WritePipeline implements ReadyShard {
   private readonly queue: Queued[] = [];
-  /** Whether the shard waits for a round or has a batch in flight. */
+  /** Whether the shard waits for a group commit or has a batch in flight. */
   private busy = false;
   private held: BatchLatch | undefined;
+  private admitted = 0;
+  private readonly writeEnded = (): void => {
+    this.admitted--;
+  };
 
   constructor(
     private readonly leadership: Leadership,
-    private readonly rounds: GroupCommit,
+    private readonly node: { readonly groupCommit: GroupCommit; readonly flow: WriteFlow },
+    private readonly admittedMax: number,
     private readonly ports: { readonly probes: Probes; readonly tracer?: Tracer | undefined },
   ) {}
 
@@ -69,13 +87,34 @@ export class Sequencer implements ReadyShard {
   }
 
   /**
+   * Runs the write of a client.
+   * @throws {SynodError} `not-leader` or `overloaded`, without running the write
+   */
+  admit<T>(bytes: number, write: () => Promise<T>): Promise<T> {
+    this.leadership.current();
+    if (this.admitted >= this.admittedMax)
+      throw new SynodError('overloaded', `${this.admitted} writes to this shard are in progress; back off`);
+    const written = this.node.flow.admit(bytes, write);
+    this.admitted++;
+    written.then(this.writeEnded, this.writeEnded);
+    return written;
+  }
+
+  /** Proposes a command that needs no timestamp. Returns the result once the command is applied. */
+  append(command: ShardCommand, bytes: number): Promise<ShardResult> {
+    return new Promise((resolve, reject) => {
+      this.node.flow.schedule(bytes, () => this.leadership.propose(command).then(resolve, reject));
+    });
+  }
+
+  /**
    * Assigns timestamps to a write and proposes it. Returns the result once the write is applied.
    * @throws {SynodError} `outcome-unknown` if the write may take effect. Any other kind means that the write had no effect.
    */
   submit(write: UnstampedWrite): Promise<ShardResult> {
     return new Promise((resolve, reject) => {
       this.queue.push({ write, stamps: 0, resolve, reject, span: this.ports.tracer?.active() });
-      this.joinRound();
+      this.joinGroupCommit();
     });
   }
 
@@ -114,10 +153,10 @@ export class Sequencer implements ReadyShard {
     };
   }
 
-  private joinRound(): void {
+  private joinGroupCommit(): void {
     if (this.busy || this.queue.length === 0) return;
     this.busy = true;
-    this.rounds.join(this);
+    this.node.groupCommit.join(this);
   }
 
   private proposeBatch(writes: readonly Queued[], firstTs: Timestamp, term: Term, ended: () => void): void {
@@ -173,7 +212,7 @@ export class Sequencer implements ReadyShard {
   private endBatch(): void {
     this.releaseLatch();
     this.busy = false;
-    this.joinRound();
+    this.joinGroupCommit();
   }
 }
 

@@ -1,0 +1,243 @@
+import type { Lead } from '@synod/messages';
+import { type Clock, type Probes, SynodError, type Timers } from '@synod/runtime';
+import {
+  covers,
+  type Key,
+  type Lock,
+  type PrepareOutcome,
+  type Refusal,
+  type Timestamp,
+  validate,
+  waitOrDie,
+  type Work,
+} from '@synod/two-phase-commit';
+import { printableKey } from '../../state/rows/key-text';
+import type { Update } from '../../state/rows/row-codec';
+import type { ShardStateMachine } from '../../state/shard-state-machine';
+import type { Leadership } from '../leadership';
+import type { ShardHostOptions } from '../options';
+import type { WritePipeline } from '../pipeline/write-pipeline';
+import type { LazyResolves } from '../recovery/lazy-resolves';
+import type { Recovery } from '../recovery/recovery';
+import type { Place } from './key-queues';
+import { LockWaits } from './lock-waits';
+import { ShardClaims } from './shard-claims';
+
+/** Attempt of a transaction that asks for a vote. `alone` is set if it uses no other shard. */
+type Voter = Pick<Work<Update>, 'attempt'> & { readonly alone: boolean };
+
+/** Refusal of a vote in favour of an older request. */
+export interface Yielded {
+  readonly kind: 'yielded';
+  readonly to: 'claim' | 'write';
+  readonly key: Key;
+}
+
+/**
+ * The only place where a request waits for a key of a shard. Every wait ends with the leadership.
+ *
+ * | obstacle                         | a read                | a plain write | a vote on a transaction                   |
+ * | -------------------------------- | --------------------- | ------------- | ----------------------------------------- |
+ * | latch of the batch in flight     | waits                 | passes        | passes                                    |
+ * | lock of a prepared transaction   | waits for old intents | waits         | waits if older or alone, or else votes no |
+ * | older write that waits for a key | passes                | passes        | waits if alone, or else votes no          |
+ * | claim on a popular key           | passes                | waits         | votes no if the claim is older            |
+ * | dispute                          | fails                 | fails         | fails                                     |
+ */
+export class Gate {
+  readonly claims: ShardClaims;
+  private readonly waits: LockWaits;
+
+  constructor(
+    private readonly state: ShardStateMachine,
+    private readonly leadership: Leadership,
+    private readonly parts: {
+      readonly pipeline: WritePipeline;
+      readonly recovery: Recovery;
+      readonly resolves: LazyResolves;
+    },
+    private readonly options: ShardHostOptions,
+    private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly probes: Probes },
+  ) {
+    const { recovery, resolves } = parts;
+    this.waits = new LockWaits(state.locks, leadership, recovery, resolves, ports.timers, options.waitersMax);
+    this.claims = new ShardClaims(state.locks, leadership, this.waits, resolves, options, ports);
+  }
+
+  /** Whether a request waits for a lock or for an older write. */
+  get hasWaiters(): boolean {
+    return !this.waits.isEmpty;
+  }
+
+  /** Wakes all waiting requests after a change of leadership. They then fail, because another leader may already serve. */
+  reset(): void {
+    this.parts.pipeline.releaseLatch();
+    this.claims.clear();
+    this.waits.wakeAll();
+  }
+
+  released(lock: Lock): void {
+    this.waits.wake(lock);
+    this.claims.ended(lock);
+  }
+
+  /**
+   * Waits until this replica has applied every write that a read must see, including writes accepted by other leaders.
+   * @param overlaps reports whether the read touches any key in the in-flight write batch
+   * @param attested whether the client asks an attester
+   * @returns the leadership that the attester must confirm; undefined if a majority has confirmed this leader
+   */
+  catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean, attested?: true): Promise<Lead | undefined> {
+    const { latch } = this.parts.pipeline;
+    const barrier = (): Promise<Lead | undefined> => {
+      // No attester confirms an error, and the dispute of a deposed leader may be over.
+      const lead = attested && this.state.dispute === undefined ? this.leadership.lead() : undefined;
+      return lead === undefined ? this.leadership.barrier('local') : Promise.resolve(lead);
+    };
+    if (latch === undefined || !overlaps(latch.keys)) return barrier();
+    this.ports.probes.sometimes('read-met-latch');
+    return latch.released.then(barrier);
+  }
+
+  /**
+   * Waits until these keys have no pending writes that could commit at or below `readTs`.
+   * @throws {SynodError} `unavailable` if a transaction stays undecided for too long
+   */
+  async awaitIntents(keys: readonly Key[], readTs: Timestamp): Promise<void> {
+    if (this.state.locks.isEmpty) return;
+    const intentOf = (key: Key): Lock | undefined => this.intentAtOrBelow(key, readTs);
+    const held = await this.awaitUnlocked(keys, intentOf, this.options.readWaitUs, 'read-met-intent');
+    if (held !== undefined)
+      throw new SynodError('unavailable', `key ${printableKey(held)} waits for another transaction; try again`);
+  }
+
+  /** Waits briefly for one lock, which may still be held afterwards. */
+  awaitLock(lock: Lock): Promise<void> {
+    return this.waits.wait(lock);
+  }
+
+  /**
+   * Returns the highest prepare timestamp of the write intents on these keys; 0 if there are none. Intents created after the next commit
+   * will have higher timestamps.
+   */
+  newestIntentTs(keys: readonly Key[]): Timestamp {
+    let newest = 0n;
+    for (const key of keys) {
+      const lock = this.state.locks.intent(key);
+      if (lock !== undefined && lock.prepTs > newest) newest = lock.prepTs;
+    }
+    return newest;
+  }
+
+  /** Returns the lock of the transaction that may still write a key at or below `readTs`. */
+  intentAtOrBelow(key: Key, readTs: Timestamp): Lock | undefined {
+    const lock = this.state.locks.intent(key);
+    return lock !== undefined && mayCommitBelow(lock, readTs) ? lock : undefined;
+  }
+
+  /** Runs a plain write once its keys are neither claimed nor locked, or at the time limit. */
+  afterClaimsAndLocks<T>(keys: readonly Key[], write: () => Promise<T>): Promise<T> {
+    return this.claims.betweenTurns(keys, () => this.afterLocks(keys, write));
+  }
+
+  /** Runs a plain write once its keys are unlocked, or at the time limit. It holds no locks, so its wait cannot cause a deadlock. */
+  async afterLocks<T>(keys: readonly Key[], write: () => Promise<T>): Promise<T> {
+    // Transactions that begin from now on are younger than this write, and cannot lock its keys first.
+    const place = { keys, priority: this.state.highestTs };
+    this.waits.queues.enter(place);
+    try {
+      const { locks } = this.state;
+      await this.awaitUnlocked(keys, (key) => locks.blocksWrite(key), this.options.lockWaitUs, 'mutation-waited');
+      return await write();
+    } finally {
+      this.waits.queues.leave(place);
+    }
+  }
+
+  /** Waits for conflicting locks and older writes, then calls `propose`. Votes no if the attempt is blocked and may not wait. */
+  async vote(
+    voter: Voter,
+    work: Work<Update>,
+    propose: () => Promise<PrepareOutcome>,
+  ): Promise<PrepareOutcome | Yielded> {
+    const { clock, probes } = this.ports;
+    const { queues } = this.waits;
+    const giveUpUs = clock.monotonicUs() + this.options.lockWaitUs;
+    const place = this.placeOf(work);
+    try {
+      for (;;) {
+        this.state.dispute?.checkWork(work);
+        // A refusal or a repeat is answered from the applied state, without a log entry.
+        const known = validate(this.state.rows, work);
+        // A vote never waits for a claim: the claim's holder may be reading a key that this attempt has locked elsewhere.
+        const claimed = known === undefined ? this.claims.blocking(work) : undefined;
+        if (claimed !== undefined) return { kind: 'yielded', to: 'claim', key: claimed };
+        const ahead = known === undefined ? queues.ahead(place) : undefined;
+        if (ahead !== undefined) {
+          if (!voter.alone || clock.monotonicUs() >= giveUpUs) return { kind: 'yielded', to: 'write', key: ahead.key };
+          probes.sometimes('queued-behind-older');
+          queues.enter(place);
+          await this.waits.sleep(ahead.place);
+          continue;
+        }
+        const outcome = known ?? (await this.claims.during(work, propose()));
+        if (outcome.kind !== 'refused' || clock.monotonicUs() >= giveUpUs) return outcome;
+        if (!(await this.overcome(outcome.refusal, voter, place))) return outcome;
+      }
+    } finally {
+      queues.leave(place);
+    }
+  }
+
+  /** Waits until `lockOf` finds no lock on any of the keys. Returns the key that is still locked at the time limit. */
+  private async awaitUnlocked(
+    keys: readonly Key[],
+    lockOf: (key: Key) => Lock | undefined,
+    waitUs: number,
+    probe: string,
+  ): Promise<Key | undefined> {
+    const { clock, probes } = this.ports;
+    const giveUpUs = clock.monotonicUs() + waitUs;
+    for (const key of keys) {
+      for (let lock = lockOf(key); lock !== undefined; lock = lockOf(key)) {
+        this.state.dispute?.checkKeys([key]);
+        if (clock.monotonicUs() >= giveUpUs) return key;
+        probes.sometimes(probe);
+        await this.waits.wait(lock);
+      }
+    }
+    return undefined;
+  }
+
+  private placeOf({ attempt, reads, writes, ranges = [] }: Work<Update>): Place {
+    const keys = [...reads, ...writes].map(({ key }) => key);
+    const scanned = ranges.flatMap((range) => this.waits.queues.keys().filter((key) => covers(range, key)));
+    return { priority: attempt.priority, keys: keys.concat(scanned) };
+  }
+
+  /**
+   * Tries to clear the lock conflict that made this shard reject a prepare. Uses wait-die to prevent deadlocks: a multi-shard attempt never
+   * waits for an older, undecided transaction.
+   * @returns whether to retry the prepare
+   */
+  private async overcome(refusal: Refusal, { attempt, alone }: Voter, place: Place): Promise<boolean> {
+    if (refusal.kind !== 'locked' && refusal.kind !== 'earlier-attempt') return false;
+    const holder = refusal.kind === 'locked' ? refusal.holder : refusal.earlier;
+    if (!this.parts.resolves.releases(holder)) {
+      if (refusal.kind === 'earlier-attempt') return this.parts.recovery.supersede(holder);
+      if (!alone) {
+        const dies = waitOrDie(attempt, holder) === 'die';
+        this.ports.probes.sometimes(dies ? 'younger-died' : 'older-waited');
+        if (dies) return false;
+      }
+    }
+    this.waits.queues.enter(place);
+    await this.waits.wait(holder);
+    return true;
+  }
+}
+
+/** Reports whether the lock holder could commit with a timestamp at or below `readTs`. */
+function mayCommitBelow(lock: Lock, readTs: Timestamp): boolean {
+  return lock.prepTs <= readTs;
+}

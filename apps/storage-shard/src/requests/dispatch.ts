@@ -1,0 +1,44 @@
+import { mutationBytes, type StorageRequest } from '@synod/messages';
+import type { StoreView } from '@synod/metadata';
+import { type Demand, KEY_COST_BYTES, SynodError, URGENT, type Work } from '@synod/runtime';
+import type { ShardHost } from '../leader/shard-host';
+import { type Answer, FEATURES } from './declaration';
+import { checkOwn } from './kinds/checks';
+import { declarationOf } from './table';
+
+/** Returns the needs of a request for the scheduler; undefined for an urgent request. */
+export function demandOf(request: StorageRequest): Demand | undefined {
+  const { cost, isUrgent, keys } = declarationOf(request);
+  if (cost === 'urgent' || isUrgent?.(request) === true) return undefined;
+  if (typeof cost === 'object') return cost;
+  let bytes = (keys.reads?.(request).length ?? 0) * KEY_COST_BYTES;
+  for (const write of keys.writes?.(request) ?? [])
+    bytes += KEY_COST_BYTES + ('kind' in write ? mutationBytes(write) : (write.value?.length ?? 0));
+  return { lane: cost, bytes };
+}
+
+/**
+ * Rejects a request that would put a command into the log that the previous release cannot read, while an upgrade is in progress.
+ * @throws {SynodError} `unavailable`. The client retries on this error, which helps if the upgrade has finished but this node does not know
+ * that yet.
+ */
+export function checkFeature(request: StorageRequest, store: Pick<StoreView, 'supports'>): void {
+  const feature = declarationOf(request).needs?.(request);
+  if (feature === undefined || store.supports(feature)) return;
+  throw new SynodError('unavailable', `${FEATURES[feature]} needs a finished upgrade; run "synod upgrade finalize"`);
+}
+
+/**
+ * Validates a request, checks that its keys belong to the shard, and runs it.
+ * @throws {SynodError} at once or through the promise. A transaction conflict is a normal response, not an error.
+ */
+export function runAtShard(host: ShardHost, request: StorageRequest, work: Work = URGENT): Answer {
+  const declaration = declarationOf(request);
+  if (!('run' in declaration)) throw new Error(`the node answers ${request.kind} itself`);
+  const { validate, keys, run } = declaration;
+  const writeBytes = validate?.(request, host);
+  keys.reads?.(request).forEach((key, index) => checkOwn(host, key, 'keys', index));
+  keys.writes?.(request).forEach(({ key }, index) => checkOwn(host, key, 'writes', index));
+  if (declaration.cost !== 'write') return run(host, request, work);
+  return host.pipeline.admit(writeBytes ?? 0, () => Promise.resolve(run(host, request, work)));
+}

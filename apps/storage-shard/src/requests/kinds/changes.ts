@@ -1,0 +1,26 @@
+import type { Permit } from '@synod/access';
+import { type WatchedKeys, watchedRange } from '@synod/messages';
+import { type NodeRequest, PAGE } from '../declaration';
+
+export const changes: NodeRequest<'changes'> = {
+  callers: ['store-user', 'storage-shard'],
+  keys: {
+    reads: ({ keys }) => (keys.isPrefix ? [] : [keys.key]),
+    scans: ({ keys }) => (keys.isPrefix ? [watchedRange(keys)] : []),
+  },
+  cost: PAGE,
+  async runAtNode(node, request, work) {
+    node.hostOf(request.shard);
+    return { kind: 'changes', ...(await node.watches.changes(request, work)) };
+  },
+};
+
+/**
+ * Checks the rights for a watch that arrives outside `Storage/Exchange`.
+ * @throws {SynodError} `permission-denied` unless the caller may read all the keys
+ */
+export function authorizeWatch(keys: WatchedKeys, permit: Permit): void {
+  const { start, end } = watchedRange(keys);
+  if (keys.isPrefix) permit.checkScan(start, end);
+  else permit.checkKey('read', keys.key);
+}

@@ -1,0 +1,31 @@
+import { checkKey, SCAN_ROWS_MAX } from '@synod/messages';
+import { checkScanBounds } from '@synod/routing';
+import { SynodError } from '@synod/runtime';
+import type { TxnHandle } from '@synod/two-phase-commit';
+import type { ShardHost } from '../../leader/shard-host';
+import { keyText, printableKey } from '../../state/rows/key-text';
+import type { RequestOf } from '../declaration';
+
+/** @throws {SynodError} `wrong-shard` unless the shard is responsible for the key at `list[index]` */
+export function checkOwn({ parts }: ShardHost, key: Buffer, list: string, index: number): void {
+  if (parts.owns(key)) return;
+  throw new SynodError(
+    'wrong-shard',
+    `${list}[${index}] ${printableKey(keyText(key))} does not belong to shard ${parts.shard}`,
+  );
+}
+
+export function checkKeys(keys: readonly Buffer[]): void {
+  for (const [index, key] of keys.entries()) checkKey(key, `keys[${index}]`);
+}
+
+export function checkPage(request: RequestOf<'scan' | 'list' | 'survey'>): void {
+  checkScanBounds(request);
+  if (request.limit < 1 || request.limit > SCAN_ROWS_MAX)
+    throw new SynodError('invalid-argument', `limit is ${request.limit}: 1 to ${SCAN_ROWS_MAX}`);
+}
+
+export function checkAnchor({ parts }: ShardHost, { anchor }: TxnHandle): void {
+  if (anchor !== parts.shard)
+    throw new SynodError('invalid-argument', `txn.anchor is ${anchor}: this is shard ${parts.shard}`);
+}

@@ -1,0 +1,108 @@
+import { checkAttemptNumber, checkHandle, checkTimestamp } from '@synod/messages';
+import { LOGICAL_BITS } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import { type Decision, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
+import { outcomeExpired } from '../../leader/gc/floor-requests';
+import type { ShardHost } from '../../leader/shard-host';
+import type { ShardRequest } from '../declaration';
+import { checkAnchor } from './checks';
+
+/**
+ * Margin (one second) by which a commit timestamp may exceed the shard's highest timestamp and still be trusted. A commit timestamp beyond
+ * this margin is checked against the oracle.
+ */
+const TRUSTED_TS_LEAD = 1_000n << LOGICAL_BITS;
+
+export const decide: ShardRequest<'decide'> = {
+  callers: ['store-user', 'txn-coordinator', 'storage-shard'],
+  keys: {},
+  cost: 'urgent',
+  forUser(request, permit) {
+    permit.checkOwnTxn(request.txn);
+    return request;
+  },
+  validate({ txn, proposal }, host) {
+    checkHandle(txn);
+    checkAnchor(host, txn);
+    checkAttemptNumber(proposal.attempt, 'proposal.attempt');
+    if (proposal.state === 'committed')
+      throw new SynodError(
+        'invalid-argument',
+        'proposal is a commit: only the anchor shard commits; upgrade the coordinator',
+      );
+  },
+  async run({ floors, leadership }, { txn, proposal }) {
+    if (floors.mayBeFromFuture(txn)) await floors.checkNotFromFuture(txn);
+    leadership.current();
+    const result = await leadership.propose({ kind: 'decide', txn, proposal, participants: [] });
+    if (result.kind === 'forgotten') throw outcomeExpired(txn);
+    if (result.kind !== 'record') throw new Error(`a decide was answered as ${result.kind}`);
+    return result;
+  },
+};
+
+export const status: ShardRequest<'status'> = {
+  callers: ['txn-coordinator', 'storage-shard'],
+  keys: {},
+  cost: 'urgent',
+  validate({ txn }, host) {
+    checkHandle(txn);
+    checkAnchor(host, txn);
+  },
+  async run({ leadership, stateMachine: state }, { txn }) {
+    await leadership.barrier();
+    state.dispute?.checkTxn(txn);
+    if (state.isForgotten(txn)) throw outcomeExpired(txn);
+    return { kind: 'record', record: state.rows.decision(txn) };
+  },
+};
+
+export const resolve: ShardRequest<'resolve'> = {
+  // A shard believes the outcome and the commit timestamp in a resolve.
+  callers: ['txn-coordinator'],
+  keys: {},
+  cost: 'urgent',
+  validate({ txn, outcome }) {
+    checkHandle(txn);
+    checkAttemptNumber(outcome.attempt, 'outcome.attempt');
+  },
+  async run(host, { shard, txn, outcome }) {
+    const { stateMachine: state, floors, resolves, gate } = host;
+    host.leadership.current();
+    state.dispute?.checkTxn(txn);
+    if (alreadyEnded(host, txn, outcome)) return { kind: 'resolved' };
+    if (floors.mayBeFromFuture(txn)) await floors.checkNotFromFuture(txn);
+    if (outcome.state === 'committed') {
+      checkTimestamp(outcome.commitTs, 'outcome.commitTs');
+      if (outcome.commitTs > state.highestTs + TRUSTED_TS_LEAD) await checkIssued(host, outcome.commitTs);
+    }
+    const resolved = resolves.resolve(txn, outcome);
+    const { lock, exclusive: written = [] } = state.locks.prepared(txn) ?? {};
+    if (gate.hasWaiters || host.parts.watches.awaitsAny(written)) resolves.flush();
+    // The next transaction takes its snapshot while the outcome is logged.
+    if (lock !== undefined && lock.attempt <= outcome.attempt) gate.claims.ended(lock);
+    if ((await resolved).kind === 'resolved') return { kind: 'resolved' };
+    throw new SynodError(
+      'invalid-argument',
+      `outcome is ${outcome.state}: transaction ${txnName(txn)} has ended differently at shard ${shard}`,
+    );
+  },
+};
+
+/**
+ * Rejects a commit timestamp that is ahead of the timestamp oracle. A shard's timestamps must increase, so a commit in the future would
+ * block all writes until the oracle caught up.
+ */
+async function checkIssued({ parts }: ShardHost, commitTs: Timestamp): Promise<void> {
+  const now = await parts.timestamps.next(1);
+  if (commitTs > now)
+    throw new SynodError('invalid-argument', `outcome.commitTs is ${commitTs}: the oracle has only reached ${now}`);
+}
+
+/** Reports whether this shard has already recorded the given transaction outcome. If so, no new log entry is needed. */
+function alreadyEnded({ stateMachine: { rows } }: ShardHost, txn: TxnHandle, outcome: Decision): boolean {
+  const state = rows.participation(txn);
+  if (state.phase === 'prepared') return false;
+  const known = state.phase === 'working' ? rows.decision(txn) : { ...state, state: state.phase };
+  return known.state === outcome.state && known.attempt >= outcome.attempt;
+}

@@ -1,0 +1,46 @@
+import type { StorageRequest } from '@synod/messages';
+import type { Declaration, Kind } from './declaration';
+import { attest } from './kinds/attest';
+import { changes } from './kinds/changes';
+import { claim, release } from './kinds/claim';
+import { get, getRecent, read, readIndex } from './kinds/get';
+import { list } from './kinds/list';
+import { mutate } from './kinds/mutate';
+import { decide, resolve, status } from './kinds/outcome';
+import { commitOnePhase, prepare } from './kinds/prepare';
+import { scan, survey } from './kinds/scan';
+import { digest, expel, hold, identify, ping, raiseFloor, settleDispute, showDispute } from './kinds/upkeep';
+
+/** All requests of `Storage/Exchange`. A kind without a declaration does not compile. */
+const REQUESTS: { readonly [K in Kind]: Declaration<K> } = {
+  get,
+  'get-recent': getRecent,
+  'read-index': readIndex,
+  read,
+  attest,
+  scan,
+  survey,
+  list,
+  changes,
+  mutate,
+  claim,
+  release,
+  prepare,
+  'commit-one-phase': commitOnePhase,
+  decide,
+  status,
+  resolve,
+  hold,
+  'raise-floor': raiseFloor,
+  digest,
+  expel,
+  'show-dispute': showDispute,
+  'settle-dispute': settleDispute,
+  identify,
+  ping,
+};
+
+/** Returns the declaration of a request's kind. Its functions must be called with that request only. */
+export function declarationOf(request: StorageRequest): Declaration<Kind> {
+  return REQUESTS[request.kind] as Declaration<Kind>;
+}
