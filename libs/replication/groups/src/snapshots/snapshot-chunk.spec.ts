@@ -12,6 +12,10 @@ describe('chunkChecksum', () => {
     expect(chunkChecksum(key, [{ key, value: held }])).toBe(chunkChecksum(key, [{ key, value: fresh }]));
   });
 
+  it('the checksum is the one that earlier releases compute', () => {
+    expect(chunkChecksum(key, [{ key, value: Buffer.from('value') }])).toBe(0x8bbba53e);
+  });
+
   it('the checksum changes if a byte moves from the key to the value', () => {
     const [ab, a, b, none] = ['ab', 'a', 'b', ''].map((text) => Buffer.from(text)) as [Buffer, Buffer, Buffer, Buffer];
     const sums = [

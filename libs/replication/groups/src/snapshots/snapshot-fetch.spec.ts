@@ -35,6 +35,7 @@ class Bench {
   appliedHere = 5;
   private handler!: ConnectionHandler<SnapshotResponse>;
   private timer: (() => void) | undefined;
+  private readonly nextTurn: (() => void)[] = [];
   private flushed: () => void = () => undefined;
 
   constructor() {
@@ -56,7 +57,11 @@ class Bench {
         } as unknown as StoreTransaction),
       flush: () => new Promise<void>((resolve) => (this.flushed = resolve)),
     } as unknown as Store;
-    const after = (_us: number, run: () => void): (() => void) => {
+    const after = (us: number, run: () => void): (() => void) => {
+      if (us === 0) {
+        this.nextTurn.push(run);
+        return () => undefined;
+      }
       this.timer = run;
       return () => (this.timer = undefined);
     };
@@ -73,8 +78,10 @@ class Bench {
     });
   }
 
-  receive(response: SnapshotResponse): void {
-    this.handler.receive(response);
+  /** Begins a turn of the event loop, in which these responses arrive. */
+  receive(...responses: SnapshotResponse[]): void {
+    for (const run of this.nextTurn.splice(0)) run();
+    for (const response of responses) this.handler.receive(response);
   }
 
   breakOff(): void {
@@ -101,6 +108,18 @@ describe('SnapshotFetch', () => {
     bench.receive(chunk('b', ['c'], true));
     expect(bench.asked).toEqual(['>', 's1>b', 's1>b']);
     expect([bench.connections, bench.written, bench.ends]).toEqual([2, ['/a', '/b', '/c'], ['complete 9']]);
+  });
+
+  it('chunks that arrive together are written in one turn each, until their connection breaks', () => {
+    const bench = new Bench();
+    bench.receive(chunk('', ['a']), chunk('a', ['b']), chunk('b', ['c']));
+    expect(bench.written).toEqual(['/a']);
+    bench.receive();
+    bench.breakOff();
+    bench.receive();
+    bench.time();
+    expect(bench.written).toEqual(['/a', '/b']);
+    expect(bench.asked).toEqual(['>', 's1>b']);
   });
 
   it('a chunk with a wrong checksum is requested again', () => {

@@ -1,4 +1,5 @@
 import {
+  ByteWriter,
   type Cancel,
   compareBytes,
   type Connection,
@@ -80,10 +81,24 @@ export class SnapshotFetch {
 
   private connect(): void {
     this.options.ports.probes.sometimes(this.snapshot === undefined ? 'snapshot-begun' : 'snapshot-resumed');
-    const { transport } = this.options.ports;
+    const { transport, timers } = this.options.ports;
+    // A whole window may arrive at once, and would block the event loop. The first response in the queue is that of the current turn.
+    const queue: SnapshotResponse[] = [];
+    const takeTurn = (): void => {
+      if (queue[0] === undefined || this.connection !== connection || this.ended) return;
+      try {
+        this.receive(queue[0]);
+      } catch (error) {
+        return this.options.storeFailed(error);
+      }
+      timers.after(0, () => {
+        queue.shift();
+        takeTurn();
+      });
+    };
     const connection = transport.connect(snapshotProtocol(), this.options.address, {
       receive: (response) => {
-        if (this.connection === connection && !this.ended) this.receive(response);
+        if (queue.push(response) === 1) takeTurn();
       },
       closed: (reason) => {
         if (this.connection === connection && !this.ended) this.retry(reason);
@@ -129,7 +144,7 @@ export class SnapshotFetch {
     let bytes = 0;
     store.transaction((transaction) => {
       for (const { key, value } of entries) {
-        transaction.put(Buffer.concat([prefix, key]), value);
+        transaction.put(new ByteWriter().raw(prefix).raw(key).lend(), value);
         bytes += key.length + value.length;
       }
     });
