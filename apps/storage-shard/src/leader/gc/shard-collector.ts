@@ -14,10 +14,10 @@ const BYTES_PER_WRITE = 512;
 /** Limit on the total size of the keys in one `collect` command. */
 const COMMAND_BYTES = 512 << 10;
 /**
- * Limit on the work of one `collect` command, and the work for each kind of version, in about a microsecond each. The commands of several
- * shards may be applied in one turn of the event loop.
+ * Limit on the work of one `collect` command, and the work for each kind of version, in units of up to three microseconds. The commands
+ * of all shards may be applied in one turn of the event loop, so they share the limit `node`.
  */
-const WORK = { command: 6_144, plain: 1, copy: 4, linked: 8 };
+const WORK = { node: 16_384, command: 6_144, plain: 1, copy: 4, linked: 8 };
 
 /** Garbage collector that runs on a shard's leader. Deletions go through the replicated log, so all replicas keep exactly the same rows. */
 export class ShardCollector {
@@ -53,13 +53,14 @@ export class ShardCollector {
   /**
    * Removes old sessions, transaction records and versions. Calls must not overlap.
    * @param urgent whether to search for old versions even if there have been only a few writes
+   * @param runningCount returns the number of collectors that are running on this node
    * @throws {SynodError} if this replica loses its leadership
    */
-  async collect(urgent: boolean): Promise<void> {
+  async collect(urgent: boolean, runningCount: () => number = () => 1): Promise<void> {
     const term = this.leadership.current();
     while ((this.state.oldestSessionTs ?? this.sessionFloor) < this.sessionFloor) await this.remove(term, {});
     await this.collectRecords(term);
-    if (this.isSearchDue(urgent)) await this.collectVersions(term);
+    if (this.isSearchDue(urgent)) await this.collectVersions(term, runningCount);
   }
 
   private async collectRecords(term: Term): Promise<void> {
@@ -86,7 +87,7 @@ export class ShardCollector {
     return this.schedule.isDue(this.ports.clock.monotonicUs(), urgent);
   }
 
-  private async collectVersions(term: Term): Promise<void> {
+  private async collectVersions(term: Term, runningCount: () => number): Promise<void> {
     // Before the cutover, an overwrite relies on the copy in the history.
     const { keepsDuplicates } = this.state;
     let kept = 0;
@@ -98,17 +99,18 @@ export class ShardCollector {
       versions.push(...removable);
       // Each command waits for the log. To keep up, a command must remove more versions than a batch of writes can add.
       if (versions.length > this.options.collectRows || bytesOf(versions) >= COMMAND_BYTES)
-        await this.removeVersions(term, versions.splice(0));
+        await this.removeVersions(term, versions.splice(0), runningCount);
     }
-    await this.removeVersions(term, versions);
+    await this.removeVersions(term, versions, runningCount);
     this.schedule.searched(this.ports.clock.monotonicUs(), this.state.highestTs, kept);
   }
 
   /** Removes versions in their order, with as many commands as their work needs. */
-  private async removeVersions(term: Term, versions: VersionId[]): Promise<void> {
+  private async removeVersions(term: Term, versions: VersionId[], runningCount: () => number): Promise<void> {
     while (versions.length > 0) {
+      const workMax = Math.min(WORK.command, WORK.node / runningCount());
       let work = 0;
-      const count = versions.findIndex(({ kind }) => (work += WORK[kind]) > WORK.command);
+      const count = versions.findIndex(({ kind }) => (work += WORK[kind]) > workMax);
       await this.remove(term, { versions: versions.splice(0, count < 0 ? versions.length : count) });
     }
   }

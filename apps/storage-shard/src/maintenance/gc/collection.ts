@@ -40,7 +40,7 @@ export class Collection implements BackgroundTask {
     this.waiting.delete(host);
     this.running.add(host);
     try {
-      await host.collector.collect(this.diskFull);
+      await host.collector.collect(this.diskFull, () => this.running.size);
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       this.log.debug('garbage collection was interrupted', { reason: error.message });
