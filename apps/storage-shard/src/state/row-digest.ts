@@ -11,6 +11,8 @@ import { keyBytes, keyText } from './rows/key-text';
 const DIGEST_BYTES = 2 << 20;
 /** Number of bytes that each row counts in addition to its value, to account for the fixed cost of hashing a row. */
 const ROW_BYTES = 1 << 10;
+/** Number of keys and values that SHA-256 gets at a time. A native call costs more than hashing a small row. */
+const BATCH_FIELDS = 128;
 
 /** Hash of consecutive rows of a shard. */
 export interface RowsDigest {
@@ -37,16 +39,25 @@ export async function digestRows(
 ): Promise<RowsDigest> {
   const range = { start: Buffer.concat([prefix, start]), end: prefixEnd(prefix) as Buffer };
   const [hash, strong] = [new SetHash(), createHash('sha256')];
-  const endAt = (next: Buffer | undefined): RowsDigest => ({
-    hash: hash.value,
-    strongHash: strong.digest().readBigUInt64BE(),
-    next,
-  });
+  const unhashed: Buffer[] = [];
+  const hashBatch = (): void => {
+    strong.update(
+      unhashed
+        .splice(0)
+        .reduce((writer, field) => writer.blob(field), new ByteWriter())
+        .lend(),
+    );
+  };
+  const endAt = (next: Buffer | undefined): RowsDigest => {
+    hashBatch();
+    return { hash: hash.value, strongHash: strong.digest().readBigUInt64BE(), next };
+  };
+  const rows = earlier.size === 0 ? snapshot.range(range) : earlierRows(snapshot, earlier, range);
   let bytes = 0;
-  for await (const { key, value } of earlierRows(snapshot, earlier, range)) {
+  for await (const { key, value } of rows) {
     const inShard = key.subarray(prefix.length);
     hash.add(hashRecord(inShard, value));
-    strong.update(new ByteWriter().blob(inShard).blob(value).lend());
+    if (unhashed.push(inShard, value) >= BATCH_FIELDS) hashBatch();
     bytes += ROW_BYTES + value.length;
     // The next part must not start at this replica's next row. Another replica may have a stray row in between.
     if (bytes >= DIGEST_BYTES) return endAt(successor(inShard));
