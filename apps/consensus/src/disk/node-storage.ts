@@ -48,6 +48,7 @@ export class NodeStorage {
     const store = await TableStore.open({
       ...tablesIn(this.data.folder),
       scheduler: this.scheduler,
+      clock: systemClock,
       mode: this.identity.joined ? 'existing' : 'create',
       // If the space cannot be measured, the next write reports what is wrong with the disk.
       freeBytes: () => freeBytesOf([this.data.folder]).catch(() => Infinity),

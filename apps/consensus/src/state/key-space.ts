@@ -256,6 +256,11 @@ export class KeySpace {
     }
   }
 
+  /** Returns the store key of the record that locates a key's newest version. */
+  latestRowOf(key: Buffer): Buffer {
+    return this.at(LATEST, key);
+  }
+
   /** Returns the keys, without `prefix`, of the records that a read of a key uses. */
   rowsOf(reader: StoreReader, key: Buffer): Buffer[] {
     const latest = this.latest(reader, key);

@@ -37,6 +37,19 @@ describe('revisions', () => {
   });
 });
 
+describe('prefetching', () => {
+  it('a transaction names the stored index records of its keys, in both branches', () => {
+    const [store, machine] = [new MemoryStore(), new EtcdStateMachine(PREFIX)];
+    store.transaction((transaction) => {
+      machine.apply(transaction, encodeCommand(txn([], [put('a', '1'), put('b', '1')])), { instance: 1, index: 0 });
+      machine.finish(transaction);
+    });
+    const rows = machine.keysRead(encodeCommand(txn([], [put('a', '2'), get('missing')], [txn([], [remove('b')])])));
+    expect(rows.map((row) => store.get(row) !== undefined)).toEqual([true, false, true]);
+    expect(machine.keysRead(encodeCommand({ kind: 'compact', revision: 1n }))).toEqual([]);
+  });
+});
+
 describe('a put', () => {
   it('returns the replaced version if the request asks for it', () => {
     const bench = new StateBench();

@@ -12,7 +12,7 @@ import type { KeySpace } from './key-space';
 import { KeySpaces } from './key-spaces';
 import { checkpointLeases, grantLease, revokeLease } from './lease';
 import { put, refusePut } from './put';
-import type { DeleteRangeRequest, LeaseId, PutRequest, TxnRequest } from './requests';
+import type { DeleteRangeRequest, LeaseId, OperationRequest, PutRequest, TxnRequest } from './requests';
 import type { ApplyResult, Change } from './results';
 import { RevisionWriter } from './revision-writer';
 import { separate } from './separation';
@@ -87,6 +87,13 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
   apply(transaction: StoreTransaction, bytes: Uint8Array, position: Position): ApplyResult {
     const { authority, command } = decodeCommand(bytes);
     return this.refuse(transaction, authority, command) ?? this.run(transaction, command, position);
+  }
+
+  /** Names the index records of the keys that a command uses. Internal keys are few and often written, so they need no prefetch. */
+  keysRead(bytes: Uint8Array): Buffer[] {
+    const { command } = decodeCommand(bytes);
+    if (command.kind !== 'put' && command.kind !== 'delete-range' && command.kind !== 'txn') return [];
+    return keysOf(command).map((key) => this.keySpace.latestRowOf(key));
   }
 
   /** Saves the store's counters. Runs once per store transaction instead of once per command. */
@@ -211,6 +218,12 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
     if (result.kind === 'lease-revoked') this.leases.push({ kind: 'revoked', id });
     return result;
   }
+}
+
+/** Returns the keys that a request names. A range counts with its first key. */
+function keysOf(request: OperationRequest): Buffer[] {
+  if (request.kind !== 'txn') return [request.key];
+  return [...request.compare.map(({ key }) => key), ...[...request.success, ...request.failure].flatMap(keysOf)];
 }
 
 function operate(writer: RevisionWriter, request: PutRequest | DeleteRangeRequest | TxnRequest): ApplyResult {
