@@ -15,11 +15,15 @@ export class MemtableTransaction implements PointTransaction {
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    this.change(key, value);
+    this.checkOpen();
+    checkKey(key);
+    this.table.set(key, value);
   }
 
   remove(key: Uint8Array): void {
-    this.change(key, undefined);
+    this.checkOpen();
+    checkKey(key);
+    this.table.set(key, undefined);
   }
 
   end(): void {
@@ -28,12 +32,6 @@ export class MemtableTransaction implements PointTransaction {
 
   checkOpen(): void {
     if (!this.isOpen) throw new SynodError('failed-precondition', 'the transaction is over');
-  }
-
-  private change(key: Uint8Array, value: Uint8Array | undefined): void {
-    this.checkOpen();
-    checkKey(key);
-    this.table.set(key, value);
   }
 }
 

@@ -17,9 +17,10 @@ export function hashKey(bytes: Uint8Array, start: number, end: number): number {
 /** Returns the Bloom filter of a set of keys, given by their hashes. */
 export function buildFilter(hashes: readonly number[]): Uint8Array {
   const filter = new Uint8Array(8 + Math.ceil((hashes.length * BITS_PER_KEY) / 8));
+  const bitCount = 8 * filter.length;
   for (const hash of hashes) {
-    for (let probe = 0; probe < PROBES; probe++) {
-      const bit = bitOf(hash, probe, filter);
+    for (let probe = 0, stride = strideOf(hash); probe < PROBES; probe++) {
+      const bit = ((hash + Math.imul(probe, stride)) & 0x7fff_ffff) % bitCount;
       filter[bit >> 3] = (filter[bit >> 3] as number) | (1 << (bit & 7));
     }
   }
@@ -28,14 +29,15 @@ export function buildFilter(hashes: readonly number[]): Uint8Array {
 
 /** Returns false only if the key with this hash is certainly not in the filter's set. */
 export function mayContain(filter: Uint8Array, hash: number): boolean {
-  for (let probe = 0; probe < PROBES; probe++) {
-    const bit = bitOf(hash, probe, filter);
+  const bitCount = 8 * filter.length;
+  for (let probe = 0, stride = strideOf(hash); probe < PROBES; probe++) {
+    const bit = ((hash + Math.imul(probe, stride)) & 0x7fff_ffff) % bitCount;
     if (((filter[bit >> 3] as number) & (1 << (bit & 7))) === 0) return false;
   }
   return true;
 }
 
-function bitOf(hash: number, probe: number, filter: Uint8Array): number {
-  const stride = (hash >>> 17) | (hash << 15);
-  return ((hash + Math.imul(probe, stride)) & 0x7fff_ffff) % (8 * filter.length);
+/** Returns the distance between the probes of a key. */
+function strideOf(hash: number): number {
+  return (hash >>> 17) | (hash << 15);
 }

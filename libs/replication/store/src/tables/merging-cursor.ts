@@ -30,9 +30,16 @@ export class MergingCursor implements Cursor {
 
   next(): void {
     this.hiddenBytes = 0;
-    const source = this.queue.pop() as Source;
-    source.cursor.next();
-    this.enqueue(source);
+    const { queue } = this;
+    const { cursor } = queue[queue.length - 1] as Source;
+    cursor.next();
+    // A flush mostly has a single source.
+    if (queue.length === 1) {
+      this.bytes = cursor.bytes;
+      this.at = cursor.at;
+      return;
+    }
+    this.enqueue(queue.pop() as Source);
     this.show();
   }
 

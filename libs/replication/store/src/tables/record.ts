@@ -38,12 +38,16 @@ export const ALL_KEYS: Span = { start: new Uint8Array(0) };
  * @param value undefined for a removal
  */
 export function writeRecord(bytes: Buffer, at: number, key: Uint8Array, value: Uint8Array | undefined): number {
-  bytes.writeUInt16LE(key.length, at);
-  bytes.writeUInt32LE(value === undefined ? 0 : value.length + 1, at + 2);
+  const { length } = key;
+  const field = value === undefined ? 0 : value.length + 1;
+  bytes[at] = length;
+  bytes[at + 1] = length >>> 8;
+  for (let i = 0; i < 4; i++) bytes[at + 2 + i] = field >>> (8 * i);
   bytes.set(key, at + HEADER_BYTES);
-  if (value === undefined) return at + HEADER_BYTES + key.length;
-  bytes.set(value, at + HEADER_BYTES + key.length);
-  return at + HEADER_BYTES + key.length + value.length;
+  const keyEnd = at + HEADER_BYTES + length;
+  if (value === undefined) return keyEnd;
+  bytes.set(value, keyEnd);
+  return keyEnd + field - 1;
 }
 
 export function keyLength(bytes: Buffer, at: number): number {
@@ -52,7 +56,7 @@ export function keyLength(bytes: Buffer, at: number): number {
 
 /** Returns the offset of a record's value. */
 export function valueStart(bytes: Buffer, at: number): number {
-  return at + HEADER_BYTES + keyLength(bytes, at);
+  return at + HEADER_BYTES + ((bytes[at] as number) | ((bytes[at + 1] as number) << 8));
 }
 
 /** Returns the offset behind a record. */
@@ -76,7 +80,9 @@ export function copyKey(bytes: Buffer, at: number): Buffer {
 
 /** Returns a copy of a record's value; null for a removal. */
 export function copyValue(bytes: Buffer, at: number): Buffer | null {
-  return isRemoval(bytes, at) ? null : copyOf(bytes, valueStart(bytes, at), recordEnd(bytes, at));
+  const field = valueField(bytes, at);
+  const start = valueStart(bytes, at);
+  return field === 0 ? null : copyOf(bytes, start, start + field - 1);
 }
 
 /** Compares a record's key with `key`. The result is negative if the record sorts first, and 0 if the keys are equal. */
@@ -111,15 +117,23 @@ export function countBelow(bytes: Buffer, offsets: Int32Array, key: Uint8Array, 
   return low;
 }
 
-/** Offsets of the records of one block, which has fewer than 2^16. */
-const blockOffsets = new Int32Array(1 << 16);
+/** Offsets of the records that a search passes between two comparisons. */
+const passedOffsets = new Int32Array(32);
 
-/** Returns the offset of a block's first record with a key at or above `key`; the size of the block if there is none. */
-export function seekInBlock(block: Buffer, key: Uint8Array): number {
-  let count = 0;
-  for (let at = 0, end = block.length; at < end; at = recordEnd(block, at)) blockOffsets[count++] = at;
-  blockOffsets[count] = block.length;
-  return blockOffsets[countBelow(block, blockOffsets, key, count)] as number;
+/**
+ * Returns the offset of a block's first record with a key at or above `key`; the size of the block if there is none. Compares keys in
+ * growing steps, so a record near the start is found quickly.
+ * @param from offset of the record at which the search begins
+ */
+export function seekInBlock(block: Buffer, key: Uint8Array, from = 0): number {
+  const end = block.length;
+  for (let at = from, step = 2; at < end; step = Math.min(4 * step, passedOffsets.length)) {
+    let count = 0;
+    for (; at < end && count < step; at = recordEnd(block, at)) passedOffsets[count++] = at;
+    if (compareKey(block, passedOffsets[count - 1] as number, key) >= 0)
+      return passedOffsets[countBelow(block, passedOffsets, key, count - 1)] as number;
+  }
+  return end;
 }
 
 /** Returns the offsets of the records that fill `bytes` from `start` to `end`. */

@@ -36,13 +36,17 @@ export class RunWriter {
   /** Size of the tables that this writer has built. */
   writtenBytes = 0;
 
-  /** @param older all runs that are older than the records */
+  /**
+   * @param older all runs that are older than the records
+   * @param expectedBytes probable size of all records
+   */
   constructor(
     private readonly context: WriterContext,
     older: readonly Run[],
+    private readonly expectedBytes = 0,
   ) {
     this.older = new OlderRecords(older);
-    this.builder = new TableBuilder(context.sizes);
+    this.builder = new TableBuilder(context.sizes, expectedBytes);
     this.pacer = new Pacer(context.sizes.stepBytes / STEPS, context.pause);
   }
 
@@ -83,18 +87,19 @@ export class RunWriter {
 
   /** Copies records like `copy`, but stops early and returns true if a pause is due. */
   private step(cursor: MergingCursor): boolean {
-    while (cursor.at !== NONE && !this.isFull) {
+    const { tableBytes } = this.context.sizes;
+    while (cursor.at !== NONE && this.builder.size < tableBytes) {
       const { bytes, at } = cursor;
-      this.add(bytes, at);
+      const size = recordEnd(bytes, at) - at;
+      this.add(bytes, at, size);
       cursor.next();
-      if (this.pacer.count(recordEnd(bytes, at) - at + cursor.hiddenBytes)) return true;
+      if (this.pacer.count(size + cursor.hiddenBytes)) return true;
     }
     return false;
   }
 
-  private add(bytes: Buffer, at: number): void {
+  private add(bytes: Buffer, at: number, size: number): void {
     const hash = hashKey(bytes, at + HEADER_BYTES, valueStart(bytes, at));
-    const size = recordEnd(bytes, at) - at;
     let shadowedBytes = 0;
     if (isRemoval(bytes, at)) {
       // Invariant `removal-outlives-its-key`: a removal is dropped only if no older table can have the key.
@@ -116,7 +121,7 @@ export class RunWriter {
   private async endTable(): Promise<void> {
     if (this.builder.size === 0) return;
     const image = this.builder.finish();
-    this.builder = new TableBuilder(this.context.sizes);
+    this.builder = new TableBuilder(this.context.sizes, this.expectedBytes - this.writtenBytes - image.data.length);
     await this.writing;
     const { folder, roomFor } = this.context;
     await roomFor(image.data.length + image.summary.length);

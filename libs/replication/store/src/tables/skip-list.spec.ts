@@ -8,6 +8,11 @@ const scattered = (count: number) =>
 
 it.each([
   ['several batches of keys', () => scattered(10_000)],
+  ['ascending keys', () => scattered(10_000).sort((a, b) => a.compare(b))],
+  [
+    'keys that are prefixes of each other',
+    () => scattered(100).map((_, index) => Buffer.alloc(1 + ((index * 37) % 100))),
+  ],
   ['keys that share a slot', () => scattered(200_000).filter((key) => hashOf(key) % 1_024 === 0)],
 ])('a memtable finds and orders %s, also after an undo', (_, keysOf) => {
   const [list, keys] = [new SkipList(), keysOf()];

@@ -21,6 +21,8 @@ const LEVELS = 10;
 const LINK_BYTES = 4;
 /** Number of new keys that are sorted at a time at the latest. They take about two milliseconds. */
 const UNSORTED_MAX = 4_096;
+/** Number of keys up to which insertion is quicker than partitioning. */
+const INSERTION_SORT_MAX = 12;
 /** Number of slots that a search by hash tries. Keys that were chosen to collide are found through the list instead. */
 const PROBES_MAX = 64;
 
@@ -48,11 +50,12 @@ const HEAD = 0;
  */
 export class SkipList {
   private records: Buffer;
-  private cells = new Int32Array(256);
+  private cells: Int32Array;
   private cellCount = NEXT + LEVELS;
   /** Nodes by the hash of their key, with linear probing. At least half of the slots are free, and hold `HEAD`. */
-  private slots = new Int32Array(256);
-  private nodeCount = 0;
+  private slots: Int32Array;
+  /** Number of keys. */
+  nodeCount = 0;
   /** Nodes that are not in the list yet. */
   private unsorted: number[] = [];
   /** Last node up to the key that was linked last, on each level. */
@@ -62,8 +65,10 @@ export class SkipList {
   /** Present moment: number of bytes that the records take. */
   mark = 0;
 
-  /** @param expectedBytes size that the records will probably reach. A good guess saves copies. */
-  constructor(expectedBytes = 0) {
+  /** Takes the size of the records and the number of keys that the list will probably reach. A good guess saves copies. */
+  constructor(expectedBytes = 0, expectedKeys = 0) {
+    this.slots = new Int32Array(2 ** Math.ceil(Math.log2(Math.max(256, 2.5 * expectedKeys))));
+    this.cells = new Int32Array(Math.max(256, (NEXT + 2) * expectedKeys));
     this.records = Buffer.allocUnsafeSlow(Math.max(4 << 10, Math.ceil(1.5 * expectedBytes)));
   }
 
@@ -81,12 +86,13 @@ export class SkipList {
    */
   set(key: Uint8Array, value: Uint8Array | undefined): void {
     const at = this.mark + LINK_BYTES;
-    this.reserve(at + HEADER_BYTES + key.length + (value?.length ?? 0));
+    const end = at + HEADER_BYTES + key.length + (value?.length ?? 0);
+    if (end > this.records.length) this.grow(end);
     this.mark = writeRecord(this.records, at, key, value);
     const hash = hashKey(key, 0, key.length);
     const found = this.find(key, hash);
     const node = found === HEAD ? this.addNode(at, hash) : found;
-    this.records.writeInt32LE(this.cell(node, NEWEST), at - LINK_BYTES);
+    this.records.writeInt32LE(this.cells[node + NEWEST] as number, at - LINK_BYTES);
     this.cells[node + NEWEST] = at;
   }
 
@@ -139,7 +145,7 @@ export class SkipList {
   }
 
   after(node: number): number {
-    return this.cell(node, NEXT);
+    return this.cells[node + NEXT] as number;
   }
 
   /** Returns the offset of a record that holds a node's key. */
@@ -149,7 +155,7 @@ export class SkipList {
 
   /** Returns the offset of a node's newest record before `mark`, or `NONE`. */
   recordAt(node: number, mark: number): number {
-    let at = this.cell(node, NEWEST);
+    let at = this.cells[node + NEWEST] as number;
     while (at >= mark) at = this.records.readInt32LE(at - LINK_BYTES);
     return at;
   }
@@ -193,7 +199,8 @@ export class SkipList {
     if (2 * ++this.nodeCount <= this.slots.length) this.fillSlot(node);
     else {
       this.slots = new Int32Array(4 * this.slots.length);
-      for (let each = NEXT + LEVELS; each < this.cellCount; each += NEXT + this.cell(each, HEIGHT)) this.fillSlot(each);
+      for (let each = NEXT + LEVELS; each < this.cellCount; each += NEXT + (this.cells[each + HEIGHT] as number))
+        this.fillSlot(each);
     }
     if (this.unsorted.push(node) >= UNSORTED_MAX) this.linkUnsorted();
     return node;
@@ -201,7 +208,7 @@ export class SkipList {
 
   private fillSlot(node: number): void {
     const { slots } = this;
-    for (let probe = 0, hash = this.cell(node, HASH); probe < PROBES_MAX; probe++) {
+    for (let probe = 0, hash = this.cells[node + HASH] as number; probe < PROBES_MAX; probe++) {
       const slot = (hash + probe) & (slots.length - 1);
       if (slots[slot] === HEAD) return void (slots[slot] = node);
     }
@@ -211,14 +218,25 @@ export class SkipList {
   private linkUnsorted(): void {
     const { unsorted, cells, path } = this;
     if (unsorted.length === 0) return;
-    this.sort(0, unsorted.length, 0);
+    // Revisions and the rows of a snapshot arrive in order.
+    let ordered = 1;
+    while (ordered < unsorted.length && this.precedes(unsorted[ordered - 1] as number, unsorted[ordered] as number))
+      ordered++;
+    if (ordered < unsorted.length) this.sort(0, unsorted.length, 0);
     path.fill(HEAD);
     let top = LEVELS;
-    for (const node of unsorted) {
-      while (top < LEVELS && this.precedes(this.cell(path[top] as number, NEXT + top), node)) top++;
-      for (let last = top === 0 ? HEAD : (path[top - 1] as number); top > 0; path[--top] = last)
-        while (this.precedes(this.cell(last, NEXT + top - 1), node)) last = this.cell(last, NEXT + top - 1);
-      for (let level = this.cell(node, HEIGHT) - 1; level >= 0; level--) {
+    // No search is needed while the new keys precede the same old key. `bound` is the index of the first one that does not.
+    for (let index = 0, bound = 0; index < unsorted.length; index++) {
+      const node = unsorted[index] as number;
+      if (index === bound) {
+        while (top < LEVELS && this.precedes(cells[(path[top] as number) + NEXT + top] as number, node)) top++;
+        for (let last = top === 0 ? HEAD : (path[top - 1] as number); top > 0; path[--top] = last)
+          while (this.precedes(this.cells[last + NEXT + top - 1] as number, node))
+            last = this.cells[last + NEXT + top - 1] as number;
+        bound = this.firstAfter(cells[(path[0] as number) + NEXT] as number, index + 1);
+        top = 1;
+      }
+      for (let level = (this.cells[node + HEIGHT] as number) - 1; level >= 0; level--) {
         const link = (path[level] as number) + NEXT + level;
         cells[node + NEXT + level] = cells[link] as number;
         cells[link] = node;
@@ -226,6 +244,18 @@ export class SkipList {
       }
     }
     this.unsorted = [];
+  }
+
+  /** Returns the index of the first node in `unsorted`, from index `from` on, that belongs after `next`. Searches in growing steps. */
+  private firstAfter(next: number, from: number): number {
+    const { unsorted } = this;
+    let low = from;
+    for (let high = unsorted.length, step = 0; low < high; step = 2 * step + 1) {
+      const probe = low + Math.min(step, (high - low) >> 1);
+      if (this.precedes(next, unsorted[probe] as number)) high = probe;
+      else low = probe + 1;
+    }
+    return low;
   }
 
   private precedes(next: number, node: number): boolean {
@@ -242,6 +272,8 @@ export class SkipList {
   private sort(from: number, to: number, common: number): void {
     const { unsorted, cells, records } = this;
     for (let low = from, high = to, depth = common; high - low > 1; depth++) {
+      if (high - low <= INSERTION_SORT_MAX) return this.sortFew(low, high, depth);
+      depth = this.sharedLength(low, high, depth);
       const start = low;
       const end = high;
       const pivot = this.byteOf(unsorted[low + ((this.draw() >>> 2) % (high - low))] as number, depth);
@@ -264,9 +296,48 @@ export class SkipList {
     }
   }
 
+  /** Sorts like `sort`, by insertion. */
+  private sortFew(from: number, to: number, common: number): void {
+    const { unsorted, cells, records } = this;
+    for (let index = from + 1; index < to; index++) {
+      const node = unsorted[index] as number;
+      const a = cells[node + KEY] as number;
+      const lengthA = (records[a] as number) | ((records[a + 1] as number) << 8);
+      let place = index;
+      for (; place > from; place--) {
+        const b = cells[(unsorted[place - 1] as number) + KEY] as number;
+        const lengthB = (records[b] as number) | ((records[b + 1] as number) << 8);
+        let order = 0;
+        for (
+          let i = HEADER_BYTES + common, end = HEADER_BYTES + Math.min(lengthA, lengthB);
+          order === 0 && i < end;
+          i++
+        )
+          order = (records[a + i] as number) - (records[b + i] as number);
+        if ((order || lengthA - lengthB) > 0) break;
+        unsorted[place] = unsorted[place - 1] as number;
+      }
+      unsorted[place] = node;
+    }
+  }
+
+  /** Returns the length of the prefix that the keys in a part of `unsorted` share. It is at least `known`. */
+  private sharedLength(from: number, to: number, known: number): number {
+    const { unsorted, cells, records } = this;
+    const first = cells[(unsorted[from] as number) + KEY] as number;
+    let shared = keyLength(records, first);
+    for (let index = to - 1; index > from && shared > known; index--) {
+      const at = cells[(unsorted[index] as number) + KEY] as number;
+      const limit = Math.min(shared, (records[at] as number) | ((records[at + 1] as number) << 8));
+      shared = known;
+      while (shared < limit && records[at + HEADER_BYTES + shared] === records[first + HEADER_BYTES + shared]) shared++;
+    }
+    return shared;
+  }
+
   /** Returns a byte of a node's key; -1 after its end. */
   private byteOf(node: number, index: number): number {
-    const at = this.keyAt(node);
+    const at = this.cells[node + KEY] as number;
     return index < keyLength(this.records, at) ? (this.records[at + HEADER_BYTES + index] as number) : -1;
   }
 
@@ -277,15 +348,10 @@ export class SkipList {
     return this.coins;
   }
 
-  private reserve(size: number): void {
-    if (size <= this.records.length) return;
+  private grow(size: number): void {
     const grown = Buffer.allocUnsafeSlow(Math.max(size, 2 * this.records.length));
     this.records.copy(grown, 0, 0, this.mark);
     this.records = grown;
-  }
-
-  private cell(node: number, index: number): number {
-    return this.cells[node + index] as number;
   }
 }
 
@@ -293,6 +359,7 @@ class SkipListCursor implements Cursor {
   /** Buffer at the cursor's creation. It holds every record before the mark. */
   readonly bytes: Buffer;
   at = NONE;
+  /** First node that is not visited yet. Nodes that join the list before it are newer than the mark. */
   private node: number;
 
   constructor(
@@ -302,31 +369,23 @@ class SkipListCursor implements Cursor {
   ) {
     this.bytes = list.bytes;
     this.node = span.reverse === true ? list.before(span.end) : list.after(list.before(span.start));
-    this.settle();
+    this.next();
   }
 
+  /** Moves on to the next node that had a record at the mark. */
   next(): void {
-    this.step();
-    this.settle();
-  }
-
-  /** Moves on to the first node that had a record at the mark. */
-  private settle(): void {
-    for (this.at = NONE; this.node !== HEAD && this.isInSpan(); this.step()) {
-      this.at = this.list.recordAt(this.node, this.mark);
-      if (this.at !== NONE) return;
-    }
-  }
-
-  private step(): void {
-    const { list, node } = this;
-    this.node = this.span.reverse === true ? list.before(keyView(list.bytes, list.keyAt(node))) : list.after(node);
-  }
-
-  private isInSpan(): boolean {
-    const { list, node } = this;
+    const { list } = this;
     const { start, end, reverse } = this.span;
-    if (reverse === true) return compareKey(list.bytes, list.keyAt(node), start) >= 0;
-    return end === undefined || compareKey(list.bytes, list.keyAt(node), end) < 0;
+    for (this.at = NONE; this.at === NONE && this.node !== HEAD;) {
+      const { node } = this;
+      if (reverse === true) {
+        if (compareKey(list.bytes, list.keyAt(node), start) < 0) return;
+        this.node = list.before(keyView(list.bytes, list.keyAt(node)));
+      } else {
+        if (end !== undefined && compareKey(list.bytes, list.keyAt(node), end) >= 0) return;
+        this.node = list.after(node);
+      }
+      this.at = list.recordAt(node, this.mark);
+    }
   }
 }

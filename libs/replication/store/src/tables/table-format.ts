@@ -21,6 +21,8 @@ export const INDEX_VALUE = { end: 0, checksum: 4, count: 8, bytes: 10 } as const
 const BLOCK_BYTES_PER_KEY_BYTE = 64;
 /** Initial size of a builder's buffer. After three times growing eightfold, it holds a full table and its last record. */
 const FIRST_DATA_BYTES = 10 << 10;
+/** Room for a full table and its last record, in tables. */
+const FULL_ROOM = 1.25;
 /** Number of shadow marks for garbage of the size of a table. */
 const MARKS_PER_TABLE = 16;
 
@@ -80,7 +82,11 @@ export class TableBuilder {
   /** Size of the records so far. */
   size = 0;
 
-  constructor(private readonly sizes: Pick<TableSizes, 'blockBytes' | 'tableBytes'>) {}
+  /** @param expectedBytes probable size of the records that are left to write. A good guess saves copies and memory. */
+  constructor(
+    private readonly sizes: Pick<TableSizes, 'blockBytes' | 'tableBytes'>,
+    private readonly expectedBytes = 0,
+  ) {}
 
   /** Adds a record, with the hash of its key and the size of the older record that it hides. Its bytes must not change until `finish`. */
   add(bytes: Buffer, at: number, hash: number, shadowedBytes: number): void {
@@ -135,7 +141,9 @@ export class TableBuilder {
     const { bytes, start, end } = this.waiting;
     const filled = this.size - (end - start);
     if (this.size > this.data.length) {
-      const grown = Buffer.allocUnsafeSlow(Math.max(this.size, 8 * this.data.length));
+      const fullBytes = Math.ceil(FULL_ROOM * this.sizes.tableBytes);
+      const wanted = this.size <= this.expectedBytes ? this.expectedBytes : 8 * this.data.length;
+      const grown = Buffer.allocUnsafeSlow(Math.max(this.size, Math.min(wanted, fullBytes)));
       this.data.copy(grown, 0, 0, filled);
       this.data = grown;
     }

@@ -29,7 +29,7 @@ import { scrubFiles } from './scrub';
 import { DEFAULT_SIZES, type TableSizes } from './sizes';
 import { SkipList } from './skip-list';
 import { type OpenMode, TableFolder } from './table-folder';
-import { View } from './view';
+import { lookUp, View } from './view';
 
 /** Ratio of a compaction's step to the step of range reads. A reader does much more work for each record. */
 const READ_STEPS = 4;
@@ -99,6 +99,8 @@ export class TableStore implements Store {
   private abortedMoment = 0;
   private dropped: Promise<unknown> = Promise.resolve();
   private latestView = new View([], []);
+  /** Whether any read has found a gap. Until then, a put has none to split. */
+  private hasGaps = false;
   private commitCount = 0;
   private rangeCount = 0;
   private inTransaction = false;
@@ -160,7 +162,9 @@ export class TableStore implements Store {
 
   get(key: Uint8Array): Buffer | undefined {
     this.checkUsable();
-    return this.view.get(key);
+    // Inside a transaction, `view` would be a new object after each write.
+    const { memtables } = this;
+    return lookUp(memtables, (memtables[0] as SkipList).mark, this.folder.runs, key);
   }
 
   prefetch(keys: () => readonly Uint8Array[]): Promise<void> | undefined {
@@ -189,7 +193,7 @@ export class TableStore implements Store {
     const { moment } = this.latestView;
     const set = (key: Uint8Array, value: Uint8Array | undefined): void => {
       active.set(key, value);
-      if (value !== undefined) for (const { gaps } of this.readContexts) gaps.put(key);
+      if (this.hasGaps && value !== undefined) for (const { gaps } of this.readContexts) gaps.put(key);
     };
     const transaction: Transaction = new Transaction({ set }, this, (range) =>
       this.read(range, () => {
@@ -308,6 +312,7 @@ export class TableStore implements Store {
         // Invariant `gaps-are-empty`: the memtables must still have all writes after the view.
         const age = this.memtables.indexOf(memtables[0] as SkipList);
         if (age < 0 || moment <= this.abortedMoment) return;
+        this.hasGaps = true;
         gaps.add(bounds, { moment, time });
         for (const [index, memtable] of this.memtables.slice(0, age + 1).entries())
           for (const key of memtable.keysPut(bounds, index === age ? mark : 0)) gaps.put(key);
@@ -356,7 +361,10 @@ export class TableStore implements Store {
   private seal(): Promise<void> {
     if (this.active.mark === 0 || this.isReadOnly) return this.written;
     const sealed = this.active;
-    this.memtables = [new SkipList(Math.min(sealed.mark, this.context.sizes.memtableBytes)), ...this.memtables];
+    this.memtables = [
+      new SkipList(Math.min(sealed.mark, this.context.sizes.memtableBytes), sealed.nodeCount),
+      ...this.memtables,
+    ];
     this.written = this.written.then(() => (this.memtables.includes(sealed) ? this.writeSealed() : undefined));
     // Every flush and every later call report a failure.
     this.written.catch(() => undefined);
@@ -367,7 +375,11 @@ export class TableStore implements Store {
   private async writeSealed(): Promise<void> {
     await this.compactor.waitForRuns();
     const sealed = this.memtables.slice(1);
-    const writer = new RunWriter(this.context, this.folder.runs);
+    const writer = new RunWriter(
+      this.context,
+      this.folder.runs,
+      sealed.reduce((sum, { mark }) => sum + mark, 0),
+    );
     let run: Run;
     try {
       const cursor = new View(sealed, []).cursor(ALL_KEYS);

@@ -34,6 +34,12 @@ interface Fetched extends Blocks {
   readonly bytes: Buffer;
 }
 
+/** Block and offset of a record that a point read has found. The read of a neighbouring key searches on from there. */
+interface Finger {
+  block: number;
+  at: number;
+}
+
 /** Contents of `scratch` and of `aheadScratch`. With two buffers, a read that steps back does not discard the blocks ahead. */
 let latest: Fetched | undefined;
 let ahead: Fetched | undefined;
@@ -69,8 +75,9 @@ export class Table {
   resident: Buffer | undefined;
   /** Offset of each block's record in the index. */
   private readonly entries: Int32Array;
-  /** Block of the latest point read. */
-  private latestBlock = -1;
+  /** Places of the latest point reads in two different blocks. Garbage collection reads two key ranges in turns. */
+  private finger: Finger = { block: -1, at: 0 };
+  private otherFinger: Finger = { block: -1, at: 0 };
 
   /** @throws {SynodError} `corrupt` if the summary does not match the manifest */
   constructor(
@@ -110,8 +117,11 @@ export class Table {
     const block = this.blockWith(key, hash);
     if (block === undefined) return undefined;
     const bytes = this.readBlock(block, reader);
-    const at = seekInBlock(bytes, key);
-    return at < bytes.length && compareKey(bytes, at, key) === 0 ? copyValue(bytes, at) : undefined;
+    const finger = this.fingerIn(block);
+    const at = seekInBlock(bytes, key, finger.at > 0 && compareKey(bytes, finger.at, key) <= 0 ? finger.at : 0);
+    if (at >= bytes.length || compareKey(bytes, at, key) !== 0) return undefined;
+    finger.at = at;
+    return copyValue(bytes, at);
   }
 
   /** Returns the block for the key of the record at `at`. The key must lie in the table, and not before block `first`. */
@@ -191,7 +201,10 @@ export class Table {
     for (let block = low, start = base; block < high; block++) {
       const end = this.startOf(block + 1);
       const checksum = this.summary.index.readUInt32LE(this.fieldAt(block, INDEX_VALUE.checksum));
-      if (end - base > bytes.length || crc32(bytes.subarray(start - base, end - base)) !== checksum)
+      if (
+        end - base > bytes.length ||
+        crc32(end - start === bytes.length ? bytes : bytes.subarray(start - base, end - base)) !== checksum
+      )
         throw this.faults.corrupt(`the block at offset ${start} of ${this.name} has a wrong checksum`);
       start = end;
     }
@@ -215,12 +228,21 @@ export class Table {
     );
   }
 
+  /** Returns the finger in a block. If there is none, the older finger moves there. */
+  private fingerIn(block: number): Finger {
+    const { finger, otherFinger } = this;
+    if (finger.block === block) return finger;
+    if (otherFinger.block !== block) otherFinger.at = 0;
+    otherFinger.block = block;
+    this.otherFinger = finger;
+    return (this.finger = otherFinger);
+  }
+
   private readBlock(block: number, reader: symbol | undefined): Buffer {
     const table = this.entry.number;
     // Deletions of a range and garbage collection read neighbouring keys, in turns with those of other tables.
-    if (this.resident !== undefined || (reader === undefined && block === this.latestBlock))
-      return this.readCached(block);
-    this.latestBlock = block;
+    const isRepeat = block === this.finger.block || block === this.otherFinger.block;
+    if (this.resident !== undefined || (reader === undefined && isRepeat)) return this.readCached(block);
     if (reader !== undefined) {
       const own = (fetched: Fetched | undefined) =>
         fetched?.reader === reader && fetched.table === table && block >= fetched.low ? fetched : undefined;
@@ -256,9 +278,19 @@ export class Table {
   blockWith(key: Uint8Array, hash: number): number | undefined {
     const { filter, index } = this.summary;
     if (!mayContain(filter, hash)) return undefined;
-    const block = countBelow(index, this.entries, key);
+    const block = this.isAtFinger(key) ? this.finger.block : countBelow(index, this.entries, key);
     const at = this.entries[block];
     return at === undefined || (this.countOf(block) === 1 && compareKey(index, at, key) !== 0) ? undefined : block;
+  }
+
+  private isAtFinger(key: Uint8Array): boolean {
+    const { block } = this.finger;
+    const { index } = this.summary;
+    return (
+      block > 0 &&
+      compareKey(index, this.entries[block] as number, key) >= 0 &&
+      compareKey(index, this.entries[block - 1] as number, key) < 0
+    );
   }
 
   private countOf(block: number): number {

@@ -23,18 +23,7 @@ export class View {
 
   /** @param reader see `Table.get` */
   get(key: Uint8Array, reader?: symbol): Buffer | undefined {
-    checkKey(key);
-    const hash = hashKey(key, 0, key.length);
-    for (let age = 0; age < this.memtables.length; age++) {
-      const memtable = this.memtables[age] as SkipList;
-      const value = memtable.get(key, hash, age === 0 ? this.mark : memtable.mark);
-      if (value !== undefined) return value ?? undefined;
-    }
-    for (const run of this.runs) {
-      const value = run.tableWith(key)?.get(key, hash, reader);
-      if (value !== undefined) return value ?? undefined;
-    }
-    return undefined;
+    return lookUp(this.memtables, this.mark, this.runs, key, reader);
   }
 
   /** Returns the block that `get` would probably read from disk. */
@@ -63,4 +52,26 @@ export class View {
     );
     return new MergingCursor([...inMemory, ...this.runs.map((run) => run.cursor(span))], span);
   }
+}
+
+/** Returns the value of a key. Of the first memtable, only the changes before `mark` count. */
+export function lookUp(
+  memtables: readonly SkipList[],
+  mark: number,
+  runs: readonly Run[],
+  key: Uint8Array,
+  reader?: symbol,
+): Buffer | undefined {
+  checkKey(key);
+  const hash = hashKey(key, 0, key.length);
+  for (let age = 0; age < memtables.length; age++) {
+    const memtable = memtables[age] as SkipList;
+    const value = memtable.get(key, hash, age === 0 ? mark : memtable.mark);
+    if (value !== undefined) return value ?? undefined;
+  }
+  for (const run of runs) {
+    const value = run.tableWith(key)?.get(key, hash, reader);
+    if (value !== undefined) return value ?? undefined;
+  }
+  return undefined;
 }
