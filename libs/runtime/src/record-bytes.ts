@@ -10,6 +10,7 @@ interface Scratch {
   readonly lent: Buffer[];
 }
 
+const VARINT_BYTES_MAX = 5;
 const SCRATCH_BYTES = 4_096;
 /** Maximum size of a buffer kept for reuse, in bytes. */
 const SCRATCH_BYTES_MAX = 4 << 20;
@@ -27,7 +28,7 @@ export class ByteWriter {
   }
 
   byte(value: number): this {
-    this.reserve(1);
+    if (this.length + 1 > this.scratch.size) this.grow(1);
     this.scratch.bytes[this.length++] = value;
     return this;
   }
@@ -37,23 +38,23 @@ export class ByteWriter {
    * @param value 0 to 2^32 − 1
    */
   varint(value: number): this {
+    if (this.length + VARINT_BYTES_MAX > this.scratch.size) this.grow(VARINT_BYTES_MAX);
+    const { bytes } = this.scratch;
     let rest = value;
-    while (rest >= 0x80) {
-      this.byte((rest & 0x7f) | 0x80);
-      rest >>>= 7;
-    }
-    return this.byte(rest);
+    for (; rest >= 0x80; rest >>>= 7) bytes[this.length++] = (rest & 0x7f) | 0x80;
+    bytes[this.length++] = rest;
+    return this;
   }
 
   uint16(value: number): this {
-    this.reserve(2);
+    if (this.length + 2 > this.scratch.size) this.grow(2);
     this.scratch.view.setUint16(this.length, value);
     this.length += 2;
     return this;
   }
 
   uint32(value: number): this {
-    this.reserve(4);
+    if (this.length + 4 > this.scratch.size) this.grow(4);
     this.scratch.view.setUint32(this.length, value);
     this.length += 4;
     return this;
@@ -64,7 +65,7 @@ export class ByteWriter {
   }
 
   int64(value: bigint): this {
-    this.reserve(8);
+    if (this.length + 8 > this.scratch.size) this.grow(8);
     this.scratch.view.setBigInt64(this.length, value);
     this.length += 8;
     return this;
@@ -73,7 +74,7 @@ export class ByteWriter {
   /** Appends bytes without their length. The reader must know the length. */
   raw(value: Uint8Array): this {
     const { length } = value;
-    this.reserve(length);
+    if (this.length + length > this.scratch.size) this.grow(length);
     this.scratch.bytes.set(value, this.length);
     this.length += length;
     return this;
@@ -81,7 +82,13 @@ export class ByteWriter {
 
   /** Appends the length of `value` as a varint, followed by `value`. */
   blob(value: Uint8Array): this {
-    return this.varint(value.length).raw(value);
+    const { length } = value;
+    if (length >= 0x80 || this.length + 1 + length > this.scratch.size) return this.varint(length).raw(value);
+    const { bytes } = this.scratch;
+    bytes[this.length] = length;
+    bytes.set(value, this.length + 1);
+    this.length += 1 + length;
+    return this;
   }
 
   /** Returns a copy of the record. The writer cannot be used afterwards. */
@@ -101,10 +108,6 @@ export class ByteWriter {
     this.scratch = CLOSED;
     if (this.length > SCRATCH_BYTES) return bytes.subarray(0, this.length);
     return (lent[this.length] ??= bytes.subarray(0, this.length));
-  }
-
-  private reserve(size: number): void {
-    if (this.length + size > this.scratch.size) this.grow(size);
   }
 
   private grow(size: number): void {
@@ -145,13 +148,13 @@ export class ByteReader {
   }
 
   byte(): number {
-    return this.bytes[this.advance(1)] ?? 0;
+    return this.bytes[this.offset++] ?? this.cutOff();
   }
 
   varint(): number {
     let value = 0;
-    for (let count = 0, factor = 1; count < 5; count++, factor *= 0x80) {
-      const byte = this.byte();
+    for (let count = 0, factor = 1; count < VARINT_BYTES_MAX; count++, factor *= 0x80) {
+      const byte = this.bytes[this.offset++] ?? this.cutOff();
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) return value;
     }
@@ -169,15 +172,24 @@ export class ByteReader {
   int64(): bigint {
     const { bytes } = this;
     const start = this.advance(8);
-    const high = int32At(bytes, start);
-    const low = int32At(bytes, start + 4) >>> 0;
+    let high = 0;
+    let low = 0;
+    for (let at = start; at < start + 4; at++) {
+      high = (high << 8) | (bytes[at] as number);
+      low = (low << 8) | (bytes[at + 4] as number);
+    }
+    low >>>= 0;
     // Most numbers are small, and many are zero. For them, avoid operations on bigints, because each one allocates memory.
     if (high === 0) return low === 0 ? 0n : BigInt(low);
     return (BigInt(high) << 32n) | BigInt(low);
   }
 
   blob(): Buffer {
-    return this.raw(this.varint());
+    const length = this.bytes[this.offset] ?? 0x80;
+    const start = this.offset + 1;
+    if (length >= 0x80 || start + length > this.size) return this.raw(this.varint());
+    this.offset = start + length;
+    return this.bytes.subarray(start, this.offset);
   }
 
   raw(length: number): Buffer {
@@ -200,17 +212,16 @@ export class ByteReader {
 
   private advance(size: number): number {
     const start = this.offset;
-    if (start + size > this.size) throw this.malformed(`it is cut off at byte ${this.size}`);
+    if (start + size > this.size) this.cutOff();
     this.offset = start + size;
     return start;
+  }
+
+  private cutOff(): never {
+    throw this.malformed(`it is cut off at byte ${this.size}`);
   }
 
   private malformed(detail: string): SynodError {
     return new SynodError('corrupt', `malformed ${this.what}: ${detail}; it is damaged or from a later release`);
   }
-}
-
-/** Reads a big-endian integer. Faster than `readInt32BE`, because the caller has checked the offset. */
-function int32At(bytes: Buffer, at: number): number {
-  return ((bytes[at] ?? 0) << 24) | ((bytes[at + 1] ?? 0) << 16) | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0);
 }

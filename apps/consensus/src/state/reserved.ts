@@ -13,7 +13,7 @@ export function isReserved({ start, end }: Span): boolean {
 
 /** Reports whether a request accesses only Synod's internal keys. Returns false for an empty transaction. */
 export function usesReservedOnly(request: OperationRequest): boolean {
-  if (request.kind === 'put') return spanIncludes(RESERVED, request.key);
+  if (request.kind === 'put') return request.key[0] === RESERVED_PREFIX[0] && spanIncludes(RESERVED, request.key);
   if (request.kind !== 'txn') return isReservedRange(request);
   const { compare, success, failure } = request;
   if (compare.length + success.length + failure.length === 0) return false;

@@ -27,7 +27,8 @@ export function checkState(
   entries: number,
 ): CheckedStretch | undefined {
   const hash = new SetHash();
-  const fields: Buffer[] = [];
+  // One hash of all records, because a native call costs more than hashing a small record.
+  const joined = new ByteWriter();
   let left = entries;
   let bytes = 0;
   let next: Buffer | undefined;
@@ -38,14 +39,12 @@ export function checkState(
         break;
       }
       hash.add(hashRecord(key, value));
-      fields.push(key, value);
+      joined.blob(key).blob(value);
       bytes += key.length + value.length;
     }
   } catch (error) {
     if (error instanceof SynodError && error.kind === 'corrupt') return undefined;
     throw error;
   }
-  // One call for all records, because a native call costs more than hashing a small record.
-  const joined = fields.reduce((writer, field) => writer.blob(field), new ByteWriter()).lend();
-  return { hash: hash.value, strongHash: createHash('sha256').update(joined).digest().readBigUInt64BE(), next };
+  return { hash: hash.value, strongHash: createHash('sha256').update(joined.lend()).digest().readBigUInt64BE(), next };
 }

@@ -101,7 +101,7 @@ export class WireWriter {
   }
 
   double(value: number): this {
-    this.reserve(Float64Array.BYTES_PER_ELEMENT);
+    if (this.size + Float64Array.BYTES_PER_ELEMENT > this.capacity) this.grow(Float64Array.BYTES_PER_ELEMENT);
     this.size = this.buffer.writeDoubleLE(value, this.size);
     return this;
   }
@@ -110,7 +110,8 @@ export class WireWriter {
   bytes(value: Uint8Array | string): this {
     const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : value;
     const length = bytes.length >>> 0;
-    this.uint32(length).reserve(length);
+    this.uint32(length);
+    if (this.size + length > this.capacity) this.grow(length);
     this.buffer.set(bytes, this.size);
     this.size += length;
     return this;
@@ -119,7 +120,8 @@ export class WireWriter {
   string(value: string): this {
     if (value.length <= SHORT_TEXT_MAX && this.ascii(value)) return this;
     const length = Buffer.byteLength(value);
-    this.uint32(length).reserve(length);
+    this.uint32(length);
+    if (this.size + length > this.capacity) this.grow(length);
     // The limit is that of protobufjs, whose encoder treats lone surrogates differently.
     if (value.length < 40) protobuf.util.utf8.write(value, this.buffer, this.size);
     else this.buffer.write(value, this.size);
@@ -129,7 +131,7 @@ export class WireWriter {
 
   /** Begins a nested message. Reserves one byte for its length. */
   fork(): this {
-    this.reserve(1);
+    if (this.size + 1 > this.capacity) this.grow(1);
     this.starts.push(++this.size);
     return this;
   }
@@ -138,12 +140,14 @@ export class WireWriter {
   ldelim(): this {
     const start = this.starts.pop() as number;
     const length = this.size - start;
+    if (length < 0x80) {
+      this.buffer[start - 1] = length;
+      return this;
+    }
     let extraBytes = 0;
     for (let rest = length >>> 7; rest > 0; rest >>>= 7) extraBytes++;
-    if (extraBytes > 0) {
-      this.reserve(extraBytes);
-      this.buffer.copyWithin(start + extraBytes, start, this.size);
-    }
+    if (this.size + extraBytes > this.capacity) this.grow(extraBytes);
+    this.buffer.copyWithin(start + extraBytes, start, this.size);
     this.size = writeVarint(this.buffer, start - 1, length, 0) + length;
     return this;
   }
@@ -151,7 +155,7 @@ export class WireWriter {
   /** Writes a short text with its length. Returns false, and writes nothing, unless the text is ASCII. */
   private ascii(text: string): boolean {
     const { length } = text;
-    this.reserve(1 + length);
+    if (this.size + 1 + length > this.capacity) this.grow(1 + length);
     const { buffer, size } = this;
     for (let index = 0; index < length; index++) {
       const code = text.charCodeAt(index);
@@ -164,13 +168,13 @@ export class WireWriter {
   }
 
   private varint(low: number, high: number): this {
-    this.reserve(VARINT_BYTES_MAX);
+    if (this.size + VARINT_BYTES_MAX > this.capacity) this.grow(VARINT_BYTES_MAX);
     this.size = writeVarint(this.buffer, this.size, low, high);
     return this;
   }
 
-  private reserve(bytes: number): void {
-    if (this.size + bytes > this.capacity) this.resize(Math.max(FIRST_BYTES, 2 * (this.size + bytes)));
+  private grow(bytes: number): void {
+    this.resize(Math.max(FIRST_BYTES, 2 * (this.size + bytes)));
   }
 
   private resize(capacity: number): void {
