@@ -146,6 +146,7 @@ export class ConsensusNode {
       ports: { ...ports, transport: peerTransport, bulkTransport: options.bulkTransport ?? peerTransport },
       peerProtocol: peerProtocol(),
       walFolder: WAL_FOLDER,
+      flushing: 'lazy',
     });
     if (options.joined && replicas.loggedGroups().length === 0)
       throw lostLogError(`${nodeId} has been a member of consensus`);

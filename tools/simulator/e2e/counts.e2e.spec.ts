@@ -78,16 +78,6 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
   },
 };
 
-/**
- * Known failures: counts that exceed their limits, each with a ceiling against further growth. The limits leave out the engine of the
- * consensus members, and the counts include it. Remove an entry when its limit is met.
- */
-const KNOWN_FAILURES: Readonly<Record<string, Readonly<Record<string, number>>>> = {
-  'put, 1 in flight': { 'syncs of consensus': 0.062 },
-  'transfer, 1 in flight': { 'syncs of consensus': 0.35, 'promises of consensus': 43 },
-  'coordination.put, 16 in flight': { calls: 1170 },
-};
-
 describe('the work for one operation', () => {
   let counts: Record<string, Counts>;
 
@@ -98,25 +88,19 @@ describe('the work for one operation', () => {
     counts = JSON.parse(out.toString()) as typeof counts;
   });
 
-  it.each(Object.entries(LIMITS))(
-    'stays within its limits, but for known failures: %s',
-    (load, { calls, closures, ...services }) => {
-      const { code, services: counted } = counts[load] as Counts;
-      const all = Object.entries(services).flatMap(([service, limits]) =>
-        KINDS.map((kind, index) => ({
-          what: `${kind} of ${service}`,
-          count: counted[service as keyof typeof services][kind],
-          limit: limits[index] as number,
-        })),
-      );
-      all.push({ what: 'calls', count: code.calls, limit: calls });
-      all.push({ what: 'closures', count: code.closures, limit: closures });
-      const known = KNOWN_FAILURES[load] ?? {};
-      const failures = all.filter(({ count, limit }) => !(count <= limit));
-      expect(failures.filter(({ what, count }) => !(count <= (known[what] ?? 0)))).toEqual([]);
-      expect(failures.map(({ what }) => what)).toEqual(Object.keys(known));
-    },
-  );
+  it.each(Object.entries(LIMITS))('stays within its limits: %s', (load, { calls, closures, ...services }) => {
+    const { code, services: counted } = counts[load] as Counts;
+    const all = Object.entries(services).flatMap(([service, limits]) =>
+      KINDS.map((kind, index) => ({
+        what: `${kind} of ${service}`,
+        count: counted[service as keyof typeof services][kind],
+        limit: limits[index] as number,
+      })),
+    );
+    all.push({ what: 'calls', count: code.calls, limit: calls });
+    all.push({ what: 'closures', count: code.closures, limit: closures });
+    expect(all.filter(({ count, limit }) => !(count <= limit))).toEqual([]);
+  });
 
   it('includes all that the protocol needs for a lone put', () => {
     const { services, code } = counts['put, 1 in flight'] as Counts;

@@ -149,6 +149,8 @@ export interface ReplicaHostOptions {
   readonly leases?: LeaseOptions;
   /** Trade-off between low latency (`eager`, the default) and few messages (`thrifty`). Use `thrifty` if followers serve no watches. */
   readonly messaging?: Messaging;
+  /** Whether the store is flushed in every period (`steady`, the default), or less often while little is written (`lazy`). */
+  readonly flushing?: 'steady' | 'lazy';
   /** Supported versions of the peer protocol. Incompatible nodes refuse to connect. */
   readonly release?: PeerRelease;
   /**

@@ -23,6 +23,7 @@ import type {
   ReconfigurableGroup,
 } from './api';
 import { Backlog } from './disk/backlog';
+import { LazyFlushes } from './disk/lazy-flushes';
 import { putGroupState, readGroupState, slotPrefix } from './disk/group-states';
 import { HostedGroup } from './hosted-group';
 import { Erasures } from './moves/erasures';
@@ -277,10 +278,12 @@ export class ReplicaHost {
     if (this.stopped) return;
     const { ports } = this.options;
     const { tickUs, flushUs } = this.times;
+    const lazy = this.options.flushing === 'lazy' ? new LazyFlushes(ports.clock, flushUs, this.logLimits) : undefined;
     this.tickers = {
       replicas: new Ticker(ports, { busyUs: tickUs }, () => this.tick()),
       // The idle period serves the writers beside the log, such as snapshots, and truncations that had to wait.
       flushes: new Ticker(ports, { busyUs: flushUs, idleUs: IDLE_FLUSH_PERIODS * flushUs }, () => {
+        if (lazy?.maySkip(this.log.appendedBytes, this.countUnflushed()) === true) return true;
         void this.flush().catch((error: unknown) => this.fail(error));
         return !this.archives.isEmpty;
       }),
@@ -343,6 +346,14 @@ export class ReplicaHost {
     await this.log.close().catch((error: unknown) => {
       if (!hasFailed) throw error;
     });
+  }
+
+  /** Returns the number of instances that a restart would apply again; Infinity if it would lose a snapshot. */
+  private countUnflushed(): number {
+    let count = 0;
+    for (const { state, flushedThrough } of this.groups_.values())
+      count += state.snapshotThrough > flushedThrough ? Infinity : state.appliedThrough - flushedThrough;
+    return count;
   }
 
   /** Flushes the store, then truncates the log. */

@@ -44,6 +44,8 @@ export interface NodeLogOptions {
  */
 export class NodeLog {
   readonly register = new ReplicaRegister();
+  /** Size of the records that were appended since the log was opened. */
+  appendedBytes = 0;
   private readonly index = new LogIndex();
   private wal!: Wal;
   private truncating = false;
@@ -85,7 +87,9 @@ export class NodeLog {
   /** Appends records. The promise resolves once these and all earlier records are durable. */
   async append(records: readonly LoggedRecord[]): Promise<void> {
     for (const { group, record } of records) this.register.add(group, record);
-    const segment = await this.wal.append(records.map(({ group, record }) => walRecord(group, record)));
+    const encoded = records.map(({ group, record }) => walRecord(group, record));
+    for (const { payload } of encoded) this.appendedBytes += payload.length;
+    const segment = await this.wal.append(encoded);
     for (const { group, record } of records) this.index.add(segment, group, record);
   }
 
