@@ -8,3 +8,4 @@ export { drainBlock, orderByKey, orderByPartition } from './drain';
 export { mergeBlock, startMerge } from './merge';
 export { endLines, formatLines, formattedKeys, formattedLines, formattedPairs, openBlock, startLines } from './lines';
 export { formatDays, formatTimes } from './times';
+export { narrowIntegers, sumByCode } from './columns';

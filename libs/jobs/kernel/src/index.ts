@@ -7,3 +7,4 @@ export { csvMarks } from './marks';
 export { Xxh64 } from './checksum';
 export { MemoryLimitError } from './instance';
 export { isoDays, isoTimes } from './times';
+export { narrowIntegers, sumByCode } from './columns';

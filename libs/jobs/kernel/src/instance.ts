@@ -25,6 +25,8 @@ interface Exports {
   hashStripes(): void;
   formatDays(): void;
   formatTimes(digits: number, width: number): void;
+  narrowIntegers(): 0 | 1;
+  sumByCode(codeCount: number): 0 | 1;
 
   startMerge(runs: number): void;
   mergeBlock(): 0 | 1;
@@ -79,6 +81,15 @@ export class Instance {
   write(input: Uint8Array): void {
     const start = this.call.reserveInput(input.length);
     this.memory.set(input, start);
+  }
+
+  /** Copies typed arrays into the kernel, one after the other, as the input for the next call. */
+  writeColumns(...columns: readonly ArrayBufferView[]): void {
+    let at = this.call.reserveInput(columns.reduce((sum, { byteLength }) => sum + byteLength, 0));
+    for (const { buffer, byteOffset, byteLength } of columns) {
+      this.memory.set(new Uint8Array(buffer, byteOffset, byteLength), at);
+      at += byteLength;
+    }
   }
 
   /** Returns the output of the last call. The bytes are valid until the next call. */

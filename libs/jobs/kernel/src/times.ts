@@ -9,7 +9,7 @@ type Fallback = (row: number) => string;
 /** Returns days since 1970 in ISO 8601. */
 export function isoDays(days: Int32Array, fallback: Fallback): string[] {
   const kernel = scratchInstance();
-  kernel.write(new Uint8Array(days.buffer, days.byteOffset, days.byteLength));
+  kernel.writeColumns(days);
   kernel.call.formatDays();
   return texts(kernel.read(), '2026-01-01'.length, fallback);
 }
@@ -18,7 +18,7 @@ export function isoDays(days: Int32Array, fallback: Fallback): string[] {
 export function isoTimes(units: BigInt64Array, digits: number, zone: 'Z' | '', fallback: Fallback): string[] {
   const width = '2026-01-01T00:00:00.'.length + digits + zone.length;
   const kernel = scratchInstance();
-  kernel.write(new Uint8Array(units.buffer, units.byteOffset, units.byteLength));
+  kernel.writeColumns(units);
   kernel.call.formatTimes(digits, width);
   return texts(kernel.read(), width, fallback);
 }

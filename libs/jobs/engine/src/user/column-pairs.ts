@@ -1,5 +1,5 @@
 // Pairs that `emitColumns` gets as two columns.
-import type { BlockWriter, Fold } from '@synod/kernel';
+import { type BlockWriter, type Fold, sumByCode } from '@synod/kernel';
 import type { Vector } from '../api/job';
 import { asKey, shown } from './encoding';
 
@@ -42,7 +42,7 @@ export function addFolded(pairs: BlockWriter, fold: Fold, keys: Vector, vector: 
     values instanceof Int32Array &&
     values.length <= SMALL_TERMS_MAX
   ) {
-    if (!sumSmallIntegers(codes, values, counts, results)) return false;
+    if (!sumByCode(codes, values, counts, results)) return false;
   } else if (!countCodes(codes, counts)) return false;
   else if (fold !== 'count') {
     if (vector.codes !== undefined || !isNumbers(values)) return false;
@@ -69,17 +69,6 @@ function countCodes(codes: Int32Array, counts: Int32Array): boolean {
     const code = codes[row]!;
     if (code < 0 || code >= counts.length) return false;
     counts[code]!++;
-  }
-  return true;
-}
-
-/** Counts as `countCodes` does, and sums in the same pass. */
-function sumSmallIntegers(codes: Int32Array, values: Int32Array, counts: Int32Array, sums: Float64Array): boolean {
-  for (let row = 0; row < codes.length; row++) {
-    const code = codes[row]!;
-    if (code < 0 || code >= counts.length) return false;
-    counts[code]!++;
-    sums[code]! += values[row]!;
   }
   return true;
 }

@@ -17,7 +17,7 @@ import { Stage } from './stage';
 import { usedColumns } from './used-columns';
 
 /** Number of Parquet rows in a batch that is emitted by columns. The more rows share a key, the fewer pairs remain. */
-const COLUMN_BATCH_ROWS = 32_768;
+const COLUMN_BATCH_ROWS = 65_536;
 
 /**
  * Converts a user's job into the form that the engine runs.

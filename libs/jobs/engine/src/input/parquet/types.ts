@@ -1,6 +1,7 @@
 // Values of Parquet columns as user code sees them. Source: the Apache Parquet format, `LogicalTypes.md`.
 import { isUtf8 } from 'node:buffer';
 import type { SchemaElement } from 'hyparquet' with { 'resolution-mode': 'import' };
+import { narrowIntegers } from '@synod/kernel';
 import type { Reading } from '../../settings/reading';
 import { narrowed, parseJson } from '../exact-json';
 import type { Library } from './library';
@@ -110,19 +111,8 @@ function decimalsOf(element: SchemaElement): ConvertAll | undefined {
 
 /** Converts 64-bit integers without creating bigints. Returns undefined if one of them is not safe. */
 function smallIntegers(column: BigInt64Array): Int32Array | Float64Array | undefined {
-  const halves = new Int32Array(column.buffer, column.byteOffset, 2 * column.length);
-  return lowHalves(halves) ?? safeIntegers(halves);
-}
-
-/** Returns the integers if all fit into 32 bits. V8 stores such a number in a row without allocating. */
-function lowHalves(halves: Int32Array): Int32Array | undefined {
-  const numbers = new Int32Array(halves.length / 2);
-  for (let at = 0; at < numbers.length; at++) {
-    const low = halves[2 * at]!;
-    if (halves[2 * at + 1] !== low >> 31) return undefined;
-    numbers[at] = low;
-  }
-  return numbers;
+  // V8 stores a number of 32 bits in a row without allocating.
+  return narrowIntegers(column) ?? safeIntegers(new Int32Array(column.buffer, column.byteOffset, 2 * column.length));
 }
 
 function safeIntegers(halves: Int32Array): Float64Array | undefined {
