@@ -1,7 +1,8 @@
-import { type InputFiles, type JobSettings, parquetRowBytes, splitStarts } from '@synod/engine';
+import { type InputFiles, type JobSettings, parquetSizes, splitStarts, totalBytes } from '@synod/engine';
 import { isS3 } from '@synod/files';
 import { planSplits } from '@synod/mapreduce';
-import type { SizedSplit } from '../job';
+import type { JobSpec, SizedSplit } from '../job';
+import { evenShare, splitBytesFor } from './sizes';
 
 /** Number of small files whose start is checked before the job runs. A task checks the others when it opens them. */
 export const CHECKED_FILES_MAX = 256;
@@ -9,18 +10,31 @@ export const CHECKED_FILES_MAX = 256;
 const READS_AT_ONCE = 16;
 
 /**
- * Smallest task of a job that folds whole columns, which is about a second of work. To start an executor and compile its code costs as
+ * Usual task of a job that folds whole columns, which is about a second of work. To start an executor and compile its code costs as
  * much as ten million rows. The limit in bytes applies to wide rows.
  */
 const COLUMN_TASK = { rows: 2 ** 24, bytesMax: 256 * 2 ** 20 } as const;
 
-/** Returns the size below which a split is not worth an executor. A task over S3 waits for the server, so more tasks always help there. */
-export async function worthwhileBytes(input: InputFiles, settings: JobSettings): Promise<number> {
-  if (settings.foldsColumns !== true || isS3(input.folder)) return 0;
+/**
+ * Returns the size of the splits of some files. Local Parquet gets larger splits if the job skips columns or folds whole columns.
+ * A task over S3 waits for the server, so more tasks always help there.
+ */
+export async function fileSplitBytes(
+  job: JobSpec,
+  input: InputFiles,
+  settings: JobSettings,
+  slots: number,
+): Promise<number> {
+  const inputBytes = totalBytes(input);
+  const usual = splitBytesFor(job, inputBytes, slots);
+  const folds = settings.foldsColumns === true;
+  if (job.splitBytes !== undefined || isS3(input.folder) || (!folds && settings.columns === undefined)) return usual;
   const largest = input.files.reduce((a, b) => (b.size > a.size ? b : a));
   // `splitFiles` or a task reports a file that cannot be read.
-  const rowBytes = await parquetRowBytes(input, largest, settings).catch(() => undefined);
-  return Math.min(COLUMN_TASK.bytesMax, Math.ceil(COLUMN_TASK.rows * (rowBytes ?? 0)));
+  const sizes = await parquetSizes(input, largest, settings).catch(() => undefined);
+  if (sizes === undefined) return usual;
+  if (!folds) return splitBytesFor(job, inputBytes, slots, sizes.readShare);
+  return Math.max(usual, evenShare(inputBytes, Math.min(COLUMN_TASK.bytesMax, COLUMN_TASK.rows * sizes.rowBytes)));
 }
 
 /** Divides files into splits of about `splitBytes`. Large files are cut, and small files share a split. */

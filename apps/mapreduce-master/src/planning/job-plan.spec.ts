@@ -8,7 +8,7 @@ import { DEFAULT_SETTINGS } from '@synod/engine';
 import { bytesOf, type JobSpec } from '../job';
 import { noStore } from '../store/job-store';
 import { describeSplit, findInputs, planJob } from './job-plan';
-import { splitBytesFor } from './sizes';
+import { evenShare, splitBytesFor } from './sizes';
 
 const MIB = 2 ** 20;
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-plan-'));
@@ -42,6 +42,18 @@ describe('the plan of a job', () => {
       (await plan('f.parquet', file, change)).splitBytes.length;
     const settings = { ...SPEC.settings, foldsColumns: true } as const;
     expect([await tasks({}), await tasks({ settings }), await tasks({ settings, splitBytes: MIB })]).toEqual([2, 1, 4]);
+  });
+
+  it('starts no task for a small remainder', () => {
+    expect([10, 275, 400, 1_100].map((bytes) => evenShare(bytes, 256))).toEqual([10, 275, 200, 275]);
+  });
+
+  it('gives larger splits to a job that skips columns, but leaves no slot without a task', () => {
+    const splitMib = (inputMib: number, readShare: number): number =>
+      splitBytesFor(SPEC, inputMib * MIB, 2, readShare) / MIB;
+    expect([splitMib(2_048, 1), splitMib(2_048, 0.5), splitMib(2_048, 0.01), splitMib(100, 0.01)]).toEqual([
+      64, 128, 256, 50,
+    ]);
   });
 
   it('cuts CSV only between rows, for every split size', async () => {

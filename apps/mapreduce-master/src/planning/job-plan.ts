@@ -11,7 +11,7 @@ import {
   sourcesOf,
 } from '../job';
 import type { InputRows, JobStore } from '../store/job-store';
-import { CHECKED_FILES_MAX, splitFiles, worthwhileBytes } from './file-splits';
+import { CHECKED_FILES_MAX, fileSplitBytes, splitFiles } from './file-splits';
 import { boundariesOf, sampleLines } from './range-sample';
 import { checkSplitCount, partitionsFor, splitBytesFor } from './sizes';
 
@@ -80,9 +80,8 @@ export async function planJob(
   const rowsOf = (prefix: Buffer): InputRows => ({ prefix, readTs: BigInt(job.readTs ?? 0), token: job.token });
   const splits: SizedSplit[] = [];
   for (const { name, settings, ...input } of inputs) {
-    const least = 'found' in input && job.splitBytes === undefined ? await worthwhileBytes(input.found, settings) : 0;
     const own = await ('found' in input
-      ? splitFiles(input.found, settings, Math.max(least, splitBytes(totalBytes(input.found))), signal)
+      ? splitFiles(input.found, settings, await fileSplitBytes(job, input.found, settings, slots), signal)
       : store.split(rowsOf(input.prefix), splitBytes));
     for (const { split, bytes } of own) splits.push({ split: name === '' ? split : { ...split, source: name }, bytes });
   }

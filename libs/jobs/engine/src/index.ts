@@ -19,7 +19,7 @@ export { jobOutput, resolveOutput } from './files/job-output';
 export type { JobOutput } from './files/output';
 export { stagingFolderOf } from './files/output-folder';
 export { resultFiles } from './files/result-files';
-export { needsScan, parquetRowBytes, splitStarts, startOfIndivisible } from './files/file-cuts';
+export { needsScan, parquetSizes, splitStarts, startOfIndivisible } from './files/file-cuts';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor } from './tasks/executor';
 export type { ExecutorPorts } from './tasks/ports';

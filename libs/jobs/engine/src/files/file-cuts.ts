@@ -53,12 +53,18 @@ export async function splitStarts(
   }
 }
 
-/** Returns the average size of a row in a Parquet file, or undefined for any other file. */
-export function parquetRowBytes(input: InputFiles, file: InputFile, reading: Reading): Promise<number | undefined> {
+/** Returns the average size of a row in a Parquet file, and the share of the file that a job reads; undefined for any other file. */
+export function parquetSizes(
+  input: InputFiles,
+  file: InputFile,
+  reading: Reading,
+): Promise<{ rowBytes: number; readShare: number } | undefined> {
   return withFile(input, file, reading, async (opened) => {
     if ((await opened.inspect()) !== 'parquet') return undefined;
-    const last = (await ParquetFile.open(opened.source, file.document, opened.reading)).groups.at(-1);
-    return last && file.size / (last.firstRow + last.rows);
+    const { groups } = await ParquetFile.open(opened.source, file.document, opened.reading);
+    const last = groups.at(-1);
+    const readBytes = groups.reduce((sum, { wantedBytes }) => sum + wantedBytes, 0);
+    return last && { rowBytes: file.size / (last.firstRow + last.rows), readShare: readBytes / file.size };
   });
 }
 
