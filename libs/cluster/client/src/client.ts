@@ -7,6 +7,7 @@ import { openCoordination } from './coordination';
 import { checkJob, ClusterJobs } from './jobs/jobs';
 import { Masters } from './jobs/masters';
 import { openQueues } from './queues/queues';
+import { JsonLosses } from './store/json-losses';
 import { StoredKeyValues } from './store/key-values';
 import { Transactions } from './store/transactions';
 
@@ -56,12 +57,13 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const calls = new Calls(ports.clock);
   const store = new StoreClient(etcd, () => endpoints, ports, { cacheBytes });
   const masters = new Masters(ports, () => store.routing.nodes('mapreduce-master').map(({ address }) => address));
-  const transactions = new Transactions(store, calls, pageRows);
+  const { warn = (text) => process.emitWarning(`synod: ${text}`) } = options;
+  const losses = new JsonLosses('putJson', warn);
+  const transactions = new Transactions(store, calls, pageRows, losses);
   const coordinating = openCoordination(ports, etcd, calls);
-  const kv = new StoredKeyValues(store, calls, pageRows);
+  const kv = new StoredKeyValues(store, calls, pageRows, losses);
   const jobs = new ClusterJobs(ports, masters, calls);
   const snapshot: Synod['snapshot'] = (work, options) => transactions.snapshot(work, options);
-  const { warn = (text) => process.emitWarning(`synod: ${text}`) } = options;
   const queuing = openQueues(
     { kv, snapshot, transaction: (work, options) => transactions.run(work, options) },
     { run: (program, options) => jobs.run(program, options), check: checkJob },

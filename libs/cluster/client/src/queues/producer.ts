@@ -5,6 +5,7 @@ import type { Enqueued } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
 import { checkFunction, checkInteger, checkSpelling, invalid } from '../arguments';
 import { checkOptions } from '../calls';
+import { JsonLosses } from '../store/json-losses';
 import { timeOf } from '../store/time';
 import { checkReadsEnded } from '../store/transactions';
 import { toJson } from '../store/values';
@@ -48,6 +49,7 @@ export class Producer {
   private count = 0;
   /** Time of the latest message without a delay. A new reading of the clock must not put the next one before it. */
   private latestMs = 0;
+  private readonly losses = new JsonLosses('enqueue', (text) => this.ports.warn(text));
 
   constructor(
     private readonly store: Store,
@@ -121,6 +123,7 @@ export class Producer {
     if (id !== undefined) checkName(id, 'id', ID_BYTES_MAX);
     if (group !== undefined) checkName(group, 'group', ID_BYTES_MAX);
     const data = dataOf(value, VALUE_BYTES_MAX);
+    this.losses.check(value, data);
     const { uid, tag: runTag } = this.next();
     const tag = group !== undefined ? groupTag(group) : id !== undefined ? idTag(id) : runTag;
     return { keys, data, delayMs, id, idTtlMs, group, uid, tag };

@@ -16,6 +16,7 @@ import type { KeyWatch, KeyWatchOptions, WatchedKeys } from '../api/watches';
 import { checkFunction, checkInteger, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { entriesOf, type RowSource } from './entries';
+import type { JsonLosses } from './json-losses';
 import { LIST_OPTIONS, NOT_FOR_ENTRIES, rangeToDelete } from './key-range';
 import { asBytes, asJson, asText, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 import { watchOf } from './watch';
@@ -32,6 +33,7 @@ export class StoredKeyValues implements KeyValues {
     private readonly store: StoreClient,
     private readonly calls: Calls,
     private readonly pageRows: number,
+    private readonly losses: JsonLosses,
   ) {}
 
   get(key: Bytes, options?: GetOptions): Promise<string | undefined> {
@@ -60,7 +62,9 @@ export class StoredKeyValues implements KeyValues {
   }
 
   async putJson(key: Bytes, value: unknown, options?: WriteOptions): Promise<void> {
-    await this.put(key, toJson(value), options);
+    const json = toJson(value);
+    this.losses.check(value, json);
+    await this.put(key, json, options);
   }
 
   async delete(key: Bytes, options?: CallOptions): Promise<void> {

@@ -21,6 +21,7 @@ import type {
 import { checkBigint, checkFunction, checkInteger, wrong } from '../arguments';
 import { type Calls, checkOptions } from '../calls';
 import { entriesOf, type RowSource } from './entries';
+import type { JsonLosses } from './json-losses';
 import { copyOneShot } from './one-shot';
 import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 
@@ -37,6 +38,7 @@ export class Transactions {
     private readonly store: Pick<StoreClient, 'transactions' | 'router'>,
     private readonly calls: Calls,
     private readonly pageRows: number,
+    private readonly losses: JsonLosses,
   ) {}
 
   async run<T>(work: (tx: StoreTransaction) => Promise<T>, options: TransactionOptions | undefined): Promise<T> {
@@ -63,7 +65,7 @@ export class Transactions {
   }
 
   private open(buffered: BufferedTransaction, call: Call): OpenTransaction {
-    return new OpenTransaction(buffered, this.pageRows, () =>
+    return new OpenTransaction(buffered, this.pageRows, this.losses, () =>
       this.store.router.require('key-deadlines', 'getEntry', { call }),
     );
   }
@@ -100,6 +102,7 @@ class OpenTransaction implements StoreTransaction {
   constructor(
     private readonly buffered: BufferedTransaction,
     private readonly pageRows: number,
+    private readonly losses: JsonLosses,
     /** Throws if a node may leave out the deadline of a key. */
     private readonly requireDeadlines: () => Promise<void>,
   ) {}
@@ -137,7 +140,9 @@ class OpenTransaction implements StoreTransaction {
   }
 
   putJson(key: Bytes, value: unknown, options?: unknown): void {
-    this.put(key, toJson(value), options);
+    const json = toJson(value);
+    this.losses.check(value, json);
+    this.put(key, json, options);
   }
 
   delete(key: Bytes): void {

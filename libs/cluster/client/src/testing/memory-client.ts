@@ -17,6 +17,7 @@ export class MemoryClient {
   readonly synod: Client;
   /** Requests that have reached a storage node or a coordinator. */
   readonly requests: StorageRequest[] = [];
+  readonly warnings: string[] = [];
   /** Whether the answers of storage nodes and coordinators get lost. */
   losesAnswers = false;
   private readonly timers = new Set<object>();
@@ -31,7 +32,12 @@ export class MemoryClient {
     };
     const ports = { ...cluster.ports('client:0'), timers: this.countedTimers(), channels: {} as Channels };
     const etcd = Object.assign(cluster.coordination, { close: () => undefined }) as unknown as EtcdCoordination;
-    this.synod = createClient(ports, { endpoints: ORACLE_NODES, etcd, pageRows });
+    this.synod = createClient(ports, {
+      endpoints: ORACLE_NODES,
+      etcd,
+      pageRows,
+      warn: (text) => void this.warnings.push(text),
+    });
   }
 
   /** Number of the client's timers that are set. */
