@@ -105,7 +105,7 @@ it('the command line lists, shows, retries and purges messages', async () => {
 
 it('rights apply by the prefix of a queue', async () => {
   await cli('role add sender --write synod/queues/mail/');
-  await cli('role add mailer --read synod/queues/mail/ --write synod/queues/mail/');
+  await cli('role add mailer --queue mail');
   const users: Synod[] = [];
   for (const user of ['sender', 'mailer']) {
     await cli(`user add ${user} --role ${user} --no-password`);

@@ -17,6 +17,15 @@ describe('the rights of a role', () => {
     ]);
   });
 
+  it('a queue gives both rights on its own prefix, and on no other queue', () => {
+    expect(permissionsIn({ queue: ['mail', 'a/b'], read: ['synod/queues/mail/'] }).map(describePermission)).toEqual([
+      'read and write store prefix "synod/queues/mail/"',
+      'read and write store prefix "synod/queues/a%2Fb/"',
+    ]);
+    expect(() => permissionsIn({ queue: [''] })).toThrow('the name of the queue');
+    expect(() => permissionsIn({ queue: ['mail'], coordination: true })).toThrow('separate commands');
+  });
+
   it('a grant keeps the other use of the prefix', () => {
     expect([granting([], read), granting([read], read), granting([read], write), granting([both], read)]).toEqual([
       read,

@@ -1,4 +1,5 @@
 import { type EtcdPermission, type KeyUse, permissionOf, rightOf } from '@synod/access';
+import { queueKeys } from '@synod/client';
 import { prefixEnd, SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { escapeBytes } from '../format';
@@ -8,6 +9,8 @@ import { SYNOD } from '../terminal';
 export interface RightOptions {
   readonly read?: readonly string[];
   readonly write?: readonly string[];
+  /** Names of queues whose keys may be read and written. */
+  readonly queue?: readonly string[];
   /** Whether the prefixes refer to the coordination store instead of the sharded store. */
   readonly coordination?: boolean;
   readonly jobs?: boolean;
@@ -22,7 +25,15 @@ const USES = { READ: 'read', WRITE: 'write', READWRITE: 'read and write' };
 const ALL = Buffer.alloc(1);
 
 /** Converts the command-line options to permissions, one for each key range. */
-export function permissionsIn({ read = [], write = [], coordination, jobs, operate }: RightOptions): EtcdPermission[] {
+export function permissionsIn(options: RightOptions): EtcdPermission[] {
+  const { queue = [], coordination, jobs, operate } = options;
+  if (coordination === true && queue.length > 0)
+    throw new UsageError(
+      'queues are not among the coordination keys; give --queue and --coordination in separate commands',
+    );
+  const queues = queue.map((name) => queueKeys(name).prefix);
+  const read = [...(options.read ?? []), ...queues];
+  const write = [...(options.write ?? []), ...queues];
   const permissions = [...new Set([...read, ...write])].map((prefix) => {
     const onlyUse: KeyUse = read.includes(prefix) ? 'read' : 'write';
     const use = read.includes(prefix) && write.includes(prefix) ? 'read-write' : onlyUse;

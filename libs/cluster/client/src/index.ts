@@ -3,6 +3,7 @@ export { type Client, type ClientOptions, createClient, openClient, type Ports }
 export { follow, readFirst } from './coordination/ranges';
 export { NodeClient, type LogLine, type NodeAddress } from './node-client';
 export { disputedRows, readDispute, settleDispute } from './disputes';
+export { keysOf as queueKeys } from './queues/names';
 export { resultsOf } from './jobs/job-results';
 export { lastOf, Masters } from './jobs/masters';
 export { type JobRequest, loadProgram } from './jobs/job-request';
