@@ -505,7 +505,9 @@ describe('synod watch', () => {
 describe('synod snapshot', () => {
   it.concurrent('saves the coordination keys, tells what is in them, and makes folders of a new cluster', async () => {
     const file = path.join(place.folder, 'saved');
-    expect((await printed(['snapshot', 'save', file])).toString()).toMatch(/^saved .*saved, \d+ bytes from 127/);
+    expect((await printed(['snapshot', 'save', file])).toString()).toMatch(
+      /^saved .*saved, \d+ bytes from 127.*\n.*none of the store's data.*backup save/,
+    );
     expect(await failure(['snapshot', 'save', file], 1)).toContain('EEXIST');
     const status = JSON.parse((await printed(['snapshot', 'status', file, '--json'])).toString()) as object;
     expect(status).toMatchObject({

@@ -11,6 +11,7 @@ import { NODE_ID, UsageError } from '@synod/service-kit';
 import { PROGRAMS } from '../foreground';
 import { table } from '../format';
 import { targetOf, type Target, withChannels, withEndpoints, type EndpointOptions } from '../session';
+import { SYNOD } from '../terminal';
 
 const DIGEST_BYTES = 32;
 
@@ -42,10 +43,14 @@ interface RestoreOptions {
 }
 
 export function snapshotCommand(): Command {
-  const snapshot = new Command('snapshot').description('Save the keys to a file, and create a new cluster from it.');
+  const snapshot = new Command('snapshot').description(
+    'Save the coordination keys to a file, and create a new cluster from it.',
+  );
   snapshot.addCommand(
     withEndpoints(new Command('save'))
-      .description('Save the keys of one consensus member, as "etcdctl snapshot save" does.')
+      .description(
+        'Save the keys of one consensus member, as "etcdctl snapshot save" does. For the data of the store, use "backup save".',
+      )
       .argument('<file>', 'must not exist')
       .addOption(
         new Option(
@@ -92,6 +97,9 @@ async function save(file: string, { dataDir, withoutLog = false, ...options }: S
     dataDir === undefined ? saveServed(handle, options) : saveFolder(part, dataDir, withoutLog),
   );
   process.stdout.write(`saved ${file}, ${told}\n`);
+  process.stdout.write(
+    `The file has the coordination keys, and none of the store's data. To save that, run "${SYNOD} backup save FOLDER".\n`,
+  );
 }
 
 /** Writes a new file under a temporary name, and renames it when the content is complete. Never replaces an existing file. */
