@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Makes the npm package `synod`: the SDK with its types, the command line, all services, and the playground.
+// Makes the npm package `synod`: the SDK with its types, the command line, all services, the playground, the manual and the deployment files.
 //   npm run package [-- FOLDER]      writes dist/package/, and synod-VERSION.tgz in the folder (default: this one)
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -52,7 +52,7 @@ addPrograms();
 cpSync(path.join(WORKSPACE, 'dist/playground'), path.join(TARGET, 'playground'), { recursive: true });
 for (const [name, entry] of Object.entries(ENTRIES)) await addEntry(name, entry);
 await addTracing(TARGET, EMBEDDABLE);
-for (const file of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'LICENSE', 'protos']) copy(file);
+for (const file of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'LICENSE', 'protos', 'docs', 'deploy']) copy(file);
 writeFileSync(path.join(TARGET, 'package.json'), `${JSON.stringify(manifest(), undefined, 2)}\n`);
 pack();
 
@@ -112,8 +112,10 @@ function manifest() {
 }
 
 function copy(file) {
+  // The Kubernetes guide creates a cluster's private keys below deploy/.
+  const filter = (source) => !/^certs$|\.(key|pem)$/.test(path.basename(source));
   try {
-    cpSync(path.join(WORKSPACE, file), path.join(TARGET, file), { recursive: true });
+    cpSync(path.join(WORKSPACE, file), path.join(TARGET, file), { recursive: true, filter });
   } catch (error) {
     if (error.code !== 'ENOENT') throw error;
   }

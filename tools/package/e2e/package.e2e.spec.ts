@@ -109,6 +109,13 @@ it('needs at most 80 MB with everything that it installs', async () => {
   expect(Number(size)).toBeLessThanOrEqual(SIZE_MAX_MB);
 });
 
+it.each(['docs', 'deploy'])('has the files of %s/, to which the README points, but no certificates', (name) => {
+  const filesIn = (root: string): string[] =>
+    readdirSync(path.join(root, name), { recursive: true, encoding: 'utf8' }).sort();
+  const wanted = filesIn(WORKSPACE).filter((file) => !file.startsWith('kubernetes/certs'));
+  expect(filesIn(path.join(folder, 'node_modules/synod'))).toEqual(wanted);
+});
+
 it('the first program of the README compiles strictly and runs', async () => {
   const file = program('first.ts', first);
   await typeCheck(file);
