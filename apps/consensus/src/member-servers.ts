@@ -113,6 +113,7 @@ export class MemberServers {
     );
     if (this.config.jsonGateway) addJsonRoutes(this.clients);
     await this.node.listenForClients(this.clients);
+    member.registerPorts((address, index) => this.node.withBoundPort('clients', address, index));
   }
 
   /** Records when and why the leader has changed, for the service `Node`. */

@@ -194,6 +194,13 @@ export class ConsensusNode {
     return registered === undefined ? [] : (registered.clientUrls ?? [`http://${registered.address}`]);
   }
 
+  /** Registers the ports that the system has chosen for the client listeners with the port 0. */
+  registerPorts(withBoundPort: (address: string, index: number) => string): void {
+    const { address, clientUrls = [] } = this.options.advertised;
+    if (!clientUrls.some((url) => url.endsWith(':0'))) return;
+    this.registration.update({ address: withBoundPort(address, 0), clientUrls: clientUrls.map(withBoundPort) });
+  }
+
   /**
    * Stops the node: removes its registration from the cluster's directory, transfers leadership, ends all tasks and closes the log. The
    * caller must close the store.

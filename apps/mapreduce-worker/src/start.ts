@@ -48,7 +48,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     await node.listenForClients(server);
 
     const pool = startPool(node, config, scratch, context);
-    const address = config.advertise ?? node.addresses.clients ?? config.listen;
+    const address = node.withBoundPort('clients', config.advertise ?? node.addresses.clients ?? config.listen);
     const worker = new Worker(
       {
         ...ports,

@@ -49,6 +49,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     const failed = (error: unknown): void => void watch.failed(error);
     const hotKeys = new HotKeys(ports);
     const { nodeId, incarnation, ...addresses } = cluster.self;
+    const advertised = { ...addresses, peerAddress: config.peerAdvertise, zone: config.zone, weight: config.weight };
     const shards = new StorageNode({
       nodeId,
       incarnation,
@@ -56,7 +57,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       returnsTo: data.version.returnsTo,
       join: (clusterId) => data.join(clusterId),
       recordStoreVersion: (storeVersion) => data.recordStoreVersion(storeVersion),
-      advertised: { ...addresses, peerAddress: config.peerAdvertise, zone: config.zone, weight: config.weight },
+      advertised,
       ports,
       store,
       space: storage,
@@ -94,6 +95,9 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     cluster.serveNode(clients);
     await node.listenForPeers(peers);
     await node.listenForClients(clients);
+    // A port that the system chooses is known only now.
+    advertised.address = cluster.self.address;
+    advertised.peerAddress = node.withBoundPort('peers', config.peerAdvertise);
 
     // `start` waits until the cluster is created, without a time limit. Meanwhile, the service runs and reports that it is not ready.
     shards.start().catch(failed);

@@ -137,8 +137,8 @@ export class CoordinatorNode {
   }
 
   /** Registers this node, so that clients can find it. */
-  register(): void {
-    this.registration.start();
+  register(address: string = this.parts.identity.address): void {
+    this.registration.update({ address });
   }
 
   /** Drains the node: rejects new clients, and waits up to `atMostUs` for in-flight commits. Call `stop` afterwards. */

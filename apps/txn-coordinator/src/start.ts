@@ -47,7 +47,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     // Accept requests before registering, because clients can find the coordinator as soon as it is registered.
     coordinator.serve();
     await node.listenForClients(server);
-    cluster.join(coordinator.bootstrapped(), () => coordinator.register());
+    cluster.join(coordinator.bootstrapped(), () => coordinator.register(cluster.self.address));
   });
 }
 

@@ -30,7 +30,7 @@ export interface StorageNodeOptions {
   readonly join: (clusterId: string) => Promise<void>;
   /** Records the cluster's store version in the data folder, so that the folder is not handed to a release that is too old. */
   readonly recordStoreVersion?: (storeVersion: number) => Promise<void>;
-  /** Addresses at which other nodes and clients reach this node, and the node's zone and weight for the planner. */
+  /** Addresses at which other nodes and clients reach this node, and the node's zone and weight for the planner. Final from `start` on. */
   readonly advertised: {
     readonly address: string;
     readonly peerAddress: string;

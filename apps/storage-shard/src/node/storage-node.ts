@@ -137,7 +137,8 @@ export class StorageNode implements RequestNode {
     if (this.stopped) return;
     // Read the log before creating shards, because a shard that is already in the log must not be created again.
     if (clusterId !== undefined) await this.replicas.open(clusterId);
-    this.registration.update({ heldShards: this.replicas.logged().size });
+    const { address, peerAddress } = this.options.advertised;
+    this.registration.update({ address, peerAddress, heldShards: this.replicas.logged().size });
     this.registration.start();
     const bootstrapped = await this.meetCluster();
     if (clusterId === undefined) await this.replicas.open(bootstrapped.cluster.clusterId);

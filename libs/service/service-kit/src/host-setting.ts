@@ -40,8 +40,8 @@ export function hostSetting(ports: {
       return {
         listen: everywhere(client),
         advertise: formatAddress({ host, port: client }),
-        httpListen: everywhere(client + HTTP_PORT_OFFSET),
-        ...(peer && { peerListen: everywhere(peer), peerAdvertise: formatAddress({ host, port: peer }) }),
+        httpListen: defaultHttpAddress(everywhere(client)),
+        ...(peer !== undefined && { peerListen: everywhere(peer), peerAdvertise: formatAddress({ host, port: peer }) }),
       };
     },
   };

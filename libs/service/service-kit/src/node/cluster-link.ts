@@ -37,7 +37,7 @@ export class ClusterLink {
     return {
       nodeId: data.version.nodeId,
       incarnation: data.version.incarnation,
-      address: this.settings.advertise ?? addresses.clients ?? this.settings.listen,
+      address: this.node.withBoundPort('clients', this.settings.advertise ?? addresses.clients ?? this.settings.listen),
       ...(addresses.http === undefined ? {} : { httpAddress: addresses.http }),
     };
   }

@@ -126,6 +126,15 @@ export class OpenNode {
     return { clients: this.bound.clients[0]?.address, http: this.bound.http[0]?.address };
   }
 
+  /**
+   * Replaces the port 0 in an advertised address with the port that the system has chosen, once the node listens.
+   * @param index position of the listener, if the node has several of the kind
+   */
+  withBoundPort(kind: 'clients' | 'peers', address: string, index = 0): string {
+    const bound = this.bound[kind][index]?.address;
+    return bound === undefined ? address : address.replace(/:0$/, bound.slice(bound.lastIndexOf(':')));
+  }
+
   /** Adds a step to a stage of the node's stop. The step also runs if the start fails later. */
   onStop(stage: Stage, step: StopStep): void {
     this.shutdown.add(stage, step);
