@@ -11,7 +11,7 @@
  * | `busy` | no | wait for the lock again, or leave the work to its holder |
  * | `expired` | no | read a newer snapshot; the store has forgotten the requested snapshot or outcome |
  * | `not-leader`, `wrong-shard` | no | look for the responsible node again, or send the request to `hint` |
- * | `unavailable` | no; only an idempotent request may have taken effect | wait briefly and send the request again |
+ * | `unavailable` | no, unless the request is safe to repeat, such as a lease renewal | wait briefly and send the request again |
  * | `overloaded` | no | wait longer before the next attempt |
  * | `no-space` | no | delete data, or wait until the operator has made room |
  * | `disputed` | no | wait until the operator has named the right copy of the rows |

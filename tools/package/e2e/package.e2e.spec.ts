@@ -153,7 +153,7 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
   program('rates.csv', 'code,rate\nCHF,1.5\n');
   const recipes = codeIn(readFileSync(path.join(WORKSPACE, 'docs/jobs.md'), 'utf8'));
   files.push(...recipes.map((code, index) => program(`writing/recipe-${index}.ts`, code)));
-  await typeCheck(...files);
+  await typeCheck('--noUncheckedIndexedAccess', ...files);
   await run(path.join(folder, 'node_modules/.bin/esbuild'), [...files, '--outdir=writing', '--sourcemap']);
   expect((await run(process.execPath, ['--enable-source-maps', 'writing/all.js'])).trim().split('\n')).toEqual([
     'Oslo,{"mean":1.5,"days":2}',
