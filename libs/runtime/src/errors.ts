@@ -39,13 +39,20 @@ export type ErrorKind =
   | 'corrupt'
   | 'unimplemented';
 
+/**
+ * Cause of a failure, where a caller needs more than the kind.
+ * - `no-leader` (`not-leader`): the replica knows of no leader.
+ * - `other-cluster` (`unavailable`): the node belongs to another cluster than the client.
+ */
+export type ErrorReason = 'no-leader' | 'other-cluster';
+
 /** Error that callers are expected to handle. Its message describes the failure, its location and the remedy. */
 export class SynodError extends Error {
   constructor(
     readonly kind: ErrorKind,
     message: string,
     /** Details of the error. For `not-leader` and `wrong-shard`, `hint` is the address or node to try instead. */
-    readonly details: { readonly hint?: string; readonly cause?: unknown } = {},
+    readonly details: { readonly hint?: string; readonly reason?: ErrorReason; readonly cause?: unknown } = {},
   ) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.name = 'SynodError';

@@ -240,7 +240,11 @@ function learnLeader(target: Target, address: string, { kind, details }: SynodEr
 
 /** Returns the error of a request that had no effect until the end of its call. */
 export function gaveUp({ name }: Pick<Target, 'name'>, { timeoutUs }: Call, last: SynodError | undefined): SynodError {
-  const reason = last === undefined ? '' : `: ${last.message}`;
+  const reason = last?.details.reason;
+  const why = last === undefined ? '' : `: ${last.message}`;
   const kind = last?.kind === 'overloaded' ? 'overloaded' : 'unavailable';
-  return new SynodError(kind, `${name} did not answer in ${timeoutUs / 1_000} ms${reason}`, { cause: last });
+  return new SynodError(kind, `${name} did not answer in ${timeoutUs / 1_000} ms${why}`, {
+    cause: last,
+    ...(reason && { reason }),
+  });
 }

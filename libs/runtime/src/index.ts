@@ -33,7 +33,7 @@ export {
   type Traced,
   type Tracer,
 } from './tracer';
-export { NodeRemoved, SynodError, type ErrorKind } from './errors';
+export { NodeRemoved, SynodError, type ErrorKind, type ErrorReason } from './errors';
 export { failureOfRead, mayResend } from './retry';
 export { Ticker, untilNextTick } from './ticker';
 
@@ -85,7 +85,7 @@ export {
   type RequestProtocol,
 } from './request-protocol';
 export { RequestStream } from './request-stream';
-export { isFromOtherCluster, serveRequests, type RequestObserver } from './request-server';
+export { serveRequests, type RequestObserver } from './request-server';
 
 // Overload: the scheduler of a node, and the queues of a client.
 export { Scheduler, type Starter } from './overload/scheduler';

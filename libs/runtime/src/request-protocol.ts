@@ -1,4 +1,4 @@
-import type { ErrorKind } from './errors';
+import type { ErrorKind, ErrorReason } from './errors';
 import type { SpanAttributes } from './tracer';
 import type { Protocol } from './transport';
 
@@ -28,6 +28,7 @@ export interface RemoteError {
   readonly message: string;
   /** Address of the node to try instead. Only for errors of kind `not-leader`. */
   readonly hint?: string;
+  readonly reason?: ErrorReason;
   /** Id of the oldest request on which the server still works. Only in a heartbeat. */
   readonly oldestId?: number;
 }

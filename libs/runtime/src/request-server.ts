@@ -231,7 +231,8 @@ function remoteError(error: unknown): RemoteError {
     return { kind: 'outcome-unknown', message: 'the server failed on this request; see its log for the cause' };
   }
   const { kind, message, details } = error;
-  return details.hint === undefined ? { kind, message } : { kind, message, hint: details.hint };
+  const { hint, reason } = details;
+  return { kind, message, ...(hint !== undefined && { hint }), ...(reason && { reason }) };
 }
 
 /**
@@ -243,13 +244,9 @@ function remoteError(error: unknown): RemoteError {
 function checkCluster(wanted: string | undefined, own: string | undefined): void {
   if (wanted === undefined || wanted === own) return;
   if (own === undefined) throw new SynodError('unavailable', 'the node has not joined its cluster yet');
-  throw new SynodError('unavailable', OTHER_CLUSTER);
-}
-
-const OTHER_CLUSTER =
-  'the node belongs to another cluster than this client; if the cluster was restored or replaced, connect again';
-
-/** Reports whether the last node that a failed call has tried belongs to another cluster. */
-export function isFromOtherCluster(error: SynodError): boolean {
-  return error.message.endsWith(OTHER_CLUSTER);
+  throw new SynodError(
+    'unavailable',
+    'the node belongs to another cluster than this client; if the cluster was restored or replaced, connect again',
+    { reason: 'other-cluster' },
+  );
 }

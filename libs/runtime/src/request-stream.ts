@@ -16,8 +16,8 @@ import { serverAttributes, type Span, type Tracer } from './tracer';
 import type { Connection, Transport } from './transport';
 
 /** Converts an error response into the `SynodError` that the caller receives. */
-function thrownError(error: RemoteError): SynodError {
-  return new SynodError(error.kind, error.message, error.hint === undefined ? {} : { hint: error.hint });
+function thrownError({ kind, message, hint, reason }: RemoteError): SynodError {
+  return new SynodError(kind, message, { ...(hint !== undefined && { hint }), ...(reason && { reason }) });
 }
 
 const BACKOFF_MIN_US = 50_000;

@@ -113,7 +113,9 @@ export class Leadership {
 
   notLeader(leader: NodeId | undefined = this.group?.status().leader): SynodError {
     if (leader === undefined)
-      return new SynodError('not-leader', `${this.name} has no leader that this node knows of; try again`);
+      return new SynodError('not-leader', `${this.name} has no leader that this node knows of; try again`, {
+        reason: 'no-leader',
+      });
     const hint = this.addressOf(leader);
     return new SynodError('not-leader', `${this.name} is led by ${leader}`, hint === undefined ? {} : { hint });
   }

@@ -1,6 +1,6 @@
 import { required } from './required';
 import type { storageV1 } from './gen/types';
-import type { ErrorKind, Numbered, RemoteError } from '@synod/runtime';
+import type { ErrorKind, ErrorReason, Numbered, RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { Expiry, Footprint, Write } from './transaction';
 import { wireInt64 } from './wire-int64';
@@ -100,8 +100,8 @@ export function outcomeFromWire(message: storageV1.TxnRecord__Output | null | un
   return record;
 }
 
-export function errorToWire({ kind, message, hint, oldestId }: RemoteError): storageV1.Error {
-  return { kind, message, hint: hint ?? '', ...(oldestId && { oldestId }) };
+export function errorToWire({ kind, message, hint, reason, oldestId }: RemoteError): storageV1.Error {
+  return { kind, message, hint: hint ?? '', ...(reason && { reason }), ...(oldestId && { oldestId }) };
 }
 
 const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
@@ -125,10 +125,23 @@ const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
 ]);
 
 export function errorFromWire(error: storageV1.Error__Output | null | undefined): RemoteError {
-  const { kind, message, hint, oldestId } = required(error, 'error');
+  const { kind, message, hint, reason: sent, oldestId } = required(error, 'error');
   // A later release may send a kind of error that this release does not know. The request may have had an effect, so use `outcome-unknown`.
   const known = KINDS.has(kind) ? (kind as ErrorKind) : 'outcome-unknown';
-  return { kind: known, message, ...(hint !== '' && { hint }), ...(oldestId && { oldestId }) };
+  const reason = sent === 'no-leader' || sent === 'other-cluster' ? sent : reasonInWording(known, message);
+  return {
+    kind: known,
+    message,
+    ...(hint !== '' && { hint }),
+    ...(reason && { reason }),
+    ...(oldestId && { oldestId }),
+  };
+}
+
+/** Returns the reason of an error from a server of 0.2.0, which sends none. Its clients read the same words, so servers must keep them. */
+function reasonInWording(kind: ErrorKind, message: string): ErrorReason | undefined {
+  if (kind === 'not-leader' && message.includes('has no leader')) return 'no-leader';
+  return message.endsWith('if the cluster was restored or replaced, connect again') ? 'other-cluster' : undefined;
 }
 
 /** Fields of a batch of requests on a stream that carries time limits and cancellations. */

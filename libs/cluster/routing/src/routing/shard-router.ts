@@ -137,7 +137,7 @@ export class ShardRouter {
         (error: unknown) => {
           if (!(error instanceof SynodError)) throw error;
           // A missing hint is no sign: a node also gives none if it lacks the address of its leader.
-          return error.kind === 'not-leader' && error.message.includes('has no leader');
+          return error.details.reason === 'no-leader';
         },
       );
     const running = voters.filter((address) => address !== undefined);

@@ -98,7 +98,8 @@ export class MemoryCluster {
       const leader = this.leaders.get(request.shard);
       const shard = this.shards[request.shard];
       if (leader === node && shard !== undefined) return shard.handle(request);
-      if (leader === undefined) throw new SynodError('not-leader', `shard ${request.shard} has no leader`);
+      if (leader === undefined)
+        throw new SynodError('not-leader', `shard ${request.shard} has no leader`, { reason: 'no-leader' });
       throw new SynodError('not-leader', `shard ${request.shard} is led by ${leader}`, {
         hint: storageAddress(leader),
       });

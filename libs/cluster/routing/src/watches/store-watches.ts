@@ -1,5 +1,5 @@
 import { type Change, watchedRange, type WatchedKeys } from '@synod/messages';
-import { Backoff, type Call, callWithin, isFromOtherCluster, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
+import { Backoff, type Call, callWithin, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { MergedScan } from '../key-value/scan';
 import { isWithinOneTag, rangeAfter } from '../key-value/scan-range';
@@ -242,7 +242,8 @@ class Watch {
       } catch (error) {
         if (!(error instanceof SynodError) || (error.kind !== 'unavailable' && error.kind !== 'overloaded'))
           throw error;
-        if (this.hasEnded() || clock.monotonicUs() >= call.deadlineUs || isFromOtherCluster(error)) throw error;
+        if (this.hasEnded() || clock.monotonicUs() >= call.deadlineUs || error.details.reason === 'other-cluster')
+          throw error;
         log.debug('a watch waits for the cluster', { reason: error.message });
         await (backoff ??= new Backoff(this.waitPorts(), PAUSE_MIN_US, PAUSE_MAX_US)).pause(call);
       }
