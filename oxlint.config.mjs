@@ -136,6 +136,7 @@ export default {
     // The Jest transform copies imported values once, when a module loads.
     'import/no-mutable-exports': 'error',
     eqeqeq: ['error', 'always', { null: 'ignore' }],
+    'no-sequences': ['error', { allowInParentheses: false }],
   },
   overrides: [
     ...projects.flatMap((project) => [

@@ -5,7 +5,7 @@ import path from 'node:path';
 
 const WORKSPACE = path.join(__dirname, '../..');
 
-/** Writes the files into a temporary workspace, and returns the violations of the import rules for each file. */
+/** Writes the files into a temporary workspace, and returns the violations of the project's own rules for each file. */
 function lint(files: readonly { filePath: string; text: string }[]): string[][] {
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-lint-'));
   try {
@@ -20,7 +20,7 @@ function lint(files: readonly { filePath: string; text: string }[]): string[][] 
     const oxlint = path.join(WORKSPACE, 'node_modules/.bin/oxlint');
     const { stdout } = spawnSync(oxlint, ['-c', 'config.mjs', '-f', 'json'], { cwd: folder, encoding: 'utf8' });
     const { diagnostics } = JSON.parse(stdout) as { diagnostics: Record<'code' | 'filename' | 'message', string>[] };
-    const violations = diagnostics.filter(({ code }) => code.includes('no-restricted'));
+    const violations = diagnostics.filter(({ code }) => /no-restricted|no-sequences/.test(code));
     return names.map((name) => violations.filter(({ filename }) => filename === name).map(({ message }) => message));
   } finally {
     rmSync(folder, { recursive: true });
@@ -114,6 +114,7 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
   ],
   ['a replica host that reads the clock', 'libs/replication/groups/src/planted.ts', 'export const now = Date.now();'],
   ['a service host that sets a timer', 'apps/consensus/src/node.ts', 'setTimeout(() => undefined, 1);'],
+  ['the comma operator', 'apps/cli/src/planted.ts', 'export const next = () => (count(), true);'],
 ];
 
 const innocent: typeof planted = [
@@ -160,7 +161,7 @@ const innocent: typeof planted = [
   ],
 ];
 
-describe('the import rules', () => {
+describe('lint', () => {
   const verdicts = lint([...planted, ...innocent].map(([, filePath, text]) => ({ filePath, text })));
 
   it.each(planted.map(([name], index) => [name, index] as const))('refuses %s', (_, index) => {

@@ -6,7 +6,10 @@ export function staticServer(folder: string): Server {
   const fileAt = readStaticFiles(folder);
   return createServer(({ url = '' }, response) => {
     const file = fileAt(url);
-    if (file === undefined) return void response.writeHead(404, { 'content-type': 'text/plain' }).end('not found\n');
+    if (file === undefined) {
+      response.writeHead(404, { 'content-type': 'text/plain' }).end('not found\n');
+      return;
+    }
     response.writeHead(200, { 'content-type': file.type }).end(file.body);
   });
 }

@@ -17,8 +17,14 @@ export function indentedJson(value: Buffer): string | undefined {
   const lineBreak = (): string => `\n${'  '.repeat(Math.min(depth, DEPTH_MAX))}`;
   const indented = text.replace(TOKEN, (token) => {
     if (token.startsWith('"')) return token;
-    if (token === '{' || token === '[') return (depth++, token + lineBreak());
-    if (token === '}' || token === ']') return (depth--, lineBreak() + token);
+    if (token === '{' || token === '[') {
+      depth++;
+      return token + lineBreak();
+    }
+    if (token === '}' || token === ']') {
+      depth--;
+      return lineBreak() + token;
+    }
     if (token === ',') return token + lineBreak();
     return token === ':' ? ': ' : token.replace(/\s/g, '');
   });

@@ -88,8 +88,14 @@ export function waitFor<T>(
   return new Promise((resolve, reject) => {
     const cancels: Cancel[] = [];
     const end = (): void => cancels.forEach((cancel) => cancel());
-    const fail = (error: Error): void => (end(), reject(error));
-    work.then((value) => (end(), resolve(value)), fail);
+    const fail = (error: Error): void => {
+      end();
+      reject(error);
+    };
+    work.then((value) => {
+      end();
+      resolve(value);
+    }, fail);
     for (const stop of [signal, closed]) {
       if (stop?.aborted === true) return fail(stop.reason as Error);
       cancels.push(onAbort(stop, () => fail(stop?.reason as Error)));

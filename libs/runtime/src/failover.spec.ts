@@ -10,7 +10,10 @@ async function run(effect: Effect, kinds: readonly (ErrorKind | 'ok')[], timeout
   const clock = { monotonicUs: () => nowUs, wallMs: () => 0 };
   const timers: Timers = {
     after(delayUs, due) {
-      const immediate = setImmediate(() => ((nowUs += delayUs), due()));
+      const immediate = setImmediate(() => {
+        nowUs += delayUs;
+        due();
+      });
       return () => clearImmediate(immediate);
     },
   };

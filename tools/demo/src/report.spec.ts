@@ -4,7 +4,10 @@ import { Screen } from './screen';
 /** Runs a short sample phase through `Report`, and returns the printed text. */
 async function output(stream: { readonly isTTY?: boolean }, balance: number): Promise<string> {
   let text = '';
-  const write = (chunk: string): boolean => ((text += chunk), true);
+  const write = (chunk: string): boolean => {
+    text += chunk;
+    return true;
+  };
   const report = new Report(new Screen({ ...stream, hasColors: () => true, write } as never));
   await report.phase({ name: 'Transfers', introduction: 'Money moves.' }, async () => {
     const progress = () => ({ done: 1, total: 2, text: '40 transfers/s' });

@@ -127,7 +127,10 @@ class ServedCall {
   ) {}
 
   receive(asked: Asked): void {
-    if (typeof asked !== 'string') return void this.run(asked);
+    if (typeof asked !== 'string') {
+      void this.run(asked);
+      return;
+    }
     this.requests.push(this.method.requestDeserialize(Buffer.from(asked, 'base64')));
     this.wake();
   }

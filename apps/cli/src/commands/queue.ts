@@ -63,7 +63,10 @@ async function list(names: readonly string[], options: ListOptions): Promise<voi
   const all = await withClient(options, ({ queues }) =>
     names.length === 0 ? queues.list(counting) : Promise.all(names.map((name) => queues.counts(name, counting))),
   );
-  if (options.prometheus === true) return void process.stdout.write(metricsText(all));
+  if (options.prometheus === true) {
+    process.stdout.write(metricsText(all));
+    return;
+  }
   print(all, options, 'There are no queues.', ['queue', ...STATES, 'lag'], (counts) => [
     text(counts.name),
     ...STATES.map((state) => `${counts[state]}${counts.capped ? '+' : ''}`),

@@ -70,7 +70,10 @@ async function patientOf(options: DoctorOptions): Promise<{ target: Target; loca
 
 async function save(file: string, report: object): Promise<void> {
   const text = `${JSON.stringify(report, undefined, 1)}\n`;
-  if (file === '-') return void process.stdout.write(text);
+  if (file === '-') {
+    process.stdout.write(text);
+    return;
+  }
   await writeFile(file, text, { mode: 0o600 }).catch((error: Error) => {
     throw new Error(`the report cannot be written: ${error.message}`);
   });

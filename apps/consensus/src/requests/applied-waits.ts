@@ -23,7 +23,13 @@ export class AppliedWaits implements BackgroundTask {
   until(done: () => boolean): Promise<void> {
     if (done()) return Promise.resolve();
     return new Promise((resolve, reject) => {
-      const waiter = { done, resolve: () => void (cancel(), resolve()) };
+      const waiter = {
+        done,
+        resolve: () => {
+          cancel();
+          resolve();
+        },
+      };
       const cancel = this.timers.after(this.timeoutUs, () => {
         this.waiters = this.waiters.filter((other) => other !== waiter);
         reject(new EtcdError('timed-out-apply'));

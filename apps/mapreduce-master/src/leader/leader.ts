@@ -259,7 +259,8 @@ export class Leader {
         return this.end(id);
       case 'evicted':
         this.timelines.forget(id);
-        return void this.retryable.delete(id);
+        this.retryable.delete(id);
+        return;
     }
   }
 

@@ -291,9 +291,11 @@ function writeMutation(to: ByteWriter, mutation: Mutation): void {
       writeValue(to, mutation.expected);
       return writeValue(to, mutation.value);
     case 'increment':
-      return void to.int64(BigInt(mutation.by));
+      to.int64(BigInt(mutation.by));
+      return;
     case 'append':
-      return void to.blob(mutation.value);
+      to.blob(mutation.value);
+      return;
     case 'renew':
       return;
   }

@@ -124,7 +124,12 @@ export class ShardBench {
           clock: this.time,
           timers: this.time,
           log: silentLog,
-          probes: { sometimes: (state) => (this.reached.add(state), noProbes.sometimes(state)) },
+          probes: {
+            sometimes: (state) => {
+              this.reached.add(state);
+              noProbes.sometimes(state);
+            },
+          },
         },
         timestamps,
         router: { request: (to, request) => this.route(to, request) },

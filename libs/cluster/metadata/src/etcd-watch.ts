@@ -71,7 +71,10 @@ export class EtcdWatches {
       if (this.running?.signal !== signal) return;
       const stopListening = onAbort(
         signal,
-        this.ports.timers.after(PAUSE_US, () => (stopListening(), this.run(signal))),
+        this.ports.timers.after(PAUSE_US, () => {
+          stopListening();
+          this.run(signal);
+        }),
       );
     });
   }
@@ -208,10 +211,10 @@ class WatchStream {
     if (this.cancelFlush !== undefined) return;
     for (const each of this.unsent) {
       if (!this.stream.send(typeof each === 'string' ? { cancelRequest: { watchId: each } } : creationOf(each))) {
-        this.cancelFlush = this.member.ports.timers.after(
-          PAUSE_US,
-          () => ((this.cancelFlush = undefined), this.flush()),
-        );
+        this.cancelFlush = this.member.ports.timers.after(PAUSE_US, () => {
+          this.cancelFlush = undefined;
+          this.flush();
+        });
         return;
       }
       this.unsent.delete(each);

@@ -193,7 +193,10 @@ function writeResponse(writer: WireWriter, { id, body }: Response): void {
 }
 
 function writeValue(writer: WireWriter, found: NewestValue): void {
-  if (found === 'locked') return void writer.number(3, 1);
+  if (found === 'locked') {
+    writer.number(3, 1);
+    return;
+  }
   if (found.value !== undefined) writer.delimited(1).bytes(found.value);
   writer.bigint(2, found.version);
   if (found.value !== undefined && found.deadline !== undefined) writer.bigint(5, found.deadline);

@@ -7,7 +7,12 @@ function lines(format: LogFormat): string[] {
   const texts = ['', ''];
   const streams = texts.map(
     (_, index) =>
-      new Writable({ write: (chunk: Buffer, _encoding, done) => ((texts[index] += chunk.toString()), done()) }),
+      new Writable({
+        write: (chunk: Buffer, _encoding, done) => {
+          texts[index] += chunk.toString();
+          done();
+        },
+      }),
   );
   const log = new ServiceLog({ service: 'consensus', node: 'n1' }, 'info', streams, format);
   log.debug('hidden');

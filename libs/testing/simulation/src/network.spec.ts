@@ -223,7 +223,10 @@ it('a resumed process can still cancel a timer that became due while it was susp
   const world = new World({ seed: 1 });
   const fired: string[] = [];
   const node = world.addNode('a', ({ timers }) => {
-    timers.after(SECOND, () => (fired.push('first'), cancel()));
+    timers.after(SECOND, () => {
+      fired.push('first');
+      cancel();
+    });
     const cancel = timers.after(2 * SECOND, () => fired.push('second'));
   });
   node.start();

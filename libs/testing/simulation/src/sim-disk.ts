@@ -133,7 +133,10 @@ export class SimDisk {
       const call: Call = { work, effect: () => void effect() };
       this.inFlight.add(call);
       const complete = (): void => {
-        if (this.stalled !== undefined) return void this.stalled.set(call, complete);
+        if (this.stalled !== undefined) {
+          this.stalled.set(call, complete);
+          return;
+        }
         if (!this.inFlight.delete(call)) return;
         const failure = this.failures.get(work);
         this.failures.delete(work);

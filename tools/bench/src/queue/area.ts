@@ -101,7 +101,10 @@ class Flow {
       }
     };
     const startedBefore = this.started;
-    const drain = await queue.work(atATime, () => (this.started++, blocked.pop()?.()));
+    const drain = await queue.work(atATime, () => {
+      this.started++;
+      blocked.pop()?.();
+    });
     const producers = Promise.all(Array.from({ length: atATime }, produce));
     while (this.started === startedBefore) await Promise.race([sleep(1), producers]);
     const [fromMs, enqueued, started] = [performance.now(), this.enqueued, this.started];
@@ -123,7 +126,11 @@ function startLatency(name: string, queue: BenchQueue): Contender {
       const drain = await queue.work(1, () => onStart());
       const sample = await loneCalls(
         seconds,
-        () => new Promise<void>((resolve, reject) => ((onStart = resolve), void queue.enqueue().catch(reject))),
+        () =>
+          new Promise<void>((resolve, reject) => {
+            onStart = resolve;
+            void queue.enqueue().catch(reject);
+          }),
       );
       await drain();
       return sample;

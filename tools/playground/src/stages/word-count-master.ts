@@ -80,7 +80,10 @@ export class WordCountMaster {
   }
 
   private obey(effect: SchedulerEffect): SchedulerEvent | undefined {
-    if ('worker' in effect) return void this.sessions.get(effect.worker)?.send(effect);
+    if ('worker' in effect) {
+      this.sessions.get(effect.worker)?.send(effect);
+      return;
+    }
     switch (effect.kind) {
       case 'journal':
         this.journal.append(this.epoch, [effect.write]);

@@ -37,7 +37,10 @@ async function started(shape: { initialStoreVersion?: number } = {}) {
     let runs = 0;
     const start = (index: number): Promise<Committed<unknown>> => {
       const own = hosts[index % hosts.length] as ClientHost;
-      return own.client.store.transactions.run((transaction) => (runs++, work(transaction, index, own)));
+      return own.client.store.transactions.run((transaction) => {
+        runs++;
+        return work(transaction, index, own);
+      });
     };
     const attempts = (await until(Promise.all(Array.from({ length: count }, (_, index) => start(index))))).map(
       (each) => each.attempts,
@@ -75,7 +78,10 @@ describe('100 transactions on one counter', () => {
 
   it('need one attempt each with a locking read, even with an order on another shard', async () => {
     const { race, valueOf } = await started();
-    const order: Work = (transaction, index) => (transaction.put(`order/${index}`, ''), add(transaction, 'n', 1, true));
+    const order: Work = (transaction, index) => {
+      transaction.put(`order/${index}`, '');
+      return add(transaction, 'n', 1, true);
+    };
     expect(await race(100, order)).toEqual({ runs: 100, attempts: 100, most: 1 });
     expect(await valueOf('n')).toBe(100);
   });

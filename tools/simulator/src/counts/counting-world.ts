@@ -120,14 +120,25 @@ function countedDisk(disk: Disk, work: Work): Disk {
     open: async (name, options) => {
       const file = await disk.open(name, options);
       const [write, sync] = [file.write.bind(file), file.sync.bind(file)];
-      if (options?.durable === true) file.write = (offset, bytes) => (synced(), write(offset, bytes));
-      else file.sync = () => (synced(), sync());
+      if (options?.durable === true)
+        file.write = (offset, bytes) => {
+          synced();
+          return write(offset, bytes);
+        };
+      else
+        file.sync = () => {
+          synced();
+          return sync();
+        };
       return file;
     },
     list: (folder) => disk.list(folder),
     makeFolder: (folder) => disk.makeFolder(folder),
     remove: (name) => disk.remove(name),
     rename: (from, to) => disk.rename(from, to),
-    syncDirectory: (folder) => (synced(), disk.syncDirectory(folder)),
+    syncDirectory: (folder) => {
+      synced();
+      return disk.syncDirectory(folder);
+    },
   };
 }

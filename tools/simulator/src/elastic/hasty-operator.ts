@@ -107,7 +107,8 @@ export class HastyOperator implements Workload {
         return admin.drain(machine.name);
       case 'undrain':
         await admin.undrain(machine.name);
-        return void this.leaving.delete(machine);
+        this.leaving.delete(machine);
+        return;
       case 'lose-disk':
         fleet.replaceDisk(machine);
         return draws.chance(1, 2) ? this.loseNewDisk(machine, host) : undefined;

@@ -128,7 +128,10 @@ export class SimMaster {
       }
       return;
     }
-    if (effect.kind === 'journal') return void this.unwritten.push(effect);
+    if (effect.kind === 'journal') {
+      this.unwritten.push(effect);
+      return;
+    }
     const job = this.site.job(effect.job);
     switch (effect.kind) {
       case 'accepted':

@@ -69,7 +69,10 @@ export class Messages implements Workload<Application> {
     // A late handler ignores its signal, and goes on beside the next attempt.
     const pausesMs = { slow: 2_000, late: attempt === 1 ? 3_500 : 800 }[kind as string] ?? app.random.below(100);
     await app.sleep(1 + 1_000 * pausesMs);
-    if (kind === 'plain') return void this.excused.add(id);
+    if (kind === 'plain') {
+      this.excused.add(id);
+      return;
+    }
     const key = EFFECTS + (group ?? id);
     let latest = attempt;
     await transaction(async (tx) => {

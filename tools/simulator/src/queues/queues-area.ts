@@ -164,10 +164,18 @@ class QueuesArea {
       if (fault === 'freeze') {
         world.probes.sometimes('queue-worker-frozen');
         node.pause();
-        return void world.after(draws.between(SECOND_US, 3 * SECOND_US), () => (node.resume(), next()));
+        world.after(draws.between(SECOND_US, 3 * SECOND_US), () => {
+          node.resume();
+          next();
+        });
+        return;
       }
       if (fault === 'kill') this.kill(app);
-      else app.timers.after(1, () => (world.probes.sometimes('queue-worker-closed'), this.restarts.get(app)?.()));
+      else
+        app.timers.after(1, () => {
+          world.probes.sometimes('queue-worker-closed');
+          this.restarts.get(app)?.();
+        });
       next();
     };
     next();

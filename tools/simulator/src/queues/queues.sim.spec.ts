@@ -207,11 +207,11 @@ describe('a handler', () => {
 
   it('that hangs is aborted, frees its slot, and cannot commit later', async () => {
     const hung: Message[] = [];
-    app.queues.work(
-      'q',
-      { timeoutMs: 2_000, attemptsMax: 2 },
-      (message) => message.data === 0 && (hung.push(message), never),
-    );
+    app.queues.work('q', { timeoutMs: 2_000, attemptsMax: 2 }, (message) => {
+      if (message.data !== 0) return false;
+      hung.push(message);
+      return never;
+    });
     await fill(2);
     await bench.pass(7_000);
     expect(hung.map(({ signal }) => signal.aborted)).toEqual([true, true]);
@@ -250,7 +250,10 @@ describe('a handler', () => {
     const work = (process: Process) =>
       process.queues.work('q', { leaseMs: 1_500 }, async ({ transaction }) => {
         await sleep(process, 5_100);
-        await transaction(async () => (runs++, sleep(process, 900)));
+        await transaction(async () => {
+          runs++;
+          return sleep(process, 900);
+        });
       });
     [app, other].forEach(work);
     await fill(1);
@@ -265,7 +268,11 @@ describe('a handler', () => {
       process.queues.work(
         'q',
         { leaseMs: 1_000, backoffMs: 0, onError: (error) => errors.push(error) },
-        ({ transaction }) => transaction(async (tx) => (await sleep(process, 500), tx.increment(name))),
+        ({ transaction }) =>
+          transaction(async (tx) => {
+            await sleep(process, 500);
+            return tx.increment(name);
+          }),
       );
     work(app, 'by/app');
     await fill(1);
@@ -285,7 +292,10 @@ describe('a handler', () => {
   it('that does not await its transaction fails with it, and a second transaction is refused', async () => {
     const errors: unknown[] = [];
     app.queues.work('q', { attemptsMax: 1, onError: (error) => errors.push(error) }, async ({ data, transaction }) => {
-      if (data === 0) return void transaction(() => Promise.reject(new Error('no stock'))).catch(() => undefined);
+      if (data === 0) {
+        transaction(() => Promise.reject(new Error('no stock'))).catch(() => undefined);
+        return;
+      }
       await transaction((tx) => tx.enqueue('next', 1, { group: 'g' }));
       await transaction((tx) => tx.enqueue('next', 2));
     });
@@ -301,11 +311,11 @@ describe('a worker', () => {
   it("drains at the connection's close", async () => {
     await fill(5);
     let started = 0;
-    app.queues.work(
-      'q',
-      { concurrency: 2 },
-      async () => (started++, await sleep(app, 1_000), app.kv.increment('done')),
-    );
+    app.queues.work('q', { concurrency: 2 }, async () => {
+      started++;
+      await sleep(app, 1_000);
+      return app.kv.increment('done');
+    });
     await bench.until(() => started === 2);
     await bench.settle(app.close());
     expect(await bench.settle(other.kv.get('done'))).toBe('2');
@@ -315,7 +325,10 @@ describe('a worker', () => {
   it('returns its messages without counting the attempt when close stops waiting', async () => {
     await fill(1);
     let signal: AbortSignal | undefined;
-    const worker = app.queues.work('q', (message) => (({ signal } = message), never));
+    const worker = app.queues.work('q', (message) => {
+      ({ signal } = message);
+      return never;
+    });
     await bench.until(() => signal !== undefined);
     await bench.settle(worker.close({ timeoutMs: 100 }));
     expect(signal?.aborted).toBe(true);

@@ -103,8 +103,14 @@ function counted({ timers, transport }: NodePorts, handles: Set<string[]>): { ti
     timers: {
       after: (delayUs, run) => {
         const close = open(`a timer of ${delayUs} us`);
-        const cancel = timers.after(delayUs, () => (close(), run()));
-        return () => (close(), cancel());
+        const cancel = timers.after(delayUs, () => {
+          close();
+          run();
+        });
+        return () => {
+          close();
+          cancel();
+        };
       },
     },
     transport: {
@@ -114,10 +120,22 @@ function counted({ timers, transport }: NodePorts, handles: Set<string[]>): { ti
         const connection = transport.connect(
           protocol,
           address,
-          { receive: (message) => handler.receive(message), closed: (...args) => (close(), handler.closed(...args)) },
+          {
+            receive: (message) => handler.receive(message),
+            closed: (...args) => {
+              close();
+              handler.closed(...args);
+            },
+          },
           token,
         );
-        return { send: (message) => connection.send(message), close: () => (close(), connection.close()) };
+        return {
+          send: (message) => connection.send(message),
+          close: () => {
+            close();
+            connection.close();
+          },
+        };
       },
     },
   };

@@ -21,10 +21,10 @@ class Bench {
     const simulated = simulatedChannels(ports);
     const openStream: typeof simulated.openStream = (address, method, handler, options) => {
       this.traffic.streams++;
-      const responseDeserialize = (bytes: Buffer) => (
-        (this.traffic.bytes += bytes.length),
-        method.responseDeserialize(bytes)
-      );
+      const responseDeserialize = (bytes: Buffer) => {
+        this.traffic.bytes += bytes.length;
+        return method.responseDeserialize(bytes);
+      };
       return simulated.openStream(address, { ...method, responseDeserialize }, handler, options);
     };
     return createClient({ ...ports, channels: { ...simulated, openStream } }, { endpoints: ['consensus-1:1'] });

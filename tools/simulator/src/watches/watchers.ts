@@ -89,7 +89,10 @@ export class Watchers implements Workload {
     };
     const chance = random.below(10);
     if (chance === 0) return client.kv.delete(pick());
-    if (chance === 1) return void (await client.kv.increment(`${PREFIX}counter`));
+    if (chance === 1) {
+      await client.kv.increment(`${PREFIX}counter`);
+      return;
+    }
     if (chance < 5) return this.putAll(host, [...new Set([pick(), pick(), pick()])], pick());
     const put = this.attempt(host, [pick()]);
     const options = chance === 5 ? { ttlMs: 1 + random.below(1_000) } : {};

@@ -117,7 +117,8 @@ export class Trace {
       case 'deliver':
         return this.deliver(this.take(named));
       case 'drop':
-        return void this.take(named);
+        this.take(named);
+        return;
       case 'run':
         return this.run(named);
       case 'quiet':
@@ -290,7 +291,10 @@ export class Trace {
 
   private status(id: ReplicaId): void {
     const replica = this.nodes.get(id)?.replica;
-    if (replica === undefined) return void this.output.push(`r${id} is down`);
+    if (replica === undefined) {
+      this.output.push(`r${id} is down`);
+      return;
+    }
     const leader = replica.leaderBallot === undefined ? 'none' : formatBallot(replica.leaderBallot);
     this.output.push(
       `r${id} ${replica.role}${replica.leads ? ' leads' : ''} promised=${formatBallot(replica.promised)} leader=${leader} ` +

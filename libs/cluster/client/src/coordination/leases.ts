@@ -46,7 +46,10 @@ export function checkedController(check: () => void): AbortController {
   for (const name of ['aborted', 'reason', 'throwIfAborted']) {
     Object.defineProperty(signal, name, {
       configurable: true,
-      get: (): unknown => (check(), Reflect.get(Object.getPrototypeOf(signal) as object, name, signal)),
+      get: (): unknown => {
+        check();
+        return Reflect.get(Object.getPrototypeOf(signal) as object, name, signal);
+      },
     });
   }
   return controller;

@@ -5,7 +5,10 @@ import { follow } from './ranges';
 async function resumeBehind(clusterRevision: number): Promise<string | undefined> {
   let inner: WatchHandler | undefined;
   const etcd = {
-    watch: (_: unknown, handler: WatchHandler) => ((inner = handler), () => undefined),
+    watch: (_: unknown, handler: WatchHandler) => {
+      inner = handler;
+      return () => undefined;
+    },
     send: () => Promise.resolve({ range: { header: { revision: clusterRevision } } }),
   } as unknown as EtcdCoordination;
   let reported: string | undefined;

@@ -72,7 +72,10 @@ export class Attempt {
         this.abort({ kind: 'failed', error }, error);
       };
       const cancelLimit = timeoutMs === Infinity ? undefined : ports.timers.after(timeoutMs * 1_000, late);
-      this.onEnd = (ending) => (cancelLimit?.(), resolve(ending));
+      this.onEnd = (ending) => {
+        cancelLimit?.();
+        resolve(ending);
+      };
       this.renewSoon();
       this.call(handler).then(
         () => this.end({ kind: 'returned' }),
@@ -143,7 +146,11 @@ export class Attempt {
   }
 
   private ifHeld(move: (tx: StoreTransaction) => Promise<void>): Promise<boolean> {
-    const work = async (tx: StoreTransaction): Promise<boolean> => (await this.isHeld(tx)) && (await move(tx), true);
+    const work = async (tx: StoreTransaction): Promise<boolean> => {
+      const isHeld = await this.isHeld(tx);
+      if (isHeld) await move(tx);
+      return isHeld;
+    };
     return this.parts.store.transaction(work, { signal: this.parts.abandoned });
   }
 

@@ -84,6 +84,9 @@ export class Alarm {
         () => isSet && this.wait(RETRY_MS),
       );
     });
-    this.cancel = () => ((isSet = false), cancel());
+    this.cancel = () => {
+      isSet = false;
+      cancel();
+    };
   }
 }

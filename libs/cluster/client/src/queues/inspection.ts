@@ -53,7 +53,10 @@ export async function countMessages(now: Snapshot, keys: QueueKeys, countMax: nu
   const count = async (ranges: readonly Range[]): Promise<void> => {
     let left = countMax;
     for await (const { range, row, state, dueAtMs } of find(now, keys, ranges)) {
-      if (left-- === 0) return void (counts.capped = true);
+      if (left-- === 0) {
+        counts.capped = true;
+        return;
+      }
       counts[state]++;
       if (state === 'waiting' && range === 'due' && row !== undefined)
         counts.lagMs = Math.max(counts.lagMs, timeOf(now.timestamp) - dueAtMs);

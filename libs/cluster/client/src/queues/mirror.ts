@@ -124,7 +124,11 @@ export class Mirror<T extends object> {
   private rest(): Promise<void> {
     return new Promise((resolve) => {
       const cancel = this.owner.ports.timers.after(REST_US, () => this.endRest?.());
-      this.endRest = () => ((this.endRest = undefined), cancel(), resolve());
+      this.endRest = () => {
+        this.endRest = undefined;
+        cancel();
+        resolve();
+      };
     });
   }
 

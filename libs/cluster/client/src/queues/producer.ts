@@ -83,7 +83,10 @@ export class Producer {
       const enqueue = (queue: string, data: unknown, given?: MessageOptions): void => {
         if (deferred === undefined) throw ended();
         const request = this.request(queue, data, given);
-        if (hasReads(request)) return void deferred.push(request);
+        if (hasReads(request)) {
+          deferred.push(request);
+          return;
+        }
         const row = withDataStored(tx, request.keys, rowOf(request, timeOf(tx.timestamp)));
         tx.put(request.keys.dueAt(row.enqueuedAtMs + request.delayMs, row.name), encodeRow(row));
       };

@@ -65,7 +65,10 @@ export class Scheduler {
     for (const row of mirror.rows.filter(({ atMs }) => atMs <= clock.reachedMs).slice(0, FIRING_MAX - firing.size)) {
       const fired: Promise<void> = mirror
         .attend(row, () => store.transaction((tx) => this.fire(tx, row.key), { signal }))
-        .then(() => (firing.delete(fired), this.pump()));
+        .then(() => {
+          firing.delete(fired);
+          this.pump();
+        });
       firing.add(fired);
     }
     const nextMs = mirror.rows.reduce((first, { atMs }) => Math.min(first, atMs), Infinity);

@@ -121,8 +121,13 @@ export class QueueWorker implements Worker {
     this.mirror.setPace(ready.length < free ? 'eager' : 'relaxed');
     const first = ready.length > free ? this.shared.ports.random.below(ready.length - free + 1) : 0;
     const chosen = ready.slice(first, first + free);
-    const started = chosen.filter((due) => !this.mustWait(due) && (this.start(due), true));
-    if (started.length < chosen.length) this.pump();
+    let startedCount = 0;
+    for (const due of chosen) {
+      if (this.mustWait(due)) continue;
+      this.start(due);
+      startedCount++;
+    }
+    if (startedCount < chosen.length) this.pump();
   }
 
   /**
@@ -185,20 +190,29 @@ export class QueueWorker implements Worker {
   private async settle(attempt: Attempt, ending: Ending): Promise<void> {
     const { row } = attempt;
     if ('error' in ending) this.report(ending.error, row);
-    if (attempt.isAcknowledged) return void this.counters.acknowledged++;
+    if (attempt.isAcknowledged) {
+      this.counters.acknowledged++;
+      return;
+    }
     switch (ending.kind) {
       case 'stopped':
         return attempt.release();
       case 'lost':
-        return void this.counters.leasesLost++;
+        this.counters.leasesLost++;
+        return;
       case 'returned':
-        if (await attempt.acknowledge()) return void this.counters.acknowledged++;
+        if (await attempt.acknowledge()) {
+          this.counters.acknowledged++;
+          return;
+        }
         this.report(leaseLost(), row);
-        return void this.counters.leasesLost++;
+        this.counters.leasesLost++;
+        return;
       case 'failed': {
         const failure = this.failureOf(row, describe(ending.error));
         if (await attempt.fail(failure)) return this.count(row, failure);
-        return void this.counters.leasesLost++;
+        this.counters.leasesLost++;
+        return;
       }
     }
   }
@@ -208,8 +222,11 @@ export class QueueWorker implements Worker {
     const error = `the worker did not renew its lease within ${row.lease?.ms} ms: its process died, was blocked or was cut off`;
     const failure = { ...this.failureOf(row, error), lapsed: true } as const;
     const hasEnded = await this.shared.store.transaction(
-      async (tx) =>
-        (await tx.getEntry(key))?.version === version && (await fail(tx, this.keys, key, row, failure), true),
+      async (tx) => {
+        const isUnchanged = (await tx.getEntry(key))?.version === version;
+        if (isUnchanged) await fail(tx, this.keys, key, row, failure);
+        return isUnchanged;
+      },
       { signal: this.closing.signal },
     );
     if (!hasEnded) return;
@@ -238,7 +255,10 @@ export class QueueWorker implements Worker {
   }
 
   private count({ id }: Row, { error, pauseMs }: Failure): void {
-    if (pauseMs !== undefined) return void this.counters.retried++;
+    if (pauseMs !== undefined) {
+      this.counters.retried++;
+      return;
+    }
     this.counters.dead++;
     if (this.settings.onError === undefined) this.warnings.deadLetter(id, error);
   }

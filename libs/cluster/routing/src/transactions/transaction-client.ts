@@ -164,7 +164,10 @@ export class TransactionClient {
       anchor: undefined,
       settled: 0,
     };
-    const waitLimits = (): Call => (this.leaveWaves(pace), limited);
+    const waitLimits = (): Call => {
+      this.leaveWaves(pace);
+      return limited;
+    };
     const claims = new TransactionClaims(
       { clock, routing, router, timestamps, turns: this.turns },
       hold.ts,

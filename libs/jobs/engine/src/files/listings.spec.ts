@@ -14,7 +14,10 @@ let s3: S3Files;
 const server = createServer(({ url = '' }, response) => {
   const query = new URLSearchParams(url.split('?')[1]);
   const prefix = query.get('prefix');
-  if (prefix === null) return void response.writeHead(404).end();
+  if (prefix === null) {
+    response.writeHead(404).end();
+    return;
+  }
   if (!query.has('max-keys')) prefixes.push(prefix);
   const cut = (key: string): string =>
     (query.has('delimiter') && key.slice(0, key.indexOf('/', prefix.length) + 1)) || key;

@@ -41,7 +41,12 @@ beforeEach(() => {
   [nowUs, lookups, alarms, logged] = [0, [], new Set(), []];
   names = new HostNames({
     clock: { monotonicUs: () => nowUs, wallMs: () => 0 },
-    timers: { after: (_, run) => (alarms.add(run), () => void alarms.delete(run)) },
+    timers: {
+      after: (_, run) => {
+        alarms.add(run);
+        return () => void alarms.delete(run);
+      },
+    },
     lookUp: () =>
       new Promise((resolve, reject) =>
         lookups.push((result) => (Array.isArray(result) ? resolve(result) : reject(result))),

@@ -115,7 +115,10 @@ export class GrpcJsIncomingCall implements IncomingCall {
     this.finished = true;
     this.sink = undefined;
     const trailers = trailersOf(metadata);
-    if (code === status.OK) return void this.stream.end(trailers);
+    if (code === status.OK) {
+      this.stream.end(trailers);
+      return;
+    }
     // grpc-js throws an error for text that is not valid Unicode.
     const error = { code, details: Buffer.from(details).toString(), metadata: trailers };
     if (this.callback === undefined) this.stream.emit('error', error);

@@ -91,7 +91,12 @@ export function describeEngine(engine: GrpcEngine): void {
 
     it('takes the trace id of the call being served along to the next service', async () => {
       const seen: string[] = [];
-      const inner: ServiceHandlers<'etcdserverpb.KV'> = { Range: (_, { traceId }) => (seen.push(traceId), {}) };
+      const inner: ServiceHandlers<'etcdserverpb.KV'> = {
+        Range: (_, { traceId }) => {
+          seen.push(traceId);
+          return {};
+        },
+      };
       await withServer({}, kv(inner), async (back) => {
         const outer: ServiceHandlers<'etcdserverpb.KV'> = {
           Range: async (_, { traceId }) => {
@@ -257,7 +262,10 @@ export function describeEngine(engine: GrpcEngine): void {
       const { opened, open } = gate();
       const remaining: number[] = [];
       const handlers: ServiceHandlers<'etcdserverpb.KV'> = {
-        Range: (_, { remainingMs }) => (remaining.push(remainingMs), opened.then(() => ({}))),
+        Range: (_, { remainingMs }) => {
+          remaining.push(remainingMs);
+          return opened.then(() => ({}));
+        },
       };
       await withServer({}, kv(handlers, { deadlineMsMax: 50 }), async (bench) => {
         await expect(range(bench)).rejects.toMatchObject({

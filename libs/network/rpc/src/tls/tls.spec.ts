@@ -108,7 +108,12 @@ describe.each(GRPC_ENGINES)('on %s', (engine) => {
     it("tells a handler the name in the client's certificate", async () => {
       const names: (string | undefined)[] = [];
       const grpc = new GrpcServer({ log: silentLog, fault: () => undefined, engine });
-      grpc.addService('etcdserverpb.KV', { Range: (_, { commonName }) => (names.push(commonName), {}) });
+      grpc.addService('etcdserverpb.KV', {
+        Range: (_, { commonName }) => {
+          names.push(commonName);
+          return {};
+        },
+      });
       open.push({ close: () => grpc.stop({ drainMs: 0 }) });
       const { port } = await grpc.listen('127.0.0.1:0', material(server, ca));
       const channels = new GrpcChannels({}, { material: material(client, ca) });

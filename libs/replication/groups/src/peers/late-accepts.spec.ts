@@ -8,7 +8,10 @@ function aLeader() {
   let nowUs = 0;
   const timers = new Map<() => void, number>();
   const sent: string[] = [];
-  const after = (us: number, run: () => void) => (timers.set(run, nowUs + us), () => void timers.delete(run));
+  const after = (us: number, run: () => void) => {
+    timers.set(run, nowUs + us);
+    return () => void timers.delete(run);
+  };
   const late = new LateAccepts(
     { clock: { monotonicUs: () => nowUs, wallMs: () => 0 }, timers: { after } },
     (to, { message }) => sent.push(`${to} ${message.kind === 'accept' ? message.instance : message.kind}`),

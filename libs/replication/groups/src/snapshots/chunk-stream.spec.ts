@@ -5,7 +5,12 @@ import type { SnapshotChunk, SnapshotResponse } from './snapshot-messages';
 function aStream(): (after: number, window: number) => Promise<number[]> {
   const sent: number[] = [];
   const send = (response: SnapshotResponse): boolean => sent.push((response as SnapshotChunk).entries[0]!.key[0]!) > 0;
-  const timers = { after: (_: number, run: () => void) => (queueMicrotask(run), () => undefined) };
+  const timers = {
+    after: (_: number, run: () => void) => {
+      queueMicrotask(run);
+      return () => undefined;
+    },
+  };
   const read = async ({ after }: { after: Buffer }): Promise<SnapshotChunk> => {
     const key = Buffer.of(after[0]! + 1);
     const snapshot = { snapshotId: 's' } as SnapshotChunk['snapshot'];

@@ -133,7 +133,10 @@ export class SnapshotInstalls {
     this.active.delete(group);
     this.events.turn(); // The pending inputs refer to the old state.
     if (this.stopped || group.isStopped) return;
-    if (appliedThrough <= group.state.appliedThrough) return void this.clearIdleSlot(group);
+    if (appliedThrough <= group.state.appliedThrough) {
+      void this.clearIdleSlot(group);
+      return;
+    }
     const state = { appliedThrough, snapshotThrough: appliedThrough, slot: otherSlot(group.state.slot), term };
     this.store.transaction((transaction) => {
       writeGroupState(transaction, id, state);

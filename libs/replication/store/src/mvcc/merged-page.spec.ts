@@ -39,10 +39,16 @@ function counting(store: MemoryStore) {
   const snapshot = () => {
     const inner = store.snapshot();
     return {
-      get: (key: Uint8Array) => (counts.gets++, inner.get(key)),
+      get: (key: Uint8Array) => {
+        counts.gets++;
+        return inner.get(key);
+      },
       release: () => inner.release(),
       *range(range: KeyRange): Iterable<Entry> {
-        for (const entry of inner.range(range)) yield (counts.rows++, entry);
+        for (const entry of inner.range(range)) {
+          counts.rows++;
+          yield entry;
+        }
       },
     };
   };

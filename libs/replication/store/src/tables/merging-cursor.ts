@@ -68,7 +68,10 @@ export class MergingCursor implements Cursor {
 
   private show(): void {
     const { queue } = this;
-    if (queue.length === 0) return void (this.at = NONE);
+    if (queue.length === 0) {
+      this.at = NONE;
+      return;
+    }
     const { cursor } = queue[queue.length - 1] as Source;
     this.bytes = cursor.bytes;
     this.at = cursor.at;

@@ -189,7 +189,10 @@ class ForwardCursor implements Cursor {
   }
 
   private moveTo(at: number): void {
-    if (at < this.bytes.length) return void (this.at = at);
+    if (at < this.bytes.length) {
+      this.at = at;
+      return;
+    }
     const bytes = this.chunks.next();
     this.at = bytes === undefined ? NONE : 0;
     this.bytes = bytes ?? this.bytes;
@@ -220,7 +223,10 @@ class BackwardCursor implements Cursor {
   next(): void {
     while (this.high <= this.low) {
       const bytes = this.chunks.next();
-      if (bytes === undefined) return void (this.at = NONE);
+      if (bytes === undefined) {
+        this.at = NONE;
+        return;
+      }
       this.enter(bytes);
     }
     this.at = this.offsets[--this.high] as number;

@@ -210,7 +210,10 @@ export class SkipList {
     const { slots } = this;
     for (let probe = 0, hash = this.cells[node + HASH] as number; probe < PROBES_MAX; probe++) {
       const slot = (hash + probe) & (slots.length - 1);
-      if (slots[slot] === HEAD) return void (slots[slot] = node);
+      if (slots[slot] === HEAD) {
+        slots[slot] = node;
+        return;
+      }
     }
   }
 

@@ -77,7 +77,10 @@ export class OtlpReceiver {
     this.exports++;
     if (this.behaviour === 'hang') await new Promise<void>((proceed) => this.frozen.push(proceed));
     const isOtlp = request.url === '/v1/traces' && request.headers['content-type'] === 'application/x-protobuf';
-    if (this.behaviour === 'reject' || !isOtlp) return void response.writeHead(400).end();
+    if (this.behaviour === 'reject' || !isOtlp) {
+      response.writeHead(400).end();
+      return;
+    }
     const { resourceSpans } = this.type.toObject(this.type.decode(body), {
       arrays: true,
       longs: Number,
