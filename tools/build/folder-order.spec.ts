@@ -1,44 +1,64 @@
-// Lint orders the projects. This test orders the folders inside one project.
+// Lint orders the projects. These tests order the files and folders directly below `src/` of each app and library.
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { importGraph, readSources } from './import-circles';
+import { circlesOf, type ImportGraph, importGraph, readSources } from './import-circles';
 
 const WORKSPACE = path.resolve(__dirname, '../..');
-const APP = 'apps/consensus';
-
-/** Files and folders of `src/`, highest first, as the table in the app's README lists them. */
-const ORDER = [
-  ...(/^\| in `src\/`.*?\n\n/ms.exec(readFileSync(path.join(WORKSPACE, APP, 'README.md'), 'utf8'))?.[0] ?? '').matchAll(
-    /^\| `([\w.-]+)\/?` /gm,
-  ),
-].map(([, name = '']) => name);
 
 /**
- * Returns the files that have no place in the order, and the imports that run upward. Tests may import everything.
+ * Returns the imports among the entries of each `src/`. Tests may import everything, and are left out.
  * @param sources text of each file, by its path in the workspace
  */
-function violationsAmong(sources: ReadonlyMap<string, string>): string[] {
-  const inSrc = (file: string): string => path.relative(`${APP}/src`, file);
-  const rankOf = (file: string): number => ORDER.indexOf(inSrc(file).split('/')[0] ?? '');
-  return [...importGraph(sources)]
-    .filter(([file]) => !/\.spec\.ts$|\/testing\//.test(file))
-    .flatMap(([file, imported]) =>
-      rankOf(file) < 0
-        ? [`${inSrc(file)} is not in the README`]
-        : imported.filter((target) => rankOf(target) < rankOf(file)).map((up) => `${inSrc(file)} → ${inSrc(up)}`),
+function entryGraph(sources: ReadonlyMap<string, string>): ImportGraph {
+  const entryOf = (file: string): string | undefined => /^.*?\/src\/[^/]+/.exec(file)?.[0];
+  const graph = new Map<string, string[]>();
+  for (const [file, imported] of importGraph(sources)) {
+    const entry = entryOf(file);
+    if (entry === undefined || /\.spec\.ts$|\/src\/(.*\/)?testing\//.test(file)) continue;
+    const others = imported.flatMap((target) => entryOf(target) ?? []).filter((other) => other !== entry);
+    graph.set(entry, [...new Set([...(graph.get(entry) ?? []), ...others])]);
+  }
+  return graph;
+}
+
+/** Returns the entries that the table in an app's README lacks, and the imports that run upward in it. */
+function violationsOf(app: string, graph: ImportGraph): string[] {
+  const table = /^\| in `src\/`.*?\n\n/ms.exec(readFileSync(path.join(WORKSPACE, app, 'README.md'), 'utf8'))?.[0] ?? '';
+  const order = [...table.matchAll(/^\| `([\w.-]+)\/?` /gm)].map(([, name]) => `${app}/src/${name}`);
+  return [...graph]
+    .filter(([entry]) => entry.startsWith(`${app}/`))
+    .flatMap(([entry, imported]) =>
+      order.includes(entry)
+        ? imported
+            .filter((target) => order.indexOf(target) < order.indexOf(entry))
+            .map((up) => `${path.basename(entry)} → ${path.basename(up)}`)
+        : [`${path.basename(entry)} is not in the README`],
     );
 }
 
-it('the folders of consensus import only from those below them in its README', () => {
-  expect(violationsAmong(readSources(WORKSPACE, [`${APP}/src`]))).toEqual([]);
+const graph = entryGraph(readSources(WORKSPACE, ['apps', 'libs']));
+
+it('the folders of no app or library import each other', () => {
+  expect(circlesOf(graph)).toEqual([]);
 });
 
-it('an upward import and a folder without a place are found', () => {
+it.each(['apps/consensus', 'apps/storage-shard'])(
+  'the folders of %s import only from those below them in its README',
+  (app) => {
+    expect(violationsOf(app, graph)).toEqual([]);
+  },
+);
+
+it('an upward import, a folder without a place and a circle of folders are found', () => {
   const files = {
     'state/low.ts': "import type { High } from '../services/high';\n",
-    'services/high.ts': "import { low } from '../state/low';\n",
+    'services/high.ts': '',
+    'services/other.ts': "import { low } from '../state/low';\n",
     'utils/any.ts': '',
   };
-  const sources = new Map(Object.entries(files).map(([file, text]) => [`${APP}/src/${file}`, text]));
-  expect(violationsAmong(sources)).toEqual(['state/low.ts → services/high.ts', 'utils/any.ts is not in the README']);
+  const planted = entryGraph(
+    new Map(Object.entries(files).map(([file, text]) => [`apps/consensus/src/${file}`, text])),
+  );
+  expect(violationsOf('apps/consensus', planted)).toEqual(['state → services', 'utils is not in the README']);
+  expect(circlesOf(planted)).toHaveLength(1);
 });

@@ -14,9 +14,9 @@ import {
 } from '@synod/rpc';
 import { silentLog, SynodError } from '@synod/runtime';
 import { DEFAULT_FOLDER } from './foreground';
-import { localPlan } from './store/local-nodes';
-import { type Identity, identityOf, type IdentityOptions } from './security/identity';
-import { askPassword } from './security/password';
+import { localPlan } from './local-nodes';
+import { type Identity, identityOf, type IdentityOptions } from './identity/identity';
+import { askPassword } from './identity/password';
 import { SYNOD } from './terminal';
 
 /** Addresses of the consensus members in a local cluster with the default ports. */

@@ -14,7 +14,7 @@ import { noStore } from './store/job-store';
 import { withWorkerRelay } from './workers/node-relay';
 import { refusesConnections } from './workers/port-probe';
 import { workerSessionProtocol } from './workers/session-protocol';
-import { acceptCertifiedWorker, masterService } from './workers/worker-service';
+import { acceptCertifiedWorker, masterService } from './worker-service';
 import { WorkerSessions } from './workers/worker-sessions';
 
 const FOLDER = { service: 'mapreduce-master', format: FORMATS.masterFolder } as const;

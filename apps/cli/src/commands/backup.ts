@@ -18,7 +18,7 @@ import { filesOf, isS3, LASTING, resolvePlace } from '@synod/files';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { type ErrorKind, openDisk, SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
-import { inPrivateFolder, prepareCoordination, reportCoordination, takeSnapshot } from '../backup-of-coordination';
+import { inPrivateFolder, prepareCoordination, reportCoordination, takeSnapshot } from './backup-of-coordination';
 import type { FolderOptions } from '../backup-of-folders';
 import { repeated } from '../security/repeated';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';

@@ -7,7 +7,7 @@ import { type Address, clientTlsFiles, loopbackHost, parseAddress, TlsMaterial }
 import { silentLog } from '@synod/runtime';
 import { DEFAULT_FOLDER, PROGRAMS, stopRequested } from '../foreground';
 import { CONNECTION_OPTIONS, namedEndpoints } from '../session';
-import { localPlan } from '../store/local-nodes';
+import { localPlan } from '../local-nodes';
 import { SYNOD } from '../terminal';
 
 interface ConsoleOptions {

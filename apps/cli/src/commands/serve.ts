@@ -14,7 +14,7 @@ import {
 } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
 import { lockFolder } from '@synod/runtime';
-import { followPlan } from '../store/local-nodes';
+import { followPlan } from '../local-nodes';
 import { rebuildOnChange } from '../rebuild';
 import {
   checkPorts,

@@ -29,7 +29,7 @@ import {
   serviceLock,
   stopRequested,
 } from '../foreground';
-import { followPlan, PLAN_LOCK } from '../store/local-nodes';
+import { followPlan, PLAN_LOCK } from '../local-nodes';
 import { SYNOD } from '../terminal';
 import { announceReady, announceStart, type ReadyCluster } from '../up-report';
 

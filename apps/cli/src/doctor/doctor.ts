@@ -6,7 +6,7 @@ import { RELEASE } from '@synod/runtime';
 import { DEFAULT_FOLDER } from '../foreground';
 import { namedTarget, type Target } from '../session';
 import { show, viewCommand, type ViewOptions } from '../store/admin-api';
-import { localPlan } from '../store/local-nodes';
+import { localPlan } from '../local-nodes';
 import { countText } from '../units';
 import { collect } from './collect';
 import { diagnosisOf, diagnosisText } from './diagnosis';

@@ -5,8 +5,8 @@ import { table } from '../format';
 import { type EndpointOptions, withEndpoints } from '../session';
 import { colorsOf } from '../terminal';
 import { administer, AUTH, ROOT } from './auth-api';
-import { checkUserName } from './identity';
-import { readNewPassword } from './password';
+import { checkUserName } from '../identity/identity';
+import { readNewPassword } from '../identity/password';
 import { repeated } from './repeated';
 
 interface AddOptions extends EndpointOptions {

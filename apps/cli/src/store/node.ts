@@ -10,7 +10,7 @@ import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
 import { countText, sizeText } from '../units';
 import { ADMIN, fetchStore, order, show, viewCommand, type ViewOptions } from './admin-api';
-import { addLocalNode, dropLocalNode, localPlan } from './local-nodes';
+import { addLocalNode, dropLocalNode, localPlan } from '../local-nodes';
 import { followMoves } from './moves';
 import { type NodeSummary, summarizeNodes } from './node-summary';
 

@@ -3,7 +3,7 @@ import { jobTokenCodec, jobTokenKey } from '@synod/metadata';
 import type { CertifiedNode } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
 import { PROTOCOL_VERSION } from '../workers/session-protocol';
-import { acceptCertifiedWorker } from '../workers/worker-service';
+import { acceptCertifiedWorker } from '../worker-service';
 
 const prefix = Buffer.from('docs/');
 const SUBMITTER: Right[] = [{ kind: 'jobs' }, { kind: 'store', prefix, use: 'read' }];

@@ -72,7 +72,7 @@ export {
   type ShardTarget,
   type StoreNode,
   type StoreSettings,
-} from './store/records';
+} from './store-records';
 export { isSameFolder, nextStep, type MoveStep } from './store/move';
 export { readStoreState, storeStateOf, wantedReplicas, type ShardState, type StoreState } from './store/store-state';
 export { planTargets, remainingMoves, type RemainingMove } from './store/plan-targets';

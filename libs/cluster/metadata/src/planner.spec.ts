@@ -1,6 +1,6 @@
 import { SLOT_HASH } from '@synod/consistent-hashing';
 import { type Log, noProbes, silentLog } from '@synod/runtime';
-import { settingsCodec, settingsKey } from './store/records';
+import { settingsCodec, settingsKey } from './store-records';
 import { ManualTime } from './testing/manual-time';
 import { MemoryCoordination } from './testing/memory-coordination';
 import { clusterCodec, clusterKey, nodeCodec, nodeKey, placementCodec, placementKey } from './metadata';

@@ -18,7 +18,7 @@ import type { Compare, Coordination, CoordinationEntry, Operation } from './port
 import { PlacementView } from './placement';
 import { NodeDirectory } from './registry';
 import { Rebalancer, type RebalancerEvents } from './store/rebalancer';
-import { DEFAULT_SETTINGS, settingsCodec, settingsKey, STORE_VERSION } from './store/records';
+import { DEFAULT_SETTINGS, settingsCodec, settingsKey, STORE_VERSION } from './store-records';
 
 export interface PlannerOptions extends RebalancerEvents {
   /** Settings for a new cluster. Ignored if the cluster exists already. A storage node of an earlier release lowers `initialStoreVersion`. */

@@ -2,7 +2,7 @@ import { type Cancel, type Clock, type Log, type Random, SynodError, type Timers
 import { nodeCodec, nodeKey, nodesPrefix, prefixRange, type NodeRegistration, type Service } from './metadata';
 import type { Coordination, CoordinationEntry } from './port';
 import { RangeMirror } from './range-mirror';
-import { STORE_VERSION } from './store/records';
+import { STORE_VERSION } from './store-records';
 
 /** TTL of a node's registration, in seconds. */
 const REGISTRATION_TTL_SECONDS = 10;

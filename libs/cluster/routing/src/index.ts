@@ -18,7 +18,7 @@ export type { Bytes } from './limits';
 export { DirectClient, type Mutated } from './key-value/direct-client';
 export { RecentReader } from './key-value/recent-reader';
 export { cursorAfter, keyOfCursor, type ListOrder } from './key-value/cursor';
-export { coversAllKeys, deleteKeys, deleteRange } from './key-value/range-deletion';
+export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
 export { scanShards } from './key-value/scan';
 export {
   checkRangeTags,
@@ -34,7 +34,8 @@ export {
 export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';
 
 // Transactions.
-export { SnapshotReader, type VersionedValue } from './transactions/snapshot-reader';
+export type { VersionedValue } from './key-value/versioned-value';
+export { SnapshotReader } from './transactions/snapshot-reader';
 export { BufferedTransaction, type Transaction, type TransactionRow } from './transactions/transaction';
 export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
 export { TransactionClaims } from './transactions/transaction-claims';

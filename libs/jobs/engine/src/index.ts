@@ -22,17 +22,17 @@ export { resultFiles } from './files/result-files';
 export { needsScan, parquetSizes, splitStarts, startOfIndivisible } from './files/file-cuts';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor } from './tasks/executor';
-export type { ExecutorPorts } from './tasks/ports';
-export type * from './tasks/orders';
-export { AttemptError, badRecord, type BadRecord, type Failure, type Place } from './tasks/failure';
-export { describeThrown, userSource } from './user/errors';
-export { PROGRESS_MS } from './tasks/progress';
-export { readPlace } from './tasks/place-file';
+export type { ExecutorPorts } from './attempt/ports';
+export type * from './attempt/orders';
+export { AttemptError, badRecord, type BadRecord, type Failure, type Place } from './attempt/failure';
+export { describeThrown, userSource } from './values/errors';
+export { PROGRESS_MS } from './attempt/progress';
+export { readPlace } from './attempt/place-file';
 // Port to the map outputs of other workers.
 export type { FetchedPiece, LocalFile, PartitionRange, ShuffleClient } from './shuffle/shuffle-client';
 // Ports to the store.
-export type { RowPage, StorePort } from './tasks/store-port';
-export type { Checkpoint, LeftAlone, ResultSink } from './output/result-sink';
+export type { RowPage, StorePort } from './attempt/store-port';
+export type { Checkpoint, LeftAlone, ResultSink } from './attempt/result-sink';
 // Bundling of a user's program, for the client.
 export { type PackedFile, readSideFiles, withSideFiles } from './bundle/side-files';
 export { type PreparedProgram, BUNDLE_BYTES_MAX, prepareProgram } from './bundle/prepare-program';

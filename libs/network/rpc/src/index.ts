@@ -1,5 +1,5 @@
 // Servers.
-export { GrpcServer, type GrpcServerOptions, type ServiceOptions } from './server/grpc-server';
+export { GrpcServer, type GrpcServerOptions, type ServiceOptions } from './grpc-server';
 export type { Undecodable } from './server/served-method';
 export type { Handler, ResponseWriter, ServiceHandlers } from './server/handlers';
 export type { CallContext } from './server/call-context';
@@ -10,10 +10,10 @@ export { Http1Exchange } from './http/http-exchange';
 export type { HttpAccess } from './http/http-access';
 export { Pages, type PageAnswer, type PageHandler, type PageRequest } from './http/pages';
 // Clients.
-export { GrpcChannels } from './client/channels';
+export { GrpcChannels } from './channels';
 export { channelTls, type ChannelTls } from './tls/channel-tls';
 export { listening } from './client/listening';
-export { hostNames } from './client/host-names';
+export { hostNames } from './host-names';
 // Network transport between nodes.
 export { grpcTransport, type GrpcTransportOptions } from './transport/grpc-transport';
 // Common parts of both ends.

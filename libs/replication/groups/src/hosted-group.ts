@@ -30,8 +30,8 @@ import { HostedGroupStatus } from './group-status';
 import { otherSlot, slotPrefix, stateKey, type GroupState } from './disk/group-states';
 import type { ReplicationObserver } from './options';
 import type { ReplicationSpans } from './replication-spans';
-import type { QuickestPeer } from './peers/quickest-peer';
-import { SuspendDetector } from './peers/suspend-detector';
+import type { QuickestPeer } from './links/quickest-peer';
+import { SuspendDetector } from './links/suspend-detector';
 
 /** Size limit for the proposal queue, in bytes. Further proposals fail with `overloaded`, so that a slow leader does not run out of memory. */
 const WAITING_BYTES_MAX = 16 << 20;

@@ -36,5 +36,5 @@ export { groupKeyOf, slotPrefix, stateRange, writeGroupState, type GroupState } 
 export { writeBootstrapLog } from './disk/bootstrap-log';
 export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from './disk/offline-group';
 export { StoppedLog, survivingLog, type SurvivingLog } from './disk/stopped-logs';
-export type { Identity } from './peers/peer-link';
-export { peerProtocol } from './peers/peer-codec';
+export type { Identity } from './links/peer-link';
+export { peerProtocol } from './links/peer-codec';

@@ -12,8 +12,8 @@ import {
 } from '@synod/paxos';
 import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
 import type { GroupId, Member, GroupConfiguration } from './api';
-import type { Identity, PeerProtocol } from './peers/peer-link';
-import type { PeerRelease } from './peers/peer-messages';
+import type { Identity, PeerProtocol } from './links/peer-link';
+import type { PeerRelease } from './links/peer-messages';
 
 export interface ReplicaHostPorts {
   readonly clock: Clock;

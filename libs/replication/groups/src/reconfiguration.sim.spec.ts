@@ -1,7 +1,7 @@
 import { type Message, voters } from '@synod/paxos';
 import { SimFile } from '@synod/simulation';
-import { peerProtocol } from './peers/peer-codec';
-import type { PeerMessage } from './peers/peer-messages';
+import { peerProtocol } from './links/peer-codec';
+import type { PeerMessage } from './links/peer-messages';
 import { OneGroup } from './testing/one-group';
 
 const INITIAL = ['n1', 'n2', 'n3'];

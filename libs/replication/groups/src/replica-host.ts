@@ -40,7 +40,7 @@ import {
   type ReplicationTimes,
 } from './options';
 import { Peers } from './peers/peers';
-import { QuickestPeer } from './peers/quickest-peer';
+import { QuickestPeer } from './links/quickest-peer';
 import { RecoveredGroups } from './disk/recovered-groups';
 import { ReplicationSpans } from './replication-spans';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';

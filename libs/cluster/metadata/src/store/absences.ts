@@ -1,4 +1,4 @@
-import type { StoreNode } from './records';
+import type { StoreNode } from '../store-records';
 import { Roster } from './roster';
 import type { StoreState } from './store-state';
 

@@ -1,4 +1,4 @@
-import type { NodeFolder, ShardMove } from './records';
+import type { NodeFolder, ShardMove } from '../store-records';
 
 /** One membership change of a shard. A new replica always joins as a learner. */
 export type MoveStep =

@@ -9,7 +9,7 @@ import {
   type ShardReport,
   type ShardTarget,
   type StoreNode,
-} from './records';
+} from '../store-records';
 import { Roster, votersOf } from './roster';
 import { type ShardState, type StoreState, wantedReplicas } from './store-state';
 

@@ -1,5 +1,5 @@
 import { PlannerBench } from '../testing/planner-bench';
-import { reportKey, settingsCodec, settingsKey } from './records';
+import { reportKey, settingsCodec, settingsKey } from '../store-records';
 
 const gone = async (bench: PlannerBench) =>
   (await bench.state()).nodes.flatMap((node) => (node.gone ? node.nodeId : []));

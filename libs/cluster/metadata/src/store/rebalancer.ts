@@ -22,7 +22,7 @@ import {
   storeNodeKey,
   targetCodec,
   targetKey,
-} from './records';
+} from '../store-records';
 import { type ShardState, type StoreState, storeStateOf } from './store-state';
 import { StoreView } from './store-view';
 

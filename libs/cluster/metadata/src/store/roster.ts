@@ -1,6 +1,6 @@
 import type { NodeRegistration } from '../metadata';
 import { isSameFolder } from './move';
-import type { NodeFolder, ShardMember, ShardReport, StoreNode } from './records';
+import type { NodeFolder, ShardMember, ShardReport, StoreNode } from '../store-records';
 import type { StoreState } from './store-state';
 
 /** Lookup table of the storage nodes. Used to check the health of replicas. */

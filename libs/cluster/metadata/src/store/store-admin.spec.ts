@@ -1,5 +1,5 @@
 import { PlannerBench } from '../testing/planner-bench';
-import { DEFAULT_SETTINGS, STORE_VERSION } from './records';
+import { DEFAULT_SETTINGS, STORE_VERSION } from '../store-records';
 
 /** Checks that a command fails with the given message and writes nothing. */
 async function expectRefusal(bench: PlannerBench, command: Promise<void>, message: RegExp): Promise<void> {

@@ -8,7 +8,7 @@ import {
   storeNodeCodec,
   storeNodeKey,
   type StoreSettings,
-} from './records';
+} from '../store-records';
 import { Roster, votersOf } from './roster';
 import { readStoreState, type StoreSnapshot, type StoreState, wantedReplicas } from './store-state';
 

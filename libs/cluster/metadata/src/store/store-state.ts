@@ -27,7 +27,7 @@ import {
   type StoreSettings,
   targetCodec,
   targetKey,
-} from './records';
+} from '../store-records';
 import type { StoreView } from './store-view';
 
 export interface ShardState {

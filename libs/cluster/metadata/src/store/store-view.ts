@@ -26,7 +26,7 @@ import {
   type StoreSettings,
   targetCodec,
   targetKey,
-} from './records';
+} from '../store-records';
 
 /**
  * Cache of the sharded store's metadata: settings, node records, shard reports and shard targets. The cache may be stale. Invalid records

@@ -1,4 +1,4 @@
-import type { ShardReport } from './records';
+import type { ShardReport } from '../store-records';
 import { Roster, votersOf } from './roster';
 import { type StoreState, wantedReplicas } from './store-state';
 

@@ -2,7 +2,7 @@ import type { NodeRegistration } from '../metadata';
 import { initialPlacements } from '../planner';
 import { type MoveStep, nextStep } from '../store/move';
 import { planTargets } from '../store/plan-targets';
-import { DEFAULT_SETTINGS, initialReport, type ShardReport, STORE_VERSION, type StoreNode } from '../store/records';
+import { DEFAULT_SETTINGS, initialReport, type ShardReport, STORE_VERSION, type StoreNode } from '../store-records';
 import { Roster, votersOf } from '../store/roster';
 import type { ShardState, StoreState } from '../store/store-state';
 

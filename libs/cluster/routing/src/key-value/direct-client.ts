@@ -12,7 +12,7 @@ import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
 import { type Batch, ShardBatcher } from '../routing/shard-batcher';
 import type { ShardRouter } from '../routing/shard-router';
-import type { VersionedValue } from '../transactions/snapshot-reader';
+import type { VersionedValue } from './versioned-value';
 import type { TimestampClient } from '../timestamp-client';
 
 /** Result of a mutation, with the timestamp at which the shard ran it. */

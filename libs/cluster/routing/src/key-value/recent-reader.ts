@@ -4,7 +4,7 @@ import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
 import { type Batch, ShardBatcher } from '../routing/shard-batcher';
 import type { ShardRouter } from '../routing/shard-router';
-import type { VersionedValue } from '../transactions/snapshot-reader';
+import type { VersionedValue } from './versioned-value';
 import { GET_TIMEOUT_US } from './direct-client';
 import { ValueCache } from './value-cache';
 

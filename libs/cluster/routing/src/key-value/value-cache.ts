@@ -1,5 +1,5 @@
 import type { Timestamp } from '@synod/two-phase-commit';
-import type { VersionedValue } from '../transactions/snapshot-reader';
+import type { VersionedValue } from './versioned-value';
 
 interface Entry {
   /** Value as a Latin-1 string. The cache avoids Buffers: they are mutable, and a small slice can keep a whole network message in memory. */

@@ -5,18 +5,7 @@ import type { Routing } from '../routing/routing';
 import { scanShards } from '../key-value/scan';
 import type { RangeOptions, ScanRange } from '../key-value/scan-range';
 import type { ShardRequestOptions, ShardRouter } from '../routing/shard-router';
-
-/** Value of a key at a timestamp, with the timestamp of its last change. */
-export interface VersionedValue {
-  /** Value of the key; undefined if the key did not exist. */
-  readonly value: Buffer | undefined;
-  /** Commit timestamp of the value, or of the deletion; 0 if the key was never written. */
-  readonly version: Timestamp;
-  /** Timestamp at which the key expires. Nodes report it from store version 4 on. */
-  readonly deadline?: Timestamp | undefined;
-  /** True if a transaction has its turn at the key. */
-  readonly claimed?: true;
-}
+import type { VersionedValue } from '../key-value/versioned-value';
 
 /** Reads keys from all shards at one timestamp. The result includes every transaction that committed at or below this timestamp. */
 export class SnapshotReader {

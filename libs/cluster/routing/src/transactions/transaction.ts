@@ -21,7 +21,8 @@ import type { Timestamp } from '@synod/two-phase-commit';
 import { keyBytes, valueBytes, type Bytes } from '../limits';
 import { checkRangeTags, contains, limitOf, rangeOf, type RangeOptions, type ScanRange } from '../key-value/scan-range';
 import type { ShardRequestOptions } from '../routing/shard-router';
-import type { SnapshotReader, VersionedValue } from './snapshot-reader';
+import type { VersionedValue } from '../key-value/versioned-value';
+import type { SnapshotReader } from './snapshot-reader';
 import type { TransactionClaims } from './transaction-claims';
 
 /**

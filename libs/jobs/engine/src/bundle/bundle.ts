@@ -4,7 +4,7 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as Esbuild from 'esbuild';
 import { loadNative, SynodError } from '@synod/runtime';
-import { NO_ADDONS } from '../user/errors';
+import { NO_ADDONS } from '../values/errors';
 
 /**
  * Code that replaces the module `synod/jobs` inside a bundle. A program therefore needs no installed package, and its bundle contains no

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { SynodError } from '@synod/runtime';
 import { PASSED_VARIABLES, passedVariables } from '../settings/variables';
-import { describeThrown } from '../user/errors';
+import { describeThrown } from '../values/errors';
 
 const HEAP_MB = 1_024;
 

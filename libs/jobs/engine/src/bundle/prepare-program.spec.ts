@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { writeFiles } from '../local/local-input';
+import { writeFiles } from '../input/local-input';
 import { paramValues } from '../settings/params';
 import { inTemporaryFolder } from '../local/local-tasks';
 import { DEFAULT_SETTINGS } from '../settings/settings';

@@ -6,8 +6,8 @@ import type { Layout } from '../input/layout';
 import { OpenedFile } from '../input/opened-file';
 import { ParquetFile } from '../input/parquet/file';
 import { namedFormat, type Reading } from '../settings/reading';
-import { AttemptError, PATH_ERRORS } from '../tasks/failure';
-import { withFolders } from './folder-columns';
+import { AttemptError, PATH_ERRORS } from '../attempt/failure';
+import { withFolders } from '../input/folder-columns';
 import type { InputFile, InputFiles } from './glob-walk';
 
 /** Size of the window in which the planner looks for a row, and the smallest part of a scan that is worth this extra read. */

@@ -10,7 +10,7 @@ import {
   unescapeGlob,
 } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import { type FolderFilter, passes, undecidedColumn } from './folder-columns';
+import { type FolderFilter, passes, undecidedColumn } from '../input/folder-columns';
 import { refuseTable, refuseTableAround } from './lake-tables';
 import { Listings } from './listings';
 import { isStagingFolder } from './output-folder';

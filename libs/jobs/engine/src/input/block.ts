@@ -1,5 +1,5 @@
 import type { Vector } from '../api/job';
-import type { FolderColumn } from '../files/folder-columns';
+import type { FolderColumn } from './folder-columns';
 import type { Table } from './table';
 
 /** Size of one read from a file. A block of this size stays in the processor's cache. */

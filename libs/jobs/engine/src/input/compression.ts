@@ -1,6 +1,6 @@
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 import { BLOCK_BYTES } from './block';
 import { unzstd } from './zstd';
 

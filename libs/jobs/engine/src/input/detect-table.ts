@@ -2,7 +2,7 @@
 // line is the header. Any other reading needs strong evidence, and is reported. In doubt, the job stops and names the option that decides.
 import { isUtf8 } from 'node:buffer';
 import type { Reading } from '../settings/reading';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 import { csvFields, type Dialect } from './csv';
 import { invalidText } from './encodings';
 import { checkHeader, namesValues, provenTitles, quotesValues, titleRows } from './find-header';

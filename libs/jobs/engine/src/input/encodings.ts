@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { markedEncoding } from '@synod/runtime';
 import type { Reading } from '../settings/reading';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 import type { Block } from './block';
 
 /** Number of valid UTF-8 characters beyond ASCII that no text in another encoding has by accident. */

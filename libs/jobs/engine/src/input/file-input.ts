@@ -1,8 +1,8 @@
 import type { FileSystem } from '@synod/files';
 import { RecordTooLongError, type Separators } from '@synod/mapreduce';
-import { withFolders } from '../files/folder-columns';
-import { badInput, badPath, PATH_ERRORS } from '../tasks/failure';
-import type { FileRange } from '../tasks/orders';
+import { withFolders } from './folder-columns';
+import { badInput, badPath, PATH_ERRORS } from '../attempt/failure';
+import type { FileRange } from '../attempt/orders';
 import { type Block, sizeOf } from './block';
 import { OpenedFile } from './opened-file';
 import { ParquetFile } from './parquet/file';

@@ -1,6 +1,6 @@
 // Tells the header of a table from titles above it and from data below it.
 import type { Reading } from '../settings/reading';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 import { type Row, type Sample, shown } from './table-sample';
 
 /** Cell that is a number, an amount, a date, a time or a mail address, and therefore hardly the name of a column. */

@@ -5,7 +5,7 @@ import type { PlainJob, ReadingOptions } from '../api/job';
 import { runLocal } from '../local/run-local';
 import { builtInProgram } from '../programs/built-in-programs';
 import { parseSettings } from '../settings/settings';
-import type { BuiltInName } from '../tasks/orders';
+import type { BuiltInName } from '../attempt/orders';
 import { type LocalJob, runLocally } from '../testing/local-engine';
 import { readRecords, sample } from '../testing/read-records';
 import { BLOCK_BYTES } from './block';

@@ -1,4 +1,4 @@
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 
 const [NEWLINE, RETURN, TAB, SPACE, QUOTE, COMMA, BACKSLASH] = [0x0a, 0x0d, 0x09, 0x20, 0x22, 0x2c, 0x5c];
 const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];

@@ -1,5 +1,5 @@
 import { namedFormat, TABLE_OPTIONS } from '../settings/reading';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 import { Document } from './block';
 import { detectTable } from './detect-table';
 import { type JsonShape, jsonShape } from './json-values';

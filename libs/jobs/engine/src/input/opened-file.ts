@@ -1,7 +1,7 @@
 import type { Source } from '@synod/files';
 import { type ByteRange, type RecordChunk, recordChunks, type Separators } from '@synod/mapreduce';
 import { namedFormat } from '../settings/reading';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 import { BLOCK_BYTES, RECORD_BYTES_MAX } from './block';
 import { type Compression, decompressed, namedCompression } from './compression';
 import { lastRowEnd } from './csv';

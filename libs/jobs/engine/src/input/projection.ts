@@ -1,6 +1,6 @@
-import type { FolderColumn } from '../files/folder-columns';
+import type { FolderColumn } from './folder-columns';
 import type { Reading } from '../settings/reading';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 
 /** Needs of the function that gets the rows of a table. */
 export interface Demand {

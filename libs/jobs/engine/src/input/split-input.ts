@@ -1,8 +1,8 @@
 import type { FileSystem } from '@synod/files';
 import type { Separators } from '@synod/mapreduce';
-import type { Attempt } from '../tasks/attempt';
-import type { SplitOrder } from '../tasks/orders';
-import type { StorePort } from '../tasks/store-port';
+import type { Attempt } from '../attempt/attempt';
+import type { SplitOrder } from '../attempt/orders';
+import type { StorePort } from '../attempt/store-port';
 import { type Block, type Input, type InputBlock, sizeOf, withoutFirst } from './block';
 import { FileInput } from './file-input';
 import type { Demand } from './projection';

@@ -1,5 +1,5 @@
-import type { FolderColumn } from '../files/folder-columns';
-import { badInput } from '../tasks/failure';
+import type { FolderColumn } from './folder-columns';
+import { badInput } from '../attempt/failure';
 import { csvFields, type Dialect } from './csv';
 import { type FileReading, projectionOf } from './projection';
 

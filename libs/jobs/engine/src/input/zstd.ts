@@ -2,7 +2,7 @@
 // Source: RFC 8878, §3.1.
 import { Decompress } from 'fzstd';
 import { Xxh64 } from '@synod/kernel';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 import { BLOCK_BYTES } from './block';
 
 const FRAME_MAGIC = 0xfd2fb528;

@@ -6,9 +6,9 @@ import type { Program } from '../programs/program';
 import type { JobSettings } from '../settings/settings';
 import { settingsFor } from '../settings/sources';
 import type { ShuffleClient } from '../shuffle/shuffle-client';
-import type { ExecutorPorts } from '../tasks/ports';
+import type { ExecutorPorts } from '../attempt/ports';
 import { runAttempt } from '../tasks/executor';
-import type { Finished, MapOrder, Order, OutputOrder, ShuffleOrder, SplitOrder } from '../tasks/orders';
+import type { Finished, MapOrder, Order, OutputOrder, ShuffleOrder, SplitOrder } from '../attempt/orders';
 
 /** Tasks of a job that runs in one process. */
 export interface LocalPlan {

@@ -9,7 +9,7 @@ import type { JobDescription } from '../settings/definition';
 import { partExtension } from '../settings/file-formats';
 import type { JobSettings } from '../settings/settings';
 import { settingsFor } from '../settings/sources';
-import type { OutputOrder, SplitOrder } from '../tasks/orders';
+import type { OutputOrder, SplitOrder } from '../attempt/orders';
 
 /** Returns one split for each of a job's own inputs, with all its files. */
 export function namedSplits(

@@ -2,7 +2,7 @@ import { types } from 'node:util';
 import type { ColumnType } from '../api/table';
 import { parseNumber } from '../settings/params';
 import type { Column } from '../settings/table';
-import { asJson, shown, strictText, toBuffer } from '../user/encoding';
+import { asJson, shown, strictText, toBuffer } from '../values/encoding';
 
 /** Value in a row of a table. A date is ISO 8601 text, and nested data is a `JsonCell`. */
 export type Cell = string | number | bigint | boolean | JsonCell | { readonly base64: string } | null;

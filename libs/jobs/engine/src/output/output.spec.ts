@@ -3,7 +3,7 @@ import { gunzipSync } from 'node:zlib';
 import { defineJob } from '../api/define-job';
 import type { JobBatch, JobDefinition, JobParts, JobRecord } from '../api/job';
 import { runJob } from '../testing/local-engine';
-import type { Checkpoint, ResultSink } from './result-sink';
+import type { Checkpoint, ResultSink } from '../attempt/result-sink';
 
 describe('an output file', () => {
   const write = (parts: JobParts) => {

@@ -3,7 +3,7 @@ import type { Sink } from '@synod/files';
 import type { ColumnType } from '../api/table';
 import type { Column } from '../settings/table';
 import { timeUnits } from './cells';
-import type { ResultSink } from './result-sink';
+import type { ResultSink } from '../attempt/result-sink';
 
 /** Limits of a row group. A group stays on the heap until it is written, and is the unit in which a later job divides the file. */
 const GROUP = { rowsMax: 100_000, bytesMax: 16 * 2 ** 20 } as const;

@@ -1,9 +1,9 @@
 import { gzipSync } from 'node:zlib';
 import type { FileSystem, Sink } from '@synod/files';
 import type { JobSettings, OutputFormat } from '../settings/settings';
-import { badPath, PATH_ERRORS } from '../tasks/failure';
+import { badPath, PATH_ERRORS } from '../attempt/failure';
 import { type LineFormat, lineFormat } from './line-formats';
-import type { ResultSink } from './result-sink';
+import type { ResultSink } from '../attempt/result-sink';
 
 const BUFFER_BYTES = 256 * 1024;
 

@@ -1,13 +1,13 @@
 import type { FileSystem, Sink } from '@synod/files';
 import type { JobSettings, OutputFormat } from '../settings/settings';
 import type { TableSettings } from '../settings/table';
-import type { Attempt } from '../tasks/attempt';
-import { badInput } from '../tasks/failure';
-import type { Order, OutputOrder } from '../tasks/orders';
-import type { StorePort } from '../tasks/store-port';
+import type { Attempt } from '../attempt/attempt';
+import { badInput } from '../attempt/failure';
+import type { Order, OutputOrder } from '../attempt/orders';
+import type { StorePort } from '../attempt/store-port';
 import { ParquetFile } from './parquet-file';
 import { createPart, PartFile } from './part-file';
-import type { ResultSink } from './result-sink';
+import type { ResultSink } from '../attempt/result-sink';
 
 /**
  * Sentinel value of a checkpoint's cursor, meaning that the task has saved all its results. It cannot collide with a real cursor, which is

@@ -1,7 +1,7 @@
 import { VALUE } from '../input/find-header';
 import type { Column, TableSettings } from '../settings/table';
 import type { OutputFormat } from '../settings/settings';
-import { asJson, type Encoder } from '../user/encoding';
+import { asJson, type Encoder } from '../values/encoding';
 import { type Cell, cellsFor, checkRow } from './cells';
 
 /** First characters with which a spreadsheet begins a formula, also in their full-width forms. Source: OWASP, "CSV Injection". */

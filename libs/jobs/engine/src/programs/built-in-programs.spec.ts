@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { builtInProgram } from './built-in-programs';
-import type { BuiltInName } from '../tasks/orders';
+import type { BuiltInName } from '../attempt/orders';
 import { type LocalJob, runLocally } from '../testing/local-engine';
 import { parseSettings } from '../settings/settings';
 

@@ -4,7 +4,7 @@ import type { Block } from '../input/block';
 import { requireText } from '../input/encodings';
 import type { JobSettings } from '../settings/settings';
 import type { Collector } from '../shuffle/collector';
-import type { BuiltInName } from '../tasks/orders';
+import type { BuiltInName } from '../attempt/orders';
 import { addResult } from './built-in-result';
 import { grep } from './grep';
 import type { MapReduceProgram, Program } from './program';

@@ -1,6 +1,6 @@
-import { stringifyJson } from '../input/exact-json';
+import { stringifyJson } from '../values/exact-json';
 import type { Results } from '../output/results';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 
 /** Adds a result of a built-in program. Fails the job if the output cannot hold the pair. In JSON, invalid UTF-8 in a value is replaced. */
 export function addResult(results: Results, key: Buffer, value: Buffer | string | number | bigint): void {

@@ -2,7 +2,7 @@ import { escapeDocumentName, LINE_SEPARATORS } from '@synod/mapreduce';
 import type { Block } from '../input/block';
 import { requireText } from '../input/encodings';
 import type { Reading } from '../settings/reading';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 import { addResult } from './built-in-result';
 import type { MapOnlyProgram } from './program';
 

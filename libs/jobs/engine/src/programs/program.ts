@@ -1,14 +1,14 @@
 import type { Fold } from '@synod/kernel';
 import type { Separators } from '@synod/mapreduce';
 import type { JobContext } from '../api/context';
-import type { ExecutorPorts } from '../tasks/ports';
-import type { Order } from '../tasks/orders';
+import type { ExecutorPorts } from '../attempt/ports';
+import type { Order } from '../attempt/orders';
 import type { Input } from '../input/block';
 import type { Demand } from '../input/projection';
 import type { Results } from '../output/results';
 import type { Collector, Combiner } from '../shuffle/collector';
 import type { Sorter } from '../shuffle/sorter';
-import type { Attempt } from '../tasks/attempt';
+import type { Attempt } from '../attempt/attempt';
 
 /** Built-in program or user program, in the form that the engine runs. */
 export type Program = (MapOnlyProgram | MapReduceProgram) & {

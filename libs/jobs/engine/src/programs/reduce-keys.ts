@@ -1,6 +1,6 @@
 import type { Groups } from '@synod/kernel';
 import type { Results } from '../output/results';
-import type { Attempt } from '../tasks/attempt';
+import type { Attempt } from '../attempt/attempt';
 
 /**
  * Calls `reduce` for each key of a cursor, and saves checkpoints between keys. Skips the keys whose results an earlier attempt has saved.

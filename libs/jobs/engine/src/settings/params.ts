@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { SynodError } from '@synod/runtime';
 import type { Param, Params } from '../api/context';
-import { parseJson } from '../input/exact-json';
-import { asJson } from '../user/encoding';
+import { parseJson } from '../values/exact-json';
+import { asJson } from '../values/encoding';
 import { byName, rule, type Rule } from './rules';
 
 /** Parameters as text, which is their form on the command line and in the settings of a job. */

@@ -5,7 +5,7 @@ import type { Fold, Layout } from '@synod/kernel';
 import { SynodError } from '@synod/runtime';
 import fc from 'fast-check';
 import { Collector, type CollectorOptions, type Combiner } from './collector';
-import { fetchOutputs } from './fetch-outputs';
+import { fetchOutputs } from '../tasks/fetch-outputs';
 import type { FetchedPiece, FetchRequest, ShuffleClient } from './shuffle-client';
 import { Sorter } from './sorter';
 

@@ -1,6 +1,6 @@
 import type { Program } from '../programs/program';
-import type { Attempt } from './attempt';
-import type { ExecutorPorts } from './ports';
+import type { Attempt } from '../attempt/attempt';
+import type { ExecutorPorts } from '../attempt/ports';
 
 /** Dependencies of a map or reduce attempt. */
 export interface TaskContext extends ExecutorPorts {

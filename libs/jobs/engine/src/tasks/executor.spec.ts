@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { localFiles } from '@synod/files';
 import { type ErrorKind, SynodError } from '@synod/runtime';
-import { ALL_ROWS, pagesOf } from '../local/local-input';
+import { ALL_ROWS, pagesOf } from '../input/local-input';
 import { inTemporaryFolder } from '../local/local-tasks';
 import { createPart } from '../output/part-file';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { Executor } from './executor';
-import type { ExecutorReport } from './orders';
+import type { ExecutorReport } from '../attempt/orders';
 
 interface Scenario {
   readonly bundle?: string;

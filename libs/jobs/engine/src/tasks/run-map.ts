@@ -3,8 +3,8 @@ import { writeResults } from '../output/results';
 import type { MapReduceProgram } from '../programs/program';
 import { Collector } from '../shuffle/collector';
 import type { TaskContext } from './context';
-import { badInput } from './failure';
-import type { Finished, MapOrder, ShuffleOrder } from './orders';
+import { badInput } from '../attempt/failure';
+import type { Finished, MapOrder, ShuffleOrder } from '../attempt/orders';
 
 /**
  * Runs one map attempt. The pairs go into a run file for the reducers, or directly into the results if the job has no reducer.

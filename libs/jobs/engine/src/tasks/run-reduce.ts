@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { writeResults } from '../output/results';
-import { fetchOutputs } from '../shuffle/fetch-outputs';
+import { fetchOutputs } from './fetch-outputs';
 import { Sorter } from '../shuffle/sorter';
 import type { TaskContext } from './context';
-import { badInput } from './failure';
-import type { Finished, ReduceOrder } from './orders';
+import { badInput } from '../attempt/failure';
+import type { Finished, ReduceOrder } from '../attempt/orders';
 
 /**
  * Runs one reduce attempt: fetches some partitions of every map output, sorts the pairs, and reduces each key.

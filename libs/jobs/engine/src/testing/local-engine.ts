@@ -3,14 +3,14 @@ import path from 'node:path';
 import { localFiles } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
 import { splitStarts } from '../files/file-cuts';
-import { ALL_ROWS, INTO_STORE, lookupsIn, pagesOf, writeFiles } from '../local/local-input';
+import { ALL_ROWS, INTO_STORE, lookupsIn, pagesOf, writeFiles } from '../input/local-input';
 import { inTemporaryFolder, runTasks } from '../local/local-tasks';
-import type { ResultSink } from '../output/result-sink';
+import type { ResultSink } from '../attempt/result-sink';
 import type { Program } from '../programs/program';
 import { describeJob } from '../settings/definition';
 import { DEFAULT_SETTINGS, type JobSettings } from '../settings/settings';
-import type { ExecutorReport, FileRange, Finished, Order, OutputOrder, ShuffleOrder } from '../tasks/orders';
-import type { StorePort } from '../tasks/store-port';
+import type { ExecutorReport, FileRange, Finished, Order, OutputOrder, ShuffleOrder } from '../attempt/orders';
+import type { StorePort } from '../attempt/store-port';
 import { userProgram } from '../user/user-program';
 
 export interface LocalJob extends Pick<Order, 'skip' | 'placeFile'> {

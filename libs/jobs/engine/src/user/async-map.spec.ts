@@ -2,7 +2,7 @@ import { defineJob } from '../api/define-job';
 import type { JobRecord } from '../api/job';
 import { BLOCK_BYTES } from '../input/block';
 import { runLocal } from '../local/run-local';
-import type { ExecutorReport } from '../tasks/orders';
+import type { ExecutorReport } from '../attempt/orders';
 import { runJob } from '../testing/local-engine';
 
 const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);

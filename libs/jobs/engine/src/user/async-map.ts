@@ -1,7 +1,7 @@
 import type { MapCall } from '../api/job';
-import { PROGRESS_MS } from '../tasks/progress';
+import { PROGRESS_MS } from '../attempt/progress';
 import { Call } from './call';
-import type { Encoded } from './encoding';
+import type { Encoded } from '../values/encoding';
 import { type MapRun, settleMap } from './map';
 import { type Outbox, PAIR_OVERHEAD_BYTES } from './outboxes';
 import { Pacer } from './pacer';

@@ -1,7 +1,7 @@
 // Batches as `mapBatch` sees them.
 import type { BatchCall, Vector } from '../api/job';
 import type { Columns } from '../input/block';
-import { badInput } from '../tasks/failure';
+import { badInput } from '../attempt/failure';
 import type { Call } from './call';
 import { cellOf, vectorOf } from './column-pairs';
 import { LazyRecord } from './record';

@@ -1,8 +1,8 @@
 import type { Count, Emit, Key, Value } from '../api/job';
-import type { Attempt } from '../tasks/attempt';
-import type { Place } from '../tasks/failure';
+import type { Attempt } from '../attempt/attempt';
+import type { Place } from '../attempt/failure';
 import { asVector, cellOf, vectorOf } from './column-pairs';
-import { asKey, type Encoded, type Encoder, shown } from './encoding';
+import { asKey, type Encoded, type Encoder, shown } from '../values/encoding';
 import type { Outbox } from './outboxes';
 
 /**

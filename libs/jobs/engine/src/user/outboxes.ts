@@ -1,11 +1,11 @@
 import type { Fold } from '@synod/kernel';
 import type { Vector } from '../api/job';
-import { CALL_RESULTS_MAX } from '../output/result-sink';
+import { CALL_RESULTS_MAX } from '../attempt/result-sink';
 import type { Results } from '../output/results';
 import { rowEncoder } from '../output/table-rows';
 import type { Collector } from '../shuffle/collector';
 import { addFolded } from './column-pairs';
-import { asJson, asNumber, asText, asTextOrBytes, type Encoded, type Encoder, toBuffer } from './encoding';
+import { asJson, asNumber, asText, asTextOrBytes, type Encoded, type Encoder, toBuffer } from '../values/encoding';
 
 /** Buffers the pairs that a call of user code emits. The pairs reach the next stage only if the call succeeds. */
 export interface Outbox {

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { JobContext, JobStore } from '../api/context';
 import type { Count, Emit, MapCall } from '../api/job';
 import { invalidText } from '../input/encodings';
-import { parseJson, stringifyJson } from '../input/exact-json';
+import { parseJson, stringifyJson } from '../values/exact-json';
 import { pairIn } from '../input/pair-lines';
 import type { JobSettings } from '../settings/settings';
 import type { Call } from './call';

@@ -1,13 +1,13 @@
 import type { Params } from '../api/context';
 import type { CombineWith, ReducerName, ReduceWith, Values } from '../api/job';
-import { parseJson } from '../input/exact-json';
+import { parseJson } from '../values/exact-json';
 import type { Results } from '../output/results';
 import { reduceKeys } from '../programs/reduce-keys';
 import type { Combiner } from '../shuffle/collector';
 import { Sorter } from '../shuffle/sorter';
-import type { Attempt } from '../tasks/attempt';
+import type { Attempt } from '../attempt/attempt';
 import type { Call } from './call';
-import { asText, shown, strictText } from './encoding';
+import { asText, shown, strictText } from '../values/encoding';
 import { ListOutbox, type PairReceiver, resultOutbox } from './outboxes';
 import { Stage, type Strictness } from './stage';
 import { KeyGroup } from './subjects';

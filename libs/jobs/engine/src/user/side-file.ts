@@ -1,8 +1,8 @@
 import { decodeText } from '@synod/runtime';
 import type { SideFile } from '../api/context';
 import type { PackedFile } from '../bundle/side-files';
-import { badInput } from '../tasks/failure';
-import { shown } from './encoding';
+import { badInput } from '../attempt/failure';
+import { shown } from '../values/encoding';
 
 /** Side file as user code sees it. A fault of the file fails the job, so that no record is blamed or skipped for it. */
 export class LoadedSideFile implements SideFile {

@@ -1,8 +1,8 @@
-import type { Attempt } from '../tasks/attempt';
-import { AttemptError, badRecord } from '../tasks/failure';
+import type { Attempt } from '../attempt/attempt';
+import { AttemptError, badRecord } from '../attempt/failure';
 import { Call, type CallContext, type Subject } from './call';
-import { type Encoder, shown } from './encoding';
-import { describeThrown, isFullDisk } from './errors';
+import { type Encoder, shown } from '../values/encoding';
+import { describeThrown, isFullDisk } from '../values/errors';
 import type { Outbox } from './outboxes';
 import { StrayWork } from './stray-work';
 

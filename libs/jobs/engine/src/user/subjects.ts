@@ -4,9 +4,9 @@ import type { Groups } from '@synod/kernel';
 import { type InputBlock, sizeOf } from '../input/block';
 import { BlockText } from '../input/block-text';
 import { csvFields, CsvScanner, type Dialect } from '../input/csv';
-import { stringifyJson } from '../input/exact-json';
+import { stringifyJson } from '../values/exact-json';
 import type { Table } from '../input/table';
-import { badInput, type Place } from '../tasks/failure';
+import { badInput, type Place } from '../attempt/failure';
 import type { Subject } from './call';
 
 const NEWLINE = 0x0a;

@@ -3,8 +3,8 @@ import { defineJob } from '../api/define-job';
 import type { Combine, Emit, JobDefinition, JobRecord, PlainJob } from '../api/job';
 import { inTemporaryFolder } from '../local/local-tasks';
 import { runLocal } from '../local/run-local';
-import type { Place } from '../tasks/failure';
-import { readPlace } from '../tasks/place-file';
+import type { Place } from '../attempt/failure';
+import { readPlace } from '../attempt/place-file';
 import { runJob } from '../testing/local-engine';
 
 const LINES = { d: 'one\ntwo\nzap\n' };

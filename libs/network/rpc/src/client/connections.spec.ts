@@ -4,13 +4,13 @@ import { serviceDefinition } from '@synod/messages';
 import { silentLog } from '@synod/runtime';
 import { parseAddress } from '../address';
 import type { RpcLimits } from '../limits';
-import type { GrpcServer } from '../server/grpc-server';
+import type { GrpcServer } from '../grpc-server';
 import { GRPC_ENGINES, type GrpcEngine } from '../server/server-engine';
 import { gate, withServer } from '../testing/test-server';
 import { Recorder, testProtocol } from '../testing/transport-conformance';
 import { grpcTransport } from '../transport/grpc-transport';
-import { GrpcChannels } from './channels';
-import { hostNames } from './host-names';
+import { GrpcChannels } from '../channels';
+import { hostNames } from '../host-names';
 import { listening } from './listening';
 
 const { Range } = serviceDefinition('etcdserverpb.KV');

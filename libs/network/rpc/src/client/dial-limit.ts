@@ -1,4 +1,4 @@
-import { hostNames } from './host-names';
+import { hostNames } from '../host-names';
 
 /** Number of intervals into which the limit is divided. A dial needs fewer turns of the event loop than this. */
 const STEPS = 20;

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { parseAddress } from '../address';
 import { limitDial } from './dial-limit';
-import { hostNames } from './host-names';
+import { hostNames } from '../host-names';
 
 /** Time limit for a connection attempt. Needed because a powered-off machine never answers. */
 const CONNECT_MS = 1_000;

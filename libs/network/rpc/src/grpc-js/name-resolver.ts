@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { experimental, Metadata, status } from '@grpc/grpc-js';
 import { type Address, parseAddress } from '../address';
-import { hostNames } from '../client/host-names';
+import { hostNames } from '../host-names';
 
 const SCHEME = 'synod';
 /** Minimum time between two resolutions. grpc-js asks for one after each failed connection, and connects again after each. */

@@ -1,6 +1,6 @@
 import { silentLog } from '@synod/runtime';
 import { request } from 'node:http';
-import { GrpcServer } from '../server/grpc-server';
+import { GrpcServer } from '../grpc-server';
 import type { HttpAccess } from './http-access';
 
 interface Answer {

@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { peerAddress } from '../address';
-import { hostNames } from '../client/host-names';
+import { hostNames } from '../host-names';
 import { keepAlive } from '../keep-alive';
 import type { RpcLimits } from '../limits';
 import { identityIn } from '../tls/certified-identity';

@@ -3,7 +3,7 @@ import { connect } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { silentLog } from '@synod/runtime';
 import { StatusError } from '../error-table';
-import { GrpcServer } from '../server/grpc-server';
+import { GrpcServer } from '../grpc-server';
 import type { ServiceHandlers } from '../server/handlers';
 import { status } from '@grpc/grpc-js';
 import { gate } from '../testing/test-server';

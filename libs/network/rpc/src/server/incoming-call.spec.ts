@@ -18,7 +18,7 @@ import { framed } from '../message-reader';
 import { noObserver } from '../observer';
 import { withServer } from '../testing/test-server';
 import { status } from '@grpc/grpc-js';
-import type { GrpcServer } from './grpc-server';
+import type { GrpcServer } from '../grpc-server';
 
 const RANGE = '/etcdserverpb.KV/Range';
 let served = 0;

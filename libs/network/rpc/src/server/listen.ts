@@ -1,7 +1,7 @@
 import type { AddressInfo, Server } from 'node:net';
 import { SynodError } from '@synod/runtime';
 import { type Address, formatAddress, parseAddress } from '../address';
-import { hostNames } from '../client/host-names';
+import { hostNames } from '../host-names';
 
 /** Sockets that listen at one address. */
 interface Listening<S> {

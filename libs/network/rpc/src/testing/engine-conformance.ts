@@ -9,7 +9,7 @@ import { type ErrorKind, SynodError } from '@synod/runtime';
 import { formatAddress, parseAddress } from '../address';
 import { StatusError, statusOf } from '../error-table';
 import type { ServiceHandlers } from '../server/handlers';
-import type { GrpcServer } from '../server/grpc-server';
+import type { GrpcServer } from '../grpc-server';
 import type { Undecodable } from '../server/served-method';
 import type { GrpcEngine } from '../server/server-engine';
 import { gate, type TestServer, withServer as withTestServer } from './test-server';

@@ -1,7 +1,7 @@
 import type { InvariantViolation } from '@synod/invariant';
 import type { Log, LogFields } from '@synod/runtime';
-import { GrpcChannels } from '../client/channels';
-import { GrpcServer } from '../server/grpc-server';
+import { GrpcChannels } from '../channels';
+import { GrpcServer } from '../grpc-server';
 import type { RpcLimits } from '../limits';
 import type { GrpcEngine } from '../server/server-engine';
 

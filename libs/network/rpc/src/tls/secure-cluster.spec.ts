@@ -10,8 +10,8 @@ import { type CertificateFiles, CertsFolder, DAY_MS, type Holder, validFor } fro
 import { serviceDefinition } from '@synod/messages';
 import { type CertifiedNode, type LogFields, silentLog } from '@synod/runtime';
 import { parseAddress } from '../address';
-import { GrpcChannels } from '../client/channels';
-import { GrpcServer } from '../server/grpc-server';
+import { GrpcChannels } from '../channels';
+import { GrpcServer } from '../grpc-server';
 import { framed } from '../message-reader';
 import { GRPC_ENGINES, type GrpcEngine } from '../server/server-engine';
 import { clientTlsFiles, nodeTlsFiles } from './certs-folder';

@@ -10,7 +10,7 @@ import {
 } from 'node:tls';
 import { type Log, type NodeRole, RefusalLog, systemClock } from '@synod/runtime';
 import { type Address, formatAddress } from '../address';
-import { hostNames } from '../client/host-names';
+import { hostNames } from '../host-names';
 import { chainOf, expiryMsOf, leadsTo } from './certificate-chain';
 import { describeIdentity, identityIn } from './certified-identity';
 import { roleServing } from './server-roles';

@@ -1,7 +1,7 @@
 import net from 'node:net';
 import { type Codec, type Connection, silentLog, type Transport } from '@synod/runtime';
-import { GrpcChannels } from '../client/channels';
-import { GrpcServer } from '../server/grpc-server';
+import { GrpcChannels } from '../channels';
+import { GrpcServer } from '../grpc-server';
 import { grpcTransport } from './grpc-transport';
 import { DEFAULT_RPC_LIMITS, type RpcLimits } from '../limits';
 import { GRPC_ENGINES, type GrpcEngine } from '../server/server-engine';

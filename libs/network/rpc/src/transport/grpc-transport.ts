@@ -14,9 +14,9 @@ import {
 import { parseAddress } from '../address';
 import { BatchConnection, type BatchStream } from './batch-connection';
 import type { CallContext } from '../server/call-context';
-import type { GrpcChannels } from '../client/channels';
+import type { GrpcChannels } from '../channels';
 import { limitDial } from '../client/dial-limit';
-import type { GrpcServer } from '../server/grpc-server';
+import type { GrpcServer } from '../grpc-server';
 import { receiveIdentified, rejectionIn } from './identified-stream';
 import type { IncomingCall, MessageSink } from '../server/incoming-call';
 import { noObserver, type RpcObserver } from '../observer';

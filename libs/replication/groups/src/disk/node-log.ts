@@ -4,7 +4,7 @@ import { Wal, type WalRecord } from '@synod/wal';
 import type { GroupBootstrap, GroupId } from '../api';
 import { LogIndex } from './log-index';
 import { decodeGroupRecord, encodeGroupRecord, RECORD_KIND, type GroupRecord } from './log-records';
-import { ReplicaRegister } from '../moves/replica-register';
+import { ReplicaRegister } from './replica-register';
 
 /** Number of log segments that a truncation always keeps: the current segment and the one before it. */
 const SEGMENTS_KEPT = 2;

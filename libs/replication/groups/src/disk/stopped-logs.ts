@@ -9,7 +9,7 @@ import {
 import type { Disk, PointReader } from '@synod/runtime';
 import { replay } from '@synod/wal';
 import type { GroupConfiguration, GroupId, GroupMember, Member } from '../api';
-import { ReplicaRegister } from '../moves/replica-register';
+import { ReplicaRegister } from './replica-register';
 import { type GroupState, readGroupState } from './group-states';
 import { decodeGroupRecord, RECORD_KIND } from './log-records';
 import { RecoveredGroups } from './recovered-groups';

@@ -2,7 +2,7 @@ import { type Ballot, compareBallots } from '@synod/paxos';
 import type { Clock, Random } from '@synod/runtime';
 import type { GroupId, NodeId } from '../api';
 import type { HostedGroup } from '../hosted-group';
-import type { LedGroup } from './peer-messages';
+import type { LedGroup } from '../links/peer-messages';
 
 /**
  * Time limit for a new leader to announce itself, as a multiple of the election timeout. A leader that misses this limit counts as failed.

@@ -5,9 +5,9 @@ import { FailureDetector } from './failure-detector';
 import type { HostedGroup } from '../hosted-group';
 import type { LogArchives } from '../moves/log-archives';
 import { quietHeartbeatUs, type ReplicaHostOptions, type ReplicaHostPorts, type ReplicationTimes } from '../options';
-import { LateAccepts } from './late-accepts';
-import { PeerLinks, type Peer, type PeerEvents } from './peer-link';
-import type { LedGroup, PeerMessage } from './peer-messages';
+import { LateAccepts } from '../links/late-accepts';
+import { PeerLinks, type Peer, type PeerEvents } from '../links/peer-link';
+import type { LedGroup, PeerMessage } from '../links/peer-messages';
 
 /** Parts of a node that `Peers` uses. */
 interface Node {

@@ -1,7 +1,7 @@
 import { calmBut, type NodePorts, type SimNode, World } from '@synod/simulation';
 import type { StoreReader, StoreTransaction } from '@synod/runtime';
 import type { GroupConfiguration, GroupMember, ReconfigurableGroup, StateMachine } from '../api';
-import { peerProtocol } from '../peers/peer-codec';
+import { peerProtocol } from '../links/peer-codec';
 import { DEFAULT_LOG_LIMITS, type LogLimits } from '../options';
 import { ReplicaHost } from '../replica-host';
 

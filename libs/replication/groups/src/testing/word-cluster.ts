@@ -1,7 +1,7 @@
 import { calmBut, type NetworkShape, type NodePorts, type SimNode, World } from '@synod/simulation';
 import { type Disk, prefixEnd, type StoreReader, type StoreTransaction } from '@synod/runtime';
 import type { GroupBootstrap, Group, StateMachine } from '../api';
-import { peerProtocol } from '../peers/peer-codec';
+import { peerProtocol } from '../links/peer-codec';
 import {
   DEFAULT_LOG_LIMITS,
   DEFAULT_TIMES,

@@ -3,7 +3,7 @@ import { parquetReadObjects } from 'hyparquet';
 import { compressors } from 'hyparquet-compressors';
 import { type ColumnSource, type ParquetWriter, parquetWriteBuffer } from 'hyparquet-writer';
 import { readRecords, sample } from '../../testing/read-records';
-import { narrowed } from '../exact-json';
+import { narrowed } from '../../values/exact-json';
 import { Runs } from './encodings';
 import { timestamp } from './times';
 

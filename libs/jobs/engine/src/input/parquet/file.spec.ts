@@ -1,6 +1,6 @@
 import { defineJob } from '../../api/define-job';
 import { runLocal } from '../../local/run-local';
-import type { Checkpoint, ResultSink } from '../../output/result-sink';
+import type { Checkpoint, ResultSink } from '../../attempt/result-sink';
 import { runJob } from '../../testing/local-engine';
 import { readRecords, sample } from '../../testing/read-records';
 

@@ -7,7 +7,7 @@
 import type * as Hyparquet from 'hyparquet' with { 'resolution-mode': 'import' };
 import type { Source } from '@synod/files';
 import type { Vector } from '../../api/job';
-import { AttemptError, badInput } from '../../tasks/failure';
+import { AttemptError, badInput } from '../../attempt/failure';
 import { BATCH_ROWS, type Block, Document, type Rows } from '../block';
 import { type FileReading, type Projection, projectionOf } from '../projection';
 import { type RowMaker, rowMaker } from '../table';

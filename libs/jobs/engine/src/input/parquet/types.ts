@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import type { SchemaElement } from 'hyparquet' with { 'resolution-mode': 'import' };
 import { narrowIntegers } from '@synod/kernel';
 import type { Reading } from '../../settings/reading';
-import { narrowed, parseJson } from '../exact-json';
+import { narrowed, parseJson } from '../../values/exact-json';
 import type { Library } from './library';
 import { dates, timesOfDay, timestamp, timestamps } from './times';
 

@@ -19,20 +19,20 @@ import {
   systemTimers,
   type Tracer,
 } from '@synod/runtime';
-import { asBuffer } from '../as-buffer';
-import { callError, type CallKind, KIND_KEY } from '../error-table';
-import { ClientConnection } from '../grpc-js/client-connection';
-import { GrpcJsOutgoingCall } from '../grpc-js/outgoing-call';
-import { DEFAULT_RPC_LIMITS, type RpcLimits } from '../limits';
-import { Http2Dialler } from './http2-dialler';
-import type { CallEnd, CallEvents, OutgoingCall } from './outgoing-call';
-import { quietGrpc } from '../quiet-grpc';
-import { OutgoingQueue } from '../outgoing-queue';
-import type { GrpcEngine } from '../server/server-engine';
-import { RenewedChannelCredentials } from '../tls/tls-credentials';
-import type { ChannelTls } from '../tls/channel-tls';
-import type { TlsMaterial } from '../tls/tls-material';
-import { currentTraceId, TRACE_ID_KEY, TRACEPARENT_KEY } from '../trace';
+import { asBuffer } from './as-buffer';
+import { callError, type CallKind, KIND_KEY } from './error-table';
+import { ClientConnection } from './grpc-js/client-connection';
+import { GrpcJsOutgoingCall } from './grpc-js/outgoing-call';
+import { DEFAULT_RPC_LIMITS, type RpcLimits } from './limits';
+import { Http2Dialler } from './client/http2-dialler';
+import type { CallEnd, CallEvents, OutgoingCall } from './client/outgoing-call';
+import { quietGrpc } from './quiet-grpc';
+import { OutgoingQueue } from './outgoing-queue';
+import type { GrpcEngine } from './server/server-engine';
+import { RenewedChannelCredentials } from './tls/tls-credentials';
+import type { ChannelTls } from './tls/channel-tls';
+import type { TlsMaterial } from './tls/tls-material';
+import { currentTraceId, TRACE_ID_KEY, TRACEPARENT_KEY } from './trace';
 
 type TimedOptions = CallOptions & { readonly deadlineMs?: number };
 

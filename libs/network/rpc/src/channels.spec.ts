@@ -1,5 +1,5 @@
 import { serviceDefinition } from '@synod/messages';
-import { withServer } from '../testing/test-server';
+import { withServer } from './testing/test-server';
 
 const { Range } = serviceDefinition('etcdserverpb.KV');
 const key = Buffer.from('k');

@@ -1,11 +1,11 @@
 import { type Guard, guardedService } from '@synod/access';
 import type { ServiceHandlers } from '@synod/rpc';
 import { type Connection, type ConnectionHandler, type RefusalLog, SynodError, type Timers } from '@synod/runtime';
-import type { Leader } from '../leader/leader';
-import type { Master } from '../master';
-import { pause } from '../waiting';
-import type { MasterMessage, WorkerMessage } from './session-protocol';
-import type { WorkerSessions } from './worker-sessions';
+import type { Leader } from './leader/leader';
+import type { Master } from './master';
+import { pause } from './waiting';
+import type { MasterMessage, WorkerMessage } from './workers/session-protocol';
+import type { WorkerSessions } from './workers/worker-sessions';
 
 const PIECE_BYTES = 256 * 1024;
 

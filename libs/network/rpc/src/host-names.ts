@@ -1,7 +1,7 @@
 import dns, { type LookupAddress } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
 import { backgroundTimers, type Cancel, type Clock, type Log, systemClock, type Timers } from '@synod/runtime';
-import { parseAddress } from '../address';
+import { parseAddress } from './address';
 
 /** Duration from which a lookup counts as slow. */
 const SLOW_US = 1_000_000;

@@ -1,6 +1,6 @@
 import type { Counters } from '@synod/mapreduce';
 import type { OutputFormat } from '../settings/settings';
-import type { BadRecord } from '../tasks/failure';
+import type { BadRecord } from './failure';
 
 /** Progress of a task, saved together with its results. A checkpoint is plain JSON, and only the engine interprets the fields. */
 export interface Checkpoint {

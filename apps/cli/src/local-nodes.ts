@@ -15,7 +15,7 @@ import {
   withProcess,
 } from '@synod/launcher';
 import { lockFolder, SynodError } from '@synod/runtime';
-import { lineOf } from '../failure';
+import { lineOf } from './failure';
 
 /** Name of the lock file that guards changes of `cluster.json`. */
 export const PLAN_LOCK = 'plan.lock';

@@ -1,8 +1,8 @@
 import type { Counters } from '@synod/mapreduce';
 import type { JobContext } from '../api/context';
-import { Lookups } from '../user/lookups';
+import { Lookups } from './lookups';
 import type { ExecutorPorts } from './ports';
-import type { Checkpoint, LeftAlone } from '../output/result-sink';
+import type { Checkpoint, LeftAlone } from './result-sink';
 import type { JobSettings } from '../settings/settings';
 import { AttemptError, type BadRecord } from './failure';
 import type { Finished, Order } from './orders';

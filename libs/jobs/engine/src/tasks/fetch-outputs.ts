@@ -1,10 +1,10 @@
 import { closeSync, openSync } from 'node:fs';
 import type { AttemptId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import type { SourceOrder } from '../tasks/orders';
-import { BlockDecoder, decodeBlocks, readBlocks, storedSize } from './run-file';
-import type { LocalFile, PartitionRange, ShuffleClient } from './shuffle-client';
-import type { Sorter } from './sorter';
+import type { SourceOrder } from '../attempt/orders';
+import { BlockDecoder, decodeBlocks, readBlocks, storedSize } from '../shuffle/run-file';
+import type { LocalFile, PartitionRange, ShuffleClient } from '../shuffle/shuffle-client';
+import type { Sorter } from '../shuffle/sorter';
 
 /** Error of a reduce attempt that could not fetch some map outputs. */
 export class FetchFailedError extends Error {

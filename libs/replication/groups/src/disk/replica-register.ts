@@ -1,6 +1,6 @@
 import type { ReplicaId } from '@synod/paxos';
 import type { GroupConfiguration, GroupId } from '../api';
-import type { GroupRecord } from '../disk/log-records';
+import type { GroupRecord } from './log-records';
 
 /** Register of the replicas that were added to this node or removed from it. Built from the node's log. */
 export class ReplicaRegister {

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { inspect, types } from 'node:util';
-import { stringifyJson } from '../input/exact-json';
+import { stringifyJson } from './exact-json';
 
 /** Emitted value in the form that the next stage stores. */
 export type Encoded = string | number | bigint | Uint8Array;

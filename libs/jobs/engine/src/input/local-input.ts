@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { SynodError } from '@synod/runtime';
-import type { OutputOrder, SplitOrder } from '../tasks/orders';
-import type { RowPage, StorePort } from '../tasks/store-port';
+import type { OutputOrder, SplitOrder } from '../attempt/orders';
+import type { RowPage, StorePort } from '../attempt/store-port';
 
 /** Names and contents of files, or keys and values of the store. */
 export type Documents = readonly (readonly [string, Buffer])[];

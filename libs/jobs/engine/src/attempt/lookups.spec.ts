@@ -1,8 +1,8 @@
 import { SynodError } from '@synod/runtime';
 import { defineJob } from '../api/define-job';
-import { lookupsIn } from '../local/local-input';
+import { lookupsIn } from '../input/local-input';
 import { runLocal } from '../local/run-local';
-import type { StorePort } from '../tasks/store-port';
+import type { StorePort } from './store-port';
 import { runJob } from '../testing/local-engine';
 
 const store = { 'users/1': { id: 2n ** 63n }, 'users/2': 'text', usersX: 'other', binary: Uint8Array.of(0xff) };

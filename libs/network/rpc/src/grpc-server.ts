@@ -1,30 +1,30 @@
 import { fileDescriptors, type ServiceName } from '@synod/messages';
 import type { InvariantViolation } from '@synod/invariant';
 import type { Identify, Log, Tracer, Traffic } from '@synod/runtime';
-import type { Address } from '../address';
-import type { CallContext } from './call-context';
-import { CallGate, type CallPolicy, type CallSchedule, type Tracing } from './call-gate';
+import type { Address } from './address';
+import type { CallContext } from './server/call-context';
+import { CallGate, type CallPolicy, type CallSchedule, type Tracing } from './server/call-gate';
 import type {
   AnyBidiHandler,
   AnyClientStreamHandler,
   AnyServerStreamHandler,
   AnyUnaryHandler,
   ServiceHandlers,
-} from './handlers';
-import { Health } from './health';
-import { GrpcJsEngine } from '../grpc-js/engine';
-import { Http2Engine } from './http2-engine';
-import { Http2Listener } from './http2-listener';
-import type { IncomingCall } from './incoming-call';
-import { JsonGateway, type JsonOptions } from '../json/json-gateway';
-import { DEFAULT_RPC_LIMITS, type RpcLimits } from '../limits';
-import { noObserver, type RpcObserver } from '../observer';
-import { type HttpAccess, restricted } from '../http/http-access';
-import { Pages, type PageHandler } from '../http/pages';
-import { Reflection, REFLECTION_SERVICES } from './reflection';
-import { finish, refuseUndecodable, ServedMethod, type ServeCall, type Undecodable } from './served-method';
-import type { AnyMethod, GrpcEngine, Route, ServerEngine } from './server-engine';
-import type { TlsMaterial } from '../tls/tls-material';
+} from './server/handlers';
+import { Health } from './server/health';
+import { GrpcJsEngine } from './grpc-js/engine';
+import { Http2Engine } from './server/http2-engine';
+import { Http2Listener } from './server/http2-listener';
+import type { IncomingCall } from './server/incoming-call';
+import { JsonGateway, type JsonOptions } from './json/json-gateway';
+import { DEFAULT_RPC_LIMITS, type RpcLimits } from './limits';
+import { noObserver, type RpcObserver } from './observer';
+import { type HttpAccess, restricted } from './http/http-access';
+import { Pages, type PageHandler } from './http/pages';
+import { Reflection, REFLECTION_SERVICES } from './server/reflection';
+import { finish, refuseUndecodable, ServedMethod, type ServeCall, type Undecodable } from './server/served-method';
+import type { AnyMethod, GrpcEngine, Route, ServerEngine } from './server/server-engine';
+import type { TlsMaterial } from './tls/tls-material';
 
 export interface GrpcServerOptions extends CallSchedule {
   readonly log: Log;

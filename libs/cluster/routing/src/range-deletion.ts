@@ -1,7 +1,7 @@
 import { type Call, SynodError, UNLIMITED } from '@synod/runtime';
-import type { StoreClient } from '../store-client';
-import type { DirectClient } from './direct-client';
-import type { ScanRange } from './scan-range';
+import type { StoreClient } from './store-client';
+import type { DirectClient } from './key-value/direct-client';
+import type { ScanRange } from './key-value/scan-range';
 
 export interface RangeDeletion {
   /** Number of keys to list and delete at a time. */

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { codec, type MetadataCodec, name, reserved, type ShardPlacement, weight } from '../metadata';
+import { codec, type MetadataCodec, name, reserved, type ShardPlacement, weight } from './metadata';
 
 export { STORE_VERSION } from '@synod/runtime';
 

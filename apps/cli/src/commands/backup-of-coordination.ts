@@ -15,10 +15,10 @@ import {
 import type { CoordinationRecord, EtcdCoordination } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import { downloadCurrent, runTool } from './commands/snapshot';
-import type { Target } from './session';
-import { SYNOD } from './terminal';
-import { countText } from './units';
+import { downloadCurrent, runTool } from './snapshot';
+import type { Target } from '../session';
+import { SYNOD } from '../terminal';
+import { countText } from '../units';
 
 export async function inPrivateFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(path.join(tmpdir(), 'synod-backup-'));

@@ -1,11 +1,11 @@
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
 import type { JobStore } from '../api/context';
-import { parseJson } from '../input/exact-json';
-import { badInput } from '../tasks/failure';
-import type { Progress } from '../tasks/progress';
-import type { StorePort } from '../tasks/store-port';
-import { shown, toBuffer } from './encoding';
+import { parseJson } from '../values/exact-json';
+import { badInput } from './failure';
+import type { Progress } from './progress';
+import type { StorePort } from './store-port';
+import { shown, toBuffer } from '../values/encoding';
 
 /** Size of the longest key that the store can hold. */
 const KEY_BYTES_MAX = 1_024;

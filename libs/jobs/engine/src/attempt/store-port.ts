@@ -1,4 +1,4 @@
-import type { ResultSink } from '../output/result-sink';
+import type { ResultSink } from './result-sink';
 import type { Order, OutputOrder, SplitOrder } from './orders';
 
 /** Rows of the store in one buffer. */
