@@ -69,6 +69,9 @@ const server = createServer((request, response) => {
     );
 });
 
+// With Node's default of 5 s, a busy client may send a request just as the server closes the idle connection.
+server.keepAliveTimeout = 65_000;
+
 // A real shop would call its mail service here.
 await startBackOffice(synod, ({ to, text }) => Promise.resolve(console.log(`mail to ${to}: ${text}`)));
 const port = Number(process.env['PORT'] ?? 8080);
