@@ -82,6 +82,13 @@ it('the grpcurl commands, with buf', async () => {
   }
 });
 
+whereInstalled('grpcurl', 'the grpcurl commands of the guide', () => {
+  it('work as they stand', async () => {
+    expect(await run(blocks('Any gRPC client')[0] ?? '')).toContain('"header"');
+    expect(await run('grpcurl -plaintext 127.0.0.1:2500 list')).toContain('synod.storage.v1.Storage');
+  });
+});
+
 whereInstalled('etcdctl', 'the etcdctl commands of the guide', () => {
   it('work as they stand', async () => {
     const commands =

@@ -92,6 +92,12 @@ describe('synod up --secure', () => {
     });
   });
 
+  whereInstalled('grpcurl', 'grpcurl on a secure cluster', () => {
+    it('the command of the guide works', async () => {
+      expect(JSON.parse(await shell(otherClients(/^(npx|etcdctl)/)))).toEqual({});
+    });
+  });
+
   it('a token from a changed password takes locks and runs jobs', async () => {
     expect(await synod('role grant shop --jobs --coordination --read till --write till')).toBe('');
     mkdirSync(path.join(place.folder, 'texts'));

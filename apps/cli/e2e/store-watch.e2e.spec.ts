@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { builtProgram, eventually, finished, LoggedProcess, WORKSPACE } from '@synod/harness';
+import { builtProgram, eventually, finished, LoggedProcess, whereInstalled, WORKSPACE } from '@synod/harness';
 import { fixedPorts } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
@@ -94,6 +94,27 @@ it('runs the grpcurl command of docs/watches.md with buf, and the SDK resumes at
   await synod.kv.delete('seat/1');
   const after = /"cursor": "(.*)"/.exec(output)?.[1];
   expect(await take(synod.kv.watch('seat/', { after }), 1)).toMatchObject([[{ type: 'delete', key: 'seat/1' }]]);
+});
+
+whereInstalled('grpcurl', 'the grpcurl command of docs/watches.md', () => {
+  it('prints the present rows', async () => {
+    await synod.kv.put('seat/2', 'bob');
+    const text = readFileSync(path.join(WORKSPACE, 'docs/watches.md'), 'utf8');
+    const [, data = '', method = ''] = /^grpcurl -plaintext -d '(\S+)' \S+ (\S+)$/m.exec(text) ?? [];
+    const output = await eventually('the first response', async () => {
+      const ended = await finished('grpcurl', [
+        '-plaintext',
+        '-max-time',
+        '2',
+        '-d',
+        data,
+        ready.storage[1] ?? '',
+        method,
+      ]);
+      return ended.output.includes('"cursor"') ? ended.output : undefined;
+    });
+    expect(output).toContain(`"value": "${btoa('bob')}"`);
+  });
 });
 
 it.each([

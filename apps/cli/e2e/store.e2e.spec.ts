@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { connect as connectClient } from '@synod/client';
-import { eventually, finished, WORKSPACE } from '@synod/harness';
+import { eventually, finished, whereInstalled, WORKSPACE } from '@synod/harness';
 import { fixedPorts } from '@synod/launcher';
 import { serviceDefinition, type storageV1 } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
@@ -64,6 +64,24 @@ describe('a thin client', () => {
       answers.push(JSON.parse((await finished(path.join(WORKSPACE, 'node_modules/.bin/buf'), args)).output));
     }
     expect(answers).toMatchObject([{ results: [{ written: true, number: '1' }] }, { value: btoa('1') }]);
+  });
+
+  whereInstalled('grpcurl', 'the grpcurl commands of docs/sdk.md', () => {
+    it('work as they stand', async () => {
+      const text = readFileSync(path.join(WORKSPACE, 'docs/sdk.md'), 'utf8');
+      const answers: unknown[] = [];
+      for (const [, data = '', port, method = ''] of text.matchAll(
+        /^grpcurl -plaintext -d '(\S+)' \S+:(\d+) (\S+)$/gm,
+      )) {
+        const [address = ''] = port === '2500' ? ready.storage : ready.coordinators;
+        answers.push(JSON.parse((await finished('grpcurl', ['-plaintext', '-d', data, address, method])).output));
+      }
+      expect(answers).toMatchObject([
+        { results: [{ written: true }] },
+        { value: expect.any(String) as string },
+        { succeeded: true },
+      ]);
+    });
   });
 
   it('scans in reverse, and continues at the cursor of the SDK', async () => {
