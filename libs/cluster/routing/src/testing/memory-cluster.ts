@@ -2,15 +2,20 @@ import { SLOT_HASH } from '@synod/consistent-hashing';
 import {
   clusterCodec,
   clusterKey,
+  DEFAULT_SETTINGS,
   initialPlacements,
+  LOGICAL_BITS,
   nodeCodec,
   nodeKey,
   placementCodec,
   placementKey,
   type Service,
+  settingsCodec,
+  settingsKey,
 } from '@synod/metadata';
 import { ManualTime, MemoryCoordination } from '@synod/metadata/testing';
 import {
+  noticeProtocol,
   oracleProtocol,
   storageProtocol,
   type StorageRequest,
@@ -18,7 +23,7 @@ import {
   type TimestampRequest,
   type TimestampResponse,
 } from '@synod/messages';
-import { type Random, Scheduler, serveRequests, silentLog, SynodError } from '@synod/runtime';
+import { type Random, Scheduler, serveRequests, silentLog, STORE_VERSION, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import { MemoryNetwork } from './memory-network';
@@ -45,11 +50,25 @@ export class MemoryCluster {
   readonly leaders = new Map<ShardId, string | undefined>();
   /** Address of the consensus member that issues timestamps. Tests may change it. */
   oracleLeader: string = ORACLE_NODES[0];
+  /** Whether timestamps follow the time, as queues need. Otherwise they only count. */
+  oracleHasClock = false;
+  /** Functions that wake the subscribed watches. */
+  private readonly wakes: (() => void)[] = [];
+  /** Timestamp of the latest request that may have written. */
+  private writtenTs = 0n;
   private lastTs = 1_000n;
   private draws = 1;
 
   constructor(readonly shardCount = 8) {
-    this.shards = Array.from({ length: shardCount }, (_, shard) => new ShardDouble(shard, () => this.nextTs()));
+    this.shards = Array.from(
+      { length: shardCount },
+      (_, shard) =>
+        new ShardDouble(
+          shard,
+          () => this.nextTs(),
+          () => this.written(),
+        ),
+    );
     this.found();
     for (const node of STORAGE_NODES) this.serveStorage(node);
     for (const address of ORACLE_NODES) this.serveOracle(address);
@@ -71,7 +90,14 @@ export class MemoryCluster {
     this.coordination.put(nodeKey(service, nodeId), nodeCodec.encode(node));
   }
 
+  /** Raises the store version from 1 to the present one, which watches and queues need. */
+  finalizeUpgrade(): void {
+    this.coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION }));
+  }
+
   nextTs(count = 1): Timestamp {
+    const nowTs = BigInt(Math.floor(this.time.monotonicUs() / 1_000)) << LOGICAL_BITS;
+    if (this.oracleHasClock && nowTs > this.lastTs) this.lastTs = nowTs;
     const first = this.lastTs + 1n;
     this.lastTs += BigInt(count);
     return first;
@@ -106,6 +132,21 @@ export class MemoryCluster {
     };
     const ports = this.ports(storageAddress(node));
     serveRequests<StorageRequest, StorageResponse>(ports, storageProtocol(), handle, { inflightMax: INFLIGHT_MAX });
+    // A notice is only advice, so every write may wake every watch.
+    ports.transport.serve(noticeProtocol(), (connection) => ({
+      closed: () => undefined,
+      receive: ({ id, keys, afterTs }) => {
+        if (keys === undefined) return;
+        const wake = (): boolean => connection.send({ id, ts: this.writtenTs });
+        if (this.writtenTs > afterTs) wake();
+        else this.wakes.push(wake);
+      },
+    }));
+  }
+
+  private written(): void {
+    this.writtenTs = this.lastTs;
+    for (const wake of this.wakes.splice(0)) wake();
   }
 
   private serveOracle(address: string): void {

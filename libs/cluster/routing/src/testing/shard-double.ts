@@ -1,5 +1,5 @@
 import { unreachable } from '@synod/invariant';
-import type { Row, StorageRequest, StorageResponse } from '@synod/messages';
+import { type Change, type Row, type StorageRequest, type StorageResponse, type WatchedKeys } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import {
   isFinal,
@@ -24,6 +24,8 @@ export class ShardDouble {
   constructor(
     id: ShardId,
     private readonly nextTs: () => Timestamp,
+    /** Called after each request that may have changed a key. */
+    private readonly written: () => void,
   ) {
     this.state = new MemoryShard(id);
   }
@@ -34,6 +36,12 @@ export class ShardDouble {
   }
 
   handle(request: StorageRequest): StorageResponse {
+    const response = this.run(request);
+    if (['mutated', 'record', 'resolved'].includes(response.kind)) this.written();
+    return response;
+  }
+
+  private run(request: StorageRequest): StorageResponse {
     const { state } = this;
     switch (request.kind) {
       case 'get':
@@ -45,16 +53,26 @@ export class ShardDouble {
       case 'show-dispute':
       case 'settle-dispute':
       case 'ping':
+      case 'attest':
         throw new SynodError('unimplemented', 'the double has no replicas');
       case 'hold':
       case 'raise-floor':
         throw new SynodError('unimplemented', 'the double forgets nothing');
       case 'list':
-      case 'attest':
-      case 'changes':
+        return this.list(request);
+      case 'changes': {
+        const { keys, afterTs, throughTs, otherShards } = request;
+        return {
+          kind: 'changes',
+          changes: this.changes(keys, afterTs, throughTs),
+          completeTs: throughTs,
+          skippedShards: otherShards,
+        };
+      }
       case 'claim':
+        return { kind: 'claimed', granted: true };
       case 'release':
-        throw new SynodError('unimplemented', 'the double has store version 1');
+        return { kind: 'released' };
       case 'identify':
         return { kind: 'identity', user: undefined };
       case 'mutate':
@@ -79,6 +97,25 @@ export class ShardDouble {
       default:
         return unreachable(request);
     }
+  }
+
+  /** Returns the changes in `(afterTs, throughTs]`, oldest first. */
+  private changes({ key, isPrefix }: WatchedKeys, afterTs: Timestamp, throughTs: Timestamp): Change[] {
+    const watched = key.toString('latin1');
+    const changes: Change[] = [];
+    for (const each of this.state.keys()) {
+      if (isPrefix ? !each.startsWith(watched) : each !== watched) continue;
+      for (let found = this.at(each, throughTs); found.version > afterTs; found = this.at(each, found.version - 1n))
+        changes.push({ key: Buffer.from(each, 'latin1'), ...found });
+    }
+    return changes.sort((a, b) => Number(a.version - b.version));
+  }
+
+  private list(request: Asked<'list'>): StorageResponse {
+    const { rows } = this.scan({ ...request, kind: 'scan', limit: Infinity });
+    const { limit, reverse, otherShards } = request;
+    const ordered = reverse ? rows.toReversed() : rows;
+    return { kind: 'listed', rows: ordered.slice(0, limit), resume: ordered[limit]?.key, skippedShards: otherShards };
   }
 
   /** Executes puts and compare-and-sets. This test double supports no other mutations, no sessions and no locks. */
