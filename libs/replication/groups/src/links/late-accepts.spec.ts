@@ -51,12 +51,34 @@ describe('LateAccepts', () => {
     expect(sent).toEqual(['b 2', 'c confirm', 'c 2', 'c chosen']);
   });
 
-  it('holds nothing back from a learner, if the partner completes no quorum, or if the value is large', () => {
+  it('holds nothing back if the partner completes no quorum, or if the value is large', () => {
     const { sent, propose } = aLeader();
-    propose(2, { voters: ['b'] });
     propose(3, { voters: ['c'] });
     propose(4, { bytes: 128 << 10 });
-    expect(sent).toEqual(['b 2', 'c 2', 'b 3', 'c 3', 'b 4', 'c 4']);
+    expect(sent).toEqual(['b 3', 'c 3', 'b 4', 'c 4']);
+  });
+
+  it('a learner gets its accepts together, and never becomes a partner', () => {
+    const { late, sent, propose, wait } = aLeader();
+    wait(1_000_000);
+    propose(2, { voters: ['b'] });
+    late.voted('c', 'g', 2);
+    late.voted('b', 'g', 2);
+    propose(3, { voters: ['b'] });
+    expect(sent.splice(0)).toEqual(['b 2', 'c 2', 'b 3']);
+    wait(20_000);
+    expect(sent).toEqual(['c 3']);
+  });
+
+  it('a group without a replica on the partner chooses a second partner', () => {
+    const { late, sent, send, propose } = aLeader();
+    for (const instance of [7, 8]) {
+      const accept = { kind: 'accept', ballot, instance, value: [], chosenThrough: 0 } as const;
+      for (const to of ['c', 'd']) send(to, accept, 'other', ['c', 'd']);
+      late.voted('c', 'other', instance);
+    }
+    propose(2);
+    expect(sent).toEqual(['c 7', 'd 7', 'c 8', 'b 2']);
   });
 
   it('delays one write for a silent partner, and then chooses another', () => {
