@@ -19,6 +19,11 @@ const ABSENCE_US_MAX = 600_000_000;
  * write in that time. The pages of all groups of a returning node share one connection with the heartbeats.
  */
 const PAGE_MAX = { bytes: 1 << 20, entries: 1_000 };
+/**
+ * Size that the pages of all archives share, and the least that each gets. A returning node asks for all its groups at once. If the pages
+ * take longer than its timeout, it asks another member, and receives them twice.
+ */
+const SHARED_PAGES = { bytes: 4 << 20, eachBytesMin: 256 << 10 };
 
 type Group = HostedGroup<unknown>;
 
@@ -99,7 +104,9 @@ export class LogArchives {
   page(group: GroupId, firstInstance: Instance): ChosenEntry[] {
     const archive = this.archives.get(group);
     const entries: ChosenEntry[] = [];
-    for (let bytes = 0; archive !== undefined && bytes < PAGE_MAX.bytes && entries.length < PAGE_MAX.entries;) {
+    const share = Math.max(SHARED_PAGES.eachBytesMin, SHARED_PAGES.bytes / this.archives.size);
+    const bytesMax = Math.min(PAGE_MAX.bytes, share);
+    for (let bytes = 0; archive !== undefined && bytes < bytesMax && entries.length < PAGE_MAX.entries;) {
       const stored = this.read(numbered(archive.prefix, firstInstance + entries.length));
       if (stored === undefined) break;
       const { instance, value } = decodeGroupRecord(group, RECORD_KIND.learned, stored) as ChosenEntry;
