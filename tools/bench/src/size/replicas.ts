@@ -96,6 +96,13 @@ async function measureJoin(cluster: SynodCluster, client: Client, report: Report
     `${whole(during.rate)} / ${whole(before.rate)} a second, for ${whole(during.seconds)} s`,
   );
   report('the same for each second of processor time', (before.us / during.us).toFixed(2));
+  // On one machine, a fourth node adds messages and syncs, but no processor.
+  const after = await measure(JOIN.steadySeconds);
+  report(
+    'puts after the join, against before',
+    (after.rate / before.rate).toFixed(2),
+    `${(before.us / after.us).toFixed(2)} by processor time`,
+  );
 }
 
 /** Returns some metrics of a node. The pattern captures a label and the value. */
