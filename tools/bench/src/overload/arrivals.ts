@@ -16,7 +16,10 @@ class Tally {
   private useful = 0;
   lastError: unknown;
 
-  constructor(private readonly call: () => Promise<unknown>, private readonly fromMs: number) {}
+  constructor(
+    private readonly call: () => Promise<unknown>,
+    private readonly fromMs: number,
+  ) {}
 
   run(): Promise<void> {
     const startMs = performance.now();

@@ -5,6 +5,7 @@ import { anyOf, below, CALL_MS, CONNECTIONS, type Load, times } from './load';
 
 const CALL = { timeoutMs: CALL_MS };
 const SMALL = 'v'.repeat(100);
+const MEDIUM = Buffer.alloc(16 << 10);
 
 /** Loads of a whole cluster, by the names of their rows. */
 export const STORE_LOADS: Readonly<Record<string, Load>> = {
@@ -25,7 +26,7 @@ export const STORE_LOADS: Readonly<Record<string, Load>> = {
       return () => send(request);
     },
   },
-  'SDK: puts of 16 KiB': throughSdk(64, ({ kv }) => kv.put(`key/${below(1_000)}`, Buffer.alloc(16 << 10), CALL)),
+  'SDK: puts of 16 KiB': throughSdk(64, ({ kv }) => kv.put(`key/${below(1_000)}`, MEDIUM, CALL)),
   'SDK: pages of 200 rows': throughSdk(16, ({ kv }) => kv.entries('row/', { limit: 200, ...CALL }).toArray(), fill),
   'SDK: transactions on one key': throughSdk(8, (client) =>
     client.transaction(async (tx) => tx.put('counter', String(Number((await tx.get('counter')) ?? 0) + 1)), CALL),
