@@ -62,9 +62,10 @@ export class LocalTurns {
   private admit(): void {
     const { waiting, used } = this;
     let reserved: ReadonlySet<string> | undefined;
+    const isTaken = (key: string): boolean => used.has(key) || reserved?.has(key) === true;
     for (let index = 0; index < Math.min(waiting.length, CANDIDATES_MAX); index++) {
       const waiter = waiting[index] as Waiter;
-      if (waiter.keys.some((key) => used.has(key) || reserved?.has(key))) {
+      if (waiter.keys.some(isTaken)) {
         reserved ??= new Set(waiter.keys);
         continue;
       }
