@@ -27,12 +27,14 @@ export class PackedValue implements Iterable<Uint8Array> {
   /** Returns views of the commands from index `first` on. */
   slice(first = 0): Uint8Array[] {
     const commands: Uint8Array[] = [];
-    for (let index = first; index < this.length; index++) commands.push(this.command(index));
+    const { bytes, bounds } = this;
+    for (let at = 2 * first; at < bounds.length; at += 2) commands.push(bytes.subarray(bounds[at], bounds[at + 1]));
     return commands;
   }
 
   forEach(visit: (command: Uint8Array) => void): void {
-    for (let index = 0; index < this.length; index++) visit(this.command(index));
+    const { bytes, bounds } = this;
+    for (let at = 0; at < bounds.length; at += 2) visit(bytes.subarray(bounds[at], bounds[at + 1]));
   }
 
   *[Symbol.iterator](): Iterator<Uint8Array> {
