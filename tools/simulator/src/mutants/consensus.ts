@@ -50,7 +50,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'else this.acceptor.restore(record);',
     replace: "else if (record.kind === 'voted') this.acceptor.restore(record);",
     killedBy: ['acked-is-durable', 'one-command-per-instance'],
-    seed: 8,
+    seed: 9,
   },
   {
     name: 'carry-the-wrong-value',
@@ -91,7 +91,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.waits.until(() => this.group.status().appliedThrough >= applied);',
     replace: 'void applied;',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 5,
   },
   {
     name: 'oracle-starts-at-the-wall-clock',
@@ -143,7 +143,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.waits.until(() => this.group.status().appliedThrough >= applied);',
     replace: 'await this.waits.until(() => this.group.status().appliedThrough >= applied - 1);',
     killedBy: HISTORIES,
-    seed: 16,
+    seed: 4,
   },
   {
     name: 'entry-applied-one-instance-late',
