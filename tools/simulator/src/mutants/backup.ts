@@ -9,7 +9,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'deadline > ts',
     replace: 'false',
     killedBy: ['keys-live-until-their-deadline'],
-    seed: 5,
+    seed: 1,
   },
   {
     name: 'backup-reads-each-shard-anew',
@@ -59,7 +59,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'if (commits) await copy.commit(lock.txn, decision);',
     replace: '',
     killedBy: ['rescue-is-atomic'],
-    seed: 7,
+    seed: 9,
   },
   {
     name: 'rescue-trusts-a-minority',
@@ -69,6 +69,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'hasQuorum(each, isWitness)',
     replace: 'each.members.some(isWitness)',
     killedBy: ['rescue-keeps-its-word', 'rescue-is-atomic'],
-    seed: 44,
+    seed: 64,
   },
 ];

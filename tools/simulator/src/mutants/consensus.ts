@@ -301,7 +301,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     replace:
       "      { applied: (effects) => lessor.applied(effects), lead: () => lessor.lead(), resign: () => void Object.assign(leaseCommands, { revoke: (id: bigint) => proposals.propose({ kind: 'lease-revoke', id }, 'service').catch(() => undefined) }) },\n      digests,\n",
     killedBy: HISTORIES,
-    seed: 4,
+    seed: 12,
   },
   {
     name: 'lock-granted-by-the-next-ahead',

@@ -81,7 +81,7 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     find: 'await atEach((read) => read.catchUp());',
     replace: 'await reads.get(shard).catchUp();',
     killedBy: ['ledger-in-timestamp-order'],
-    seed: 18,
+    seed: 20,
   },
   {
     name: 'list-forgets-a-skipped-shard',

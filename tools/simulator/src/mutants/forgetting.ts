@@ -9,7 +9,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     find: 'later(state.floor, allowed)',
     replace: 'later(state.floor, target.floor)',
     killedBy: ['floor-respects-holds'],
-    seed: 2,
+    seed: 3,
   },
   {
     name: 'floor-passes-an-intent',
@@ -39,7 +39,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     find: 'this.checkRetained(readTs);\n        // Intents beyond',
     replace: '// Intents beyond',
     killedBy: ['reads-stay-above-the-floor'],
-    seed: 1,
+    seed: 22,
   },
   {
     name: 'forgotten-outcome-called-aborted',

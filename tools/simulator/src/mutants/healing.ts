@@ -130,7 +130,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'this.checkKeys(mutations.map(({ key }) => keyText(key)));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 29,
+    seed: 141,
   },
   {
     name: 'copy-settles-dispute',

@@ -40,7 +40,7 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     find: 'this.members.isQuorum(this.promises)',
     replace: 'this.members.after.hasMajority(this.promises)',
     killedBy: ['elected-by-a-quorum'],
-    seed: 7,
+    seed: 8,
   },
   {
     name: 'joint-reads-with-one-majority',

@@ -109,7 +109,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: '0 : answer.ageUs',
     replace: '0 : 0',
     killedBy: ['age-within-the-bound'],
-    seed: 48,
+    seed: 232,
   },
   {
     name: 'get-skips-an-intent',
@@ -153,7 +153,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'firstTs + BigInt(results.length)',
     replace: 'firstTs',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'write-proposed-in-a-new-term',
@@ -163,7 +163,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'leadership.assertStill(term);',
     replace: '',
     killedBy: HISTORIES,
-    seed: 4,
+    seed: 20,
   },
   {
     name: 'low-timestamp-accepted',
@@ -173,7 +173,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (firstTs <= this.highest) return false;',
     replace: 'if (firstTs <= this.highest) return true;',
     killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 68,
+    seed: 20,
   },
   {
     name: 'put-ignores-a-shared-lock',
@@ -234,7 +234,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: "return 'superseded';",
     replace: "return this.remove(known), 'new';",
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 14,
   },
   {
     name: 'refusal-not-stored',
@@ -254,7 +254,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'throw lost ?? error;',
     replace: 'throw error;',
     killedBy: HISTORIES,
-    seed: 3,
+    seed: 4,
   },
   {
     name: 'scan-checks-only-its-start',
@@ -315,7 +315,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     replace:
       'const entries = taken; for (const entry of taken) if (entry.hasEnded) Object.assign(entry, { hasEnded: false, reject: () => undefined });',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 3,
   },
   {
     name: 'late-write-reported-as-failed',

@@ -71,7 +71,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'below(this.intentsIn(bounds, this.highestTs), this.highestTs)',
     replace: 'this.highestTs',
     killedBy: COPIES,
-    seed: 3,
+    seed: 6,
   },
   {
     name: 'watch-ignores-the-floor',
@@ -81,7 +81,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'host.rangeRead(start, bounds.end, afterTs)',
     replace: 'host.rangeRead(start, bounds.end, 1n << 62n)',
     killedBy: COPIES,
-    seed: 6,
+    seed: 2,
   },
   {
     name: 'watch-stays-unsubscribed',
