@@ -33,6 +33,20 @@ describe('a range', () => {
     });
   });
 
+  it.each([
+    {},
+    { keysOnly: true },
+    { countOnly: true },
+    { minModRevision: 6n },
+    { limit: 1n, sortTarget: 'value' as const },
+  ])('of one key equals the half-open range around that key (options %#)', (options) => {
+    const bench = filled();
+    for (const key of ['a', 'b', 'absent']) {
+      const around = rangeRequest(Buffer.from(key), Buffer.from(`${key}\0`), options);
+      expect(bench.range({ ...around, rangeEnd: Buffer.alloc(0) })).toEqual(bench.range(around));
+    }
+  });
+
   it('covers one key, a half-open range, a prefix, or all keys from a given one on', () => {
     const bench = filled();
     bench.put('b/x', 'x');

@@ -29,6 +29,16 @@ export function range(
   return allSteps(rangeInSteps(keySpace, reader, request, revisionNow));
 }
 
+/** Reads one key at the present revision like `range`. Most reads are of this kind, and steps would cost them more than their rows. */
+export function presentKey(keySpace: KeySpace, reader: StoreReader, request: RangeRequest): RangeResult {
+  const { key, countOnly, keysOnly } = request;
+  const latest = keySpace.latest(reader, key);
+  const exists = latest !== undefined && latest.version > 0n;
+  const entries =
+    exists && !countOnly && passes(latest, request) ? [fetched(keySpace, reader, { key, latest }, keysOnly)] : [];
+  return { kind: 'range', revision: keySpace.meta(reader).revision, entries, more: false, count: exists ? 1n : 0n };
+}
+
 /** Reads a range of keys like `range`. The rows of `reader` must not change between the steps. */
 export function* rangeInSteps(
   keySpace: KeySpace,

@@ -2,7 +2,7 @@ import { invariant } from '@synod/invariant';
 import type { StoreReader } from '@synod/runtime';
 import type { EtcdErrorName } from './errors';
 import type { KeySpace } from './key-space';
-import { rangeInSteps, refuseRevision } from './range';
+import { presentKey, rangeInSteps, refuseRevision } from './range';
 import { isReadOnly, type RangeRequest, type TxnRequest } from './requests';
 import type { OperationResult, RangeResult, TxnResult } from './results';
 import type { Steps } from './steps';
@@ -20,6 +20,7 @@ export function* readRange(
   reader: StoreReader,
   request: RangeRequest,
 ): Steps<RangeResult | Refused> {
+  if (request.rangeEnd.length === 0 && request.revision === 0n) return presentKey(keySpace, reader, request);
   const { revision, compacted } = keySpace.meta(reader);
   const error = refuseRevision(request, revision, compacted);
   return error === undefined ? yield* rangeInSteps(keySpace, reader, request, revision) : { kind: 'refused', error };

@@ -18,7 +18,7 @@ export function kvService(member: ServedMember): Required<ServiceHandlers<'etcds
         const work = new CallTask(scheduler, context);
         const result = await host.range(decodeRange(request), request.serializable, callerOf(context), work);
         // On a stream, the response is a part of another message.
-        return context.method === RANGE_METHOD
+        return context.method === RANGE_METHOD && result.entries.length > 1
           ? encodeRangeInSlices(result, header, work)
           : encodeRange(result, header);
       }),
