@@ -27,11 +27,19 @@ export const CROWDS = {
 
   etcdWatches: async (endpoints) => {
     const clients = await Promise.all(times(CONNECTIONS, () => openClient({ endpoints })));
-    const watches = await Promise.all(times(WATCHES, () => anyOf(clients).coordination.watch('feed/')));
-    const reading = watches.map(async (watch) => {
-      let count = 0;
-      for await (const { type } of watch) if (type === 'put' && ++count === PUTS) return;
-    });
+    // `coordination.watch` needs a call that etcd lacks.
+    const feed = { key: Buffer.from('feed/'), rangeEnd: Buffer.from('feed0'), startRevision: 1n };
+    const reading: Promise<void>[] = [];
+    const watch = (started: () => void): Promise<void> =>
+      new Promise((resolve, reject) => {
+        let count = 0;
+        const events = ({ length }: readonly unknown[]): void => {
+          count += length;
+          if (count === PUTS) resolve();
+        };
+        anyOf(clients).etcd.watch(feed, { started, events, compacted: reject, refused: reject });
+      });
+    await Promise.all(times(WATCHES, () => new Promise<void>((started) => reading.push(watch(started)))));
     const { etcd } = await openClient({ endpoints });
     const writers = 200;
     const write = async (writer: number): Promise<void> => {
