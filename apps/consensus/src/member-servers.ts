@@ -10,7 +10,7 @@ import { Passwords } from './auth/passwords';
 import { addEtcdServices } from './services/etcd-services';
 import { checkedMember } from './services/http/health-checks';
 import { addJsonRoutes } from './services/http/json-routes';
-import { ServedMember } from './services/member';
+import { ServedMember, TOO_MANY } from './services/member';
 import { memberHashes, serveHashes } from './services/member-hashes';
 
 /** Maximum number of unsent bytes per client stream. The limit is low to bound memory use with thousands of watch streams. */
@@ -82,6 +82,8 @@ export class MemberServers {
       },
       countedApart: COUNTED_APART,
       demands: DEMANDS,
+      pacesReads: true,
+      refusedUnread: { lanes: new Map([['/etcdserverpb.KV/Txn', ['read', 'write']]]), error: TOO_MANY },
       pages: node.status.answer,
       pagesApart: config.clientHttp.length > 0,
       access: config.httpAccess,

@@ -101,7 +101,7 @@ export function wantsLeader(context: CallContext): boolean {
 }
 
 /** Status of all requests that a member refuses for its load. */
-const TOO_MANY = Object.assign(statusOf(new EtcdError('too-many-requests')), { cause: SHED });
+export const TOO_MANY = Object.assign(statusOf(new EtcdError('too-many-requests')), { cause: SHED });
 
 export function asStatus(error: unknown): unknown {
   // The damage is on this member's disk alone, so the client should ask another member.

@@ -14,6 +14,7 @@ import type {
 import { Health } from './server/health';
 import { GrpcJsEngine } from './grpc-js/engine';
 import { Http2Engine } from './server/http2-engine';
+import { paceReads } from './server/paced-reads';
 import { Http2Listener } from './server/http2-listener';
 import type { IncomingCall } from './server/incoming-call';
 import { JsonGateway, type JsonOptions } from './json/json-gateway';
@@ -49,6 +50,8 @@ export interface GrpcServerOptions extends CallSchedule {
   readonly pages?: PageHandler;
   /** Whether pages and the JSON gateway are served only at the addresses of `listenForPages`. */
   readonly pagesApart?: boolean;
+  /** Whether a busy connection is read for only a short time in each turn. It helps against floods of unary calls, and harms batched streams. */
+  readonly pacesReads?: boolean;
   /** Access restrictions for non-gRPC HTTP requests. Unrestricted by default. */
   readonly access?: HttpAccess;
   /** HTTP/2 implementation; defaults to the built-in one. With `grpc-js`, non-gRPC endpoints support only HTTP/1.1. */
@@ -107,7 +110,7 @@ export class GrpcServer {
     this.engine =
       options.engine === 'grpc-js'
         ? new GrpcJsEngine(this.limits)
-        : new Http2Engine(this.limits, this.services, besideCalls);
+        : new Http2Engine(this.limits, this.services, besideCalls, options.pacesReads === true ? paceReads : undefined);
     this.listener = new Http2Listener(this.engine, besideCalls);
     this.pagesListener = new Http2Listener(new Http2Engine(this.limits, new Set(), serveHttp), serveHttp);
     this.addService('grpc.health.v1.Health', this.health.handlers(), PROBES);

@@ -120,6 +120,20 @@ export class Scheduler {
     this.stepLater();
   }
 
+  /** Reports whether `admit` would refuse a request at once. */
+  refuses(task: Pick<Task, 'lane' | 'flow' | 'patienceUs'>): boolean {
+    return isBacklogged(this.lanes[task.lane], task, this.ports.clock.monotonicUs());
+  }
+
+  /** Admits a request only if nothing waits in its lane. This saves the caller the callbacks of `admit`. */
+  startsNow(task: Task): boolean {
+    const lane = this.lanes[task.lane];
+    const isFree =
+      lane.starts.size + lane.slices.size === 0 && lane.hasRoom && this.hasTime(lane, this.ports.clock.monotonicUs());
+    if (isFree) lane.runningBytes += task.bytes;
+    return isFree;
+  }
+
   finish(task: Task): void {
     const lane = this.lanes[task.lane];
     lane.finish(task);
@@ -213,7 +227,11 @@ export class Scheduler {
 }
 
 /** Reports whether a new request would only lengthen a queue that its connection cannot clear in time. */
-function isBacklogged({ starts, slices, queuedBytes }: LaneState, { flow, patienceUs }: Task, nowUs: number): boolean {
+function isBacklogged(
+  { starts, slices, queuedBytes }: LaneState,
+  { flow, patienceUs }: Pick<Task, 'flow' | 'patienceUs'>,
+  nowUs: number,
+): boolean {
   if (starts.size + slices.size === 0) return false;
   const unstarted = starts.oldestOf(flow);
   if (queuedBytes >= (unstarted === undefined ? 2 : 1) * QUEUED_BYTES_MAX) return true;

@@ -8,13 +8,15 @@ type Body = Partial<Pick<consensusV1.KvRequest__Output, 'put' | 'range' | 'txn' 
 
 /** Weight of a transaction beside its operations. Unlike puts, transactions travel to the leader one by one. */
 const TXN_BYTES = 8 << 10;
+/** Weight of a byte of a value. The writes of all members meet in one log, and reads and lease renewals wait behind them. */
+const VALUE_WEIGHT = 4;
 const ONE_READ: Demand = { lane: 'read', bytes: KEY_COST_BYTES };
 /** The size of a range is unknown until it is read. This weight lets 64 ranges run at a time, each of which may hold a large answer. */
 const RANGE: Demand = { lane: 'long', bytes: 512 << 10 };
 
 /** Returns the needs of a request for the scheduler. */
 export function demandOf({ put, range, txn, deleteRange }: Body): Demand {
-  if (put != null) return { lane: 'write', bytes: KEY_COST_BYTES + put.value.length };
+  if (put != null) return { lane: 'write', bytes: KEY_COST_BYTES + VALUE_WEIGHT * put.value.length };
   if (range != null) return range.rangeEnd.length === 0 ? ONE_READ : RANGE;
   if (txn != null) return demandOfTxn(txn);
   return deleteRange == null ? ONE_READ : { lane: 'write', bytes: KEY_COST_BYTES };
@@ -25,7 +27,7 @@ function demandOfTxn({ success, failure }: etcdserverpb.TxnRequest__Output): Dem
   return {
     lane: operations.every(({ requestRange }) => requestRange != null) ? 'read' : 'write',
     bytes: operations.reduce(
-      (sum, { requestPut }) => sum + KEY_COST_BYTES + (requestPut?.value.length ?? 0),
+      (sum, { requestPut }) => sum + KEY_COST_BYTES + VALUE_WEIGHT * (requestPut?.value.length ?? 0),
       TXN_BYTES,
     ),
   };

@@ -4,6 +4,7 @@ import { InvariantViolation } from '@synod/invariant';
 import {
   type Demand,
   exceedsShare,
+  type Lane,
   type Log,
   type Scheduler,
   type Span,
@@ -11,7 +12,7 @@ import {
   type Tracer,
 } from '@synod/runtime';
 import { CallContext } from './call-context';
-import { CallTask } from './call-task';
+import { CallTask, patienceOf } from './call-task';
 import { failedStatus, StatusError, type FailedStatus } from '../error-table';
 import type { IncomingCall } from './incoming-call';
 import type { RpcLimits } from '../limits';
@@ -49,6 +50,8 @@ export interface CallSchedule {
   readonly scheduler?: Scheduler;
   /** Needs of the methods whose calls wait for the scheduler before they start, by `/package.Service/Method`. */
   readonly demands?: ReadonlyMap<string, Demand>;
+  /** Methods that are costly to decode. A call is refused unread if its connection has a standing queue in one of the lanes. */
+  readonly refusedUnread?: { readonly lanes: ReadonlyMap<string, readonly Lane[]>; readonly error: unknown };
 }
 
 /** Calls that share a limit. */
@@ -163,6 +166,7 @@ export class CallGate {
     policy: CallPolicy,
     work: (context: CallContext) => Promise<T>,
   ): Promise<Outcome<T>> {
+    if (this.isRefusedUnread(context)) return this.failed(this.schedule.refusedUnread?.error, context);
     const pool = this.poolOf(policy);
     const start = (): Promise<T> => {
       this.admit(policy, pool, context.peer);
@@ -177,6 +181,17 @@ export class CallGate {
     } catch (error) {
       return this.failed(error, context);
     }
+  }
+
+  private isRefusedUnread(context: CallContext): boolean {
+    const { scheduler, refusedUnread } = this.schedule;
+    const lanes = refusedUnread?.lanes.get(context.method);
+    if (scheduler === undefined || lanes === undefined) return false;
+    return lanes.some(
+      (lane) =>
+        scheduler.waitingIn(lane) > 0 &&
+        scheduler.refuses({ lane, flow: context.peer, patienceUs: patienceOf(context.remainingMs) }),
+    );
   }
 
   private scheduled<T>(context: CallContext, start: () => Promise<T>): Promise<T> {

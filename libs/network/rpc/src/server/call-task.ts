@@ -48,6 +48,7 @@ export class CallTask implements Task, Work {
         this.scheduler.finish(this);
       }
     };
+    if (this.scheduler.startsNow(this)) return running();
     return new Promise((resolve, reject) =>
       this.scheduler.admit(this, { start: () => resolve(running()), refuse: (error) => reject(refusal(error)) }),
     );

@@ -21,6 +21,8 @@ export class Http2Engine implements ServerEngine {
     private readonly services: ReadonlySet<string>,
     /** Handler for non-gRPC HTTP requests. Without a handler, such requests are rejected. */
     private readonly serveHttp: ServeHttp | undefined,
+    /** Called for each new socket, once the engine reads it. */
+    private readonly reading?: (socket: Socket) => void,
   ) {}
 
   definitionOf(name: ServiceName): AnyService {
@@ -38,6 +40,7 @@ export class Http2Engine implements ServerEngine {
   serve(socket: Socket, secure = false): void {
     const budget = secure ? { bytesLeft: this.limits.partialBytesMax } : undefined;
     const connection = new Http2Socket(socket, (stream) => this.accept(stream, budget), this.limits);
+    this.reading?.(socket);
     this.connections.add(connection);
     connection.onClose(() => this.connections.delete(connection));
   }
