@@ -43,7 +43,8 @@ export class QuorumCheck {
     for (const { message } of effects.send)
       if (message.kind === 'prepare') polls.election = poll(message, polls.election);
     for (const { message } of effects.sendNow) {
-      if (message.kind === 'confirm') polls.read = poll(message, polls.read);
+      // Round 0 serves no read. A leader with a slow proposal sends it beside the running round.
+      if (message.kind === 'confirm' && message.round > 0) polls.read = poll(message, polls.read);
       else if (message.kind === 'accept') this.proposed(group, message, replica.configuration);
     }
   }
