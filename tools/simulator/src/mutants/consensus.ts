@@ -192,11 +192,13 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
       'acked-is-durable',
       'configuration-follows-the-log',
       'adjacent-quorums-overlap',
+      // A restarted leader builds its next change on an old configuration, which lacks the voters that joined since.
+      'tolerance-never-drops',
       'one-command-per-instance',
       'replicas-agree',
       ...HISTORIES,
     ],
-    seed: 6,
+    seed: 4,
   },
   {
     name: 'old-quorum-only',
