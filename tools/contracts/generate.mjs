@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Generates libs/network/messages/src/gen/ from protos/: the TypeScript types of all messages, the schema for the
-// codecs, and the descriptor set for reflection. Does nothing if protos/ and this generator have not changed since the
-// last run.
+// codecs, the fast paths of frequent messages, and the descriptor set for reflection. Does nothing if protos/ and this
+// generator have not changed since the last run.
 //   node tools/contracts/generate.mjs [--force]
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -18,6 +18,7 @@ import {
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { buf, PROTOS, WORKSPACE } from './buf.mjs';
+import { fastCodecs } from './fast-codecs.mjs';
 import { typeIndex } from './type-index.mjs';
 
 const require = createRequire(import.meta.url);
@@ -43,8 +44,8 @@ function generate() {
   try {
     writeTypes(fresh);
     const root = loadSchema();
-    mkdirSync(path.join(fresh, 'packages'));
-    for (const [name, text] of typeIndex(root)) writeFileSync(path.join(fresh, name), text);
+    for (const folder of ['packages', 'fast']) mkdirSync(path.join(fresh, folder));
+    for (const [name, text] of [...typeIndex(root), ...fastCodecs(root)]) writeFileSync(path.join(fresh, name), text);
     writeFileSync(path.join(fresh, 'schema.ts'), schemaModule(root));
     replaceTree(fresh, GEN);
     writeFileSync(STAMP, stamp);

@@ -3,8 +3,9 @@ import { required } from './required';
 import type { txnV1 } from './gen/types';
 import { unreachable } from '@synod/invariant';
 import type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
-import { withDirectCoding } from './direct-codec';
-import { FREQUENT_COMMITS, FREQUENT_OUTCOMES } from './frequent-transactions';
+import { withFastPath } from './fast-path';
+import * as fastCommits from './gen/fast/commits';
+import * as fastOutcomes from './gen/fast/outcomes';
 import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
 import {
   attemptFromWire,
@@ -25,12 +26,12 @@ export type CoordinatorProtocol = RequestProtocol<CoordinatorRequest, Coordinato
 
 /** Returns the name and codecs of the transaction coordinator's protocol. */
 export function coordinatorProtocol(): CoordinatorProtocol {
-  const { up, down, ...rest } = generatedCoordinatorProtocol();
-  return { ...rest, up: withDirectCoding(up, FREQUENT_COMMITS), down: withDirectCoding(down, FREQUENT_OUTCOMES) };
+  const { up, down, ...rest } = generalCoordinatorProtocol();
+  return { ...rest, up: withFastPath(up, fastCommits), down: withFastPath(down, fastOutcomes) };
 }
 
 /** Returns the same protocol with the codecs that protobufjs generates, which know every message. */
-export function generatedCoordinatorProtocol(): CoordinatorProtocol {
+export function generalCoordinatorProtocol(): CoordinatorProtocol {
   const up = messageCodec('synod.txn.v1.ExchangeRequest');
   const down = messageCodec('synod.txn.v1.ExchangeResponse');
   const toWire = withTraceparent(requestToWire);

@@ -68,6 +68,7 @@ export type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
 export { rowToWire, storageProtocol, type StorageProtocol } from './storage-codec';
 export { oracleProtocol, type OracleProtocol } from './oracle-codec';
 export { coordinatorProtocol, type CoordinatorProtocol } from './coordinator-codec';
+export * as fastPeerMessage from './gen/fast/peer-message';
 export { WireReader } from './wire-reader';
 export { WireWriter } from './wire-writer';
 export type { DisputedRow, DisputePage, RowHolder, RowVariant, Ruling, StoredRows } from './dispute';

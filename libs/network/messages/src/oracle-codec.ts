@@ -1,5 +1,7 @@
 import type { consensusV1 } from './gen/types';
-import { type DirectCoding, readMessages, withDirectCoding, writeMessages } from './direct-codec';
+import { withFastPath } from './fast-path';
+import * as fastRequests from './gen/fast/timestamp-requests';
+import * as fastResponses from './gen/fast/timestamps';
 import { messageCodec } from './message-codec';
 import { required } from './required';
 import { unreachable } from '@synod/invariant';
@@ -7,34 +9,17 @@ import type { TimestampRequest, TimestampResponse } from './oracle';
 import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
 import { errorFromWire, errorToWire, withTraceparent } from './wire';
 import { wireInt64 } from './wire-int64';
-import type { WireReader } from './wire-reader';
-import type { WireWriter } from './wire-writer';
 
 export type OracleProtocol = RequestProtocol<TimestampRequest, TimestampResponse>;
 
-type Request = Numbered<TimestampRequest>;
-type Response = Numbered<TimestampResponse | ErrorResponse>;
-
-const UNTRACED_REQUESTS: DirectCoding<Request> = {
-  covers: ({ traceparent }) => traceparent === undefined,
-  write: (writer, batch) => writeMessages(writer, batch, writeRequest),
-  read: (reader) => readMessages(reader, readRequest),
-};
-
-const ISSUED_TIMESTAMPS: DirectCoding<Response> = {
-  covers: ({ body }) => body.kind === 'timestamps',
-  write: (writer, batch) => writeMessages(writer, batch, writeIssued),
-  read: (reader) => readMessages(reader, readIssued),
-};
-
 /** Returns the protocol (name and codecs) for requests to the timestamp oracle. */
 export function oracleProtocol(): OracleProtocol {
-  const { up, down, ...rest } = generatedOracleProtocol();
-  return { ...rest, up: withDirectCoding(up, UNTRACED_REQUESTS), down: withDirectCoding(down, ISSUED_TIMESTAMPS) };
+  const { up, down, ...rest } = generalOracleProtocol();
+  return { ...rest, up: withFastPath(up, fastRequests), down: withFastPath(down, fastResponses) };
 }
 
 /** Returns the same protocol with the codecs that protobufjs generates, which know every message. */
-export function generatedOracleProtocol(): OracleProtocol {
+export function generalOracleProtocol(): OracleProtocol {
   const up = messageCodec('synod.consensus.v1.ExchangeRequest');
   const down = messageCodec('synod.consensus.v1.ExchangeResponse');
   const toWire = withTraceparent(({ id, body }: Numbered<TimestampRequest>) => ({ id, count: body.count }));
@@ -57,28 +42,6 @@ export function generatedOracleProtocol(): OracleProtocol {
         down.decode(bytes).responses.map((message) => ({ id: message.id, body: responseFromWire(message) })),
     },
   };
-}
-
-function writeRequest(writer: WireWriter, { id, body }: Request): void {
-  writer.number(1, id >>> 0).number(2, body.count >>> 0);
-}
-
-function readRequest(reader: WireReader): Request {
-  const id = reader.number(1) >>> 0;
-  return { id, body: { kind: 'timestamps', count: reader.number(2) >>> 0 }, traceparent: undefined };
-}
-
-function writeIssued(writer: WireWriter, { id, body }: Response): void {
-  writer.number(1, id >>> 0);
-  if (body.kind === 'timestamps') writer.delimited(2).fork().bigint(1, body.first).number(2, body.count).ldelim();
-}
-
-function readIssued(reader: WireReader): Response | undefined {
-  const id = reader.number(1) >>> 0;
-  const issued = reader.delimited(2);
-  if (issued === undefined) return undefined;
-  const body = { kind: 'timestamps', first: issued.bigint(1), count: issued.number(2) >>> 0 } as const;
-  return issued.isAtEnd ? { id, body } : undefined;
 }
 
 function responseToWire({ id, body }: Numbered<TimestampResponse | ErrorResponse>): consensusV1.TimestampsResponse {

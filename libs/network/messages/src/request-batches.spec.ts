@@ -1,5 +1,5 @@
 import { messageCodec } from './message-codec';
-import { generatedStorageProtocol, storageProtocol } from './storage-codec';
+import { generalStorageProtocol, storageProtocol } from './storage-codec';
 
 const { up, down, cancellation } = storageProtocol();
 const body = { kind: 'get', shard: 1, keys: [Buffer.from('k')], wait: false } as const;
@@ -9,9 +9,9 @@ const requests = [
 ];
 
 it('both codecs carry the time limit of each request, in the same bytes', () => {
-  const generated = generatedStorageProtocol().up;
-  expect(up.encode(requests)).toEqual(generated.encode(requests));
-  for (const codec of [up, generated]) expect(codec.decode(up.encode(requests))).toEqual(requests);
+  const general = generalStorageProtocol().up;
+  expect(up.encode(requests)).toEqual(general.encode(requests));
+  for (const codec of [up, general]) expect(codec.decode(up.encode(requests))).toEqual(requests);
 });
 
 it('a cancellation follows the requests of its batch, in a field that earlier releases skip', () => {

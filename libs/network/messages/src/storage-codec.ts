@@ -7,8 +7,9 @@ import { claimFromWire, claimToWire } from './claim';
 import { disputeFromWire, disputeToWire, listingFromWire, listingToWire } from './dispute';
 import { listedFromWire, listedToWire, listFromWire, listToWire } from './list';
 import { changedFromWire, changedToWire, changesFromWire, changesToWire } from './watch';
-import { withDirectCoding } from './direct-codec';
-import { FREQUENT_REQUESTS, FREQUENT_RESPONSES } from './frequent-requests';
+import { withFastPath } from './fast-path';
+import * as fastRequests from './gen/fast/storage-requests';
+import * as fastResponses from './gen/fast/storage-responses';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
 import { leadFromWire, leadToWire, attestationFromWire } from './attestation';
 import { wireInt64 } from './wire-int64';
@@ -34,12 +35,12 @@ export type StorageProtocol = RequestProtocol<StorageRequest, StorageResponse>;
 
 /** Returns the protocol (name and codecs) for requests to the shards of a storage node. */
 export function storageProtocol(): StorageProtocol {
-  const { up, down, ...rest } = generatedStorageProtocol();
-  return { ...rest, up: withDirectCoding(up, FREQUENT_REQUESTS), down: withDirectCoding(down, FREQUENT_RESPONSES) };
+  const { up, down, ...rest } = generalStorageProtocol();
+  return { ...rest, up: withFastPath(up, fastRequests), down: withFastPath(down, fastResponses) };
 }
 
 /** Returns the same protocol with the codecs that protobufjs generates, which know every message. */
-export function generatedStorageProtocol(): StorageProtocol {
+export function generalStorageProtocol(): StorageProtocol {
   const up = messageCodec('synod.storage.v1.ExchangeRequest');
   const down = messageCodec('synod.storage.v1.ExchangeResponse');
   const toWire = withTraceparent(requestToWire);

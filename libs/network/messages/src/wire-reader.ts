@@ -2,13 +2,18 @@
 export const VARINT = 0;
 export const DELIMITED = 2;
 
+/** Elements of a repeated field of type bytes, in any container. */
+export interface ByteList {
+  forEach(visit: (bytes: Uint8Array) => void): void;
+}
+
 /** Maximum length of a name that is remembered, in bytes. */
 const NAME_BYTES_MAX = 64;
 /** Names that were read recently, by a hash of their bytes. */
 const names = new Array<string>(1 << 10).fill('');
 
 /**
- * Reader for hand-written protobuf decoders. Supports field numbers 1 to 15, which must be read in ascending order. The reader does not
+ * Reader for the decoders of `gen/fast/`. Supports field numbers 1 to 15, which must be read in ascending order. The reader does not
  * skip unexpected fields, so a decoder must finish by checking `isAtEnd`. Methods throw a `RangeError` if the message is truncated.
  */
 export class WireReader {
@@ -34,6 +39,11 @@ export class WireReader {
   /** Number of the next field; 0 at the end of the message, and for fields above 15. */
   get nextField(): number {
     return this.nextTag >>> 3;
+  }
+
+  /** Goes back to the first field. */
+  rewind(): void {
+    this.at = this.start;
   }
 
   /** Reads an unsigned integer below 2^53. Returns 0 if the field is absent. */

@@ -172,7 +172,7 @@ function isRequest({ cancels }: Numbered<unknown>): boolean {
 }
 
 /** Returns the field `timeouts_ms` of a batch. */
-export function timeoutsOf(requests: readonly Numbered<unknown>[]): number[] {
+function timeoutsOf(requests: readonly Numbered<unknown>[]): number[] {
   const timeoutsMs: number[] = [];
   for (const { timeoutMs = 0 } of requests) timeoutsMs.push(timeoutMs);
   return timeoutsMs.some(Boolean) ? timeoutsMs : [];

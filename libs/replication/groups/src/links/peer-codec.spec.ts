@@ -1,13 +1,13 @@
-import { WireReader } from '@synod/messages';
+import { fastPeerMessage, WireReader } from '@synod/messages';
+import { valueWithin } from '@synod/paxos';
 import type { Message } from '@synod/paxos';
 import fc from 'fast-check';
-import { readFrequent } from './frequent-messages';
 import { encodeGroupRecord } from '../disk/log-records';
-import { generatedCodec, peerProtocol } from './peer-codec';
+import { generalCodec, peerProtocol } from './peer-codec';
 import type { PeerMessage } from './peer-messages';
 
 const codec = peerProtocol().up;
-const generated = generatedCodec('synod.peer.v1.ExchangeRequest');
+const general = generalCodec('synod.peer.v1.ExchangeRequest');
 
 /** Protobuf encoding of a field that the codec does not know: field number 32, with the value 1. */
 const UNKNOWN_FIELD = [0x80, 0x02, 1];
@@ -45,9 +45,9 @@ const rare = fc.oneof(
 );
 
 describe('the codec between peers', () => {
-  it('writes the same bytes as the generated codec of earlier releases, and reads them back', () => {
+  it('writes the same bytes as the general codec of earlier releases, and reads them back', () => {
     const property = fc.property(fc.array(fc.oneof(frequent, rare), { maxLength: 5 }), (batch) => {
-      const bytes = generated.encode(batch);
+      const bytes = general.encode(batch);
       expect(Buffer.compare(codec.encode(batch), bytes)).toBe(0);
       expect(codec.decode(bytes)).toEqual(batch);
     });
@@ -63,7 +63,7 @@ describe('the codec between peers', () => {
       value: commands,
       chosenThrough: 0,
     } as const;
-    const bytes = generated.encode([{ kind: 'group', group: 'g', from: 1, to: 2, message: accept }]);
+    const bytes = general.encode([{ kind: 'group', group: 'g', from: 1, to: 2, message: accept }]);
     const decoded = codec.decode(bytes);
     const { message } = decoded[0] as unknown as { message: typeof accept };
     expect(Array.isArray(message.value)).toBe(false);
@@ -71,10 +71,10 @@ describe('the codec between peers', () => {
     expect(encodeGroupRecord({ ...message, kind: 'voted' })).toEqual(encodeGroupRecord({ ...accept, kind: 'voted' }));
   });
 
-  it('reads frequent messages without the generated codec, and rejects truncated ones', () => {
+  it('reads frequent messages without the general codec, and rejects truncated ones', () => {
     const property = fc.property(frequent, (message) => {
-      const bytes = generated.encode([message]);
-      expect(readFrequent(WireReader.of(bytes).delimited(1)!)).toEqual(message);
+      const bytes = general.encode([message]);
+      expect(fastPeerMessage.read(WireReader.of(bytes).delimited(1)!, valueWithin)).toEqual(message);
       expect(() => codec.decode(bytes.subarray(0, -1))).toThrow('cut off');
     });
     fc.assert(property, { seed: 1 });
@@ -94,7 +94,7 @@ describe('the codec between peers', () => {
       ...(place === 'group message' ? [24, 2] : []),
     );
     const bytes = Uint8Array.of(...unknown('batch'), ...nested(1, ...unknown('peer message'), ...message));
-    expect(codec.decode(bytes)).toEqual(generated.decode(bytes));
+    expect(codec.decode(bytes)).toEqual(general.decode(bytes));
     expect(codec.decode(bytes)).toMatchObject([{ message: { ballot: { round: 5, replica: 1 }, chosenThrough: 9 } }]);
   });
 });

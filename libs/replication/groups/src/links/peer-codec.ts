@@ -1,9 +1,8 @@
-import { messageCodec, type peerV1, required, WireReader, WireWriter } from '@synod/messages';
+import { fastPeerMessage, messageCodec, type peerV1, required, WireReader, WireWriter } from '@synod/messages';
 import { unreachable } from '@synod/invariant';
-import type { Message, ReleasedLeases, Value } from '@synod/paxos';
+import { type Message, type ReleasedLeases, type Value, valueWithin } from '@synod/paxos';
 import type { Codec } from '@synod/runtime';
 import { ballotFromWire, ballotToWire } from '../ballot-codec';
-import { isFrequent, readFrequent, writeFrequent } from './frequent-messages';
 import type { LedGroup, PeerMessage } from './peer-messages';
 import type { PeerProtocol } from './peer-link';
 
@@ -18,15 +17,18 @@ export function peerProtocol(): PeerProtocol {
 
 type BatchName = 'synod.peer.v1.ExchangeRequest' | 'synod.peer.v1.ExchangeResponse';
 
-/** Returns a codec that uses hand-written code for frequent messages, and the generated codec for all other messages. */
+/** Returns a codec that takes the fast path for frequent messages, and the general codec for all other messages. */
 function batchCodec(name: BatchName): Codec<PeerMessage> {
-  const generated = generatedCodec(name);
+  const general = generalCodec(name);
   const rare = messageCodec('synod.peer.v1.PeerMessage');
+  const { covers, write: writeFrequent, read: readFrequent } = fastPeerMessage;
   const writer = new WireWriter();
   const write = (message: PeerMessage): void => {
     writer.delimited(1);
-    if (isFrequent(message)) writeFrequent(writer.fork(), message).ldelim();
-    else writer.bytes(rare.encode(toWire(message)));
+    if (covers(message)) {
+      writeFrequent(writer.fork(), message as fastPeerMessage.Frequent<Value>);
+      writer.ldelim();
+    } else writer.bytes(rare.encode(toWire(message)));
   };
   return {
     encode: (batch) => writer.build(() => batch.forEach(write)),
@@ -34,15 +36,16 @@ function batchCodec(name: BatchName): Codec<PeerMessage> {
       const reader = WireReader.of(bytes);
       const batch: PeerMessage[] = [];
       for (let next = reader.delimited(1); next !== undefined; next = reader.delimited(1)) {
-        batch.push(readFrequent(next) ?? fromWire(rare.decode(next.copy())));
+        // The commands are copied, so that the log does not keep the whole network buffer in memory.
+        batch.push(readFrequent(next, valueWithin) ?? fromWire(rare.decode(next.copy())));
       }
-      return reader.isAtEnd ? batch : generated.decode(bytes);
+      return reader.isAtEnd ? batch : general.decode(bytes);
     },
   };
 }
 
 /** Returns the codec that protobufjs generates. It accepts unknown fields, and fields in any order. */
-export function generatedCodec(name: BatchName): Codec<PeerMessage> {
+export function generalCodec(name: BatchName): Codec<PeerMessage> {
   const codec = messageCodec(name);
   return {
     encode: (batch) => codec.encode({ messages: batch.map(toWire) }),

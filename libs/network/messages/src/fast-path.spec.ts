@@ -1,10 +1,37 @@
 import type { Codec } from '@synod/runtime';
 import fc from 'fast-check';
-import { coordinatorProtocol, generatedCoordinatorProtocol } from './coordinator-codec';
-import { FREQUENT_REQUESTS, FREQUENT_RESPONSES } from './frequent-requests';
-import { generatedOracleProtocol, oracleProtocol } from './oracle-codec';
-import { generatedStorageProtocol, storageProtocol } from './storage-codec';
+import { coordinatorProtocol, generalCoordinatorProtocol } from './coordinator-codec';
+import type * as fastCommits from './gen/fast/commits';
+import type * as fastOutcomes from './gen/fast/outcomes';
+import * as fastRequests from './gen/fast/storage-requests';
+import * as fastResponses from './gen/fast/storage-responses';
+import type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
+import type { StorageRequest, StorageResponse } from './storage';
+import { generalOracleProtocol, oracleProtocol } from './oracle-codec';
+import { generalStorageProtocol, storageProtocol } from './storage-codec';
 import { WireReader } from './wire-reader';
+
+/** Names of the properties of `Value`, at any depth, that the generated type `Frequent` does not mention. */
+type Unlisted<Value, Frequent> = Frequent extends Buffer | string | number | bigint | boolean | undefined
+  ? never
+  : Frequent extends readonly (infer Item)[]
+    ? Unlisted<Extract<Value, readonly unknown[]>[number], Item>
+    : Value extends unknown
+      ? Frequent extends Value
+        ? {
+            [Name in keyof Value]-?: Name extends keyof Frequent ? Unlisted<Value[Name], Frequent[Name]> : Name;
+          }[keyof Value]
+        : never
+      : never;
+
+// The fast path would drop a new property. If this does not compile, add the property to tools/contracts/frequent-messages.mjs.
+type None<Names extends never> = Names;
+export type AllPropertiesAreListed = [
+  None<Unlisted<StorageRequest, fastRequests.Frequent['body']>>,
+  None<Unlisted<StorageResponse, fastResponses.Frequent['body']>>,
+  None<Unlisted<CoordinatorRequest, fastCommits.Frequent['body']>>,
+  None<Unlisted<CoordinatorResponse, fastOutcomes.Frequent['body']>>,
+];
 
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 const uint64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
@@ -47,7 +74,13 @@ const request = fc.oneof(
   fc.record({ kind: kind('get'), ...head, keys: few(bytes), attested }),
   fc.record({ kind: kind('mutate'), ...head, session: uint64, sequence: uint32, mutations: few(mutation) }),
 );
-const value = mostly(fc.record({ value: fc.option(bytes, { nil: undefined }), version: uint64 }), kind('locked'));
+const value = mostly(
+  fc.record(
+    { value: fc.option(bytes, { nil: undefined }), version: uint64, deadline: uint64 },
+    { requiredKeys: ['value', 'version'] },
+  ),
+  kind('locked'),
+);
 const result = fc.record({ outcome: mostly(kind('written'), kind('mismatch')), number: fc.constant(0) });
 const error = fc.constant({ kind: 'error', error: { kind: 'overloaded', message: 'back off' } } as const);
 const version = { value: fc.option(bytes, { nil: undefined }), version: uint64 };
@@ -95,55 +128,55 @@ function outcomeOf<T>(codec: Codec<T>, encoded: Uint8Array): T[] | 'rejected' {
   }
 }
 
-function agreesWithGenerated<T>(
+function agreesWithGeneral<T>(
   name: string,
-  direct: Codec<T>,
-  generated: Codec<T>,
+  fast: Codec<T>,
+  general: Codec<T>,
   batches: fc.Arbitrary<NoInfer<T>[]>,
 ): void {
-  it(`hand-written and generated code read each other's ${name} alike`, () => {
+  it(`the fast path and the general codec read each other's ${name} alike`, () => {
     fc.assert(
       fc.property(batches, (batch) => {
-        const expected = generated.decode(generated.encode(batch));
-        expect(generated.decode(direct.encode(batch))).toEqual(expected);
-        expect(direct.decode(generated.encode(batch))).toEqual(expected);
+        const expected = general.decode(general.encode(batch));
+        expect(general.decode(fast.encode(batch))).toEqual(expected);
+        expect(fast.decode(general.encode(batch))).toEqual(expected);
       }),
     );
   });
 
-  it(`hand-written code reads damaged ${name} as the generated code does, or rejects them`, () => {
+  it(`the fast path reads damaged ${name} as the general codec does, or rejects them`, () => {
     fc.assert(
       fc.property(batches, fc.nat(), fc.nat(255), (batch, at, byte) => {
-        const encoded = Buffer.from(direct.encode(batch));
+        const encoded = Buffer.from(fast.encode(batch));
         encoded[at % encoded.length] = byte;
-        const decoded = outcomeOf(direct, encoded);
-        if (decoded !== 'rejected') expect(decoded).toEqual(outcomeOf(generated, encoded));
+        const decoded = outcomeOf(fast, encoded);
+        if (decoded !== 'rejected') expect(decoded).toEqual(outcomeOf(general, encoded));
       }),
       { seed: 1, numRuns: 300 },
     );
   });
 }
 
-const [storage, generatedStorage] = [storageProtocol(), generatedStorageProtocol()];
-const [oracle, generatedOracle] = [oracleProtocol(), generatedOracleProtocol()];
+const [storage, generalStorage] = [storageProtocol(), generalStorageProtocol()];
+const [oracle, generalOracle] = [oracleProtocol(), generalOracleProtocol()];
 const timestamps = { kind: kind('timestamps'), count: uint32 };
-agreesWithGenerated('storage requests', storage.up, generatedStorage.up, requests(request));
-agreesWithGenerated('storage responses', storage.down, generatedStorage.down, responses(response));
-const [coordinator, generatedCoordinator] = [coordinatorProtocol(), generatedCoordinatorProtocol()];
+agreesWithGeneral('storage requests', storage.up, generalStorage.up, requests(request));
+agreesWithGeneral('storage responses', storage.down, generalStorage.down, responses(response));
+const [coordinator, generalCoordinator] = [coordinatorProtocol(), generalCoordinatorProtocol()];
 const commit = fc.record({ kind: kind('commit'), ...work });
-agreesWithGenerated('commits', coordinator.up, generatedCoordinator.up, requests(commit));
-agreesWithGenerated('outcomes', coordinator.down, generatedCoordinator.down, responses(outcome));
-agreesWithGenerated('timestamp requests', oracle.up, generatedOracle.up, requests(fc.record(timestamps)));
-agreesWithGenerated(
+agreesWithGeneral('commits', coordinator.up, generalCoordinator.up, requests(commit));
+agreesWithGeneral('outcomes', coordinator.down, generalCoordinator.down, responses(outcome));
+agreesWithGeneral('timestamp requests', oracle.up, generalOracle.up, requests(fc.record(timestamps)));
+agreesWithGeneral(
   'timestamps',
   oracle.down,
-  generatedOracle.down,
+  generalOracle.down,
   responses(fc.record({ ...timestamps, first: uint64 })),
 );
 
-it('hand-written code reads the gets, puts and answers of a release that has only generated code', () => {
+it('the fast path reads the gets, puts and answers of a release that has only the general codecs', () => {
   const key = Buffer.from('k');
-  const asked = generatedStorage.up.encode([
+  const asked = generalStorage.up.encode([
     { id: 1, body: { kind: 'get', shard: 0, keys: [key], wait: false } },
     {
       id: 2,
@@ -157,10 +190,10 @@ it('hand-written code reads the gets, puts and answers of a release that has onl
       },
     },
   ]);
-  const answered = generatedStorage.down.encode([
+  const answered = generalStorage.down.encode([
     { id: 1, body: { kind: 'got', values: [{ value: key, version: 6n }] } },
     { id: 2, body: { kind: 'mutated', firstTs: 7n, results: [{ outcome: 'written', number: 0 }] } },
   ]);
-  expect(FREQUENT_REQUESTS.read(WireReader.of(asked))).toHaveLength(2);
-  expect(FREQUENT_RESPONSES.read(WireReader.of(answered))).toHaveLength(2);
+  expect(fastRequests.read(WireReader.of(asked))).toHaveLength(2);
+  expect(fastResponses.read(WireReader.of(answered))).toHaveLength(2);
 });
