@@ -1,11 +1,9 @@
-import { type Guard, identifyWith } from '@synod/access';
+import { identifyWith } from '@synod/access';
 import { reportQuarantine } from '@synod/membership';
-import type { GrpcServer } from '@synod/rpc';
 import { openDisk } from '@synod/runtime';
 import { ClusterLink, commonOptions, openNode, type Running, type ServiceContext, timedDisk } from '@synod/service-kit';
-import { activityService } from './node/activity/activity-service';
+import { activityService, requestMeter } from './node/activity/activity-service';
 import { HotKeys } from './node/activity/hot-keys';
-import { requestMeter } from './node/activity/request-meter';
 import { readConfig } from './node/config';
 import { DiskWatch } from './maintenance/disk/disk-watch';
 import { DATA_FOLDER, NodeStorage } from './maintenance/disk/node-storage';
@@ -15,12 +13,13 @@ import { StorageNode } from './node/storage-node';
 import { exposeNode } from './node/node-metrics';
 import { OutageLog } from './maintenance/disk/outage-log';
 import { storageService } from './node/service';
-import { watchService } from './node/watch-service';
 
 export { revertFolder } from './maintenance/older-formats/revert-folder';
 // `synod backup save --data-dir` reads the folders of stopped nodes.
 export { type Rescue, rescue, type RescuedShard, shardsText } from './maintenance/rescue/rescue';
 export { StoppedFolders } from './maintenance/rescue/stopped-folders';
+
+const SERVICE = 'synod.storage.v1.Storage';
 
 /** Starts a storage node, which stores replicas of shards and serves the shards that it leads. */
 export async function startStorageShard(context: ServiceContext): Promise<Running> {
@@ -91,7 +90,8 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     exposeNode(metrics, shards);
     await reportQuarantine(data, metrics, log);
 
-    serveStorage(clients, shards, hotKeys, guard);
+    const handlers = { ...storageService(shards, guard), ...activityService(shards.replicas.hosts, hotKeys, guard) };
+    clients.addService(SERVICE, handlers, { identify: identifyWith(guard, SERVICE) });
     cluster.serveNode(clients);
     await node.listenForPeers(peers);
     await node.listenForClients(clients);
@@ -104,16 +104,5 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     const outages = new OutageLog({ ...ports, coordination }, () => shards.vacantCount);
     outages.start();
     node.onStop('resign', () => outages.stop());
-  });
-}
-
-function serveStorage(server: GrpcServer, shards: StorageNode, hotKeys: HotKeys, guard: Guard): void {
-  const handlers = {
-    ...storageService(shards, guard),
-    ...watchService(shards.clientWatches, guard),
-    ...activityService(shards.replicas.hosts, hotKeys, guard),
-  };
-  server.addService('synod.storage.v1.Storage', handlers, {
-    identify: identifyWith(guard, 'synod.storage.v1.Storage'),
   });
 }

@@ -3,7 +3,6 @@ import type { Lead } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { encodeCommand, type ShardCommand } from '../state/commands';
 import type { ShardResult } from '../state/shard-state-machine';
-import { rejection } from './rejection';
 
 /** Counter that increases whenever this replica gains or loses leadership. */
 export type Term = number;
@@ -97,7 +96,8 @@ export class Leadership {
         throw new SynodError('overloaded', `${this.name} is comparing its replicas; try again`);
       return this.group.propose(encodeCommand(this.proposing(command))).then(this.resultOf);
     } catch (error) {
-      return rejection(error);
+      // An `async` method would wrap the promise of its result in two more.
+      return Promise.reject(error); // oxlint-disable-line typescript/prefer-promise-reject-errors
     }
   }
 

@@ -163,7 +163,7 @@ describe('a reader', () => {
     await bench.ask(prepareOf(1, { txn: 't', writes: { '1/a': 'x' } }));
     await bench.ask(decideOf(handleOf('t', 0), aborted()));
     expect(texts(await bench.ask(readOf(1, ['1/a'], bench.now())))).toEqual([undefined]);
-    expect(bench.host(1).inDoubtCount).toBe(0);
+    expect(bench.host(1).recovery.inDoubtCount).toBe(0);
   });
 
   it('is told to come back when a writer stays in doubt for too long', async () => {
@@ -387,7 +387,7 @@ describe('a coordinator that died', () => {
       for (const shard of [0, 1, 2]) bench.host(shard).sweep();
       await bench.time.advance(SECOND_US / 2);
     }
-    expect(bench.host(1).inDoubtCount + bench.host(2).inDoubtCount).toBe(0);
+    expect(bench.host(1).recovery.inDoubtCount + bench.host(2).recovery.inDoubtCount).toBe(0);
     expect(texts(await bench.ask(readOf(1, ['1/a'], bench.now())))).toEqual([undefined]);
   });
 
@@ -397,11 +397,11 @@ describe('a coordinator that died', () => {
     await bench.ask(commitOf(handleOf('t', 0)));
     bench.group(1).depose();
     bench.group(1).appoint('s2');
-    expect(bench.successor(1).inDoubtCount).toBe(1);
+    expect(bench.successor(1).recovery.inDoubtCount).toBe(1);
     await bench.time.advance(SECOND_US);
     bench.successor(1).sweep();
     await bench.time.advance(SECOND_US / 10);
-    expect(bench.successor(1).inDoubtCount).toBe(0);
+    expect(bench.successor(1).recovery.inDoubtCount).toBe(0);
     expect(texts(await bench.ask(readOf(1, ['1/a'], bench.now())))).toEqual(['x']);
   });
 
@@ -412,7 +412,7 @@ describe('a coordinator that died', () => {
     await bench.time.advance(20 * SECOND_US);
     bench.host(1).sweep();
     await bench.time.advance(SECOND_US);
-    expect(bench.host(1).inDoubtCount).toBe(1);
+    expect(bench.host(1).recovery.inDoubtCount).toBe(1);
     await expect(bench.ask(readOf(1, ['1/a'], bench.now()))).rejects.toMatchObject({ kind: 'unavailable' });
     bench.unreachable.clear();
     expect(texts(await bench.ask(readOf(1, ['1/a'], bench.now())))).toEqual([undefined]);

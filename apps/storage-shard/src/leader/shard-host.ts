@@ -1,7 +1,6 @@
-import { unreachable } from '@synod/invariant';
 import type { Group, NodeId } from '@synod/groups';
-import { type Clock, type Log, type Probes, SynodError, type Timers, type Tracer } from '@synod/runtime';
-import { type Lock, type ShardId, type Timestamp } from '@synod/two-phase-commit';
+import type { Clock, Log, Probes, Timers, Tracer } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
 import { Gate } from './gate/gate';
 import { DisputeKeeper } from './dispute-keeper';
 import { KeyExpiry } from './writes/key-expiry';
@@ -10,16 +9,15 @@ import { FloorRequests } from './gc/floor-requests';
 import { ShardCollector } from './gc/shard-collector';
 import { ShardStateMachine, type LockEvent, type ShardResult } from '../state/shard-state-machine';
 import { ShardChanges, type WatchHooks } from './reads/shard-changes';
-import { InDoubt } from './recovery/in-doubt';
 import { LazyResolves } from './recovery/lazy-resolves';
 import { Leadership } from './leadership';
 import { ShardMutations } from './writes/mutations';
 import { DEFAULT_SHARD_OPTIONS, type ShardHostOptions } from './options';
 import type { ShardRouter, TimestampSource } from './ports';
 import { ShardPrepares } from './writes/prepares';
-import { type RangeRead, ShardReads } from './reads/reads';
+import { ShardReads } from './reads/reads';
 import { Recovery } from './recovery/recovery';
-import { ReplicaReads } from './reads/replica-reads';
+import { ReplicaReads, type RecentGetCounts } from './reads/replica-reads';
 import { WritePipeline } from './pipeline/write-pipeline';
 import type { WriteFlow } from './pipeline/write-flow';
 import type { GroupCommit } from './pipeline/group-commit';
@@ -41,6 +39,7 @@ export interface ShardHostParts {
   readonly groupCommit: GroupCommit;
   readonly router: ShardRouter;
   readonly watches: WatchHooks;
+  readonly recentGets: RecentGetCounts;
   /** Returns the retention time. Returns undefined during an upgrade, when garbage collection is disabled. */
   readonly retentionMs: () => number | undefined;
   /** Reports whether all replicas understand a commit that lists its participants. */
@@ -69,11 +68,9 @@ export class ShardHost {
   readonly reads: ShardReads;
   readonly mutations: ShardMutations;
   readonly prepares: ShardPrepares;
+  readonly recovery: Recovery;
   private readonly options: ShardHostOptions;
-  private readonly inDoubt: InDoubt;
-  private readonly recovery: Recovery;
   private readonly expiry: KeyExpiry;
-  private retired = false;
 
   constructor(readonly parts: ShardHostParts) {
     const { shard, ports, router, timestamps, addressOf } = parts;
@@ -84,18 +81,17 @@ export class ShardHost {
       this.resolves.flush();
       return this.stateMachine.dispute?.admit(command, this.stateMachine.locks) ?? command;
     });
-    this.inDoubt = new InDoubt(ports.clock);
-    const { stateMachine: state, leadership, inDoubt, options } = this;
+    const { stateMachine: state, leadership, options } = this;
     this.disputes = new DisputeKeeper(shard, state, this.digesting, leadership, ports);
     this.pipeline = new WritePipeline(leadership, parts, options.writesInflightMax, ports);
-    this.recovery = new Recovery(leadership, inDoubt, router, options, ports);
+    this.recovery = new Recovery(leadership, router, options, ports);
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
     const { pipeline, recovery, resolves } = this;
     this.gate = new Gate(state, leadership, { pipeline, recovery, resolves }, options, ports);
     this.floors = new FloorRequests(state, leadership, timestamps, parts.retentionMs);
     this.collector = new ShardCollector(state, leadership, parts.flow, options, ports);
-    this.reads = new ShardReads(state, leadership, this.gate, ports);
-    this.replicaReads = new ReplicaReads(shard, state, leadership, router, ports);
+    this.reads = new ShardReads(shard, state, leadership, this.gate, ports);
+    this.replicaReads = new ReplicaReads(shard, state, leadership, router, parts.recentGets, ports);
     this.changes = new ShardChanges(shard, state, this.gate, ports.probes);
     this.mutations = new ShardMutations(pipeline, this.gate, options, ports);
     this.prepares = new ShardPrepares(state, leadership, pipeline, this.gate, ports);
@@ -110,21 +106,6 @@ export class ShardHost {
     return this.leadership.leads;
   }
 
-  /** Number of in-doubt transactions on this shard: prepared, but with no known outcome. Always 0 on a follower. */
-  get inDoubtCount(): number {
-    return this.inDoubt.size;
-  }
-
-  /** Number of transactions that have been in doubt for longer than `sweepAfterUs`, the age at which recovery looks up their outcome. */
-  get overdueCount(): number {
-    return [...this.inDoubt.olderThan(this.options.sweepAfterUs)].length;
-  }
-
-  /** Returns the locks of the transactions in doubt, each with the time since this leader first saw the lock. */
-  doubts(): { readonly lock: Lock; readonly ageUs: number }[] {
-    return [...this.inDoubt.olderThan(0)].map((lock) => ({ lock, ageUs: this.inDoubt.ageUs(lock) }));
-  }
-
   /** Connects this host to its Paxos group. Call this method once, before any other method. */
   attach(group: Group<ShardResult>): void {
     this.leadership.attach(group);
@@ -132,25 +113,11 @@ export class ShardHost {
 
   leadershipChanged(leads: boolean): void {
     this.leadership.changed(leads);
-    this.inDoubt.clear();
     this.disputes.isComplete = false;
-    if (leads) for (const { lock } of this.stateMachine.locks.all()) this.inDoubt.add(lock);
+    this.recovery.reset(leads ? this.stateMachine.locks.all() : []);
     if (leads) this.parts.watches.elected();
     this.gate.reset();
     this.resolves.flush();
-  }
-
-  /** Records that the shard has removed this replica. The node erases the replica's rows after this call. */
-  retire(): void {
-    this.retired = true;
-  }
-
-  /**
-   * Starts this shard's part in a list.
-   * @throws {SynodError} `not-leader`
-   */
-  rangeRead(start: Buffer, end: Buffer | undefined, readTs: Timestamp): RangeRead {
-    return this.reads.range(start, end, readTs, () => this.checkNotRetired());
   }
 
   /**
@@ -158,40 +125,20 @@ export class ShardHost {
    * this recovery, the locks of a dead coordinator would be released only when they block another request.
    */
   sweep(): void {
-    if (this.leads) void this.expiry.sweep();
-    if (!this.leads || this.inDoubt.size === 0) return;
-    let asked = 0;
-    for (const lock of this.inDoubt.olderThan(this.options.sweepAfterUs)) {
-      if (++asked > this.options.sweepMax) return;
-      void this.recovery.settle(lock);
-    }
+    if (!this.leads) return;
+    void this.expiry.sweep();
+    for (const lock of this.recovery.overdue().slice(0, this.options.sweepMax)) void this.recovery.settle(lock);
   }
 
   /** Reports whether `sweep` may have work within the given time, even if no further command is applied. */
   needsSweepWithin(us: number): boolean {
-    return this.leads && (this.inDoubt.size > 0 || this.expiry.mayBeDue(us));
+    return this.leads && (this.recovery.inDoubtCount > 0 || this.expiry.mayBeDue(us));
   }
 
-  /**
-   * Throws if this replica has been removed from its shard (invariant `no-read-after-removal`). Removal erases the replica's data, so a
-   * read that was waiting for the disk at the time may have seen incomplete data.
-   */
-  checkNotRetired(): void {
-    if (this.retired) throw new SynodError('not-leader', `shard ${this.parts.shard} has left this node; try again`);
-  }
-
-  private locksChanged(event: LockEvent): void {
+  private locksChanged({ kind, lock }: LockEvent): void {
     if (!this.leads) return;
-    switch (event.kind) {
-      case 'prepared':
-        this.inDoubt.add(event.lock);
-        return;
-      case 'released':
-        this.inDoubt.remove(event.lock.txn);
-        this.gate.released(event.lock);
-        return;
-      default:
-        unreachable(event);
-    }
+    if (kind === 'prepared') return this.recovery.prepared(lock);
+    this.recovery.released(lock);
+    this.gate.released(lock);
   }
 }

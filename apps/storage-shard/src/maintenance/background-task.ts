@@ -16,10 +16,10 @@ export interface BackgroundTask {
   tick?(): void;
   /** Reports whether the task needs another tick sooner than `IDLE_TICK_US`, even if no event occurs. Called after `tick`. */
   hasWork?(): boolean;
-  /** Called when the node's replica of any shard has learned of a leader, or has lost its leader. */
-  leaderChanged?(): void;
+  /** Called when the node's replica of a shard has learned of a leader, or has lost its leader. */
+  leaderChanged?(shard: ShardId): void;
   /** Called when the node's replica of a shard becomes ready to lead, or loses leadership. */
-  leadershipChanged?(shard: ShardId, leads: boolean): void;
+  leadershipChanged?(shard: ShardId): void;
   /** Called after the node's replica of a shard has applied a change of members. */
   configurationChanged?(shard: ShardId): void;
   /** Called after the node's replica of a shard has stopped for good. */
@@ -53,24 +53,10 @@ export class BackgroundTasks {
     this.ticker?.wake();
   }
 
-  leaderChanged(): void {
+  /** Passes an event of a shard to every task. */
+  notify(event: 'leaderChanged' | 'leadershipChanged' | 'configurationChanged' | 'removed', shard: ShardId): void {
     this.wake();
-    for (const task of this.tasks) task.leaderChanged?.();
-  }
-
-  leadershipChanged(shard: ShardId, leads: boolean): void {
-    this.wake();
-    for (const task of this.tasks) task.leadershipChanged?.(shard, leads);
-  }
-
-  configurationChanged(shard: ShardId): void {
-    this.wake();
-    for (const task of this.tasks) task.configurationChanged?.(shard);
-  }
-
-  removed(shard: ShardId): void {
-    this.wake();
-    for (const task of this.tasks) task.removed?.(shard);
+    for (const task of this.tasks) task[event]?.(shard);
   }
 
   stop(): void {

@@ -4,30 +4,30 @@ import type { StorageNode } from './storage-node';
 
 /** Registers the metrics of a storage node and its shards. */
 export function exposeNode(metrics: Metrics, node: StorageNode): void {
-  metrics.gauge('synod_disk_backlog_bytes', 'Data that waits in memory for the log or the store.', [], () => [
-    { labels: {}, value: node.backlogBytes },
-  ]);
-  metrics.gauge('synod_disk_full', 'Whether the free space is below the reserve.', [], () => [
-    { labels: {}, value: Number(node.space.isFull) },
-  ]);
-  metrics.counter('synod_digest_checks_total', 'Comparisons of the replicas of shards led here.', ['result'], () =>
-    Object.entries(node.digests.counts).map(([result, value]) => ({ labels: { result }, value })),
-  );
   const { watches, notifier } = node;
-  metrics.gauge('synod_store_watches', 'Watches of the store that wait at this node.', [], () => [
-    { labels: {}, value: notifier.count },
-  ]);
-  metrics.gauge('synod_store_watch_cache_bytes', 'Memory for the recent changes of watched keys.', [], () => [
-    { labels: {}, value: watches.feeds.bytes + watches.backlogs.bytes },
-  ]);
-  metrics.counter('synod_store_watch_changes_total', 'Changes that this node has sent to watches.', [], () => [
-    { labels: {}, value: watches.sentChanges },
-  ]);
-  metrics.counter(
+  const gauge = (name: string, help: string, value: () => number): void =>
+    metrics.gauge(name, help, [], () => [{ labels: {}, value: value() }]);
+  const counter = (name: string, help: string, value: () => number): void =>
+    metrics.counter(name, help, [], () => [{ labels: {}, value: value() }]);
+  const byResult = (name: string, help: string, counts: Record<string, number>): void =>
+    metrics.counter(name, help, ['result'], () =>
+      Object.entries(counts).map(([result, value]) => ({ labels: { result }, value })),
+    );
+  gauge('synod_disk_backlog_bytes', 'Data that waits in memory for the log or the store.', () => node.backlogBytes);
+  gauge('synod_disk_full', 'Whether the free space is below the reserve.', () => Number(node.space.isFull));
+  byResult('synod_digest_checks_total', 'Comparisons of the replicas of shards led here.', node.digests.counts);
+  byResult('synod_recent_gets_total', 'Gets with an age limit, answered or redirected to the leader.', node.recentGets);
+  gauge('synod_store_watches', 'Watches of the store that wait at this node.', () => notifier.count);
+  gauge(
+    'synod_store_watch_cache_bytes',
+    'Memory for the recent changes of watched keys.',
+    () => watches.feeds.bytes + watches.backlogs.bytes,
+  );
+  counter('synod_store_watch_changes_total', 'Changes that this node has sent to watches.', () => watches.sentChanges);
+  counter(
     'synod_store_watch_scans_total',
     'Scans of a shard for watches that were behind the cache.',
-    [],
-    () => [{ labels: {}, value: watches.backlogs.scans }],
+    () => watches.backlogs.scans,
   );
   const ofStore = (name: string, help: string, list: (store: StoreState) => readonly unknown[]): void =>
     metrics.gauge(name, help, [], () => {
@@ -42,16 +42,6 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
     metrics.gauge(name, help, ['group'], () =>
       node.statuses().map((status) => ({ labels: { group: status.status.group }, value: value(status) })),
     );
-  metrics.counter(
-    'synod_recent_gets_total',
-    'Gets with an age limit, answered or redirected to the leader.',
-    ['result'],
-    () =>
-      (['answered', 'redirected'] as const).map((result) => ({
-        labels: { result },
-        value: node.replicas.recentGets(result),
-      })),
-  );
   perGroup('synod_group_leader', 'Whether this replica leads its group.', ({ status }) =>
     Number(status.role === 'leader'),
   );
@@ -80,6 +70,6 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
   perGroup(
     'synod_transactions_overdue',
     'Transactions in doubt for so long that this leader asks their anchors.',
-    ({ shard }) => node.replicas.hosts.get(shard)?.overdueCount ?? 0,
+    ({ shard }) => node.replicas.hosts.get(shard)?.recovery.overdue().length ?? 0,
   );
 }

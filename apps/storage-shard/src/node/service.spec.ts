@@ -3,6 +3,7 @@ import { guardOf } from '@synod/access/testing';
 import { MemoryCluster } from '@synod/routing/testing';
 import type { storageV1 } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
+import type { StoreWatches } from '@synod/routing';
 import { storageService } from './service';
 import { onePhaseOf } from '../testing/requests';
 
@@ -29,7 +30,8 @@ async function served(guard = openGuard) {
       } as const,
     },
   ];
-  const { Get, Mutate, Scan, Status } = storageService({ ...parts, statuses }, guard, cluster.time);
+  const clientWatches = {} as StoreWatches; // No test here watches.
+  const { Get, Mutate, Scan, Status } = storageService({ ...parts, statuses, clientWatches }, guard, cluster.time);
   if (Get === undefined || Mutate === undefined || Scan === undefined || Status === undefined)
     throw new Error('a call is not served');
   await cluster.time.until(routing.ready());

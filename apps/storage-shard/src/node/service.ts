@@ -15,13 +15,24 @@ import {
   scanShards,
   type ShardRouter,
   type TimestampClient,
+  type StoreWatches,
 } from '@synod/routing';
-import { checkKey, checkMutations, mutationFromWire, rowToWire, SCAN_ROWS_MAX, type storageV1 } from '@synod/messages';
+import {
+  checkKey,
+  checkMutations,
+  mutationFromWire,
+  rowToWire,
+  SCAN_ROWS_MAX,
+  type storageV1,
+  type Change,
+  checkWatchedKeys,
+} from '@synod/messages';
 import type { GroupStatus } from '@synod/groups';
 import type { ServiceHandlers } from '@synod/rpc';
 import { callWithin, SynodError, systemClock } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { authorizeWrites } from '../requests/access';
+import { authorizeWatch } from '../requests/kinds/changes';
 
 /** The parts of a storage node that `storageService` uses. */
 export interface ServedNode {
@@ -31,6 +42,7 @@ export interface ServedNode {
   readonly direct: DirectClient;
   readonly recent: RecentReader;
   readonly timestamps: TimestampClient;
+  readonly clientWatches: StoreWatches;
   statuses(): readonly { readonly shard: ShardId; readonly status: GroupStatus }[];
 }
 
@@ -57,11 +69,7 @@ export function storageService(
         const { value, version, deadline } = await (maxAgeMs === 0
           ? node.direct.get(key, call)
           : node.recent.get(key, maxAgeMs, call));
-        return {
-          ...(value && { value }),
-          version: version.toString(),
-          ...(deadline !== undefined && { deadline: deadline.toString() }),
-        };
+        return { ...(value && { value }), ...timesToWire(version, deadline) };
       },
     },
     Mutate: {
@@ -83,7 +91,7 @@ export function storageService(
         const order = { ...rangeOf(bounds), reverse };
         permit.checkScan(order.start, order.end);
         if (request.cursor !== '' && request.after.length > 0)
-          throw new SynodError('invalid-argument', 'a scan takes a cursor or after, not both');
+          throw invalid('a scan takes a cursor or after, not both');
         const after = request.cursor === '' ? request.after : keyOfCursor(order, request.cursor, 'cursor');
         // The page never leaves the range, wherever `after` lies.
         const range = rangeOf({ ...bounds, reverse, ...(after.length > 0 && { after }) });
@@ -106,8 +114,7 @@ export function storageService(
       handle: async (request, { remainingMs }, permit) => {
         const order = { ...rangeOf(boundsOf(request)), reverse: false };
         permit.checkScan(order.start, order.end);
-        if (coversAllKeys(order) && !request.all)
-          throw new SynodError('invalid-argument', 'the range covers all keys; set all to delete them');
+        if (coversAllKeys(order) && !request.all) throw invalid('the range covers all keys; set all to delete them');
         const range =
           request.cursor === '' ? order : rangeAfter(order, keyOfCursor(order, request.cursor, 'cursor'), order);
         const limit = rowsMaxOf(request.limit);
@@ -126,6 +133,31 @@ export function storageService(
         return { deleted: rows.length, cursor: last === undefined ? '' : cursorAfter(order, last.key) };
       },
     },
+    // The node watches the shards as any client does.
+    Watch: {
+      admits: ['store-user'],
+      handle: async function* ({ prefix, key, cursor, afterTs, snapshot, keysOnly }, context, permit) {
+        if (key !== undefined && prefix.length > 0) throw invalid('a watch takes a prefix or a key, not both');
+        if (cursor !== '' && afterTs !== '0') throw invalid('a watch takes a cursor or after_ts, not both');
+        const keys = { key: key ?? prefix, isPrefix: key === undefined };
+        authorizeWatch(keys, permit);
+        checkWatchedKeys(keys);
+        const after = cursor || BigInt(afterTs) || undefined;
+        const { batches } = node.clientWatches.open(keys, {
+          after,
+          snapshot,
+          keysOnly,
+          progress: true,
+          signal: context.signal,
+        });
+        for await (const { changes, cursor: next, ts, partial } of batches) {
+          // The user may have lost the right to these keys, and kept others.
+          authorizeWatch(keys, await guard.admit(context, 'synod.storage.v1.Storage/Watch', ['store-user']));
+          yield { changes: changes.map(changeToWire), cursor: next, completeTs: ts.toString(), partial };
+        }
+        throw new SynodError('unavailable', 'the node is stopping; resume from the last cursor at another node');
+      },
+    },
     Status: {
       admits: ['operator'],
       handle: () => ({
@@ -141,7 +173,7 @@ function boundsOf({ prefix, start, end }: Record<'prefix' | 'start' | 'end', Buf
 }
 
 function rowsMaxOf(limit: number): number {
-  if (limit > SCAN_ROWS_MAX) throw new SynodError('invalid-argument', `limit is ${limit}: at most ${SCAN_ROWS_MAX}`);
+  if (limit > SCAN_ROWS_MAX) throw invalid(`limit is ${limit}: at most ${SCAN_ROWS_MAX}`);
   return limit === 0 ? SCAN_ROWS_DEFAULT : limit;
 }
 
@@ -170,4 +202,16 @@ function replicaStatus(shard: ShardId, status: GroupStatus): storageV1.ReplicaSt
 
 function timeoutUs(remainingMs: number): number {
   return Math.min(remainingMs * 1_000, TIMEOUT_US_MAX);
+}
+
+function changeToWire({ key, value, version, deadline }: Change): storageV1.Change {
+  return { key, ...(value === undefined ? { deleted: true } : { value }), ...timesToWire(version, deadline) };
+}
+
+function timesToWire(version: bigint, deadline: bigint | undefined): { version: string; deadline?: string } {
+  return { version: version.toString(), ...(deadline !== undefined && { deadline: deadline.toString() }) };
+}
+
+function invalid(message: string): SynodError {
+  return new SynodError('invalid-argument', message);
 }

@@ -25,7 +25,6 @@ import { FloorDriver } from '../maintenance/gc/floor-driver';
 import { ShardHost } from '../leader/shard-host';
 import { WriteFlow } from '../leader/pipeline/write-flow';
 import { GroupCommit } from '../leader/pipeline/group-commit';
-import { LocalFirstRouter } from './local-first-router';
 import type { StorageNodeOptions } from '../maintenance/node-options';
 import { UpgradeFence } from '../maintenance/older-formats/upgrade-fence';
 import { Mover } from '../maintenance/moves/mover';
@@ -62,17 +61,18 @@ export class StorageNode implements RequestNode {
   readonly withdrawal: Withdrawal;
   readonly admission: Admission;
   readonly tasks: BackgroundTasks;
+  readonly recentGets = { answered: 0, redirected: 0 };
   private readonly holds: SnapshotHolds;
   private readonly vacancies: Vacancies;
   private readonly mover: Mover;
   private readonly registration: Registration;
-  private readonly local: LocalFirstRouter;
+  private readonly local = { request: this.requestLocalFirst.bind(this) };
   private readonly flow = new WriteFlow({ congestion: () => this.replicas.replication.backlog.congestion() });
   private readonly groupCommit: GroupCommit;
   private hosting = false;
   private stopped = false;
 
-  constructor(private readonly options: StorageNodeOptions) {
+  constructor(readonly options: StorageNodeOptions) {
     const { nodeId, incarnation, advertised, coordination } = options;
     const ports = { ...options.ports, transport: options.clientTransport };
     this.routing = new Routing({ ...ports, coordination });
@@ -93,7 +93,6 @@ export class StorageNode implements RequestNode {
     this.replicas = new ShardReplicas(options, this.tasks, throttle, (shard, shardCount) =>
       this.createHost(shard, shardCount),
     );
-    this.local = new LocalFirstRouter(this.replicas.hosts, this.router);
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
     this.admission = new Admission({ ...ports, coordination }, options);
@@ -101,18 +100,13 @@ export class StorageNode implements RequestNode {
     this.digests = new ConsistencyChecks(ports, this, options.checkPeriodUs);
     this.withdrawal = new Withdrawal(this, this.registration);
     this.vacancies = new Vacancies(this.replicas);
+    this.mover = new Mover(this, this.digests);
+    const sizes = new ShardSizes(this);
     this.tasks.add(this.admission, this.space, this.digests, this.withdrawal, this.vacancies);
-    this.tasks.add(new PromptChecks(options, this.routing, this.replicas, this.digests));
-    this.mover = new Mover(options, this.routing, this.replicas, this.digests);
-    const sizes = new ShardSizes(options, this.replicas);
-    this.tasks.add(this.mover, throttle, new Reconciler(options, this.routing, this.replicas));
-    this.tasks.add(sizes, new Reporter(options, this.routing, this.replicas, sizes, this.digests, this.mover));
-    this.tasks.add(new UpgradeFence(options, this.routing, this.replicas));
-    this.tasks.add(new PeerAddresses(this.routing, this.replicas));
-    this.tasks.add(
-      new FloorDriver(ports, this, this.local),
-      new Collection(ports.log, this.replicas.hosts, this.routing),
-    );
+    this.tasks.add(new PromptChecks(this, this.digests), this.mover, throttle, new Reconciler(this));
+    this.tasks.add(sizes, new Reporter(this, sizes, this.digests, this.mover));
+    this.tasks.add(new UpgradeFence(options, this.routing, this.replicas), new PeerAddresses(this));
+    this.tasks.add(new FloorDriver(ports, this, this.local), new Collection(this));
     this.tasks.add({
       tick: () => this.replicas.hosts.forEach((host) => host.sweep()),
       hasWork: () => [...this.replicas.hosts.values()].some((host) => host.needsSweepWithin(IDLE_TICK_US)),
@@ -181,7 +175,7 @@ export class StorageNode implements RequestNode {
     return [...this.groups].map(([shard, group]) => ({
       shard,
       status: group.status(),
-      inDoubtCount: this.replicas.hosts.get(shard)?.inDoubtCount ?? 0,
+      inDoubtCount: this.replicas.hosts.get(shard)?.recovery.inDoubtCount ?? 0,
     }));
   }
 
@@ -241,6 +235,17 @@ export class StorageNode implements RequestNode {
     throw new SynodError('not-leader', message, hint === undefined ? {} : { hint });
   }
 
+  /** Sends a request to the leader of a shard. If the leader is on this node, calls it directly instead of over the network. */
+  private async requestLocalFirst(shard: ShardId, request: StorageRequest): Promise<StorageResponse> {
+    const host = this.replicas.hosts.get(shard);
+    try {
+      if (host?.leads === true) return await runAtShard(host, request);
+    } catch (error) {
+      if (!(error instanceof SynodError) || error.kind !== 'not-leader') throw error;
+    }
+    return this.router.request(shard, request);
+  }
+
   /** Waits until the cluster is created, and checks that this data folder belongs to the cluster. */
   private async meetCluster(): Promise<BootstrappedCluster> {
     const cluster = await this.routing.ready();
@@ -265,6 +270,7 @@ export class StorageNode implements RequestNode {
       groupCommit: this.groupCommit,
       router: this.local,
       watches: this.watches,
+      recentGets: this.recentGets,
       retentionMs: () =>
         this.routing.store.supports('garbage-collection') ? this.routing.store.settings.retentionMs : undefined,
       listsParticipants: () => this.routing.store.supports('listed-participants'),

@@ -23,6 +23,7 @@ import {
   writeValue,
   type Update,
   type Value,
+  decodeWhole,
 } from './rows/row-codec';
 
 /** Data that a shard no longer needs. */
@@ -211,10 +212,7 @@ function tagOf(command: ShardCommand): number {
  * @throws {SynodError} `corrupt` if the bytes are not a valid command
  */
 export function decodeCommand(bytes: Uint8Array): ShardCommand {
-  const from = new ByteReader(bytes, 'shard command');
-  const command = readCommand(from);
-  from.end();
-  return command;
+  return decodeWhole(bytes, 'shard command', readCommand);
 }
 
 function readCommand(from: ByteReader): ShardCommand {
@@ -233,12 +231,8 @@ function readCommand(from: ByteReader): ShardCommand {
       if (command.kind !== 'mutate') throw laterRelease('shard command', kind);
       return { ...command, claimed };
     }
-    case KIND.expire: {
-      const ts = from.int64();
-      const keys: Buffer[] = [];
-      for (let left = from.varint(); left > 0; left--) keys.push(from.blob());
-      return { kind: 'expire', keys, ts };
-    }
+    case KIND.expire:
+      return { kind: 'expire', ts: from.int64(), keys: Array.from({ length: from.varint() }, () => from.blob()) };
     case KIND.overwrite:
       return {
         kind: 'overwrite',
@@ -257,19 +251,13 @@ function readCommand(from: ByteReader): ShardCommand {
     case KIND.prepare:
       return { kind: 'prepare', work: { ...readWork(from), ranges: readSpans(from) } };
     case UNORDERED_KIND.prepare:
-    case KIND['stamped-prepare']: {
-      const prepTs = from.int64();
-      return { kind: 'stamped-prepare', work: readWork(from), prepTs };
-    }
+    case KIND['stamped-prepare']:
+      return { kind: 'stamped-prepare', prepTs: from.int64(), work: readWork(from) };
     case UNORDERED_KIND['commit-one-phase']:
-    case KIND['commit-one-phase']: {
-      const commitTs = from.int64();
-      return { kind: 'commit-one-phase', work: readWork(from), commitTs };
-    }
-    case LISTED_COMMIT_KIND: {
-      const commitTs = from.int64();
-      return { kind: 'commit-one-phase', work: readWork(from), commitTs, otherShards: readShards(from) };
-    }
+    case KIND['commit-one-phase']:
+      return { kind: 'commit-one-phase', commitTs: from.int64(), work: readWork(from) };
+    case LISTED_COMMIT_KIND:
+      return { kind: 'commit-one-phase', commitTs: from.int64(), work: readWork(from), otherShards: readShards(from) };
     case UNORDERED_KIND.decide:
     case KIND.decide:
       return { kind: 'decide', txn: readHandle(from), proposal: readDecision(from), participants: readShards(from) };
@@ -281,23 +269,20 @@ function readCommand(from: ByteReader): ShardCommand {
   }
 }
 
-function writeMutation(to: ByteWriter, mutation: Mutation): void {
+function writeMutation(to: ByteWriter, mutation: Mutation): ByteWriter {
   if (mutation.ttlMs !== undefined) to.byte(TTL_KIND).int64(BigInt(mutation.ttlMs));
   to.byte(MUTATION_KIND[mutation.kind]).blob(mutation.key);
   switch (mutation.kind) {
     case 'put':
       return writeValue(to, mutation.value);
     case 'compare-and-set':
-      writeValue(to, mutation.expected);
-      return writeValue(to, mutation.value);
+      return writeValue(writeValue(to, mutation.expected), mutation.value);
     case 'increment':
-      to.int64(BigInt(mutation.by));
-      return;
+      return to.int64(BigInt(mutation.by));
     case 'append':
-      to.blob(mutation.value);
-      return;
+      return to.blob(mutation.value);
     case 'renew':
-      return;
+      return to;
   }
 }
 

@@ -2,7 +2,15 @@ import { invariant, unreachable } from '@synod/invariant';
 import type { StateMachine } from '@synod/groups';
 import type { BatchResult } from '@synod/messages';
 import { deadlineAt } from '@synod/metadata';
-import { crc32, type PointStore, type PointTransaction, STORE_VERSION } from '@synod/runtime';
+import {
+  crc32,
+  type PointStore,
+  type PointTransaction,
+  STORE_VERSION,
+  readRange,
+  SynodError,
+  storeSupports,
+} from '@synod/runtime';
 import {
   beganBefore,
   type Change,
@@ -21,10 +29,8 @@ import {
   WORKING,
 } from '@synod/two-phase-commit';
 import { Dispute, DISPUTE_ROW } from './disputes/dispute';
-import { expire } from './apply/expire';
+import { expire, mutate } from './apply/mutate';
 import { type FloorState, raised, withHold } from './rows/floor';
-import { duplicating, keepsDuplicates, type VersionWriter } from './apply/duplicated-versions';
-import { rejectFirstLayout } from './apply/first-snapshots';
 import {
   decodeCommand,
   encodedMutationsOf,
@@ -36,7 +42,6 @@ import {
 import { type BadIncrement, evaluateIncrements, type Stored } from './apply/increments';
 import { keyBytes, keyText } from './rows/key-text';
 import type { Prepared } from './rows/lock-table';
-import { mutate } from './apply/mutate';
 import { decodePrepared, decodeSession } from './rows/row-codec';
 import { type Session, type SessionRefusal, Sessions } from './rows/sessions';
 import { RowKeys, ROWS, ShardMemory, ShardRowsReader, ShardRowsWriter } from './rows/shard-rows';
@@ -65,12 +70,11 @@ export type ShardResult =
   /** The command had no effect, because the shard has already applied a higher timestamp. */
   | { readonly kind: 'stale-timestamp'; readonly highestTs: Timestamp };
 
-/** Change of the locks at this shard. */
-export type LockEvent =
-  /** The transaction is prepared at this shard, and its outcome is not known yet. */
-  | { readonly kind: 'prepared'; readonly lock: Lock }
-  /** The transaction has ended at this shard, and its locks are released. */
-  | { readonly kind: 'released'; readonly lock: Lock };
+/** Change of the locks at this shard: a transaction is `prepared` with an unknown outcome, or has ended and has `released` its locks. */
+export interface LockEvent {
+  readonly kind: 'prepared' | 'released';
+  readonly lock: Lock;
+}
 
 /**
  * Replicated state machine of a shard. Applies mutations and the steps of two-phase commit to the shard's rows. Results depend only on the
@@ -81,13 +85,13 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   readonly locks = this.memory.locks;
   /** Rows that the shard must not serve or change; undefined while no dispute is open. */
   dispute: Dispute | undefined;
+  private readonly beganWithDuplicates: boolean;
   private sessions = new Sessions();
   private highest: Timestamp = 0n;
-  private events: LockEvent[] = [];
+  private readonly events: LockEvent[] = [];
   /** Rows that `preload` has read for the next `load`. */
   private preloaded: { prefix: Buffer; prepared: Prepared[]; sessions: Session[] } | undefined;
   private keys!: RowKeys;
-  private versions!: VersionWriter;
   private rows_!: ShardRowsReader;
 
   constructor(
@@ -95,8 +99,10 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     /** Called after each lock change is written to the store. The calls follow log order. */
     private readonly locksChanged: (event: LockEvent) => void,
     /** Store version in which the cluster was created. The default is safe for a reader: it loses no version of an older layout. */
-    private readonly initialStoreVersion = STORE_VERSION,
-  ) {}
+    initialStoreVersion = STORE_VERSION,
+  ) {
+    this.beganWithDuplicates = !storeSupports(initialStoreVersion, 'begins-in-current-layout');
+  }
 
   /** Read-only view of the applied state. Available after `load`. */
   get rows(): ShardRowsReader {
@@ -112,9 +118,12 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     return this.memory.limits;
   }
 
-  /** Whether the shard still has the layout of store version 2. */
+  /**
+   * Whether the shard still has the layout of store versions 1 and 2, in which the history holds a duplicate of each newest version. The
+   * answer depends only on the cluster's record and the shard's log, so all replicas change their layout at the same log entry: the cutover.
+   */
   get keepsDuplicates(): boolean {
-    return keepsDuplicates(this.initialStoreVersion, this.limits);
+    return this.beganWithDuplicates && this.memory.limits.cutoverTs === undefined;
   }
 
   /** Time at which the longest-idle session was last used; undefined if there are no sessions. */
@@ -148,7 +157,6 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     this.preloaded = undefined;
     this.highest = highestTs;
     this.memory.limits = this.rows.storedLimits();
-    this.chooseLayout();
     this.dispute = Dispute.decode(this.shard, store.get(this.keys.row(DISPUTE_ROW)));
     this.locks.load(prepared);
     this.sessions = new Sessions(sessions, sessionFloor);
@@ -156,7 +164,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   apply(transaction: PointTransaction, bytes: Uint8Array): ShardResult {
-    const rows = new ShardRowsWriter(transaction, this.keys, this.memory, this.versions);
+    const rows = new ShardRowsWriter(transaction, this.keys, this.memory, this.keepsDuplicates);
     const command = decodeCommand(bytes);
     if (!isUnordered(bytes) && !this.advanceTo(command)) return { kind: 'stale-timestamp', highestTs: this.highest };
     switch (command.kind) {
@@ -202,7 +210,6 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
         return { kind: 'done' };
       case 'raise-floor':
         rows.putLimits(raised(this.limits, command));
-        this.chooseLayout();
         for (const { lock } of this.locks.all()) invariant(!this.isForgotten(lock.txn), 'horizon-respects-locks');
         return { kind: 'done' };
       case 'collect':
@@ -231,13 +238,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   committed(): void {
-    const events = this.events;
-    this.events = [];
-    for (const event of events) this.locksChanged(event);
-  }
-
-  private chooseLayout(): void {
-    this.versions = this.keepsDuplicates ? duplicating(this.keys.versions) : this.keys.versions;
+    for (const event of this.events.splice(0)) this.locksChanged(event);
   }
 
   /**
@@ -367,14 +368,11 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
         case 'commit-intent':
           rows.commitIntent(change.key, change.commitTs);
           break;
-        case 'put-version':
-          rows.putVersion(
-            keyBytes(change.key),
-            change.commitTs,
-            change.value.value,
-            deadlineAt(change.commitTs, change.value),
-          );
+        case 'put-version': {
+          const { key, commitTs, value: stored } = change;
+          rows.putVersion(keyBytes(key), commitTs, stored.value, deadlineAt(commitTs, stored));
           break;
+        }
         default:
           unreachable(change);
       }
@@ -391,4 +389,14 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       this.events.push({ kind: 'released', lock: before.lock });
     }
   }
+}
+
+/** Rejects a snapshot from a node with folder format 1. Reads would not find its values, because they lie in rows of another kind. */
+async function rejectFirstLayout(store: PointStore, keys: RowKeys): Promise<void> {
+  const former = await readRange(store, { ...keys.all(ROWS.formerVersions), limit: 1 });
+  if (former.length === 0) return;
+  throw new SynodError(
+    'failed-precondition',
+    'a storage node of an earlier release sent a snapshot; upgrade all storage nodes, then start this node again',
+  );
 }

@@ -111,6 +111,7 @@ export class ShardBench {
       const made = new ShardHost({
         flow,
         groupCommit: new GroupCommit(timestamps, flow, { timers: this.time }),
+        recentGets: { answered: 0, redirected: 0 },
         watches: {
           written: () => undefined,
           replaced: () => undefined,

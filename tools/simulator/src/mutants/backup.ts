@@ -5,7 +5,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'ttl-deletes-a-renewed-key',
     area: 'backup',
     breaks: 'An expiry checks the deadline again when it is applied.',
-    file: 'apps/storage-shard/src/state/apply/expire.ts',
+    file: 'apps/storage-shard/src/state/apply/mutate.ts',
     find: 'deadline > ts',
     replace: 'false',
     killedBy: ['keys-live-until-their-deadline'],

@@ -48,7 +48,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     area: 'elastic',
     breaks: 'A removed replica answers no read.',
     file: 'apps/storage-shard/src/maintenance/replicas/shard-replicas.ts',
-    find: 'host.retire();',
+    find: 'host.reads.retire();',
     replace: '',
     killedBy: ['no-read-after-removal'],
     seed: 143,

@@ -25,7 +25,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     name: 'range-misses-a-deletion',
     area: 'store',
     breaks: 'The validation of a range notices a deleted row.',
-    file: 'apps/storage-shard/src/leader/writes/range-validation.ts',
+    file: 'apps/storage-shard/src/leader/writes/prepares.ts',
     find: 'return count === rowCount;',
     replace: 'return true;',
     killedBy: ['no-phantoms'],

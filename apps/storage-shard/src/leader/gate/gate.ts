@@ -19,8 +19,7 @@ import type { ShardHostOptions } from '../options';
 import type { WritePipeline } from '../pipeline/write-pipeline';
 import type { LazyResolves } from '../recovery/lazy-resolves';
 import type { Recovery } from '../recovery/recovery';
-import type { Place } from './key-queues';
-import { LockWaits } from './lock-waits';
+import { type Place, LockWaits } from './lock-waits';
 import { ShardClaims } from './shard-claims';
 
 /** Attempt of a transaction that asks for a vote. `alone` is set if it uses no other shard. */
@@ -132,7 +131,7 @@ export class Gate {
   /** Returns the lock of the transaction that may still write a key at or below `readTs`. */
   intentAtOrBelow(key: Key, readTs: Timestamp): Lock | undefined {
     const lock = this.state.locks.intent(key);
-    return lock !== undefined && mayCommitBelow(lock, readTs) ? lock : undefined;
+    return lock !== undefined && lock.prepTs <= readTs ? lock : undefined;
   }
 
   /** Runs a plain write once its keys are neither claimed nor locked, or at the time limit. */
@@ -144,13 +143,13 @@ export class Gate {
   async afterLocks<T>(keys: readonly Key[], write: () => Promise<T>): Promise<T> {
     // Transactions that begin from now on are younger than this write, and cannot lock its keys first.
     const place = { keys, priority: this.state.highestTs };
-    this.waits.queues.enter(place);
+    this.waits.enter(place);
     try {
       const { locks } = this.state;
       await this.awaitUnlocked(keys, (key) => locks.blocksWrite(key), this.options.lockWaitUs, 'mutation-waited');
       return await write();
     } finally {
-      this.waits.queues.leave(place);
+      this.waits.leave(place);
     }
   }
 
@@ -161,7 +160,6 @@ export class Gate {
     propose: () => Promise<PrepareOutcome>,
   ): Promise<PrepareOutcome | Yielded> {
     const { clock, probes } = this.ports;
-    const { queues } = this.waits;
     const giveUpUs = clock.monotonicUs() + this.options.lockWaitUs;
     const place = this.placeOf(work);
     try {
@@ -172,11 +170,11 @@ export class Gate {
         // A vote never waits for a claim: the claim's holder may be reading a key that this attempt has locked elsewhere.
         const claimed = known === undefined ? this.claims.blocking(work) : undefined;
         if (claimed !== undefined) return { kind: 'yielded', to: 'claim', key: claimed };
-        const ahead = known === undefined ? queues.ahead(place) : undefined;
+        const ahead = known === undefined ? this.waits.ahead(place) : undefined;
         if (ahead !== undefined) {
           if (!voter.alone || clock.monotonicUs() >= giveUpUs) return { kind: 'yielded', to: 'write', key: ahead.key };
           probes.sometimes('queued-behind-older');
-          queues.enter(place);
+          this.waits.enter(place);
           await this.waits.sleep(ahead.place);
           continue;
         }
@@ -185,7 +183,7 @@ export class Gate {
         if (!(await this.overcome(outcome.refusal, voter, place))) return outcome;
       }
     } finally {
-      queues.leave(place);
+      this.waits.leave(place);
     }
   }
 
@@ -211,7 +209,7 @@ export class Gate {
 
   private placeOf({ attempt, reads, writes, ranges = [] }: Work<Update>): Place {
     const keys = [...reads, ...writes].map(({ key }) => key);
-    const scanned = ranges.flatMap((range) => this.waits.queues.keys().filter((key) => covers(range, key)));
+    const scanned = ranges.flatMap((range) => this.waits.queuedKeys().filter((key) => covers(range, key)));
     return { priority: attempt.priority, keys: keys.concat(scanned) };
   }
 
@@ -231,13 +229,8 @@ export class Gate {
         if (dies) return false;
       }
     }
-    this.waits.queues.enter(place);
+    this.waits.enter(place);
     await this.waits.wait(holder);
     return true;
   }
-}
-
-/** Reports whether the lock holder could commit with a timestamp at or below `readTs`. */
-function mayCommitBelow(lock: Lock, readTs: Timestamp): boolean {
-  return lock.prepTs <= readTs;
 }

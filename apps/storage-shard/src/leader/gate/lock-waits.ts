@@ -1,17 +1,27 @@
 import { SynodError, type Timers } from '@synod/runtime';
-import type { Lock } from '@synod/two-phase-commit';
+import type { Lock, Key, Timestamp } from '@synod/two-phase-commit';
 import type { LockTable } from '../../state/rows/lock-table';
-import { KeyQueues, type Place } from './key-queues';
 import type { LazyResolves } from '../recovery/lazy-resolves';
 import type { Leadership } from '../leadership';
 import type { Recovery } from '../recovery/recovery';
+
+/** Queue entry of a write that waits for locked keys. */
+export interface Place {
+  /** Priority of the write. Older writes have lower timestamps and are served first. */
+  readonly priority: Timestamp;
+  readonly keys: readonly Key[];
+}
 
 /** Maximum pause before a blocked request checks its keys again. */
 const LOOK_AGAIN_US = 50_000;
 
 /** Suspends requests that are blocked by a lock or by an older write. A woken request must check its keys again. */
 export class LockWaits {
-  readonly queues = new KeyQueues((place) => this.wake(place));
+  /**
+   * Blocked writes of each key, oldest first. A write stays queued until it is answered, so that younger transactions cannot overtake it.
+   * The queues exist only on the leader. They provide fairness; safety does not depend on them.
+   */
+  private readonly queues = new Map<Key, Place[]>();
   private readonly sleepers = new Map<Lock | Place, Set<() => void>>();
   private count = 0;
 
@@ -26,6 +36,40 @@ export class LockWaits {
 
   get isEmpty(): boolean {
     return this.count === 0;
+  }
+
+  /** Adds a write to the queues of its keys, unless the write is already queued. */
+  enter(place: Place): void {
+    for (const key of place.keys) {
+      const queue = this.queues.get(key) ?? [];
+      if (queue.includes(place)) continue;
+      queue.splice(queue.findLastIndex(({ priority }) => priority <= place.priority) + 1, 0, place);
+      this.queues.set(key, queue);
+    }
+  }
+
+  leave(place: Place): void {
+    if (this.queues.size === 0) return;
+    for (const key of place.keys) {
+      const rest = this.queues.get(key)?.filter((other) => other !== place) ?? [];
+      if (rest.length === 0) this.queues.delete(key);
+      else this.queues.set(key, rest);
+    }
+    this.wake(place);
+  }
+
+  /** Returns all keys that writes are waiting for. */
+  queuedKeys(): Key[] {
+    return [...this.queues.keys()];
+  }
+
+  /** Returns an older write that is directly ahead of the given write in one of its key queues; undefined if there is none. */
+  ahead({ keys, priority }: Place): { readonly key: Key; readonly place: Place } | undefined {
+    for (const key of keys) {
+      const place = this.queues.get(key)?.findLast((other) => other.priority < priority);
+      if (place !== undefined) return { key, place };
+    }
+    return undefined;
   }
 
   /**

@@ -18,7 +18,6 @@ import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { ShardCommand } from '../../state/commands';
 import type { ShardResult } from '../../state/shard-state-machine';
 import type { Leadership, Term } from '../leadership';
-import { rejection } from '../rejection';
 import type { ReadyShard, WriteBatch, GroupCommit } from './group-commit';
 import type { WriteFlow } from './write-flow';
 
@@ -193,7 +192,8 @@ export class WritePipeline implements ReadyShard {
         ? leadership.propose(command)
         : tracer.within(span, () => leadership.propose(command));
     } catch (error) {
-      return rejection(error);
+      // An `async` method would wrap the promise of its result in two more.
+      return Promise.reject(error); // oxlint-disable-line typescript/prefer-promise-reject-errors
     }
   }
 

@@ -4,18 +4,23 @@ import {
   type StorageRequest,
   type StorageResponse,
   TRANSACTION_BYTES_MAX,
+  type NewestValue,
 } from '@synod/messages';
 import { KEY_COST_BYTES, type Probes, SynodError, type Work } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
-import type { Key, Timestamp } from '@synod/two-phase-commit';
+import type { Key, Timestamp, ShardId } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
 import type { Dispute } from '../../state/disputes/dispute';
 import { snapshotExpired } from '../gc/floor-requests';
 import { keyText } from '../../state/rows/key-text';
-import type { ShardRowsReader } from '../../state/rows/shard-rows';
+import type { ShardRowsReader, ShardRows } from '../../state/rows/shard-rows';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
-import { NEVER_WRITTEN, newestValues } from './newest-values';
+
+/** Size limit for a `get` response, in bytes. The client requests any remaining keys separately. */
+const GET_BYTES_MAX = 1 << 20;
+
+const NEVER_WRITTEN = { value: undefined, version: 0n } as const;
 
 type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
 
@@ -41,7 +46,10 @@ export interface RangeRead {
  * read waits for that write. A read never waits for later writes, so writers cannot starve readers.
  */
 export class ShardReads {
+  private retired = false;
+
   constructor(
+    private readonly shard: ShardId,
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
     private readonly gate: Gate,
@@ -127,15 +135,9 @@ export class ShardReads {
 
   /**
    * Starts the read of a page of `[start, end)`.
-   * @param checkPresent throws if this replica's rows may have been erased
    * @throws {SynodError} `not-leader`
    */
-  range(
-    start: Buffer,
-    end: Buffer | undefined,
-    readTs: Timestamp,
-    checkPresent: () => void = () => undefined,
-  ): RangeRead {
+  range(start: Buffer, end: Buffer | undefined, readTs: Timestamp): RangeRead {
     const term = this.leadership.current();
     let undecided: Key[] = [];
     let dispute: Dispute | undefined;
@@ -151,7 +153,7 @@ export class ShardReads {
         return this.state.rows;
       },
       finish: (from, to) => {
-        checkPresent();
+        this.checkNotRetired();
         (dispute ?? this.state.dispute)?.checkRange(from, to);
         this.checkRetained(readTs);
         // Intents beyond this page do not block it.
@@ -160,6 +162,19 @@ export class ShardReads {
       },
       awaitIntents: () => this.gate.awaitIntents(undecided, readTs),
     };
+  }
+
+  /** Records that the shard has removed this replica. The node erases the replica's rows after this call. */
+  retire(): void {
+    this.retired = true;
+  }
+
+  /**
+   * Throws if this replica has been removed from its shard (invariant `no-read-after-removal`). Removal erases the replica's data, so a
+   * read that was waiting for the disk at the time may have seen incomplete data.
+   */
+  checkNotRetired(): void {
+    if (this.retired) throw new SynodError('not-leader', `shard ${this.shard} has left this node; try again`);
   }
 
   private async page(
@@ -207,4 +222,22 @@ export class ShardReads {
 function keysIn(keys: Iterable<Key>, start: Buffer, end: Buffer | undefined): Key[] {
   const [from, to] = [keyText(start), end === undefined ? undefined : keyText(end)];
   return [...keys].filter((key) => key >= from && (to === undefined || key < to));
+}
+
+/** Reads the newest committed value of each unlocked key, until the response is full. */
+export function newestValues(
+  rows: ShardRows,
+  keys: readonly Buffer[],
+  isLocked: (key: Buffer, index: number) => boolean,
+): NewestValue[] {
+  const values: NewestValue[] = [];
+  let bytes = 0;
+  for (const key of keys) {
+    const found = isLocked(key, values.length) ? 'locked' : (rows.newest(key) ?? NEVER_WRITTEN);
+    values.push(found);
+    if (found === 'locked') continue;
+    bytes += found.value?.length ?? 0;
+    if (bytes >= GET_BYTES_MAX) break;
+  }
+  return values;
 }

@@ -4,7 +4,7 @@ import type { ShardId } from '@synod/two-phase-commit';
 import { keyText } from '../../state/rows/key-text';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
-import { newestValues } from './newest-values';
+import { newestValues } from './reads';
 import type { ShardRouter } from '../ports';
 
 /**
@@ -16,14 +16,15 @@ interface ReadIndex {
   readonly askedUs: number;
 }
 
+/** Numbers of keys that the replicas of a node have read themselves, and that they have redirected to a leader. */
+export type RecentGetCounts = Record<'answered' | 'redirected', number>;
+
 /**
  * Serves bounded-staleness reads on any replica (invariant `age-within-the-bound`). From time to time, the replica requests a read index
  * from the leader. Staleness is measured from the time of that request.
  * Source: Ongaro, "Consensus: Bridging Theory and Practice", 2014, §6.4. Unlike in the thesis, later reads reuse the same read index.
  */
 export class ReplicaReads {
-  /** Counts of key reads: those that this replica answered itself, and those that it redirected to the leader. */
-  readonly counts = { answered: 0, redirected: 0 };
   /** Local time as of which this replica is up to date. The replica has applied every write that finished before this time. */
   private currentAtUs = -Infinity;
   /** Next read index that this replica must catch up to; `requested` while waiting for the leader to send it. */
@@ -34,6 +35,7 @@ export class ReplicaReads {
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
     private readonly router: ShardRouter,
+    private readonly counts: RecentGetCounts,
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
   ) {}
 

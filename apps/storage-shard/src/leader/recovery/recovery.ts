@@ -1,4 +1,4 @@
-import { type Log, type Probes, SynodError } from '@synod/runtime';
+import { type Log, type Probes, SynodError, type Clock } from '@synod/runtime';
 import {
   type Decision,
   type DecisionRecord,
@@ -9,30 +9,61 @@ import {
   txnName,
 } from '@synod/two-phase-commit';
 import type { StorageRequest } from '@synod/messages';
-import type { InDoubt } from './in-doubt';
 import type { Leadership } from '../leadership';
 import type { ShardHostOptions } from '../options';
 import type { ShardRouter } from '../ports';
 
 /** Finishes transactions whose coordinator has failed. Gets the decision from the transaction's anchor shard, and applies it to this shard. */
 export class Recovery {
+  /** Transactions in doubt (prepared, with an unknown outcome), each with the time at which this leader first saw the lock. */
+  private readonly inDoubt = new Map<string, { readonly lock: Lock; readonly seenUs: number }>();
   /** Recoveries in progress, by transaction attempt. Several requests that wait for the same attempt share one recovery. */
   private readonly running = new Map<string, Promise<boolean>>();
 
   constructor(
     private readonly leadership: Leadership,
-    private readonly inDoubt: InDoubt,
     private readonly router: ShardRouter,
     private readonly options: ShardHostOptions,
-    private readonly ports: { readonly log: Log; readonly probes: Probes },
+    private readonly ports: { readonly clock: Clock; readonly log: Log; readonly probes: Probes },
   ) {}
+
+  /** Number of transactions in doubt. Always 0 on a follower. */
+  get inDoubtCount(): number {
+    return this.inDoubt.size;
+  }
+
+  /** Replaces the list of transactions in doubt after a change of leadership. */
+  reset(prepared: Iterable<{ readonly lock: Lock }>): void {
+    this.inDoubt.clear();
+    for (const { lock } of prepared) this.prepared(lock);
+  }
+
+  prepared(lock: Lock): void {
+    this.inDoubt.set(txnName(lock.txn), { lock, seenUs: this.ports.clock.monotonicUs() });
+  }
+
+  released(lock: Lock): void {
+    this.inDoubt.delete(txnName(lock.txn));
+  }
+
+  /** Returns the locks of the transactions in doubt, oldest first, each with the time since this leader first saw the lock. */
+  doubts(): { readonly lock: Lock; readonly ageUs: number }[] {
+    const nowUs = this.ports.clock.monotonicUs();
+    return Array.from(this.inDoubt.values(), ({ lock, seenUs }) => ({ lock, ageUs: nowUs - seenUs }));
+  }
+
+  /** Returns the locks that have been in doubt for `sweepAfterUs`, the age at which the sweep looks up their outcome. */
+  overdue(): Lock[] {
+    return this.doubts().flatMap(({ lock, ageUs }) => (ageUs >= this.options.sweepAfterUs ? lock : []));
+  }
 
   /**
    * Tries to resolve the transaction that holds `lock`. Skips recent locks, because their coordinators are probably still running.
    * @returns whether the transaction is resolved on this shard
    */
   settle(lock: Lock): Promise<boolean> {
-    const ageUs = this.inDoubt.ageUs(lock);
+    const doubt = this.inDoubt.get(txnName(lock.txn));
+    const ageUs = doubt?.lock.attempt === lock.attempt ? this.ports.clock.monotonicUs() - doubt.seenUs : 0;
     if (ageUs < this.options.askAfterUs) return Promise.resolve(false);
     return this.once(lock, ageUs >= this.options.expireAfterUs);
   }
@@ -76,7 +107,8 @@ export class Recovery {
    * @param expired whether to try to abort an undecided transaction
    */
   private async outcomeOf(lock: Lock, expired: boolean): Promise<Decision | undefined> {
-    const step = recover(lock, await this.status(lock.txn), expired);
+    const { txn } = lock;
+    const step = recover(lock, await this.ask({ kind: 'status', shard: txn.anchor, txn }), expired);
     switch (step.kind) {
       case 'wait':
         return undefined;
@@ -92,17 +124,14 @@ export class Recovery {
     }
   }
 
-  private status(txn: TxnHandle): Promise<DecisionRecord> {
-    return this.ask(txn.anchor, { kind: 'status', shard: txn.anchor, txn });
-  }
-
   private async decide(txn: TxnHandle, proposal: Decision): Promise<Decision> {
-    const record = await this.ask(txn.anchor, { kind: 'decide', shard: txn.anchor, txn, proposal });
+    const record = await this.ask({ kind: 'decide', shard: txn.anchor, txn, proposal });
     if (record.state === 'none') throw unexpected(txn.anchor, 'an empty record after a decision');
     return record;
   }
 
-  private async ask(shard: ShardId, request: StorageRequest): Promise<DecisionRecord> {
+  private async ask(request: StorageRequest): Promise<DecisionRecord> {
+    const { shard } = request;
     const response = await this.router.request(shard, request);
     if (response.kind === 'error') throw new SynodError(response.error.kind, response.error.message);
     if (response.kind !== 'record') throw unexpected(shard, response.kind);

@@ -56,7 +56,7 @@ describe('the cost of a transaction', () => {
     await bench.time.until(
       Promise.all(['a', 'b', 'c'].map((txn) => bench.send(prepareOf(0, { txn, writes: { [`0/${txn}`]: 'x' } })))),
     );
-    expect([bench.host(0).inDoubtCount, bench.group(0).instance, bench.clock]).toEqual([3, 1, 0n]);
+    expect([bench.host(0).recovery.inDoubtCount, bench.group(0).instance, bench.clock]).toEqual([3, 1, 0n]);
   });
 
   it('a stale read is refused for good, without a log entry', async () => {

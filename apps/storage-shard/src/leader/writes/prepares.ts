@@ -1,4 +1,12 @@
-import { counterError, expires, type StorageRequest, type StorageResponse, type Write } from '@synod/messages';
+import {
+  counterError,
+  expires,
+  type StorageRequest,
+  type StorageResponse,
+  type Write,
+  type ReadRange,
+  TIMESTAMP_MAX,
+} from '@synod/messages';
 import { type Probes, SynodError } from '@synod/runtime';
 import {
   isFinal,
@@ -9,13 +17,17 @@ import {
   type Timestamp,
   type Work,
 } from '@synod/two-phase-commit';
+import type { ScanPage } from '@synod/store';
 import type { Gate, Yielded } from '../gate/gate';
 import { keyBytes, keyText, printableKey } from '../../state/rows/key-text';
 import { isExpiring, type Update } from '../../state/rows/row-codec';
 import type { ShardResult, ShardStateMachine } from '../../state/shard-state-machine';
-import type { Leadership } from '../leadership';
-import { isUnchanged } from './range-validation';
+import type { Leadership, Term } from '../leadership';
 import { oracleBehind, type WritePipeline } from '../pipeline/write-pipeline';
+import type { ShardRowsReader } from '../../state/rows/shard-rows';
+import { later } from '../../state/rows/timestamps';
+
+const PAGE_ROWS = 1_000;
 
 type Prepare = StorageRequest & { kind: 'prepare' | 'commit-one-phase' };
 
@@ -57,10 +69,7 @@ export class ShardPrepares {
   }
 
   /** Returns a conflict if a key range has changed since the prepared transaction scanned it. */
-  private async rangeConflict(
-    request: Prepare,
-    term: ReturnType<Leadership['current']>,
-  ): Promise<StorageResponse | undefined> {
+  private async rangeConflict(request: Prepare, term: Term): Promise<StorageResponse | undefined> {
     // Applying a command cannot scan. So the leader validates the ranges now, while their locks keep all writers out.
     for (const range of request.ranges) {
       if (await isUnchanged(this.state.rows, range)) continue;
@@ -104,7 +113,7 @@ export class ShardPrepares {
       bytes: bytesOf(work),
       stamp: (commitTs) => {
         // A migrated shard does not know its highest timestamp yet, so also compare with the versions that were read.
-        const seenTs = work.reads.reduce((highest, { version }) => (version > highest ? version : highest), afterTs);
+        const seenTs = work.reads.reduce((highest, { version }) => later(highest, version), afterTs);
         if (commitTs <= seenTs) throw oracleBehind(seenTs); // Invariant `commit-ts-after-votes`.
         this.gate.claims.stamped(work);
         return { kind: 'commit-one-phase', work, commitTs, ...(otherShards && { otherShards }) };
@@ -180,4 +189,19 @@ function reasonOf(refusal: Refusal): string {
     case 'stale-attempt':
       return `attempt ${refusal.attempt} of this transaction came before`;
   }
+}
+
+/**
+ * Reports whether a key range is unchanged since a transaction scanned it (invariant `no-phantoms`). Detects inserts and updates by their
+ * newer timestamps, and deletions by a lower row count. The transaction must hold the range's lock during the check.
+ */
+async function isUnchanged(rows: ShardRowsReader, { start, end, readTs, rowCount }: ReadRange): Promise<boolean> {
+  let count = 0;
+  for (let from: Buffer | undefined = start; from !== undefined && count <= rowCount;) {
+    const page: ScanPage = await rows.page(from, end, TIMESTAMP_MAX, PAGE_ROWS);
+    if (page.entries.some(({ version }) => version > readTs)) return false;
+    count += page.entries.length;
+    from = page.resume;
+  }
+  return count === rowCount;
 }

@@ -1,11 +1,11 @@
-import type { ClientPorts, Routing, ShardRouter } from '@synod/routing';
+import type { ClientPorts, ShardRouter } from '@synod/routing';
 import type { GroupMember } from '@synod/groups';
 import { compareDigests } from '@synod/membership';
 import { type Cancel, type Probes, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { DisputeKeeper, Listings } from '../../leader/dispute-keeper';
-import type { ShardReplicas } from '../replicas/shard-replicas';
+import type { TaskNode } from '../replicas/shard-replicas';
 import { groupOf } from '../../state/shard-groups';
 import { DigestExchange, type PartDigests } from './digest-exchange';
 import { type Proof, Proofs } from './proofs';
@@ -58,11 +58,7 @@ export class ConsistencyChecks implements BackgroundTask {
 
   constructor(
     private readonly ports: ClientPorts & { readonly probes: Probes },
-    private readonly node: {
-      readonly replicas: ShardReplicas;
-      readonly routing: Routing;
-      readonly router: ShardRouter;
-    },
+    private readonly node: TaskNode & { readonly router: ShardRouter },
     private readonly periodUs = CHECK_PERIOD_US,
   ) {
     this.exchange = new DigestExchange(ports, node, (shard) => this.moving.has(shard));

@@ -1,9 +1,9 @@
-import { type ClientPorts, FailoverClient, type Routing } from '@synod/routing';
+import { type ClientPorts, FailoverClient } from '@synod/routing';
 import type { GroupMember } from '@synod/groups';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { callWithin, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ShardReplicas } from '../replicas/shard-replicas';
+import type { TaskNode } from '../replicas/shard-replicas';
 import { digestCommand } from '../../state/digesting-machine';
 import { nodeAt } from '../replicas/node-target';
 
@@ -30,7 +30,7 @@ export class DigestExchange {
 
   constructor(
     private readonly ports: ClientPorts,
-    private readonly node: { readonly replicas: ShardReplicas; readonly routing: Routing },
+    private readonly node: TaskNode,
     /** Reports whether a shard's learner counts as a voter here, because it is about to replace one. */
     private readonly includesLearner: (shard: ShardId) => boolean,
   ) {

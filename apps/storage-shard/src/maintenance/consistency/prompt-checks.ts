@@ -1,10 +1,8 @@
-import type { Routing } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { DisputeKeeper } from '../../leader/dispute-keeper';
-import type { StorageNodeOptions } from '../node-options';
-import type { ShardReplicas } from '../replicas/shard-replicas';
+import type { TaskNode } from '../replicas/shard-replicas';
 import type { ConsistencyChecks } from './consistency-checks';
 
 /** Maximum number of shards without a dispute that this node compares at the same time. Each comparison reads at full speed. */
@@ -27,28 +25,26 @@ export class PromptChecks implements BackgroundTask {
   private stopped = false;
 
   constructor(
-    private readonly options: Pick<StorageNodeOptions, 'nodeId' | 'ports' | 'failed'>,
-    private readonly routing: Routing,
-    private readonly replicas: ShardReplicas,
+    private readonly node: TaskNode,
     private readonly digests: ConsistencyChecks,
   ) {}
 
   tick(): void {
-    if (this.stopped || !this.routing.store.supports('disputed-rows')) return;
-    for (const [shard, { leads, disputes }] of this.replicas.hosts) {
+    if (this.stopped || !this.node.routing.store.supports('disputed-rows')) return;
+    for (const [shard, { leads, disputes }] of this.node.replicas.hosts) {
       if (!leads || this.busy.has(shard) || !this.isDue(shard, disputes)) continue;
       this.busy.add(shard);
       this.advance(shard, disputes).then(() => {
         this.busy.delete(shard);
         // Only success lets the next shard begin at once, so that a failure cannot cause a busy loop.
         if (disputes.dispute === undefined && !this.digests.proofs.isOwed(shard)) this.tick();
-      }, this.options.failed);
+      }, this.node.options.failed);
     }
   }
 
   hasWork(): boolean {
-    if (!this.routing.store.supports('disputed-rows')) return false;
-    return [...this.replicas.hosts].some(
+    if (!this.node.routing.store.supports('disputed-rows')) return false;
+    return [...this.node.replicas.hosts].some(
       ([shard, { leads, disputes }]) => leads && (disputes.dispute !== undefined || this.digests.proofs.isOwed(shard)),
     );
   }
@@ -74,23 +70,23 @@ export class PromptChecks implements BackgroundTask {
       return false;
     const retryAtUs = this.retryAtUs.get(shard);
     if (retryAtUs === undefined) return true;
-    return this.options.ports.clock.monotonicUs() >= retryAtUs && this.digests.exchange.areResponsive(shard);
+    return this.node.options.ports.clock.monotonicUs() >= retryAtUs && this.digests.exchange.areResponsive(shard);
   }
 
   private async advance(shard: ShardId, disputes: DisputeKeeper): Promise<void> {
-    const { clock, log } = this.options.ports;
+    const { clock, log } = this.node.options.ports;
     try {
       if (disputes.dispute?.ruling !== undefined) {
         await disputes.settle();
         this.retryAtUs.delete(shard);
         return;
       }
-      const version = this.replicas.groups.get(shard)?.configuration.version;
+      const version = this.node.replicas.groups.get(shard)?.configuration.version;
       const coverage = await this.digests.compareAll(shard);
       if (coverage === 'interrupted') return;
       await disputes.settle();
       disputes.isComplete = true;
-      if (version !== this.replicas.groups.get(shard)?.configuration.version) return;
+      if (version !== this.node.replicas.groups.get(shard)?.configuration.version) return;
       const waitsForOperator = coverage === 'all-voters' && disputes.dispute !== undefined;
       this.retryAtUs.set(shard, waitsForOperator ? Infinity : clock.monotonicUs() + RETRY_US);
     } catch (error) {

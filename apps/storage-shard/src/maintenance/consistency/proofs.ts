@@ -1,8 +1,7 @@
-import type { Routing } from '@synod/routing';
 import type { GroupMember } from '@synod/groups';
 import type { ShardReport } from '@synod/metadata';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ShardReplicas } from '../replicas/shard-replicas';
+import type { TaskNode } from '../replicas/shard-replicas';
 
 /** Facts from the beginning of a comparison. They tell which replicas the comparison vouches for if it finds the whole shard equal. */
 export interface Proof {
@@ -21,7 +20,7 @@ export class Proofs {
   /** Log position of the latest order to rebuild a voter of each shard. The voter's snapshot lies above this position. */
   private readonly rebuilds = new Map<ShardId, number>();
 
-  constructor(private readonly node: { readonly replicas: ShardReplicas; readonly routing: Routing }) {}
+  constructor(private readonly node: TaskNode) {}
 
   add(shard: ShardId, proof: Proof): void {
     this.latest.set(shard, proof);

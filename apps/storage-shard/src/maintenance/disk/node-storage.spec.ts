@@ -6,7 +6,7 @@ import { openStore, TableStore } from '@synod/store';
 import { revertFolder } from '../older-formats/revert-folder';
 import { RowKeys } from '../../state/rows/shard-rows';
 import { NodeStorage } from './node-storage';
-import { openStoppedStore } from '../rescue/stopped-store';
+import { openStoppedStore } from '../rescue/stopped-folders';
 import { tablesIn } from '../folders';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');

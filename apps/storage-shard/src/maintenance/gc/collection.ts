@@ -1,8 +1,7 @@
-import type { Routing } from '@synod/routing';
-import { type Log, SynodError } from '@synod/runtime';
-import type { ShardId } from '@synod/two-phase-commit';
+import { SynodError } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { ShardHost } from '../../leader/shard-host';
+import type { TaskNode } from '../replicas/shard-replicas';
 
 /** Maximum number of shards that a node garbage-collects at the same time. */
 const RUNNING_MAX = 8;
@@ -13,15 +12,12 @@ export class Collection implements BackgroundTask {
   private readonly running = new Set<ShardHost>();
   private diskFull = false;
 
-  constructor(
-    private readonly log: Log,
-    private readonly hosts: ReadonlyMap<ShardId, ShardHost>,
-    private readonly routing: Pick<Routing, 'nodes'>,
-  ) {}
+  constructor(private readonly node: TaskNode) {}
 
   tick(): void {
-    this.diskFull = this.routing.nodes('storage-shard').some(({ full }) => full === true);
-    for (const host of this.hosts.values()) if (host.leads && !this.running.has(host)) this.waiting.add(host);
+    this.diskFull = this.node.routing.nodes('storage-shard').some(({ full }) => full === true);
+    for (const host of this.node.replicas.hosts.values())
+      if (host.leads && !this.running.has(host)) this.waiting.add(host);
     this.runWaiting();
   }
 
@@ -43,7 +39,7 @@ export class Collection implements BackgroundTask {
       await host.collector.collect(this.diskFull, () => this.running.size);
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
-      this.log.debug('garbage collection was interrupted', { reason: error.message });
+      this.node.options.ports.log.debug('garbage collection was interrupted', { reason: error.message });
     }
     this.running.delete(host);
     this.runWaiting();

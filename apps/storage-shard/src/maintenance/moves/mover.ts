@@ -1,4 +1,3 @@
-import type { Routing } from '@synod/routing';
 import type { GroupConfiguration, GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
 import { leaderView } from '@synod/membership';
 import { type MoveStep, nextStep, Roster, type ShardMember } from '@synod/metadata';
@@ -6,10 +5,8 @@ import type { Cancel } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { ConsistencyChecks } from '../consistency/consistency-checks';
-import type { StorageNodeOptions } from '../node-options';
-import { nextAction, successors } from './next-action';
-import type { ShardReplicas } from '../replicas/shard-replicas';
-import { nextSingleAction } from './single-steps';
+import { nextAction, successors, nextSingleAction } from './next-action';
+import type { TaskNode } from '../replicas/shard-replicas';
 
 type Group = ReconfigurableGroup<unknown>;
 
@@ -39,28 +36,26 @@ export class Mover implements BackgroundTask {
   private stopped = false;
 
   constructor(
-    private readonly options: Pick<StorageNodeOptions, 'ports' | 'store' | 'failed'>,
-    private readonly routing: Routing,
-    private readonly replicas: ShardReplicas,
+    private readonly node: TaskNode,
     private readonly digests: ConsistencyChecks,
   ) {}
 
   start(): void {
-    this.cancelWatch = this.routing.store.onChange(() => this.tick());
+    this.cancelWatch = this.node.routing.store.onChange(() => this.tick());
   }
 
   tick(): void {
-    for (const [shard, group] of this.replicas.led()) {
+    for (const [shard, group] of this.node.replicas.led()) {
       const work = this.stopped || this.busy.has(shard) ? undefined : this.advance(shard, group);
       if (work === undefined) continue;
       this.busy.add(shard);
-      work.then(() => this.busy.delete(shard), this.options.failed);
+      work.then(() => this.busy.delete(shard), this.node.options.failed);
     }
   }
 
   hasWork(): boolean {
-    return this.replicas.led().some(([shard, group]) => {
-      const wanted = this.routing.store.targetOf(shard)?.leader;
+    return this.node.replicas.led().some(([shard, group]) => {
+      const wanted = this.node.routing.store.targetOf(shard)?.leader;
       return this.dueStep(shard, group) !== undefined || (wanted !== undefined && wanted !== group.status().leader);
     });
   }
@@ -70,8 +65,9 @@ export class Mover implements BackgroundTask {
     return this.comparing.has(shard);
   }
 
-  leadershipChanged(shard: ShardId, leads: boolean): void {
-    if (leads) this.yieldAtUs.set(shard, this.options.ports.clock.monotonicUs() + TENURE_MIN_US);
+  leadershipChanged(shard: ShardId): void {
+    if (this.node.replicas.leads(shard))
+      this.yieldAtUs.set(shard, this.node.options.ports.clock.monotonicUs() + TENURE_MIN_US);
     else this.yieldAtUs.delete(shard);
   }
 
@@ -80,7 +76,9 @@ export class Mover implements BackgroundTask {
    */
   async resign(): Promise<void> {
     this.stop();
-    await Promise.all(this.replicas.led().flatMap(([shard, group]) => this.transferLeadership(shard, group) ?? []));
+    await Promise.all(
+      this.node.replicas.led().flatMap(([shard, group]) => this.transferLeadership(shard, group) ?? []),
+    );
   }
 
   stop(): void {
@@ -95,12 +93,14 @@ export class Mover implements BackgroundTask {
     if (step === undefined) return this.yieldToWanted(shard, group);
     // The report must never lag by more than one step. Otherwise clients could lose track of all members. A reported configuration is also
     // established, so no crash can undo a demotion after the erasure.
-    if (this.routing.reportOf(shard)?.version !== group.configuration.version) return undefined;
+    if (this.node.routing.reportOf(shard)?.version !== group.configuration.version) return undefined;
     // A leader that knows only store version 2 could not continue a move that has removed a voter before the promotion.
     const lost =
-      step.kind === 'promote' && !this.routing.store.supports('repair-before-promotion') ? [] : this.lostVoters(group);
-    const decide = this.routing.store.supports('joint-configurations') ? nextAction : nextSingleAction;
-    const action = decide(leaderView(group, this.replicas.replication), group.status(), step, lost);
+      step.kind === 'promote' && !this.node.routing.store.supports('repair-before-promotion')
+        ? []
+        : this.lostVoters(group);
+    const decide = this.node.routing.store.supports('joint-configurations') ? nextAction : nextSingleAction;
+    const action = decide(leaderView(group, this.node.replicas.replication), group.status(), step, lost);
     this.pollLater();
     switch (action.kind) {
       case 'wait':
@@ -116,7 +116,7 @@ export class Mover implements BackgroundTask {
 
   private async change(group: Group, next: GroupConfiguration): Promise<void> {
     // The flush makes the previous change durable on this node, even if other replicas have established it.
-    await this.options.store.flush();
+    await this.node.options.store.flush();
     await group.change(next);
   }
 
@@ -127,9 +127,9 @@ export class Mover implements BackgroundTask {
   private async changeIfEqual(shard: ShardId, group: Group, leaving: number, next: GroupConfiguration): Promise<void> {
     const isWanted = (): boolean =>
       !this.stopped &&
-      this.replicas.leads(shard) &&
+      this.node.replicas.leads(shard) &&
       group.configuration.version + 1 === next.version &&
-      this.routing.store.targetOf(shard)?.move?.remove === leaving &&
+      this.node.routing.store.targetOf(shard)?.move?.remove === leaving &&
       this.lostVoters(group).length === 0;
     this.comparing.add(shard);
     if (await this.digests.proveEqual(shard, leaving, isWanted)) await this.change(group, next);
@@ -140,29 +140,29 @@ export class Mover implements BackgroundTask {
   /** Returns the voters, other than this replica, that the planner considers lost or replaced. */
   private lostVoters(group: Group): GroupMember[] {
     return (group.configuration.members as readonly ShardMember[]).filter((member) => {
-      const record = this.routing.store.node(member.nodeId);
+      const record = this.node.routing.store.node(member.nodeId);
       if (record === undefined || member.learner || member.replicaId === group.status().replicaId) return false;
-      const roster = new Roster({ nodes: [record], running: this.routing.nodes('storage-shard') });
+      const roster = new Roster({ nodes: [record], running: this.node.routing.nodes('storage-shard') });
       // The cache of registrations may still list a folder that the planner knows to be replaced.
       return !roster.isCurrent(member) || roster.isLost(member);
     });
   }
 
   private dueStep(shard: ShardId, { configuration }: Group): MoveStep | undefined {
-    const { store } = this.routing;
+    const { store } = this.node.routing;
     const step = nextStep(configuration, store.targetOf(shard)?.move);
     if (step === undefined || !store.supports('moves')) return undefined;
     return store.settings.paused && step.kind !== 'remove' ? undefined : step;
   }
 
   private yieldToWanted(shard: ShardId, group: Group): Promise<unknown> | undefined {
-    const wanted = this.routing.store.targetOf(shard)?.leader;
+    const wanted = this.node.routing.store.targetOf(shard)?.leader;
     if (wanted === undefined || wanted === group.status().leader || !this.mayYield(shard)) return undefined;
     return this.successors(group).includes(wanted) ? this.transferLeadership(shard, group) : undefined;
   }
 
   private mayYield(shard: ShardId): boolean {
-    return this.options.ports.clock.monotonicUs() >= (this.yieldAtUs.get(shard) ?? 0);
+    return this.node.options.ports.clock.monotonicUs() >= (this.yieldAtUs.get(shard) ?? 0);
   }
 
   /**
@@ -170,22 +170,22 @@ export class Mover implements BackgroundTask {
    * voter is ready.
    */
   private transferLeadership(shard: ShardId, group: Group): Promise<unknown> | undefined {
-    const wanted = this.routing.store.targetOf(shard)?.leader;
+    const wanted = this.node.routing.store.targetOf(shard)?.leader;
     const ready = this.successors(group);
     const to = ready.find((nodeId) => nodeId === wanted) ?? ready[shard % ready.length];
     if (to === undefined) return undefined;
-    this.yieldAtUs.set(shard, this.options.ports.clock.monotonicUs() + TRANSFER_RETRY_US);
+    this.yieldAtUs.set(shard, this.node.options.ports.clock.monotonicUs() + TRANSFER_RETRY_US);
     return group.transferLeadership(to);
   }
 
   /** Returns the nodes that may become a group's next leader. Excludes unregistered nodes, because clients cannot find them. */
   private successors(group: Group): NodeId[] {
-    const ready = successors(leaderView(group, this.replicas.replication), group.status().replicaId);
-    return ready.filter((nodeId) => this.routing.serves(nodeId));
+    const ready = successors(leaderView(group, this.node.replicas.replication), group.status().replicaId);
+    return ready.filter((nodeId) => this.node.routing.serves(nodeId));
   }
 
   private pollLater(): void {
-    this.cancelPoll ??= this.options.ports.timers.after(POLL_US, () => {
+    this.cancelPoll ??= this.node.options.ports.timers.after(POLL_US, () => {
       this.cancelPoll = undefined;
       this.tick();
     });

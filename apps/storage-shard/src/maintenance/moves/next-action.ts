@@ -86,7 +86,7 @@ function demotion(
 }
 
 /** Returns the action that changes the members, or that waits while the shard would stall after the change. */
-export function changeTo(view: LeaderView, next: GroupConfiguration): MoveAction {
+function changeTo(view: LeaderView, next: GroupConfiguration): MoveAction {
   return keepsQuorum(view, next) ? { kind: 'change', next } : { kind: 'wait' };
 }
 
@@ -95,4 +95,23 @@ export function successors(view: LeaderView, self: number): NodeId[] {
   return view.configuration.members
     .filter((member) => member.replicaId !== self && !member.learner && isReady(view, member))
     .flatMap(({ nodeId }) => nodeId ?? []);
+}
+
+/**
+ * Returns the action for one step of a replica move below store version 4, where a node may not know joint configurations. The new replica
+ * is promoted in one change, and the old voter is demoted in another.
+ * @param lost voters that are not expected to return
+ */
+export function nextSingleAction(
+  view: LeaderView,
+  leader: GroupStatus,
+  step: MoveStep,
+  lost: readonly GroupMember[],
+): MoveAction {
+  if (step.kind !== 'promote') return nextAction(view, leader, step, lost);
+  const promotion = nextAction(view, leader, { ...step, replaces: undefined }, []);
+  // A fourth voter raises the quorum to three. Beside a lost voter, the shard would then depend on the new replica.
+  const raisesQuorum = voters(view.configuration).length % 2 === 1;
+  if (promotion.kind === 'wait' || !raisesQuorum || lost[0] === undefined) return promotion;
+  return changeTo(view, withoutMember(view.configuration, lost[0].replicaId));
 }

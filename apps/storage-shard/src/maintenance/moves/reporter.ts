@@ -1,13 +1,11 @@
-import type { Routing } from '@synod/routing';
 import type { ReconfigurableGroup } from '@synod/groups';
 import { reportCodec, reportKey, type ShardMember, type ShardReport } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { ConsistencyChecks } from '../consistency/consistency-checks';
-import type { StorageNodeOptions } from '../node-options';
 import type { Mover } from './mover';
-import type { ShardReplicas } from '../replicas/shard-replicas';
+import type { TaskNode } from '../replicas/shard-replicas';
 import type { ShardSizes } from '../replicas/shard-sizes';
 
 /** Minimum change in a shard's size that triggers a new report. Reports are expensive, because they go to every client. */
@@ -25,16 +23,14 @@ export class Reporter implements BackgroundTask {
   private readonly waiting = new Set<ShardId>();
 
   constructor(
-    private readonly options: Pick<StorageNodeOptions, 'nodeId' | 'coordination' | 'ports' | 'failed'>,
-    private readonly routing: Routing,
-    private readonly replicas: ShardReplicas,
+    private readonly node: TaskNode,
     private readonly sizes: ShardSizes,
     private readonly digests: ConsistencyChecks,
     private readonly mover: Pick<Mover, 'compares'>,
   ) {}
 
   tick(): void {
-    for (const [shard] of this.replicas.led()) this.update(shard);
+    for (const [shard] of this.node.replicas.led()) this.update(shard);
   }
 
   hasWork(): boolean {
@@ -50,30 +46,31 @@ export class Reporter implements BackgroundTask {
   }
 
   private update(shard: ShardId): void {
-    const group = this.replicas.groups.get(shard);
-    if (group === undefined || !this.replicas.leads(shard) || this.publishing.has(shard)) return;
-    const published = this.routing.reportOf(shard);
-    if (published === undefined || !this.routing.store.ready) return;
+    const group = this.node.replicas.groups.get(shard);
+    if (group === undefined || !this.node.replicas.leads(shard) || this.publishing.has(shard)) return;
+    const published = this.node.routing.reportOf(shard);
+    if (published === undefined || !this.node.routing.store.ready) return;
     if (group.configuration.version < published.version) return;
     if (!group.isEstablished) void this.updateOnceEstablished(shard, group);
     const configuration = group.isEstablished ? group.configuration : published;
     const { version, highestId } = configuration;
     const members = configuration.members as readonly ShardMember[];
     const learner = members.find((member) => member.learner);
-    const sentBytes = learner && this.replicas.replication.snapshotBytesSent(group.bootstrap.group, learner.replicaId);
+    const sentBytes =
+      learner && this.node.replicas.replication.snapshotBytesSent(group.bootstrap.group, learner.replicaId);
     const bytes = Math.max(this.sizes.of(shard) ?? published.bytes, sentBytes ?? 0);
     const report = {
       shard,
       version,
       members,
       highestId,
-      leader: this.options.nodeId,
+      leader: this.node.options.nodeId,
       bytes,
       sentBytes,
       comparing: this.mover.compares(shard) || undefined,
       ...this.digests.proofs.findingsOf(shard),
     };
-    if (supersedes(report, published)) this.publish(group, report).catch(this.options.failed);
+    if (supersedes(report, published)) this.publish(group, report).catch(this.node.options.failed);
   }
 
   private async updateOnceEstablished(shard: ShardId, group: ReconfigurableGroup<unknown>): Promise<void> {
@@ -88,19 +85,19 @@ export class Reporter implements BackgroundTask {
   private async publish(group: ReconfigurableGroup<unknown>, report: ShardReport): Promise<void> {
     const { shard } = report;
     const key = reportKey(shard);
-    const equals = this.routing.store.revisionOf(key);
+    const equals = this.node.routing.store.revisionOf(key);
     this.publishing.add(shard);
     try {
       // An idle leader may not know that it was deposed, and would overwrite its successor's report again and again.
       if ((await group.readBarrier()).kind !== 'ready') return;
-      await this.options.coordination.transaction({
+      await this.node.options.coordination.transaction({
         compare: [{ key, target: 'mod-revision', equals }],
         success: [{ kind: 'put', key, value: reportCodec.encode(report) }],
         failure: [],
       });
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
-      this.options.ports.log.debug('a shard could not be reported; trying again', { shard, error: error.message });
+      this.node.options.ports.log.debug('a shard could not be reported; trying again', { shard, error: error.message });
     } finally {
       this.publishing.delete(shard);
     }

@@ -1,4 +1,3 @@
-import type { Routing } from '@synod/routing';
 import type { GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
 import { isReady, leaderView, type Standing, withChanged, withoutMember } from '@synod/membership';
 import type { StorageRequest, StorageResponse } from '@synod/messages';
@@ -7,7 +6,7 @@ import { hasQuorum } from '@synod/paxos';
 import { SynodError } from '@synod/runtime';
 import type { BackgroundTask, BackgroundTasks } from '../background-task';
 import { successors } from './next-action';
-import type { ShardReplicas } from '../replicas/shard-replicas';
+import type { TaskNode } from '../replicas/shard-replicas';
 
 type ShardGroup = ReconfigurableGroup<unknown>;
 
@@ -19,12 +18,7 @@ export class Withdrawal implements BackgroundTask, Standing {
   private reason: string | undefined;
 
   constructor(
-    private readonly node: {
-      readonly nodeId: NodeId;
-      readonly replicas: ShardReplicas;
-      readonly routing: Routing;
-      readonly tasks: BackgroundTasks;
-    },
+    private readonly node: TaskNode & { readonly nodeId: NodeId; readonly tasks: BackgroundTasks },
     private readonly registration: Registration,
   ) {}
 

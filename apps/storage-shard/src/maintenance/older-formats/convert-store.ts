@@ -4,9 +4,15 @@ import path from 'node:path';
 import { type Entry, FORMATS, type Log, type PointStore, type PointTransaction, SynodError } from '@synod/runtime';
 import type { DataFolder } from '@synod/service-kit';
 import { checkStorePages, openStore, TableStore } from '@synod/store';
+import { groupKeyOf } from '@synod/groups';
 import { TABLES_FOLDER, tablesIn } from '../folders';
 import { LevelRows } from './leveldb/level-rows';
-import { copyLmdbRow } from './lmdb-rows';
+import { SHARD_PREFIX_BYTES, SHARD_ROWS } from '../../state/shard-groups';
+import { RowKeys, ROWS } from '../../state/rows/shard-rows';
+
+/** In format 1, a marker byte follows every eight bytes of a key. The marker is 0xff minus the number of padding bytes. */
+const GROUP_BYTES = 8;
+const TIMESTAMP_BYTES = 8;
 
 /** Folder of the store in format 1. */
 export const LMDB_FOLDER = 'store';
@@ -94,4 +100,25 @@ async function copyRows({ rows, copy, share }: Source, target: PointStore, log: 
 export async function empty(folder: string): Promise<void> {
   if (!existsSync(folder)) return;
   for (const name of await readdir(folder)) await rm(path.join(folder, name), { recursive: true });
+}
+
+/** Copies a row of folder format 1, and converts it if it stores a version. The versions of a key must come oldest first. */
+function copyLmdbRow(transaction: PointTransaction, { key, value }: Entry): void {
+  const inGroup = groupKeyOf(key);
+  if (inGroup[0] !== SHARD_ROWS || inGroup[SHARD_PREFIX_BYTES] !== ROWS.formerVersions)
+    return transaction.put(key, value);
+  const { versions } = new RowKeys(key.subarray(0, key.length - inGroup.length + SHARD_PREFIX_BYTES));
+  const userKey = withoutMarkers(inGroup.subarray(SHARD_PREFIX_BYTES + 1, -TIMESTAMP_BYTES));
+  const timestamp = ~key.readBigInt64BE(key.length - TIMESTAMP_BYTES);
+  const isDeletion = value[0] === 0;
+  versions.putTwice(transaction, userKey, timestamp, isDeletion ? undefined : value.subarray(1));
+}
+
+function withoutMarkers(encoded: Buffer): Buffer {
+  const groups: Buffer[] = [];
+  for (let at = 0; at < encoded.length; at += GROUP_BYTES + 1) {
+    const padding = 0xff - encoded.readUInt8(at + GROUP_BYTES);
+    groups.push(encoded.subarray(at, at + GROUP_BYTES - padding));
+  }
+  return Buffer.concat(groups);
 }

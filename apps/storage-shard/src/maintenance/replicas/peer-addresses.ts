@@ -1,32 +1,31 @@
-import type { Routing } from '@synod/routing';
 import type { Cancel } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
-import type { ShardReplicas } from './shard-replicas';
+import type { TaskNode } from './shard-replicas';
 
 /** Task that keeps the addresses of the other storage nodes up to date. */
 export class PeerAddresses implements BackgroundTask {
   private readonly known = new Set<string>();
   private cancel: Cancel | undefined;
 
-  constructor(
-    private readonly routing: Routing,
-    private readonly replicas: ShardReplicas,
-  ) {}
+  constructor(private readonly node: TaskNode) {}
 
   start(): void {
     this.update();
-    this.cancel = this.routing.onChange(() => this.update());
+    this.cancel = this.node.routing.onChange(() => this.update());
   }
 
   /** Stops reconnecting to a node if the node is down and has no shard in common with this node. */
   tick(): void {
     for (const nodeId of this.known) {
-      if (this.replicas.replication.isResponsive(nodeId) || this.routing.find('storage-shard', nodeId) !== undefined)
+      if (
+        this.node.replicas.replication.isResponsive(nodeId) ||
+        this.node.routing.find('storage-shard', nodeId) !== undefined
+      )
         continue;
-      const members = [...this.replicas.groups.values()].flatMap(({ configuration }) => configuration.members);
+      const members = [...this.node.replicas.groups.values()].flatMap(({ configuration }) => configuration.members);
       if (members.some((member) => member.nodeId === nodeId)) continue;
       this.known.delete(nodeId);
-      this.replicas.replication.forgetPeer(nodeId);
+      this.node.replicas.replication.forgetPeer(nodeId);
     }
   }
 
@@ -35,9 +34,9 @@ export class PeerAddresses implements BackgroundTask {
   }
 
   private update(): void {
-    for (const { nodeId, peerAddress } of this.routing.nodes('storage-shard')) {
+    for (const { nodeId, peerAddress } of this.node.routing.nodes('storage-shard')) {
       this.known.add(nodeId);
-      if (peerAddress !== undefined) this.replicas.replication.setPeer(nodeId, peerAddress);
+      if (peerAddress !== undefined) this.node.replicas.replication.setPeer(nodeId, peerAddress);
     }
   }
 }

@@ -12,6 +12,7 @@ import {
 import { type BootstrappedCluster, isSameFolder, type ShardPlacement } from '@synod/metadata';
 import { STORE_VERSION, storagePeerProtocol } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
+import type { Routing } from '@synod/routing';
 import type { BackgroundTasks } from '../background-task';
 import type { ShardHost } from '../../leader/shard-host';
 import type { StorageNodeOptions } from '../node-options';
@@ -36,14 +37,19 @@ interface LoadedShard {
   readonly options: GroupOptions<ShardResult>;
 }
 
+/** Parts of a storage node that its background tasks use. */
+export interface TaskNode {
+  readonly options: StorageNodeOptions;
+  readonly routing: Routing;
+  readonly replicas: ShardReplicas;
+}
+
 /** Replicas that run on this node, at most one for each shard. */
 export class ShardReplicas {
   readonly groups = new Map<ShardId, ReconfigurableGroup<ShardResult>>();
   readonly hosts = new Map<ShardId, ShardHost>();
   /** Versions of the peer protocol that this node sends and accepts. */
   private readonly release = { speaks: storagePeerProtocol(STORE_VERSION), understands: storagePeerProtocol(1) };
-  /** Read counts of replicas that have left this node. They are kept so that the node's totals never decrease. */
-  private readonly formerGets = { answered: 0, redirected: 0 };
   private opened: ReplicaHost | undefined;
   /** Initial members of all shards. */
   private placements: readonly ShardPlacement[] = [];
@@ -117,14 +123,6 @@ export class ShardReplicas {
     this.release.understands = storagePeerProtocol(storeVersion);
   }
 
-  /** Returns counts of the reads that allowed a stale value: those answered by this node, and those redirected to a leader. */
-  recentGets(result: 'answered' | 'redirected'): number {
-    return [...this.hosts.values()].reduce(
-      (sum, { replicaReads }) => sum + replicaReads.counts[result],
-      this.formerGets[result],
-    );
-  }
-
   leads(shard: ShardId): boolean {
     return this.hosts.get(shard)?.leads === true;
   }
@@ -174,17 +172,15 @@ export class ShardReplicas {
       preferred: placements[shard]?.members[0]?.nodeId === this.options.nodeId,
       leadershipChanged: (leads) => {
         host.leadershipChanged(leads);
-        this.tasks.leadershipChanged(shard, leads);
+        this.tasks.notify('leadershipChanged', shard);
       },
-      leaderChanged: () => this.tasks.leaderChanged(),
-      configurationChanged: () => this.tasks.configurationChanged(shard),
+      leaderChanged: () => this.tasks.notify('leaderChanged', shard),
+      configurationChanged: () => this.tasks.notify('configurationChanged', shard),
       removed: () => {
-        host.retire();
+        host.reads.retire();
         this.groups.delete(shard);
         this.hosts.delete(shard);
-        this.tasks.removed(shard);
-        this.formerGets.answered += host.replicaReads.counts.answered;
-        this.formerGets.redirected += host.replicaReads.counts.redirected;
+        this.tasks.notify('removed', shard);
       },
     };
     await this.replication.preload(options);

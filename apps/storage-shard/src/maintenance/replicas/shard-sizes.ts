@@ -2,9 +2,8 @@ import { stateRange } from '@synod/groups';
 import { type ForwardRange, withSnapshot } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
-import type { StorageNodeOptions } from '../node-options';
 import { groupOf, prefixOf } from '../../state/shard-groups';
-import type { ShardReplicas } from './shard-replicas';
+import type { TaskNode } from './shard-replicas';
 
 /** Maximum amount of data to read when measuring the size of a small shard. */
 const COUNTED_MAX = { rows: 2_000, bytes: 4 << 20 };
@@ -16,10 +15,7 @@ export class ShardSizes implements BackgroundTask {
   private measuring = false;
   private stopped = false;
 
-  constructor(
-    private readonly options: Pick<StorageNodeOptions, 'store' | 'failed'>,
-    private readonly replicas: ShardReplicas,
-  ) {}
+  constructor(private readonly node: TaskNode) {}
 
   /** Returns the approximate size of a shard in bytes; undefined before the first measurement. */
   of(shard: ShardId): number | undefined {
@@ -27,7 +23,7 @@ export class ShardSizes implements BackgroundTask {
   }
 
   tick(): void {
-    const led = this.replicas.led();
+    const led = this.node.replicas.led();
     const next = this.measuring ? undefined : led[this.turn++ % led.length];
     if (next === undefined) return;
     const [shard, group] = next;
@@ -35,13 +31,13 @@ export class ShardSizes implements BackgroundTask {
     this.measure(shard, group.status().appliedThrough).then(
       () => (this.measuring = false),
       (error: unknown) => {
-        if (!this.stopped) this.options.failed(error); // Closing the store ends running reads with an error.
+        if (!this.stopped) this.node.options.failed(error); // Closing the store ends running reads with an error.
       },
     );
   }
 
   hasWork(): boolean {
-    return this.replicas
+    return this.node.replicas
       .led()
       .some(([shard, group]) => this.sizes.get(shard)?.appliedThrough !== group.status().appliedThrough);
   }
@@ -55,7 +51,7 @@ export class ShardSizes implements BackgroundTask {
   }
 
   private async measure(shard: ShardId, appliedThrough: number): Promise<void> {
-    const { store } = this.options;
+    const { store } = this.node.options;
     const range = stateRange(store, groupOf(shard), prefixOf(shard));
     const inFiles = (await store.approximateBytes?.(range)) ?? 0;
     if (inFiles === 0 && this.sizes.get(shard)?.appliedThrough === appliedThrough) return;
@@ -63,7 +59,7 @@ export class ShardSizes implements BackgroundTask {
   }
 
   private count(range: ForwardRange): Promise<number> {
-    return withSnapshot(this.options.store, async (snapshot) => {
+    return withSnapshot(this.node.options.store, async (snapshot) => {
       let bytes = 0;
       for await (const { key, value } of snapshot.range({ ...range, limit: COUNTED_MAX.rows })) {
         bytes += key.length + value.length;

@@ -119,3 +119,7 @@ export class BestCopies {
     }
   }
 }
+
+export function refusal(message: string): SynodError {
+  return new SynodError('failed-precondition', message);
+}

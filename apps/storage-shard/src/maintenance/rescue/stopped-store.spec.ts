@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { FORMATS, silentLog } from '@synod/runtime';
 import { NodeStorage } from '../disk/node-storage';
-import { openStoppedStore } from './stopped-store';
+import { openStoppedStore } from './stopped-folders';
 
 const [KEY, OLD, NEW] = [Buffer.from('key'), Buffer.from('old'), Buffer.from('new')];
 let folder: string;

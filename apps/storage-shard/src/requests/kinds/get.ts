@@ -40,5 +40,5 @@ export const read: ShardRequest<'read'> = {
     checkKeys(keys);
     checkTimestamp(readTs, 'readTs');
   },
-  run: (host, request, work) => host.reads.read(request, work).finally(() => host.checkNotRetired()),
+  run: (host, request, work) => host.reads.read(request, work).finally(() => host.reads.checkNotRetired()),
 };

@@ -34,7 +34,7 @@ async function listAtNode(
   const reads = new Map<ShardId, RangeRead>();
   for (const each of [shard, ...otherShards]) {
     const host = hosts.get(each);
-    if (host !== undefined && (each === shard || host.leads)) reads.set(each, host.rangeRead(start, end, readTs));
+    if (host !== undefined && (each === shard || host.leads)) reads.set(each, host.reads.range(start, end, readTs));
   }
   /** Runs a step at every shard. A shard other than the first is left out if it has lost its leader. */
   const atEach = (step: (read: RangeRead) => Promise<unknown>): Promise<unknown> =>

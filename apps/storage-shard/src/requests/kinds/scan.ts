@@ -10,7 +10,7 @@ export const scan: ShardRequest<'scan'> = {
     checkPage(request);
     checkTimestamp(request.readTs, 'readTs');
   },
-  run: (host, request, work) => host.reads.scan(request, work).finally(() => host.checkNotRetired()),
+  run: (host, request, work) => host.reads.scan(request, work).finally(() => host.reads.checkNotRetired()),
 };
 
 export const survey: ShardRequest<'survey'> = {

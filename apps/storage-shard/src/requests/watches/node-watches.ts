@@ -6,6 +6,7 @@ import {
   checkWatchedKeys,
   isJobRowKey,
   watchedRange,
+  withPacked,
 } from '@synod/messages';
 import { type Cancel, type Clock, SynodError, Ticker, type Timers, type Work } from '@synod/runtime';
 import type { Key, ShardId, Timestamp } from '@synod/two-phase-commit';
@@ -13,10 +14,14 @@ import type { RangeRead } from '../../leader/reads/reads';
 import type { ShardHost } from '../../leader/shard-host';
 import { keyText } from '../../state/rows/key-text';
 import { Backlogs } from './backlogs';
-import { ChangeCache } from './change-cache';
 import { byTimestamp, type ChangeId, ChangeLog } from '../../leader/reads/change-log';
 import { type Feed, Feeds } from './feeds';
 import type { Bounds, ShardChanges, WatchHooks } from '../../leader/reads/shard-changes';
+import { later } from '../../state/rows/timestamps';
+
+const CACHE_BYTES_MAX = 16 << 20;
+/** Approximate memory of a change without its key and value, in bytes. */
+const CHANGE_BYTES = 400;
 
 /** Sizes of the caches and answers of watches. No result depends on them. */
 export interface WatchLimits {
@@ -67,7 +72,7 @@ export class NodeWatches implements WatchHooks {
     private readonly limits = DEFAULT_LIMITS,
   ) {
     this.feeds = new Feeds(
-      () => highest([...hosts().values()].map(({ changes }) => changes.highestTs)),
+      () => [...hosts().values()].map(({ changes }) => changes.highestTs).reduce(later, 0n),
       limits.feedBytes,
     );
     this.backlogs = new Backlogs(limits.backlogBytes);
@@ -116,14 +121,14 @@ export class NodeWatches implements WatchHooks {
     const reads = [...new Set([shard, ...otherShards])].flatMap((each) => {
       const host = this.hosts().get(each);
       if (host === undefined || (each !== shard && !host.leads)) return [];
-      return { source: host.changes, read: host.rangeRead(start, bounds.end, afterTs) };
+      return { source: host.changes, read: host.reads.range(start, bounds.end, afterTs) };
     });
     const skipped = (kept: readonly { source: ShardChanges }[]): ShardId[] =>
       otherShards.filter((each) => !kept.some(({ source }) => source.shard === each));
     const feed = this.feeds.open(keys);
     this.sweepLater();
     if (throughTs === 0n) {
-      const completeTs = highest(reads.map(({ source }) => this.feeds.logOf(feed, source.shard).afterTs));
+      const completeTs = reads.map(({ source }) => this.feeds.logOf(feed, source.shard).afterTs).reduce(later, 0n);
       return { changes: [], completeTs, skippedShards: skipped(reads) };
     }
     const settled = await Promise.all(
@@ -187,10 +192,32 @@ export class NodeWatches implements WatchHooks {
       if (isJobRowKey(keys.key) || !isJobRowKey(change.key)) changes.push(change);
     }
     this.sentChanges += changes.length;
-    return { changes, completeTs: highest([afterTs, completeTs]) };
+    return { changes, completeTs: later(afterTs, completeTs) };
   }
 }
 
-function highest(timestamps: readonly Timestamp[]): Timestamp {
-  return timestamps.reduce((a, b) => (a > b ? a : b), 0n);
+/** Changes that were read and encoded for one connection, kept for the other connections that watch the same keys. */
+class ChangeCache {
+  private ofKeys = new WeakMap<ChangeId, Change>();
+  private withValues = new WeakMap<ChangeId, Change>();
+  private bytes = 0;
+
+  /** @param id entry of a log. A replica whose rows are replaced starts new logs, so no change outlives its row. */
+  get(id: ChangeId, { keysOnly }: { readonly keysOnly: boolean }, read: () => Change): Change {
+    if (this.bytes > CACHE_BYTES_MAX) this.clear();
+    const changes = keysOnly ? this.ofKeys : this.withValues;
+    let change = changes.get(id);
+    if (change === undefined) {
+      change = withPacked(read());
+      changes.set(id, change);
+      this.bytes += CHANGE_BYTES + 2 * (change.key.length + (change.value?.length ?? 0));
+    }
+    return change;
+  }
+
+  private clear(): void {
+    this.ofKeys = new WeakMap();
+    this.withValues = new WeakMap();
+    this.bytes = 0;
+  }
 }

@@ -54,32 +54,25 @@ export interface StoredDecision {
   readonly participants: readonly ShardId[];
 }
 
-export function writeHandle(to: ByteWriter, txn: TxnHandle): void {
-  to.raw(Buffer.from(txn.id, 'hex')).uint16(txn.anchor);
+export function writeHandle(to: ByteWriter, txn: TxnHandle): ByteWriter {
+  return to.raw(Buffer.from(txn.id, 'hex')).uint16(txn.anchor);
 }
 
 export function readHandle(from: ByteReader): TxnHandle {
   return { id: from.raw(TXN_ID_BYTES).toString('hex'), anchor: from.uint16() };
 }
 
-export function writeAttempt(to: ByteWriter, { txn, attempt, priority }: TxnAttempt): void {
-  writeHandle(to, txn);
-  to.uint32(attempt).int64(priority);
+export function writeAttempt(to: ByteWriter, { txn, attempt, priority }: TxnAttempt): ByteWriter {
+  return writeHandle(to, txn).uint32(attempt).int64(priority);
 }
 
 export function readAttempt(from: ByteReader): TxnAttempt {
   return { txn: readHandle(from), attempt: from.uint32(), priority: from.int64() };
 }
 
-export function writeDecision(to: ByteWriter, decision: Decision): void {
-  switch (decision.state) {
-    case 'committed':
-      to.byte(1).uint32(decision.attempt).int64(decision.commitTs);
-      return;
-    case 'aborted':
-      to.byte(2).uint32(decision.attempt);
-      return;
-  }
+export function writeDecision(to: ByteWriter, decision: Decision): ByteWriter {
+  if (decision.state === 'committed') return to.byte(1).uint32(decision.attempt).int64(decision.commitTs);
+  return to.byte(2).uint32(decision.attempt);
 }
 
 export function readDecision(from: ByteReader): Decision {
@@ -89,9 +82,10 @@ export function readDecision(from: ByteReader): Decision {
   throw laterRelease('decision', kind);
 }
 
-export function writeShards(to: ByteWriter, shards: readonly ShardId[]): void {
+export function writeShards(to: ByteWriter, shards: readonly ShardId[]): ByteWriter {
   to.uint16(shards.length);
   for (const shard of shards) to.uint16(shard);
+  return to;
 }
 
 export function readShards(from: ByteReader): ShardId[] {
@@ -107,9 +101,8 @@ export function readSpans(from: ByteReader): Span[] {
   return Array.from({ length: from.varint() }, () => ({ start: keyText(from.blob()), end: keyText(from.blob()) }));
 }
 
-export function writeValue(to: ByteWriter, value: Value): void {
-  if (value === undefined) to.byte(0);
-  else to.byte(1).uint32(value.length).raw(value);
+export function writeValue(to: ByteWriter, value: Value): ByteWriter {
+  return value === undefined ? to.byte(0) : to.byte(1).uint32(value.length).raw(value);
 }
 
 export function readValue(from: ByteReader): Value {
@@ -141,9 +134,8 @@ export function readUpdate(from: ByteReader): Update {
   return { ...expiry, change: readUpdate(from) as Expiring['change'] };
 }
 
-function writeLock(to: ByteWriter, lock: Lock): void {
-  writeAttempt(to, lock);
-  to.int64(lock.prepTs);
+function writeLock(to: ByteWriter, lock: Lock): ByteWriter {
+  return writeAttempt(to, lock).int64(lock.prepTs);
 }
 
 function readLock(from: ByteReader): Lock {
@@ -152,9 +144,7 @@ function readLock(from: ByteReader): Lock {
 
 /** Encodes an intent. An expiry needs store version 4. A time to live follows the deadline 0. */
 export function encodeIntent(lock: Lock, value: Value, { deadline, ttlMs }: Expiry = {}): Buffer {
-  const to = new ByteWriter();
-  writeLock(to, lock);
-  writeValue(to, value);
+  const to = writeValue(writeLock(new ByteWriter(), lock), value);
   if (deadline !== undefined) to.int64(deadline);
   else if (ttlMs !== undefined) to.int64(0n).int64(BigInt(ttlMs));
   return to.finish();
@@ -198,15 +188,11 @@ export function encodeWatermarks({ highestTs, sessionFloor }: Watermarks): Buffe
 }
 
 export function decodeWatermarks(row: Uint8Array): Watermarks {
-  const from = new ByteReader(row, 'watermarks of a shard');
-  const watermarks = { highestTs: from.int64(), sessionFloor: from.int64() };
-  from.end();
-  return watermarks;
+  return decodeWhole(row, 'watermarks of a shard', (from) => ({ highestTs: from.int64(), sessionFloor: from.int64() }));
 }
 
 export function encodePrepared(state: ParticipantState & { phase: 'prepared' }): Buffer {
-  const to = new ByteWriter();
-  writeLock(to, state.lock);
+  const to = writeLock(new ByteWriter(), state.lock);
   for (const keys of [state.exclusive, state.shared]) {
     to.uint32(keys.length);
     for (const key of keys) to.uint16(key.length).raw(keyBytes(key));
@@ -225,30 +211,30 @@ export function decodePrepared(row: Uint8Array): ParticipantState & { phase: 'pr
 }
 
 export function encodeDecision(decision: Decision): Buffer {
-  const to = new ByteWriter();
-  writeDecision(to, decision);
-  return to.finish();
+  return writeDecision(new ByteWriter(), decision).finish();
 }
 
 export function decodeDecision(row: Uint8Array): Decision {
-  const from = new ByteReader(row, 'decision');
-  const decision = readDecision(from);
-  from.end();
-  return decision;
+  return decodeWhole(row, 'decision', readDecision);
 }
 
 export function encodeStoredDecision({ record, participants }: StoredDecision): Buffer {
-  const to = new ByteWriter();
-  writeDecision(to, record);
-  writeShards(to, participants);
-  return to.finish();
+  return writeShards(writeDecision(new ByteWriter(), record), participants).finish();
 }
 
 export function decodeStoredDecision(row: Uint8Array): StoredDecision {
-  const from = new ByteReader(row, 'decision record');
-  const stored = { record: readDecision(from), participants: readShards(from) };
+  return decodeWhole(row, 'decision record', (from) => ({
+    record: readDecision(from),
+    participants: readShards(from),
+  }));
+}
+
+/** Decodes a row that `read` must consume to its end. `what` names the row in errors. */
+export function decodeWhole<T>(row: Uint8Array, what: string, read: (from: ByteReader) => T): T {
+  const from = new ByteReader(row, what);
+  const decoded = read(from);
   from.end();
-  return stored;
+  return decoded;
 }
 
 export function laterRelease(what: string, kind: number): SynodError {

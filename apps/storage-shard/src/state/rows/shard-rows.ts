@@ -35,6 +35,7 @@ import {
   type TxnHandle,
   UNDECIDED,
   WORKING,
+  type Decision,
 } from '@synod/two-phase-commit';
 import { DeadlineIndex } from './deadline-index';
 import { decodeFloor, encodeFloor, type FloorState, NO_FLOOR } from './floor';
@@ -134,9 +135,7 @@ export class RowKeys {
   }
 
   txn(kind: number, txn: TxnHandle): Buffer {
-    const to = this.start(kind);
-    writeHandle(to, txn);
-    return to.finish();
+    return writeHandle(this.start(kind), txn).finish();
   }
 
   /** Returns the key range of the rows of all transactions that began in `[fromTs, toTs)`, according to the timestamps in their ids. */
@@ -350,7 +349,7 @@ export class ShardRowsWriter extends ShardRows {
     private readonly transaction: PointTransaction,
     keys: RowKeys,
     memory: ShardMemory,
-    private readonly versions: Pick<Versions, 'put'> = keys.versions,
+    private readonly keepsDuplicates = false,
   ) {
     super(transaction, keys, memory);
   }
@@ -401,7 +400,7 @@ export class ShardRowsWriter extends ShardRows {
   putVersion(key: Uint8Array, commitTs: Timestamp, value: Value, deadline?: Timestamp): void {
     this.memory.versionsWritten++;
     this.memory.bytesWritten += value?.length ?? 0;
-    this.versions.put(this.transaction, key, commitTs, value, deadline);
+    this.keys.versions[this.keepsDuplicates ? 'putTwice' : 'put'](this.transaction, key, commitTs, value, deadline);
     this.memory.listener?.written(key, commitTs);
     if (deadline !== undefined) this.keys.deadlines.set(this.transaction, key, deadline);
   }
@@ -413,27 +412,16 @@ export class ShardRowsWriter extends ShardRows {
 
   putParticipation(txn: TxnHandle, state: ParticipantState): void {
     const prepared = this.keys.txn(ROWS.prepared, txn);
+    if (state.phase === 'prepared') return this.transaction.put(prepared, encodePrepared(state));
+    this.transaction.remove(prepared);
     const ended = this.keys.txn(ROWS.ended, txn);
-    switch (state.phase) {
-      case 'working':
-        this.transaction.remove(prepared);
-        this.transaction.remove(ended);
-        return;
-      case 'prepared':
-        this.transaction.put(prepared, encodePrepared(state));
-        return;
-      case 'committed':
-        this.transaction.remove(prepared);
-        this.transaction.put(
-          ended,
-          encodeDecision({ state: 'committed', attempt: state.attempt, commitTs: state.commitTs }),
-        );
-        return;
-      case 'aborted':
-        this.transaction.remove(prepared);
-        this.transaction.put(ended, encodeDecision({ state: 'aborted', attempt: state.attempt }));
-        return;
-    }
+    if (state.phase === 'working') return this.transaction.remove(ended);
+    const { attempt } = state;
+    const decision: Decision =
+      state.phase === 'committed'
+        ? { state: 'committed', attempt, commitTs: state.commitTs }
+        : { state: 'aborted', attempt };
+    this.transaction.put(ended, encodeDecision(decision));
   }
 
   putDecision(txn: TxnHandle, stored: StoredDecision): void {

@@ -1,5 +1,4 @@
-import { maskedCrc32c } from './crc32c';
-import { Fields, type LevelRecord, PUT } from './fields';
+import { maskedCrc32c, Fields, type LevelRecord, PUT } from './fields';
 
 // LevelDB's manifest and its journal are log files. Source of the format: LevelDB, `doc/log_format.md` and `db/write_batch.cc`.
 const BLOCK_BYTES = 32 << 10;

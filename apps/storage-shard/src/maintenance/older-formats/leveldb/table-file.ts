@@ -1,5 +1,4 @@
-import { maskedCrc32c } from './crc32c';
-import { Fields, KEY_SUFFIX_BYTES, type LevelRecord, PUT } from './fields';
+import { maskedCrc32c, Fields, KEY_SUFFIX_BYTES, type LevelRecord, PUT } from './fields';
 
 // Source of the format: LevelDB, `doc/table_format.md`. No release turned compression on.
 const FOOTER_BYTES = 48;
