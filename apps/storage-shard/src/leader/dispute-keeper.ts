@@ -54,7 +54,7 @@ export class DisputeKeeper {
   }
 
   /** Runs `work` after all earlier calls have finished. Comparisons and settlements of a shard must not overlap. */
-  inTurn<T>(work: () => Promise<T>): Promise<T> {
+  exclusively<T>(work: () => Promise<T>): Promise<T> {
     const result = this.last.then(work);
     this.last = result.catch(() => undefined);
     return result;
@@ -62,7 +62,7 @@ export class DisputeKeeper {
 
   /**
    * Adds the rows in which the voters differ to the dispute. Writes pause meanwhile, so that no row changes between its listing and the
-   * moment from which the dispute protects it. Call this method `inTurn`.
+   * moment from which the dispute protects it. Call this method `exclusively`.
    * @returns the first key that was not compared; undefined at the end of the shard
    */
   record(list: () => Promise<Listings>): Promise<Buffer | undefined> {
@@ -107,7 +107,7 @@ export class DisputeKeeper {
    * @throws {SynodError} `unavailable` while the shard compares or settles; `failed-precondition` if the choice would settle nothing
    */
   rule({ nodeId, key }: Ruling): Promise<void> {
-    return this.inTurn(async () => {
+    return this.exclusively(async () => {
       await this.leadership.barrier();
       const term = this.leadership.current();
       const { shard, dispute } = this;
@@ -127,7 +127,7 @@ export class DisputeKeeper {
    * after all its rows are written. Invariant `only-a-majority-or-an-operator-settles`.
    */
   settle(): Promise<void> {
-    return this.inTurn(async () => {
+    return this.exclusively(async () => {
       const term = this.leadership.current();
       const { shard, dispute } = this;
       if (dispute === undefined) return;

@@ -5,7 +5,7 @@ import { Gate } from './gate/gate';
 import { DisputeKeeper } from './dispute-keeper';
 import { KeyExpiry } from './writes/key-expiry';
 import { DigestingMachine } from '../state/digesting-machine';
-import { FloorRequests } from './gc/floor-requests';
+import { GcRequests } from './gc/gc-requests';
 import { ShardCollector } from './gc/shard-collector';
 import { ShardStateMachine, type LockEvent, type ShardResult } from '../state/shard-state-machine';
 import { ShardChanges, type WatchHooks } from './reads/shard-changes';
@@ -64,7 +64,7 @@ export class ShardHost {
   readonly pipeline: WritePipeline;
   readonly resolves: LazyResolves;
   readonly gate: Gate;
-  readonly floors: FloorRequests;
+  readonly gc: GcRequests;
   readonly reads: ShardReads;
   readonly mutations: ShardMutations;
   readonly prepares: ShardPrepares;
@@ -88,7 +88,7 @@ export class ShardHost {
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
     const { pipeline, recovery, resolves } = this;
     this.gate = new Gate(state, leadership, { pipeline, recovery, resolves }, options, ports);
-    this.floors = new FloorRequests(state, leadership, timestamps, parts.retentionMs);
+    this.gc = new GcRequests(state, leadership, timestamps, parts.retentionMs);
     this.collector = new ShardCollector(state, leadership, parts.flow, options, ports);
     this.reads = new ShardReads(shard, state, leadership, this.gate, ports);
     this.replicaReads = new ReplicaReads(shard, state, leadership, router, parts.recentGets, ports);

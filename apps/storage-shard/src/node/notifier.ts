@@ -9,10 +9,10 @@ import type { NodeWatches } from '../requests/watches/node-watches';
 /** Maximum number of subscriptions on a node. Further watches ask for their changes every second. */
 const SUBSCRIPTIONS_MAX = 65_536;
 
-/** Subscription of one watch. It sends one notice for each request, so a watch that does not read receives nothing. */
+/** Subscription of one watch. It sends one notification for each request, so a watch that does not read receives nothing. */
 class Waiting implements Subscriber {
   feed: Feed | undefined;
-  /** Position of the watch; undefined after the notice. */
+  /** Position of the watch; undefined after the notification. */
   afterTs: Timestamp | undefined;
 
   constructor(readonly notify: (ts: Timestamp) => void) {}
@@ -24,7 +24,7 @@ class Waiting implements Subscriber {
   }
 }
 
-/** Wakes the watches of clients. A notice is only advice: the watch then asks the leaders for the changes. */
+/** Wakes the watches of clients. A notification is only advice: the watch then asks the leaders for the changes. */
 export class Notifier {
   /** Number of subscriptions. */
   count = 0;
@@ -51,9 +51,9 @@ export class Notifier {
       this.watches.sweepLater();
     };
     const closed = (): void => all.forEach((_, id) => end(id));
-    const send = (notice: Notice): void => {
-      if (connection.send(notice)) return;
-      // The client subscribes again on a new connection, so the notice is not lost.
+    const send = (notification: Notice): void => {
+      if (connection.send(notification)) return;
+      // The client subscribes again on a new connection, so the notification is not lost.
       connection.close();
       closed();
     };

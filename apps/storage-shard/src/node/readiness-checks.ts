@@ -19,7 +19,7 @@ export class ReadinessChecks implements BackgroundTask {
   }
 
   leaderChanged(): void {
-    // One check serves all elections of a turn, because it reads every shard.
+    // One check serves all elections of an event-loop turn, because it reads every shard.
     this.cancelCheck ??= this.timers.after(0, () => {
       this.cancelCheck = undefined;
       this.check();

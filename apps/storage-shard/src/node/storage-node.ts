@@ -21,7 +21,7 @@ import { PromptChecks } from '../maintenance/consistency/prompt-checks';
 import { Vacancies } from '../maintenance/replicas/vacancies';
 import { Withdrawal } from '../maintenance/moves/withdrawal';
 import { Collection } from '../maintenance/gc/collection';
-import { FloorDriver } from '../maintenance/gc/floor-driver';
+import { SafePointDriver } from '../maintenance/gc/safe-point-driver';
 import { ShardHost } from '../leader/shard-host';
 import { WriteFlow } from '../leader/pipeline/write-flow';
 import { GroupCommit } from '../leader/pipeline/group-commit';
@@ -106,7 +106,7 @@ export class StorageNode implements RequestNode {
     this.tasks.add(new PromptChecks(this, this.digests), this.mover, throttle, new Reconciler(this));
     this.tasks.add(sizes, new Reporter(this, sizes, this.digests, this.mover));
     this.tasks.add(new UpgradeFence(options, this.routing, this.replicas), new PeerAddresses(this));
-    this.tasks.add(new FloorDriver(ports, this, this.local), new Collection(this));
+    this.tasks.add(new SafePointDriver(ports, this, this.local), new Collection(this));
     this.tasks.add({
       tick: () => this.replicas.hosts.forEach((host) => host.sweep()),
       hasWork: () => [...this.replicas.hosts.values()].some((host) => host.needsSweepWithin(IDLE_TICK_US)),

@@ -1,9 +1,9 @@
 import { unreachable } from '@synod/invariant';
-import type { FloorTarget, Mutation, MutationBatch } from '@synod/messages';
+import type { GcTarget, Mutation, MutationBatch } from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import type { VersionId } from '@synod/store';
 import type { Decision, Key, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
-import type { Hold } from './rows/floor';
+import type { Protection } from './rows/gc-limits';
 import { keyBytes, keyText } from './rows/key-text';
 import {
   laterRelease,
@@ -32,7 +32,7 @@ export interface Garbage {
   /** Transactions whose decision records and outcomes can be deleted. */
   readonly txns: readonly TxnHandle[];
   /** Expiry threshold for idle sessions. */
-  readonly sessionFloor: Timestamp;
+  readonly sessionExpiryTs: Timestamp;
 }
 
 /** New contents of a stored row; an undefined value removes the row. The key omits the shard's prefix. */
@@ -48,7 +48,7 @@ export type ShardCommand =
       readonly batch: MutationBatch;
       readonly firstTs: Timestamp;
       /** Timestamp below which idle sessions expire. The leader writes this timestamp into the log, so that replicas need no clock. */
-      readonly sessionFloor: Timestamp;
+      readonly sessionExpiryTs: Timestamp;
       /** Keys that a transaction has claimed at the leader. Their mutations are answered with `locked`. Needs store version 4. */
       readonly claimed?: readonly Key[] | undefined;
     }
@@ -56,8 +56,8 @@ export type ShardCommand =
   | { readonly kind: 'expire'; readonly keys: readonly Buffer[]; readonly ts: Timestamp }
   /** Writes stored rows, whatever they held before. Records and settles disputes. Needs store version 4. */
   | { readonly kind: 'overwrite'; readonly rows: readonly RowWrite[] }
-  | ({ readonly kind: 'hold' } & Hold)
-  | ({ readonly kind: 'raise-floor' } & FloorTarget)
+  | ({ readonly kind: 'hold' } & Protection)
+  | ({ readonly kind: 'raise-floor' } & GcTarget)
   | ({ readonly kind: 'collect' } & Garbage)
   | { readonly kind: 'prepare'; readonly work: Work<Update> }
   /** Legacy prepare command, which carries a timestamp from the oracle. Only logs written by earlier releases contain it. */
@@ -151,7 +151,7 @@ export function encodeCommand(command: ShardCommand): Buffer {
   switch (command.kind) {
     case 'mutate': {
       const { session, owner, sequence, mutations } = command.batch;
-      to.int64(command.firstTs).int64(command.sessionFloor).int64(session).uint32(sequence).varint(mutations.length);
+      to.int64(command.firstTs).int64(command.sessionExpiryTs).int64(session).uint32(sequence).varint(mutations.length);
       for (const mutation of mutations) writeMutation(to, mutation);
       if (owner !== undefined) to.int64(owner);
       break;
@@ -168,7 +168,7 @@ export function encodeCommand(command: ShardCommand): Buffer {
       to.int64(command.readTs).int64(command.untilTs);
       break;
     case 'raise-floor':
-      to.int64(command.floor).int64(command.horizon).int64(command.clockTs);
+      to.int64(command.safePoint).int64(command.horizon).int64(command.clockTs);
       if (command.cutoverTs !== undefined) to.int64(command.cutoverTs);
       break;
     case 'collect':
@@ -220,11 +220,11 @@ function readCommand(from: ByteReader): ShardCommand {
   switch (kind) {
     case OWNED_MUTATE_KIND:
     case KIND.mutate: {
-      const [firstTs, sessionFloor, session, sequence] = [from.int64(), from.int64(), from.int64(), from.uint32()];
+      const [firstTs, sessionExpiryTs, session, sequence] = [from.int64(), from.int64(), from.int64(), from.uint32()];
       const mutations: Mutation[] = [];
       for (let left = from.varint(); left > 0; left--) mutations.push(readMutation(from));
       const owner = kind === OWNED_MUTATE_KIND ? from.int64() : undefined;
-      return { kind: 'mutate', batch: { session, owner, sequence, mutations }, firstTs, sessionFloor };
+      return { kind: 'mutate', batch: { session, owner, sequence, mutations }, firstTs, sessionExpiryTs };
     }
     case CLAIMED_KIND: {
       const [claimed, command] = [readClaimed(from), readCommand(from)];
@@ -242,9 +242,9 @@ function readCommand(from: ByteReader): ShardCommand {
       return { kind: 'hold', readTs: from.int64(), untilTs: from.int64() };
     case CUTOVER_KIND:
     case KIND['raise-floor']: {
-      const [floor, horizon, clockTs] = [from.int64(), from.int64(), from.int64()];
+      const [safePoint, horizon, clockTs] = [from.int64(), from.int64(), from.int64()];
       const cutoverTs = kind === CUTOVER_KIND ? from.int64() : undefined;
-      return { kind: 'raise-floor', floor, horizon, clockTs, cutoverTs };
+      return { kind: 'raise-floor', safePoint, horizon, clockTs, cutoverTs };
     }
     case KIND.collect:
       return { kind: 'collect', ...readGarbage(from) };
@@ -306,18 +306,18 @@ function readMutation(from: ByteReader): Mutation {
   }
 }
 
-function writeGarbage(to: ByteWriter, { versions, txns, sessionFloor }: Garbage): void {
+function writeGarbage(to: ByteWriter, { versions, txns, sessionExpiryTs }: Garbage): void {
   to.varint(versions.length);
   for (const { key, version, kind } of versions) to.blob(key).int64(version).byte(VERSION_KINDS.indexOf(kind));
   to.varint(txns.length);
   for (const txn of txns) writeHandle(to, txn);
-  to.int64(sessionFloor);
+  to.int64(sessionExpiryTs);
 }
 
 function readGarbage(from: ByteReader): Garbage {
   const versions = Array.from({ length: from.varint() }, () => readVersionId(from));
   const txns = Array.from({ length: from.varint() }, () => readHandle(from));
-  return { versions, txns, sessionFloor: from.int64() };
+  return { versions, txns, sessionExpiryTs: from.int64() };
 }
 
 function readVersionId(from: ByteReader): VersionId {

@@ -30,7 +30,7 @@ import {
 } from '@synod/two-phase-commit';
 import { Dispute, DISPUTE_ROW } from './disputes/dispute';
 import { expire, mutate } from './apply/mutate';
-import { type FloorState, raised, withHold } from './rows/floor';
+import { type GcLimits, raised, withProtection } from './rows/gc-limits';
 import {
   decodeCommand,
   encodedMutationsOf,
@@ -58,7 +58,7 @@ export type ShardResult =
   | { readonly kind: 'record'; readonly record: Decision }
   | { readonly kind: 'resolved' }
   /** The `decide` command had no effect, because the transaction is too old: it began before the garbage-collection horizon. */
-  | { readonly kind: 'forgotten' }
+  | { readonly kind: 'collected' }
   /** Result of a command that cannot fail and returns nothing. */
   | { readonly kind: 'done' }
   /** The `resolve` command had no effect, because the shard has already applied the opposite outcome. */
@@ -114,7 +114,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     return this.highest;
   }
 
-  get limits(): FloorState {
+  get limits(): GcLimits {
     return this.memory.limits;
   }
 
@@ -132,7 +132,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   /** Reports whether a transaction's records may have been garbage-collected. If so, a missing record says nothing about the outcome. */
-  isForgotten(txn: TxnHandle): boolean {
+  isCollected(txn: TxnHandle): boolean {
     return beganBefore(txn, this.limits.horizon, this.limits.cutoverTs);
   }
 
@@ -150,7 +150,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   load(prefix: Buffer, store: PointStore): void {
     this.keys = new RowKeys(prefix);
     this.rows_ = new ShardRowsReader(store, this.keys, this.memory);
-    const { highestTs, sessionFloor } = this.rows.watermarks();
+    const { highestTs, sessionExpiryTs } = this.rows.watermarks();
     // A shard that has never applied a write has nothing to preload.
     invariant(this.preloaded?.prefix.equals(prefix) ?? highestTs === 0n, 'apply-depends-on-the-log');
     const { prepared = [], sessions = [] } = this.preloaded ?? {};
@@ -159,7 +159,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     this.memory.limits = this.rows.storedLimits();
     this.dispute = Dispute.decode(this.shard, store.get(this.keys.row(DISPUTE_ROW)));
     this.locks.load(prepared);
-    this.sessions = new Sessions(sessions, sessionFloor);
+    this.sessions = new Sessions(sessions, sessionExpiryTs);
     this.memory.listener?.replaced();
   }
 
@@ -195,22 +195,22 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       }
       case 'decide': {
         const { txn, proposal, participants } = command;
-        if (this.isForgotten(txn)) return { kind: 'forgotten' };
+        if (this.isCollected(txn)) return { kind: 'collected' };
         const { outcome, changes } = decide<Stored>(rows, this.shard, txn, proposal, participants);
         this.change(rows, changes, participants);
         return { kind: 'record', record: outcome };
       }
       case 'resolve':
-        if (this.isForgotten(command.txn)) return { kind: 'resolved' };
+        if (this.isCollected(command.txn)) return { kind: 'resolved' };
         if (contradicts(rows.participation(command.txn), command.outcome)) return { kind: 'contradicted' };
         this.change(rows, resolve<Stored>(rows, command.txn, command.outcome), []);
         return { kind: 'resolved' };
       case 'hold':
-        rows.putLimits(withHold(this.limits, { readTs: command.readTs, untilTs: command.untilTs }));
+        rows.putLimits(withProtection(this.limits, { readTs: command.readTs, untilTs: command.untilTs }));
         return { kind: 'done' };
       case 'raise-floor':
         rows.putLimits(raised(this.limits, command));
-        for (const { lock } of this.locks.all()) invariant(!this.isForgotten(lock.txn), 'horizon-respects-locks');
+        for (const { lock } of this.locks.all()) invariant(!this.isCollected(lock.txn), 'horizon-respects-locks');
         return { kind: 'done' };
       case 'collect':
         this.collect(rows, command);
@@ -233,7 +233,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
 
   finish(transaction: PointTransaction): void {
     if (this.highest === 0n) return;
-    const watermarks = { highestTs: this.highest, sessionFloor: this.sessions.floor };
+    const watermarks = { highestTs: this.highest, sessionExpiryTs: this.sessions.expiryTs };
     new ShardRowsWriter(transaction, this.keys, this.memory).putWatermarks(watermarks);
   }
 
@@ -279,9 +279,9 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   private mutate(rows: ShardRowsWriter, command: ShardCommand & { kind: 'mutate' }, checksum: number): ShardResult {
-    const { firstTs, sessionFloor, batch } = command;
+    const { firstTs, sessionExpiryTs, batch } = command;
     const { session: id, owner, sequence, mutations } = batch;
-    for (const expired of this.sessions.collect(sessionFloor)) rows.dropSession(expired);
+    for (const expired of this.sessions.collect(sessionExpiryTs)) rows.dropSession(expired);
     let session = this.sessions.admit({ id, owner }, sequence, checksum, mutations.length);
     if (session === 'new') {
       const results = mutate(rows, this.locks, mutations, firstTs, command.claimed && new Set(command.claimed));
@@ -293,23 +293,23 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     return { kind: 'mutated', firstTs: session.firstTs, results: session.results };
   }
 
-  private collect(rows: ShardRowsWriter, { versions, txns, sessionFloor }: Garbage): void {
+  private collect(rows: ShardRowsWriter, { versions, txns, sessionExpiryTs }: Garbage): void {
     invariant(
-      versions.every(({ version }) => version <= rows.floor),
-      'floor-before-collection',
+      versions.every(({ version }) => version <= rows.safePoint),
+      'safe-point-before-collection',
     );
     invariant(
-      txns.every((txn) => this.isForgotten(txn)),
-      'floor-before-collection',
+      txns.every((txn) => this.isCollected(txn)),
+      'safe-point-before-collection',
     );
     for (const version of versions) rows.dropVersion(version);
     for (const txn of txns) rows.dropTxn(txn);
-    for (const session of this.sessions.collect(sessionFloor, COLLECTED_SESSIONS_MAX)) rows.dropSession(session);
+    for (const session of this.sessions.collect(sessionExpiryTs, COLLECTED_SESSIONS_MAX)) rows.dropSession(session);
   }
 
   /** Writes stored rows, and updates all that this replica keeps of them in memory (invariant `apply-depends-on-the-log`). */
   private overwrite(transaction: PointTransaction, rows: ShardRowsWriter, writes: readonly RowWrite[]): void {
-    let { floor } = this.sessions;
+    let { expiryTs } = this.sessions;
     const sessions = new Map(this.sessions.all().map((session) => [keyText(this.keys.session(session)), session]));
     for (const { key, value } of writes) {
       const stored = this.keys.row(key);
@@ -332,9 +332,9 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
           break;
         }
         case ROWS.watermarks:
-          ({ highestTs: this.highest, sessionFloor: floor } = rows.watermarks());
+          ({ highestTs: this.highest, sessionExpiryTs: expiryTs } = rows.watermarks());
           break;
-        case ROWS.floor:
+        case ROWS.limits:
           this.memory.limits = rows.storedLimits();
           break;
         case ROWS.keysByDeadline:
@@ -344,7 +344,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
         default:
       }
     }
-    this.sessions = new Sessions([...sessions.values()], floor);
+    this.sessions = new Sessions([...sessions.values()], expiryTs);
     this.memory.listener?.replaced();
   }
 

@@ -35,7 +35,7 @@ export type Refusal =
   | { readonly kind: 'locked'; readonly key: Key; readonly holder: Lock }
   /** An earlier attempt of this transaction is still in doubt on this shard and must be resolved first. */
   | { readonly kind: 'earlier-attempt'; readonly earlier: Lock }
-  /** The transaction is too old: it began before the shard's garbage-collection floor. */
+  /** The transaction is too old: it began before the shard's safe point. */
   | { readonly kind: 'too-old' }
   /** A later attempt of the same transaction has already prepared at this shard. */
   | { readonly kind: 'stale-attempt'; readonly attempt: number };
@@ -70,11 +70,11 @@ export function validate<V>(view: ShardView, work: Work<V>): PrepareOutcome | un
 }
 
 /**
- * Rejects a transaction that began before the garbage-collection floor (invariant `old-and-unknown-is-rejected`). A rejection does not mean
+ * Rejects a transaction that began before the safe point (invariant `old-and-unknown-is-rejected`). A rejection does not mean
  * that the attempt aborted: the shard may have committed it and later garbage-collected the commit record.
  */
-function tooOld({ floor, undatedTs }: ShardView, { txn, priority }: TxnAttempt): PrepareOutcome | undefined {
-  return priority < floor || beganBefore(txn, floor, undatedTs) ? refused({ kind: 'too-old' }) : undefined;
+function tooOld({ safePoint, undatedTs }: ShardView, { txn, priority }: TxnAttempt): PrepareOutcome | undefined {
+  return priority < safePoint || beganBefore(txn, safePoint, undatedTs) ? refused({ kind: 'too-old' }) : undefined;
 }
 
 /**
@@ -107,7 +107,7 @@ function conflict<V>(view: ShardView, { attempt, reads, writes, ranges = [] }: W
     // Concurrency Control", TODS 1981).
     const newest = view.newestVersion(key);
     // The transaction has read a deletion, and the shard has collected the deletion since.
-    if (newest === 0n && version <= view.floor) continue;
+    if (newest === 0n && version <= view.safePoint) continue;
     // The transaction has read the key after such a collection, and this replica lags behind. The real leader may still vote yes.
     if (version === 0n && newest < attempt.priority) return refused({ kind: 'unknown-version', key });
     if (newest > version) return refused({ kind: 'changed', key });

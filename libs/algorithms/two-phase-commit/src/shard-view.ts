@@ -37,8 +37,8 @@ export const WORKING: ParticipantState = { phase: 'working' };
 
 /** Read-only view of a shard's replicated state, used by the two-phase commit logic. */
 export interface ShardView {
-  /** Garbage-collection floor: the oldest allowed start timestamp of a transaction. Tombstones at or below it may already be removed. */
-  readonly floor: Timestamp;
+  /** Safe point: the oldest allowed start timestamp of a transaction. Tombstones at or below it may already be removed. */
+  readonly safePoint: Timestamp;
   /** Begin timestamp to assume for a transaction whose id contains no timestamp. Must be the same on all shards. */
   readonly undatedTs?: Timestamp | undefined;
   participation(txn: TxnHandle): ParticipantState;

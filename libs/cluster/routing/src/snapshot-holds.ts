@@ -1,4 +1,4 @@
-import { FLOOR_SHARD } from '@synod/messages';
+import { SAFE_POINT_SHARD } from '@synod/messages';
 import type { StoreView } from '@synod/metadata';
 import { type Cancel, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
@@ -88,7 +88,7 @@ export class SnapshotHolds {
     // Nothing is collected during an upgrade, and nodes of the previous release do not know the request.
     if (!this.store.supports('garbage-collection') || (this.lease.ts <= ts && nowUs < this.lease.renewAtUs)) return;
     try {
-      const answer = await this.router.request(FLOOR_SHARD, { kind: 'hold', shard: FLOOR_SHARD, readTs: ts });
+      const answer = await this.router.request(SAFE_POINT_SHARD, { kind: 'hold', shard: SAFE_POINT_SHARD, readTs: ts });
       if (answer.kind === 'held') this.lease = { ts, renewAtUs: nowUs + (answer.leaseMs * 1_000) / RENEWALS_PER_LEASE };
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;

@@ -82,7 +82,7 @@ const storageRequests: StorageRequest[] = [
   { kind: 'decide', shard: 63, txn, proposal: committed },
   { kind: 'decide', shard: 63, txn, proposal: aborted },
   { kind: 'hold', shard: 0, readTs: TS },
-  { kind: 'raise-floor', shard: 2, floor: TS, horizon: TS - 1n, clockTs: TS + 1n, cutoverTs: TS - 2n },
+  { kind: 'raise-floor', shard: 2, safePoint: TS, horizon: TS - 1n, clockTs: TS + 1n, cutoverTs: TS - 2n },
   { kind: 'status', shard: 63, txn },
   { kind: 'resolve', shard: 3, txn, outcome: aborted },
 ];
@@ -125,7 +125,7 @@ const storageResponses: StorageResponse[] = [
   { kind: 'held', leaseMs: 3_000 },
   { kind: 'digest', hash: 1n, snapshotThrough: 0 },
   { kind: 'digest', hash: 1n, strongHash: 2n ** 64n - 1n, snapshotThrough: 7 },
-  { kind: 'floor', floor: TS, settledTs: TS - 1n, idle: true, cutoverTs: TS - 2n },
+  { kind: 'floor', safePoint: TS, settledTs: TS - 1n, idle: true, cutoverTs: TS - 2n },
   { kind: 'resolved' },
   { kind: 'packed', rows: Buffer.from('rows'), resume: Buffer.from('next') },
   { kind: 'packed', rows: Buffer.alloc(0), resume: undefined },

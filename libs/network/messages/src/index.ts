@@ -55,7 +55,7 @@ export {
 // Requests that services send to each other, and their codecs.
 export type { Row } from './row';
 export type { NewestValue, StorageRequest, StorageResponse } from './storage';
-export { FLOOR_SHARD, type FloorReport, type FloorTarget } from './storage';
+export { SAFE_POINT_SHARD, type GcReport, type GcTarget } from './storage';
 export type { ListRequest, ListResult } from './list';
 export type { Change, ChangesRequest, ChangesResult, Notice, Subscription, WatchedKeys } from './watch';
 export { checkWatchedKeys, noticeProtocol, watchedRange, withPacked } from './watch';

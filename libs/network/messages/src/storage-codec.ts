@@ -84,12 +84,12 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
     case 'hold':
       return { id, hold: { shard: body.shard, readTs: wireInt64(body.readTs) } };
     case 'raise-floor': {
-      const { shard, floor, horizon, clockTs, cutoverTs = 0n } = body;
+      const { shard, safePoint, horizon, clockTs, cutoverTs = 0n } = body;
       return {
         id,
         raiseFloor: {
           shard,
-          floor: wireInt64(floor),
+          floor: wireInt64(safePoint),
           horizon: wireInt64(horizon),
           clockTs: wireInt64(clockTs),
           cutoverTs: wireInt64(cutoverTs),
@@ -185,7 +185,7 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
       return {
         kind: 'raise-floor',
         shard,
-        floor: BigInt(floor),
+        safePoint: BigInt(floor),
         horizon: BigInt(horizon),
         clockTs: BigInt(clockTs),
         cutoverTs: BigInt(cutoverTs) || undefined,
@@ -308,7 +308,7 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
       return {
         id,
         floor: {
-          floor: wireInt64(body.floor),
+          floor: wireInt64(body.safePoint),
           settledTs: wireInt64(body.settledTs),
           idle: body.idle,
           cutoverTs: wireInt64(body.cutoverTs ?? 0n),
@@ -399,7 +399,7 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
       const { floor, settledTs, idle, cutoverTs } = required(message.floor, 'floor');
       return {
         kind: 'floor',
-        floor: BigInt(floor),
+        safePoint: BigInt(floor),
         settledTs: BigInt(settledTs),
         idle,
         cutoverTs: BigInt(cutoverTs) || undefined,

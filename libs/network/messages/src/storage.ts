@@ -30,14 +30,14 @@ interface KeysRequest {
 
 /**
  * Shard that stores all snapshot leases, which protect snapshots from garbage collection. This shard's oldest readable timestamp (its
- * floor) limits garbage collection on all other shards.
+ * safe point) limits garbage collection on all other shards.
  */
-export const FLOOR_SHARD: ShardId = 0;
+export const SAFE_POINT_SHARD: ShardId = 0;
 
 /** Timestamps below which a shard may garbage-collect old data. */
-export interface FloorTarget {
-  /** Garbage-collection floor: the oldest timestamp that the shard accepts for a read or as the begin time of a transaction. */
-  readonly floor: Timestamp;
+export interface GcTarget {
+  /** Safe point: the oldest timestamp that the shard accepts for a read or as the begin time of a transaction. */
+  readonly safePoint: Timestamp;
   /**
    * Garbage-collection horizon: the lowest `settledTs` of all shards. Transactions that began before this timestamp hold no locks, so their
    * records can be deleted.
@@ -54,8 +54,8 @@ export interface FloorTarget {
 }
 
 /** Garbage-collection state that a shard reports in reply to `raise-floor`. */
-export interface FloorReport {
-  readonly floor: Timestamp;
+export interface GcReport {
+  readonly safePoint: Timestamp;
   /**
    * Timestamp below which all transactions are finished at this shard. A transaction that began earlier holds no locks here, and cannot
    * acquire new locks.
@@ -100,12 +100,12 @@ export type StorageRequest =
   | { readonly kind: 'expel'; readonly shard: ShardId; readonly replicaId: number }
   /** Request for the identity of the storage node that receives it. The `shard` field is ignored. */
   | { readonly kind: 'ping'; readonly shard: ShardId }
-  /** Protects the snapshot at `readTs` from garbage collection for a limited time. `shard` must be `FLOOR_SHARD`. */
+  /** Protects the snapshot at `readTs` from garbage collection for a limited time. `shard` must be `SAFE_POINT_SHARD`. */
   | { readonly kind: 'hold'; readonly shard: ShardId; readonly readTs: Timestamp }
   /**
-   * Advances a shard's garbage-collection limits, `floor` and `horizon`. Snapshot leases and transaction locks can hold these limits back.
+   * Advances a shard's garbage-collection limits, `safePoint` and `horizon`. Snapshot leases and transaction locks can hold these limits back.
    */
-  | ({ readonly kind: 'raise-floor'; readonly shard: ShardId } & FloorTarget)
+  | ({ readonly kind: 'raise-floor'; readonly shard: ShardId } & GcTarget)
   /** Asks a storage node for the identity of the calling user. */
   | { readonly kind: 'identify'; readonly shard: ShardId }
   /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
@@ -191,7 +191,7 @@ export type StorageResponse =
   | { readonly kind: 'pong'; readonly nodeId: string; readonly runId: string }
   /** Confirmation that a snapshot is protected. The snapshot stays readable for at least `leaseMs` after the request. */
   | { readonly kind: 'held'; readonly leaseMs: number }
-  | ({ readonly kind: 'floor' } & FloorReport)
+  | ({ readonly kind: 'floor' } & GcReport)
   /** Name of the calling user; undefined in a cluster without users. */
   | { readonly kind: 'identity'; readonly user: string | undefined }
   | ({ readonly kind: 'mutated' } & BatchResult)

@@ -12,7 +12,7 @@ import { ShortRetention } from './short-retention';
 export const FORGETTING_STATES: readonly string[] = [
   'versions-collected',
   'records-collected',
-  'read-below-floor',
+  'read-below-safe-point',
   'dead-coordinator-recovered',
   'paxos.snapshot-installed',
 ];

@@ -1,4 +1,4 @@
-import { FLOOR_SHARD } from '@synod/messages';
+import { SAFE_POINT_SHARD } from '@synod/messages';
 import { rangeOf } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { spanOf } from '../../../../apps/storage-shard/src/state/rows/timestamps';
@@ -44,13 +44,13 @@ export class OldSnapshots implements Workload {
     await pause(host, ABSENCE_US_MAX);
     const second = await read(host, readTs).catch(async (error: unknown) => {
       if (error instanceof SynodError && error.kind === 'expired' && (await host.timestamps.next()) < heldUntilTs)
-        throw new Broken('history', 'floor-respects-holds', `the held snapshot at ${readTs} has expired`);
+        throw new Broken('history', 'safe-point-respects-protection', `the held snapshot at ${readTs} has expired`);
       throw error;
     });
     if (second !== first)
       throw new Broken(
         'history',
-        'reads-stay-above-the-floor',
+        'reads-stay-above-the-safe-point',
         `the snapshot at ${readTs} showed [${first}], then [${second}]`,
       );
   }
@@ -61,7 +61,7 @@ export class OldSnapshots implements Workload {
  * expire.
  */
 async function hold({ client }: ClientHost, readTs: bigint): Promise<bigint> {
-  const answer = await client.store.router.request(FLOOR_SHARD, { kind: 'hold', shard: FLOOR_SHARD, readTs });
+  const answer = await client.store.router.request(SAFE_POINT_SHARD, { kind: 'hold', shard: SAFE_POINT_SHARD, readTs });
   if (answer.kind !== 'held') throw new Error(`a hold was answered as ${answer.kind}`);
   return readTs + spanOf(answer.leaseMs);
 }

@@ -221,7 +221,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'A shard rejects a session that it may have forgotten.',
     file: 'apps/storage-shard/src/state/rows/sessions.ts',
-    find: "if (known === undefined && id < this.floor_) return 'expired';",
+    find: "if (known === undefined && id < this.expiryTs_) return 'expired';",
     replace: '',
     killedBy: HISTORIES,
     seed: 4,

@@ -8,9 +8,9 @@ export interface Subject {
   readonly end?: Key | undefined;
 }
 
-/** Request for a turn. */
+/** Request for a grant. */
 export interface Bid extends Claimant {
-  /** Whether the turn can be shared with other writers that do not read. */
+  /** Whether the grant can be shared with other writers that do not read. */
   readonly shared: boolean;
   readonly waitUs: number;
   readonly leaseUs: number;
@@ -31,11 +31,11 @@ interface Queue extends Subject {
   readonly name: string;
   /** One exclusive holder, or any number of shared holders. */
   readonly holders: Set<Ticket>;
-  /** Waiters for an exclusive turn, oldest transaction first. */
+  /** Waiters for an exclusive grant, oldest transaction first. */
   readonly exclusive: Ticket[];
   readonly shared: Set<Ticket>;
-  readonly turnTime: ServiceTime;
-  turnStartUs: number;
+  readonly grantTime: ServiceTime;
+  grantStartUs: number;
 }
 
 /** Maximum number of holders and waiters at one shard. Their keys then take at most 16 MiB. */
@@ -44,8 +44,8 @@ const TICKETS_MAX = 8_192;
 const ENDED_MAX = 1_024;
 
 /**
- * Queues of the transactions and writes that take turns at contended keys. Exclusive turns go by age. Between two exclusive turns, all
- * waiting writers share one turn, so neither kind starves the other. Every wait and every turn has a time limit.
+ * Queues of the transactions and writes that claim contended keys. Exclusive grants go by age. Between two exclusive grants, all
+ * waiting writers share one grant, so neither kind starves the other. Every wait and every grant has a time limit.
  * Source: Brandenburg & Anderson, "Reader-Writer Synchronization for Shared-Memory Multiprocessor Real-Time Systems", ECRTS 2009
  * (phase-fair locks).
  */
@@ -53,7 +53,7 @@ export class ClaimQueues {
   private readonly queues = new Map<string, Queue>();
   private readonly ranges = new Set<Queue>();
   private readonly tickets = new Map<Timestamp, Set<Ticket>>();
-  /** Last released attempt of recent transactions. A late copy of a request would otherwise take a turn that nobody ends. */
+  /** Last released attempt of recent transactions. A late copy of a request would otherwise get a grant that nobody ends. */
   private readonly ended = new Map<Timestamp, number>();
   private count = 0;
 
@@ -80,7 +80,7 @@ export class ClaimQueues {
   }
 
   /**
-   * Waits for a turn. A repeat by the holder does not renew the lease.
+   * Waits for a grant. A repeat by the holder does not renew the lease.
    * @returns false if the time is over, or if the bid was released meanwhile
    * @throws {SynodError} `overloaded`; `conflict` if the attempt has ended
    */
@@ -108,15 +108,15 @@ export class ClaimQueues {
       holders: new Set(),
       exclusive: [],
       shared: new Set(),
-      turnTime: new ServiceTime(),
-      turnStartUs: this.ports.clock.monotonicUs(),
+      grantTime: new ServiceTime(),
+      grantStartUs: this.ports.clock.monotonicUs(),
     };
     this.queues.set(name, queue);
     if (queue.end !== undefined) this.ranges.add(queue);
     return new Promise((answer) => this.enter({ queue, bid, answer }));
   }
 
-  /** Ends the turns and waits of a transaction's attempts up to the given one. `matches` restricts the bids. */
+  /** Ends the grants and waits of a transaction's attempts up to the given one. `matches` restricts the bids. */
   release({ priority, attempt }: Claimant, matches: (bid: Bid) => boolean = () => true): void {
     for (const ticket of this.tickets.get(priority) ?? []) {
       if (ticket.bid.attempt > attempt || !matches(ticket.bid)) continue;
@@ -129,7 +129,7 @@ export class ClaimQueues {
     }
   }
 
-  /** Ends all turns and waits. */
+  /** Ends all grants and waits. */
   clear(): void {
     for (const tickets of this.tickets.values()) {
       for (const { cancelTimer, answer } of tickets) {
@@ -192,14 +192,14 @@ export class ClaimQueues {
     this.ranges.delete(queue);
   }
 
-  /** Removes the oldest waiter that still has the time for a turn. In an overload, the very oldest is always about to give up. */
+  /** Removes the oldest waiter that still has the time for a grant. In an overload, the very oldest is always about to give up. */
   private takeExclusive(queue: Queue): Ticket | undefined {
-    const { exclusive, turnTime } = queue;
+    const { exclusive, grantTime } = queue;
     const nowUs = this.ports.clock.monotonicUs();
-    turnTime.record(nowUs - queue.turnStartUs);
-    queue.turnStartUs = nowUs;
+    grantTime.record(nowUs - queue.grantStartUs);
+    queue.grantStartUs = nowUs;
     const index = exclusive.findIndex(
-      ({ bid: { deadlineUs = Infinity } }) => !turnTime.isTooLate({ deadlineUs, timeoutUs: Infinity }, nowUs),
+      ({ bid: { deadlineUs = Infinity } }) => !grantTime.isTooLate({ deadlineUs, timeoutUs: Infinity }, nowUs),
     );
     return exclusive.splice(Math.max(0, index), 1)[0];
   }

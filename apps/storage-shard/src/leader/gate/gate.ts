@@ -136,7 +136,7 @@ export class Gate {
 
   /** Runs a plain write once its keys are neither claimed nor locked, or at the time limit. */
   afterClaimsAndLocks<T>(keys: readonly Key[], write: () => Promise<T>): Promise<T> {
-    return this.claims.betweenTurns(keys, () => this.afterLocks(keys, write));
+    return this.claims.betweenClaims(keys, () => this.afterLocks(keys, write));
   }
 
   /** Runs a plain write once its keys are unlocked, or at the time limit. It holds no locks, so its wait cannot cause a deadlock. */

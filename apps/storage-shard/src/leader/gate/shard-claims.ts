@@ -13,8 +13,8 @@ import { type Bid, ClaimQueues, contains, type Subject } from './claim-queues';
 const PLAIN_WRITE: Claimant = { priority: -1n, attempt: 0 };
 
 /**
- * Lets transactions take turns at the contended keys of a shard. A transaction that takes its snapshot after its claim was granted finds the
- * key unchanged at its commit, unless the claim has expired or an older transaction came first.
+ * Grants the contended keys of a shard to one transaction at a time. A transaction that takes its snapshot after its claim was granted
+ * finds the key unchanged at its commit, unless the claim has expired or an older transaction came first.
  * Claims end with the leadership. Safety does not depend on them, because every commit validates its reads.
  */
 export class ShardClaims {
@@ -110,14 +110,14 @@ export class ShardClaims {
     }
   }
 
-  /** Records that a commit has its timestamp. Readers now wait for its latch, so the next turn can begin before the commit is logged. */
+  /** Records that a commit has its timestamp. Readers now wait for its latch, so the next grant can begin before the commit is logged. */
   stamped(work: Work<unknown>): void {
     this.voting.delete(work);
     this.ended(work.attempt);
   }
 
-  /** Runs a plain write between the turns of two transactions. Waits a limited time, so `write` may still find its keys claimed. */
-  async betweenTurns<T>(keys: readonly Key[], write: () => Promise<T>): Promise<T> {
+  /** Runs a plain write between the grants of two transactions. Waits a limited time, so `write` may still find its keys claimed. */
+  async betweenClaims<T>(keys: readonly Key[], write: () => Promise<T>): Promise<T> {
     if (this.queues.isEmpty) return write();
     const { clock } = this.ports;
     const giveUpUs = clock.monotonicUs() + this.waitUs / 2;

@@ -16,8 +16,8 @@ import {
   type TxnSketch,
 } from '../../testing/requests';
 import { ShardBench } from '../../testing/shard-bench';
-import { FloorDriver } from '../../maintenance/gc/floor-driver';
-import { FloorRequests } from './floor-requests';
+import { SafePointDriver } from '../../maintenance/gc/safe-point-driver';
+import { GcRequests } from './gc-requests';
 import { spanOf } from '../../state/rows/timestamps';
 
 const EXPIRED = { kind: 'expired' };
@@ -26,7 +26,7 @@ const store = {
   supports: (feature: StoreFeature): boolean => storeSupports(store.settings.storeVersion, feature),
 };
 let bench: ShardBench;
-let driver: FloorDriver;
+let driver: SafePointDriver;
 
 beforeEach(() => createCluster(STORE_VERSION));
 
@@ -38,7 +38,7 @@ function createCluster(storeVersion: number): void {
     routing: { shardCount: 2, store },
     timestamps: { next: () => Promise.resolve(bench.now()) },
   };
-  driver = new FloorDriver({ clock: bench.time, log: silentLog }, node, {
+  driver = new SafePointDriver({ clock: bench.time, log: silentLog }, node, {
     request: (shard, request) =>
       bench.unreachable.has(shard) ? Promise.reject(new SynodError('unavailable', 'cut off')) : bench.send(request),
   });
@@ -80,7 +80,7 @@ it('deleted keys, records, outcomes and idle sessions leave no rows', async () =
   await bench.ask({ kind: 'mutate', shard: 0, session: bench.now(), sequence: 1, wait: false, mutations });
   expect(rowKinds(0)).toEqual(expect.arrayContaining(['ended', 'decisions', 'sessions', 'versions']));
   await pass(8);
-  expect(rowKinds(0)).toEqual(['watermarks', 'floor']);
+  expect(rowKinds(0)).toEqual(['watermarks', 'limits']);
 });
 
 it('an idle store logs nothing, and collects again after the next write', async () => {
@@ -91,7 +91,7 @@ it('an idle store logs nothing, and collects again after the next write', async 
   expect(apply).not.toHaveBeenCalled();
   await write({ '0/a': undefined });
   await pass(5);
-  expect(rowKinds(0)).toEqual(['watermarks', 'floor']);
+  expect(rowKinds(0)).toEqual(['watermarks', 'limits']);
 });
 
 it('a hold keeps a snapshot readable on all shards, survives a restart, and ends without renewal', async () => {
@@ -101,7 +101,7 @@ it('a hold keeps a snapshot readable on all shards, survives a restart, and ends
   await bench.failOver(0);
   await pass(3);
   expect(await bench.ask(readOf(0, ['0/a'], ts))).toMatchObject({ values: [{ value: Buffer.from('old') }] });
-  expect(bench.host(1).stateMachine.limits.floor).toBe(ts);
+  expect(bench.host(1).stateMachine.limits.safePoint).toBe(ts);
   await pass(3);
   await expect(bench.ask(readOf(0, ['0/a'], ts))).rejects.toMatchObject(EXPIRED);
   await expect(bench.ask(scanOf(1, '1/', '', ts))).rejects.toMatchObject(EXPIRED);
@@ -110,7 +110,7 @@ it('a hold keeps a snapshot readable on all shards, survives a restart, and ends
 
 it('many holds take the space of one, and no hold lasts longer than a day', async () => {
   for (const ts of [5n, 9n, 3n, 7n]) await hold(ts);
-  expect(bench.host(0).stateMachine.limits.holds).toMatchObject([{ readTs: 3n }]);
+  expect(bench.host(0).stateMachine.limits.protections).toMatchObject([{ readTs: 3n }]);
   bench.retentionMs = 600_000;
   bench.clock += spanOf(25 * 3_600_000);
   await expect(hold(3n)).rejects.toMatchObject(EXPIRED);
@@ -124,14 +124,14 @@ it('a lower retention time ends an old hold', async () => {
   await expect(hold(3n)).rejects.toMatchObject(EXPIRED);
 });
 
-it('a read fails if the floor passes it while it waits', async () => {
+it('a read fails if the safe point passes it while it waits', async () => {
   const txn = bench.now();
   await write({ '0/a': 'old' });
   await bench.ask(prepareOf(0, { txn, anchor: 1, writes: { '0/b': 'x' } }));
   const reads = Promise.allSettled(
     [readOf(0, ['0/a', '0/b'], bench.now()), scanOf(0, '0/', '', bench.now())].map((read) => bench.send(read)),
   );
-  await bench.ask({ kind: 'raise-floor', shard: 0, floor: await write({ '0/a': 'new' }), horizon: 0n, clockTs: 0n });
+  await bench.ask({ kind: 'raise-floor', shard: 0, safePoint: await write({ '0/a': 'new' }), horizon: 0n, clockTs: 0n });
   await bench.ask(resolveOf(0, handleOf(txn, 1), aborted()));
   expect(await bench.time.until(reads)).toMatchObject([{ reason: EXPIRED }, { reason: EXPIRED }]);
 });
@@ -175,7 +175,7 @@ it('the record of an undated id stays until the upgrade is finalized, and then e
   await bench.failOver(0);
   expect(await commit()).toMatchObject({ kind: 'conflict', final: false });
   await expect(bench.ask(decideOf(handleOf('undated', 0), aborted()))).rejects.toMatchObject(EXPIRED);
-  expect(rowKinds(0)).toEqual(['watermarks', 'floor', 'versions']);
+  expect(rowKinds(0)).toEqual(['watermarks', 'limits', 'versions']);
 });
 
 it('an id from the far future is refused and leaves no row', async () => {
@@ -194,7 +194,7 @@ it('an id from the far future is refused and leaves no row', async () => {
 });
 
 it('a lock that an earlier release took for an id from the future stays until the anchor can log the abort', async () => {
-  jest.spyOn(FloorRequests.prototype, 'checkNotFromFuture').mockResolvedValueOnce();
+  jest.spyOn(GcRequests.prototype, 'checkNotFromFuture').mockResolvedValueOnce();
   const txn = bench.now() + spanOf(3_600_000);
   await bench.ask(prepareOf(1, { txn, writes: { '1/b': 'x' } }));
   await pass(6);
@@ -210,7 +210,7 @@ it.each([0, 10])('an idle store collects the abort of an id that is %d s ahead',
   await bench.ask(decideOf(handleOf(bench.now() + spanOf(seconds * 1_000), 0), aborted()));
   expect(rowKinds(0)).toContain('decisions');
   await pass(seconds + 5);
-  expect(rowKinds(0)).toEqual(['floor']);
+  expect(rowKinds(0)).toEqual(['limits']);
 });
 
 it('a new cluster stores its first value once, also after a restart', async () => {

@@ -16,7 +16,7 @@ function afterSecondSearch(): SearchSchedule {
   return schedule;
 }
 
-it('versions from before a restart cause a search once the floor has passed them', () => {
+it('versions from before a restart cause a search once the safe point has passed them', () => {
   const schedule = afterFirstSearch();
   schedule.advance(9n, 10n, 0);
   expect(schedule.isDue(HOUR_US, true)).toBe(false);
@@ -24,7 +24,7 @@ it('versions from before a restart cause a search once the floor has passed them
   expect(schedule.isDue(0, false)).toBe(true);
 });
 
-it('a search is due once the floor has passed a quarter as many writes as the history has versions', () => {
+it('a search is due once the safe point has passed a quarter as many writes as the history has versions', () => {
   const schedule = afterSecondSearch();
   schedule.advance(10n, 20n, 249);
   expect(schedule.isDue(HOUR_US, true)).toBe(false);

@@ -18,30 +18,27 @@ const YOUNG_MAX = 4_096;
 
 /**
  * Decides when a shard probably has enough obsolete versions to justify a garbage scan. The estimate counts the writes that are older than
- * the garbage-collection floor. Newer writes do not count yet, because the versions that they overwrote must stay readable.
+ * the safe point. Newer writes do not count yet, because the versions that they overwrote must stay readable.
  * Source: the threshold of PostgreSQL's autovacuum.
  */
 export class SearchSchedule {
-  /**
-   * Counts of the writes that are newer than the garbage-collection floor, oldest first. `ts` is the highest timestamp among an entry's
-   * writes.
-   */
+  /** Counts of the writes that are newer than the safe point, oldest first. `ts` is the highest timestamp among an entry's writes. */
   private readonly young: { readonly ts: Timestamp; readonly writes: number }[] = [];
   private counted = 0;
-  /** Number of writes that have become older than the garbage-collection floor since the last search for garbage. */
+  /** Number of writes that have become older than the safe point since the last search for garbage. */
   private ripe = 0;
   private last: { readonly kept: number; readonly atUs: number } | undefined;
 
   /**
-   * Updates the number of writes that are older than the garbage-collection floor.
+   * Updates the number of writes that are older than the safe point.
    * @param written total number of writes so far
    */
-  advance(floor: Timestamp, highestTs: Timestamp, written: number): void {
+  advance(safePoint: Timestamp, highestTs: Timestamp, written: number): void {
     if (written > this.counted && this.young.length < YOUNG_MAX) {
       this.young.push({ ts: highestTs, writes: written - this.counted });
       this.counted = written;
     }
-    const passed = this.young.findLastIndex(({ ts }) => ts <= floor) + 1;
+    const passed = this.young.findLastIndex(({ ts }) => ts <= safePoint) + 1;
     for (const { writes } of this.young.splice(0, passed)) this.ripe += writes;
   }
 

@@ -32,10 +32,10 @@ export class ShardCollector {
    * turns duplicate values into garbage, even in a shard without writes.
    */
   private scheduledCutoverTs: Timestamp | undefined;
-  private scheduledFloor: Timestamp = 0n;
+  private scheduledSafePoint: Timestamp = 0n;
   /** Timestamp below which all transaction records have been garbage-collected. */
   private collectedTs: Timestamp = 0n;
-  private sessionFloor: Timestamp = 0n;
+  private sessionExpiryTs: Timestamp = 0n;
 
   constructor(
     private readonly state: ShardStateMachine,
@@ -47,7 +47,7 @@ export class ShardCollector {
 
   /** Records the timestamp oracle's current time, which is used to expire idle sessions. */
   setClock(clockTs: Timestamp): void {
-    this.sessionFloor = later(this.sessionFloor, clockTs - spanOf(this.options.sessionRetentionMs));
+    this.sessionExpiryTs = later(this.sessionExpiryTs, clockTs - spanOf(this.options.sessionRetentionMs));
   }
 
   /**
@@ -58,7 +58,7 @@ export class ShardCollector {
    */
   async collect(urgent: boolean, runningCount: () => number = () => 1): Promise<void> {
     const term = this.leadership.current();
-    while ((this.state.oldestSessionTs ?? this.sessionFloor) < this.sessionFloor) await this.remove(term, {});
+    while ((this.state.oldestSessionTs ?? this.sessionExpiryTs) < this.sessionExpiryTs) await this.remove(term, {});
     await this.collectRecords(term);
     if (this.isSearchDue(urgent)) await this.collectVersions(term, runningCount);
   }
@@ -76,14 +76,14 @@ export class ShardCollector {
 
   private isSearchDue(urgent: boolean): boolean {
     const { rows, memory, highestTs, limits } = this.state;
-    if (rows.floor === 0n) return false;
+    if (rows.safePoint === 0n) return false;
     if (rows !== this.scheduledRows || limits.cutoverTs !== this.scheduledCutoverTs)
       this.schedule = new SearchSchedule();
-    if (rows.floor !== this.scheduledFloor)
-      this.schedule.advance(rows.floor, highestTs, memory.versionsWritten + memory.bytesWritten / BYTES_PER_WRITE);
+    if (rows.safePoint !== this.scheduledSafePoint)
+      this.schedule.advance(rows.safePoint, highestTs, memory.versionsWritten + memory.bytesWritten / BYTES_PER_WRITE);
     this.scheduledRows = rows;
     this.scheduledCutoverTs = limits.cutoverTs;
-    this.scheduledFloor = rows.floor;
+    this.scheduledSafePoint = rows.safePoint;
     return this.schedule.isDue(this.ports.clock.monotonicUs(), urgent);
   }
 
@@ -118,7 +118,7 @@ export class ShardCollector {
   private remove(term: Term, { versions = [], txns = [] }: Partial<Garbage>): Promise<void> {
     const propose = async (): Promise<void> => {
       this.leadership.assertStill(term);
-      await this.leadership.propose({ kind: 'collect', versions, txns, sessionFloor: this.sessionFloor });
+      await this.leadership.propose({ kind: 'collect', versions, txns, sessionExpiryTs: this.sessionExpiryTs });
       if (versions.length > 0) this.ports.probes.sometimes('versions-collected');
     };
     return new Promise((resolve, reject) =>

@@ -11,7 +11,7 @@ import type { ScanPage, Version } from '@synod/store';
 import type { Key, Timestamp, ShardId } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
 import type { Dispute } from '../../state/disputes/dispute';
-import { snapshotExpired } from '../gc/floor-requests';
+import { snapshotExpired } from '../gc/gc-requests';
 import { keyText } from '../../state/rows/key-text';
 import type { ShardRowsReader, ShardRows } from '../../state/rows/shard-rows';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
@@ -209,12 +209,12 @@ export class ShardReads {
   }
 
   /**
-   * Rejects a snapshot older than the garbage-collection floor (invariant `reads-stay-above-the-floor`). Call this method after reading,
-   * because the floor can rise during the read.
+   * Rejects a snapshot older than the safe point (invariant `reads-stay-above-the-safe-point`). Call this method after reading,
+   * because the safe point can rise during the read.
    */
   private checkRetained(readTs: Timestamp): void {
-    if (readTs >= this.state.limits.floor) return;
-    this.ports.probes.sometimes('read-below-floor');
+    if (readTs >= this.state.limits.safePoint) return;
+    this.ports.probes.sometimes('read-below-safe-point');
     throw snapshotExpired(readTs);
   }
 }

@@ -38,13 +38,13 @@ export class ShardChanges {
   }
 
   /**
-   * Returns a timestamp, at most `throughTs`, up to which this replica has applied all changes of the range. Invariant `marks-are-final`:
-   * no change at or below the result is applied later.
+   * Returns the resolved timestamp, at most `throughTs`: this replica has applied all changes of the range up to it. Invariant
+   * `resolved-ts-is-final`: no change at or below the result is applied later.
    * Source: the resolved timestamp of CockroachDB's rangefeeds.
    * @param throughTs timestamp that the oracle has issued. Every commit up to it has its latch or its intents by now.
    * @throws {SynodError} `not-leader`, `overloaded`
    */
-  async completeThrough(read: RangeRead, bounds: Bounds, throughTs: Timestamp): Promise<Timestamp> {
+  async resolvedTs(read: RangeRead, bounds: Bounds, throughTs: Timestamp): Promise<Timestamp> {
     // The shard rejects every write at or below its highest timestamp.
     if (this.highestTs < throughTs) await read.catchUp();
     const undecided = this.intentsIn(bounds, throughTs);

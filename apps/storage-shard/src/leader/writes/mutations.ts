@@ -65,13 +65,13 @@ export class ShardMutations {
   }
 
   private commandOf(batch: Mutate, keys: readonly Key[], firstTs: Timestamp): ShardCommand {
-    // A session from the future would still look new after the shard has forgotten it.
+    // A session from the future would still look new after the shard has removed it.
     if (batch.session >= firstTs) {
       throw new SynodError('invalid-argument', `session is ${batch.session}: the oracle has only reached ${firstTs}`);
     }
     // The refusal must be logged: a repeat of the batch has to get the same answer. A later claim leads to a snapshot above `firstTs`.
     const claimed = this.gate.claims.among(keys);
-    return { kind: 'mutate', batch, firstTs, sessionFloor: firstTs - this.retention, claimed };
+    return { kind: 'mutate', batch, firstTs, sessionExpiryTs: firstTs - this.retention, claimed };
   }
 }
 

@@ -22,7 +22,7 @@ const TRIES_MAX = 3;
 const PARTS_AT_ONCE = 8;
 
 /** Progress of a comparison of a shard's voters. */
-interface Pass {
+interface Check {
   readonly shard: ShardId;
   /** First key of the next part to compare; undefined at the end of the shard. */
   readonly start: Buffer | undefined;
@@ -88,17 +88,17 @@ export class ConsistencyChecks implements BackgroundTask {
   async compareAll(shard: ShardId): Promise<'all-voters' | 'some-voters' | 'interrupted'> {
     if (this.proofs.addIfAlone(shard)) return 'all-voters';
     this.hurried.add(shard);
-    let pass: Pass | undefined = { shard, start: Buffer.alloc(0), equal: true, allAnswered: true };
-    for (let tries = 1; pass?.start !== undefined;) {
-      const next: Pass | undefined = await this.checkPart(pass, pass.start);
-      const missesVoter = pass.allAnswered && next?.allAnswered === false && this.exchange.areResponsive(shard);
+    let check: Check | undefined = { shard, start: Buffer.alloc(0), equal: true, allAnswered: true };
+    for (let tries = 1; check?.start !== undefined;) {
+      const next: Check | undefined = await this.checkPart(check, check.start);
+      const missesVoter = check.allAnswered && next?.allAnswered === false && this.exchange.areResponsive(shard);
       if ((next === undefined || missesVoter) && tries++ < TRIES_MAX && this.node.replicas.leads(shard))
         await this.pause(RETRY_US);
-      else [pass, tries] = [next, 1];
+      else [check, tries] = [next, 1];
     }
     this.hurried.delete(shard);
-    if (pass === undefined) return 'interrupted';
-    return pass.allAnswered ? 'all-voters' : 'some-voters';
+    if (check === undefined) return 'interrupted';
+    return check.allAnswered ? 'all-voters' : 'some-voters';
   }
 
   /**
@@ -109,18 +109,18 @@ export class ConsistencyChecks implements BackgroundTask {
   async proveEqual(shard: ShardId, leaving: number, isWanted: () => boolean): Promise<boolean> {
     const goesOn = (): boolean => isWanted() && !this.isDisputed(shard);
     this.moving.add(shard);
-    let pass: Pass = { shard, start: Buffer.alloc(0), equal: true, allAnswered: true };
-    while (pass.start !== undefined && goesOn()) {
-      const next = await this.checkPart(pass, pass.start);
-      if (next?.agreed !== undefined && this.canSpare(shard, leaving, next.agreed)) pass = next;
+    let check: Check = { shard, start: Buffer.alloc(0), equal: true, allAnswered: true };
+    while (check.start !== undefined && goesOn()) {
+      const next = await this.checkPart(check, check.start);
+      if (next?.agreed !== undefined && this.canSpare(shard, leaving, next.agreed)) check = next;
       else if (goesOn()) await this.pause(RETRY_US);
       let pauseUs = this.node.replicas.replication.movePauseUs(groupOf(shard), next?.agreed?.workUs ?? 0);
       // A repair of the shard must not wait for the whole pause.
-      for (; pauseUs > 0 && pass.start !== undefined && goesOn(); pauseUs -= RETRY_US)
+      for (; pauseUs > 0 && check.start !== undefined && goesOn(); pauseUs -= RETRY_US)
         await this.pause(Math.min(pauseUs, RETRY_US));
     }
     this.moving.delete(shard);
-    return pass.start === undefined && goesOn();
+    return check.start === undefined && goesOn();
   }
 
   private async run(): Promise<never> {
@@ -128,7 +128,7 @@ export class ConsistencyChecks implements BackgroundTask {
     for (;;) {
       await this.pause(this.periodUs);
       if (!routing.store.supports('replica-digests')) continue;
-      // A node that restarts more often than a pass takes must not always check the same shards.
+      // A node that restarts more often than a check takes must not always check the same shards.
       const shards = [...replicas.hosts.keys()];
       const first = this.ports.random.below(shards.length + 1);
       for (const shard of [...shards.slice(first), ...shards.slice(0, first)]) await this.checkShard(shard);
@@ -142,21 +142,21 @@ export class ConsistencyChecks implements BackgroundTask {
   private async checkShard(shard: ShardId): Promise<void> {
     const { replicas } = this.node;
     const start = await replicas.hosts.get(shard)?.digesting.nextStart();
-    let pass: Pass | undefined = { shard, start, equal: start?.length === 0, allAnswered: true };
-    while (pass?.start !== undefined && replicas.leads(shard) && !this.isBusy(shard)) {
-      pass = await this.checkPart(pass, pass.start);
+    let check: Check | undefined = { shard, start, equal: start?.length === 0, allAnswered: true };
+    while (check?.start !== undefined && replicas.leads(shard) && !this.isBusy(shard)) {
+      check = await this.checkPart(check, check.start);
       await this.pause(STEP_PAUSE_US);
     }
   }
 
   /** Compares one part of a shard. Returns the updated progress; undefined after a failure. */
-  private async checkPart(pass: Pass, start: Buffer): Promise<Pass | undefined> {
-    const { shard } = pass;
+  private async checkPart(check: Check, start: Buffer): Promise<Check | undefined> {
+    const { shard } = check;
     const disputes = this.node.replicas.hosts.get(shard)?.disputes;
     try {
       // A ruling must not cover rows that are found after the operator has chosen.
-      return await disputes?.inTurn(async () =>
-        disputes.dispute?.ruling ? undefined : this.comparePart(pass, start, disputes),
+      return await disputes?.exclusively(async () =>
+        disputes.dispute?.ruling ? undefined : this.comparePart(check, start, disputes),
       );
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
@@ -165,20 +165,20 @@ export class ConsistencyChecks implements BackgroundTask {
     }
   }
 
-  private async comparePart(pass: Pass, start: Buffer, disputes: DisputeKeeper): Promise<Pass | undefined> {
-    const { shard } = pass;
+  private async comparePart(check: Check, start: Buffer, disputes: DisputeKeeper): Promise<Check | undefined> {
+    const { shard } = check;
     const afterUpgrade = this.node.routing.store.supports('comparison-after-upgrade');
-    const { part, singleCount } = await this.collect(pass, start);
+    const { part, singleCount } = await this.collect(check, start);
     if (part === undefined || part.digests.length < 2) return undefined;
     const { digests, voterCount } = part;
-    const proof = pass.proof ?? {
+    const proof = check.proof ?? {
       snapshotThrough: Math.max(...digests.map((each) => each.snapshotThrough)),
       highestId: Math.max(...digests.map((each) => each.replicaId)),
       afterUpgrade,
     };
     // A learner takes part only while its move compares, so it may miss the later parts.
     const hasNewest = digests.some(({ replicaId }) => replicaId >= proof.highestId);
-    const allAnswered = pass.allAnswered && digests.length === voterCount && hasNewest;
+    const allAnswered = check.allAnswered && digests.length === voterCount && hasNewest;
     const verdict = compareDigests(
       digests.map((each) => ({ ...each, isCopy: this.isCopy(shard, each) })),
       voterCount,
@@ -187,7 +187,7 @@ export class ConsistencyChecks implements BackgroundTask {
     this.ports.probes.sometimes(`digests-${verdict.kind}`);
     if (verdict.kind === 'equal') {
       // Equal replicas prove nothing during a dispute. A snapshot may have replaced the right copy.
-      const equal = pass.equal && allAnswered && disputes.dispute === undefined;
+      const equal = check.equal && allAnswered && disputes.dispute === undefined;
       if (equal && part.next === undefined) this.proofs.add(shard, proof);
       return { shard, start: part.next, equal, allAnswered, proof, singleCount, agreed: part };
     }
@@ -204,7 +204,7 @@ export class ConsistencyChecks implements BackgroundTask {
 
   /** Collects digests from `start` on. A digest of several parts counts only if it matches: a verdict needs the digests of a single part. */
   private async collect(
-    { shard, singleCount = 0 }: Pass,
+    { shard, singleCount = 0 }: Check,
     start: Buffer,
   ): Promise<{ part: PartDigests | undefined; singleCount: number }> {
     if (singleCount === 0 && this.isBusy(shard)) {

@@ -6,7 +6,7 @@ import type { TaskNode } from '../replicas/shard-replicas';
 import type { ConsistencyChecks } from './consistency-checks';
 
 /** Maximum number of shards without a dispute that this node compares at the same time. Each comparison reads at full speed. */
-const PASSES_MAX = 2;
+const CHECKS_MAX = 2;
 /** Delay before a comparison that has missed a voter is repeated. */
 const RETRY_US = 2_000_000;
 
@@ -65,7 +65,7 @@ export class PromptChecks implements BackgroundTask {
     if (dispute !== undefined && (dispute.ruling !== undefined || !isComplete)) return true;
     if (
       dispute === undefined &&
-      (!this.digests.proofs.isOwed(shard) || this.digests.isBusy(shard) || this.busy.size >= PASSES_MAX)
+      (!this.digests.proofs.isOwed(shard) || this.digests.isBusy(shard) || this.busy.size >= CHECKS_MAX)
     )
       return false;
     const retryAtUs = this.retryAtUs.get(shard);

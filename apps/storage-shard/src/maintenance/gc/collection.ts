@@ -6,7 +6,7 @@ import type { TaskNode } from '../replicas/shard-replicas';
 /** Maximum number of shards that a node garbage-collects at the same time. */
 const RUNNING_MAX = 8;
 
-/** Runs the garbage collectors of the shards that a node leads. The shards take turns. */
+/** Runs the garbage collectors of the shards that a node leads. The shards wait in one queue. */
 export class Collection implements BackgroundTask {
   private readonly waiting = new Set<ShardHost>();
   private readonly running = new Set<ShardHost>();

@@ -11,7 +11,7 @@ const COUNTED_MAX = { rows: 2_000, bytes: 4 << 20 };
 /** Task that estimates the sizes of the shards that this node leads, one shard per tick. */
 export class ShardSizes implements BackgroundTask {
   private readonly sizes = new Map<ShardId, { readonly bytes: number; readonly appliedThrough: number }>();
-  private turn = 0;
+  private ticks = 0;
   private measuring = false;
   private stopped = false;
 
@@ -24,7 +24,7 @@ export class ShardSizes implements BackgroundTask {
 
   tick(): void {
     const led = this.node.replicas.led();
-    const next = this.measuring ? undefined : led[this.turn++ % led.length];
+    const next = this.measuring ? undefined : led[this.ticks++ % led.length];
     if (next === undefined) return;
     const [shard, group] = next;
     this.measuring = true;

@@ -56,7 +56,7 @@ async function aFolder(nodeId: string, sketch: FolderSketch = {}): Promise<strin
       writeGroupState(transaction, groupOf(shard), { appliedThrough, snapshotThrough: 0, slot: 0, term: NO_BALLOT });
       const rows = rowsOf(transaction, prefixOf(shard));
       for (const key of keys) if (shardOf(key, SHARD_COUNT) === shard) rows.putVersion(key, 5n, Buffer.from(nodeId));
-      rows.putWatermarks({ highestTs: 5n, sessionFloor: 0n });
+      rows.putWatermarks({ highestTs: 5n, sessionExpiryTs: 0n });
     });
   }
   if (sketch.write !== undefined) store.transaction(sketch.write);

@@ -139,7 +139,7 @@ async function rollbackFor(tears: Tears, copies: Copies): Promise<Rollback | und
   const afterTs = Rollback.targetOf(tears);
   if (afterTs === undefined) return undefined;
   const changed = [...copies.values()].filter(({ highestTs }) => highestTs > afterTs);
-  if (changed.every(({ limits }) => limits.floor <= afterTs)) return Rollback.plan(copies, afterTs, tears.blindAfterTs);
+  if (changed.every(({ limits }) => limits.safePoint <= afterTs)) return Rollback.plan(copies, afterTs, tears.blindAfterTs);
   const older = [...new Set([...tears.outdated, ...tears.named.flatMap(({ missingOn }) => missingOn)])];
   const time = new Date(Number(afterTs >> LOGICAL_BITS)).toISOString();
   throw refusal(

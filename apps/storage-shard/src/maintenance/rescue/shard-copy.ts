@@ -12,7 +12,7 @@ import {
   type TxnHandle,
   txnName,
 } from '@synod/two-phase-commit';
-import { type FloorState, NO_FLOOR } from '../../state/rows/floor';
+import { type GcLimits, NO_LIMITS } from '../../state/rows/gc-limits';
 import { later } from '../../state/rows/timestamps';
 import { DigestingMachine } from '../../state/digesting-machine';
 import { prefixOf } from '../../state/shard-groups';
@@ -42,7 +42,7 @@ export class ShardCopy {
   /** Number of replayed entries that the group may never have chosen. */
   unconfirmedCount = 0;
   /** State before the first unconfirmed entry. The shard's real log certainly begins with the entries up to there. */
-  private certain: { readonly highestTs: Timestamp; readonly limits: FloorState } = { highestTs: 0n, limits: NO_FLOOR };
+  private certain: { readonly highestTs: Timestamp; readonly limits: GcLimits } = { highestTs: 0n, limits: NO_LIMITS };
   /** Names of the transactions whose commit was replayed without their prepare. The copy has their outcome, but not their writes. */
   private readonly hollow = new Set<string>();
   private readonly machine: ShardStateMachine;
@@ -72,18 +72,18 @@ export class ShardCopy {
     return this.machine.highestTs;
   }
 
-  get limits(): FloorState {
+  get limits(): GcLimits {
     return this.machine.limits;
   }
 
-  /** Garbage-collection floor that the shard has certainly logged. */
-  get certainFloor(): Timestamp {
-    return this.certain.limits.floor;
+  /** Safe point that the shard has certainly logged. */
+  get certainSafePoint(): Timestamp {
+    return this.certain.limits.safePoint;
   }
 
   /** Timestamp up to which the copy contains every write and every prepare. An idle shard has a low value, although nothing is missing. */
   get completeThroughTs(): Timestamp {
-    return later(this.certain.highestTs, this.certainFloor);
+    return later(this.certain.highestTs, this.certainSafePoint);
   }
 
   /** Transactions that are prepared here and have no outcome here. */
@@ -164,8 +164,8 @@ export class ShardCopy {
     const lock = this.machine.locks.prepared(txn)?.lock;
     if (lock !== undefined)
       return txn.anchor !== this.shard && lock.attempt === decision.attempt && lock.prepTs <= decision.commitTs;
-    // The shard has refused such a transaction since it logged the floor.
-    return outcome === undefined && beganBefore(txn, this.certainFloor, this.certain.limits.cutoverTs);
+    // The shard has refused such a transaction since it logged the safe point.
+    return outcome === undefined && beganBefore(txn, this.certainSafePoint, this.certain.limits.cutoverTs);
   }
 
   /** Yields the commits above `ts` that this copy has recorded. */
@@ -212,7 +212,7 @@ export class ShardCopy {
     if (command.kind !== 'resolve' || command.outcome.state !== 'committed') return;
     const { txn, outcome } = command;
     const state = new ShardRows(transaction, this.keys, this.machine.memory).participation(txn);
-    if (state.phase === 'committed' || this.machine.isForgotten(txn)) return;
+    if (state.phase === 'committed' || this.machine.isCollected(txn)) return;
     if (state.phase !== 'prepared' || state.lock.attempt !== outcome.attempt || state.lock.prepTs > outcome.commitTs)
       this.hollow.add(txnName(txn));
   }

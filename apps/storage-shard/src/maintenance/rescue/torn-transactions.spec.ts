@@ -25,7 +25,7 @@ function workOf(txn: TxnHandle, writes: Writes): Work<Value> {
 
 const prepare = (txn: TxnHandle, writes: Writes): ShardCommand => ({ kind: 'prepare', work: workOf(txn, writes) });
 const resolve = (txn: TxnHandle, ts: bigint): ShardCommand => ({ kind: 'resolve', txn, outcome: committed(ts) });
-const raise = (floor: bigint, horizon: bigint): ShardCommand => ({ kind: 'raise-floor', floor, horizon, clockTs: 0n });
+const raise = (safePoint: bigint, horizon: bigint): ShardCommand => ({ kind: 'raise-floor', safePoint, horizon, clockTs: 0n });
 
 function commit(txn: TxnHandle, commitTs: bigint, writes: Writes, otherShards?: ShardId[]): ShardCommand {
   return { kind: 'commit-one-phase', work: workOf(txn, writes), commitTs, ...(otherShards && { otherShards }) };
@@ -33,7 +33,7 @@ function commit(txn: TxnHandle, commitTs: bigint, writes: Writes, otherShards?: 
 
 function put(ts: bigint, key: string, value: string): ShardCommand {
   const mutations = [{ kind: 'put', key: Buffer.from(key), value: Buffer.from(value) } as const];
-  return { kind: 'mutate', firstTs: ts, sessionFloor: 0n, batch: { session: ts, sequence: 1, mutations } };
+  return { kind: 'mutate', firstTs: ts, sessionExpiryTs: 0n, batch: { session: ts, sequence: 1, mutations } };
 }
 
 async function copyOf(shard: ShardId, log: Log, hasQuorum: boolean): Promise<ShardCopy> {
@@ -146,7 +146,7 @@ describe('a rollback', () => {
 
   it('drops all keys of a later transaction whose record is collected', async () => {
     const long = txnAt(2n);
-    const collect: ShardCommand = { kind: 'collect', versions: [], txns: [long], sessionFloor: 0n };
+    const collect: ShardCommand = { kind: 'collect', versions: [], txns: [long], sessionExpiryTs: 0n };
     const anchor = [torn, commit(long, 11n, { a: 'long', d: 'long' }, []), raise(3n, 3n), collect];
     expect(await saved([anchor, [raise(3n, 0n)]])).toEqual({});
   });

@@ -107,7 +107,7 @@ function judge(commit: Commit, witness: ShardCopy, copies: Copies): TornTransact
 
 /**
  * Returns the outdated shards, each with the timestamp above which its copy may lack a transaction that no record mentions any more.
- * A horizon proves that every shard has logged that floor and has released all older locks (invariant `horizon-respects-locks`).
+ * A horizon proves that every shard has logged that safe point and has released all older locks (invariant `horizon-respects-locks`).
  */
 function blindSpots(copies: Copies): Map<ShardId, Timestamp> {
   const { horizon, cutoverTs } = [...copies.values()]
@@ -120,7 +120,7 @@ function blindSpots(copies: Copies): Map<ShardId, Timestamp> {
       .filter(({ lock }) => copies.get(lock.txn.anchor)?.outcomeOf(lock.txn) === undefined)
       // The timestamp in an alias lies ahead of the transaction's begin.
       .map(({ lock }) => later(lock.prepTs, earlier(beginTsOf(lock.txn) ?? 0n, lock.priority)));
-    if (copy.certainFloor < horizon) bounds.push(copy.completeThroughTs);
+    if (copy.certainSafePoint < horizon) bounds.push(copy.completeThroughTs);
     if (bounds.length > 0) spots.set(copy.shard, bounds.reduce(earlier));
   }
   return spots;

@@ -2,7 +2,7 @@ import { checkAttemptNumber, checkHandle, checkTimestamp } from '@synod/messages
 import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { type Decision, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
-import { outcomeExpired } from '../../leader/gc/floor-requests';
+import { outcomeExpired } from '../../leader/gc/gc-requests';
 import type { ShardHost } from '../../leader/shard-host';
 import type { ShardRequest } from '../declaration';
 import { checkAnchor } from './checks';
@@ -31,11 +31,11 @@ export const decide: ShardRequest<'decide'> = {
         'proposal is a commit: only the anchor shard commits; upgrade the coordinator',
       );
   },
-  async run({ floors, leadership }, { txn, proposal }) {
-    if (floors.mayBeFromFuture(txn)) await floors.checkNotFromFuture(txn);
+  async run({ gc, leadership }, { txn, proposal }) {
+    if (gc.mayBeFromFuture(txn)) await gc.checkNotFromFuture(txn);
     leadership.current();
     const result = await leadership.propose({ kind: 'decide', txn, proposal, participants: [] });
-    if (result.kind === 'forgotten') throw outcomeExpired(txn);
+    if (result.kind === 'collected') throw outcomeExpired(txn);
     if (result.kind !== 'record') throw new Error(`a decide was answered as ${result.kind}`);
     return result;
   },
@@ -52,7 +52,7 @@ export const status: ShardRequest<'status'> = {
   async run({ leadership, stateMachine: state }, { txn }) {
     await leadership.barrier();
     state.dispute?.checkTxn(txn);
-    if (state.isForgotten(txn)) throw outcomeExpired(txn);
+    if (state.isCollected(txn)) throw outcomeExpired(txn);
     return { kind: 'record', record: state.rows.decision(txn) };
   },
 };
@@ -67,11 +67,11 @@ export const resolve: ShardRequest<'resolve'> = {
     checkAttemptNumber(outcome.attempt, 'outcome.attempt');
   },
   async run(host, { shard, txn, outcome }) {
-    const { stateMachine: state, floors, resolves, gate } = host;
+    const { stateMachine: state, gc, resolves, gate } = host;
     host.leadership.current();
     state.dispute?.checkTxn(txn);
     if (alreadyEnded(host, txn, outcome)) return { kind: 'resolved' };
-    if (floors.mayBeFromFuture(txn)) await floors.checkNotFromFuture(txn);
+    if (gc.mayBeFromFuture(txn)) await gc.checkNotFromFuture(txn);
     if (outcome.state === 'committed') {
       checkTimestamp(outcome.commitTs, 'outcome.commitTs');
       if (outcome.commitTs > state.highestTs + TRUSTED_TS_LEAD) await checkIssued(host, outcome.commitTs);

@@ -75,11 +75,11 @@ function checkVote(request: RequestOf<Vote>, host: ShardHost): number {
 }
 
 async function vote(
-  { floors, prepares }: ShardHost,
+  { gc, prepares }: ShardHost,
   request: RequestOf<Vote>,
   otherShards?: readonly ShardId[],
 ): Promise<StorageResponse> {
   const { txn } = request.attempt;
-  if (floors.mayBeFromFuture(txn)) await floors.checkNotFromFuture(txn);
+  if (gc.mayBeFromFuture(txn)) await gc.checkNotFromFuture(txn);
   return await prepares.prepare(request, otherShards);
 }

@@ -33,13 +33,13 @@ export const hold: ShardRequest<'hold'> = {
   callers: ['store-user', 'txn-coordinator', 'storage-shard', 'mapreduce-master'],
   keys: {},
   cost: 'urgent',
-  run: (host, request) => host.floors.hold(request),
+  run: (host, request) => host.gc.hold(request),
 };
 
 export const raiseFloor: ShardRequest<'raise-floor'> = {
   ...AMONG_NODES,
-  async run({ floors, collector }, request) {
-    const report = await floors.raise(request);
+  async run({ gc, collector }, request) {
+    const report = await gc.raise(request);
     collector.setClock(request.clockTs);
     return report;
   },

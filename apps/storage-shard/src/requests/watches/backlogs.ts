@@ -59,7 +59,7 @@ export class Backlogs {
     return backlog.loading;
   }
 
-  forget(shard: ShardId): void {
+  drop(shard: ShardId): void {
     for (const backlog of this.all) if (backlog.source.shard === shard) this.all.delete(backlog);
   }
 

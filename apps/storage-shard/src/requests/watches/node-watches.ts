@@ -90,7 +90,7 @@ export class NodeWatches implements WatchHooks {
 
   replaced(shard: ShardId, highestTs: Timestamp): void {
     this.feeds.replaced(shard, highestTs);
-    this.backlogs.forget(shard);
+    this.backlogs.drop(shard);
   }
 
   elected(): void {
@@ -134,7 +134,7 @@ export class NodeWatches implements WatchHooks {
     const settled = await Promise.all(
       reads.map(async ({ source, read }): Promise<Part | []> => {
         try {
-          const completeTs = await source.completeThrough(read, bounds, throughTs);
+          const completeTs = await source.resolvedTs(read, bounds, throughTs);
           // An expired watch must not start a scan.
           read.finish(start, bounds.end);
           return { source, read, completeTs, log: await this.logAfter(source, request, bounds) };
@@ -146,7 +146,7 @@ export class NodeWatches implements WatchHooks {
     );
     const parts = settled.flat();
     await work.slice();
-    // No `await` lies between this check of the floor and the reads of the values.
+    // No `await` lies between this check of the safe point and the reads of the values.
     for (const { read } of parts) read.finish(start, bounds.end);
     return { ...this.merge(feed, parts, request), skippedShards: skipped(parts) };
   }
@@ -173,8 +173,8 @@ export class NodeWatches implements WatchHooks {
     const { keys, afterTs, throughTs, keysOnly } = request;
     let completeTs = throughTs;
     const ids: { readonly id: ChangeId; readonly source: ShardChanges }[] = [];
-    for (const { source, log, completeTs: mark } of parts) {
-      const found = log.read(afterTs, mark, this.limits.shardChanges);
+    for (const { source, log, completeTs: resolvedTs } of parts) {
+      const found = log.read(afterTs, resolvedTs, this.limits.shardChanges);
       if (found.completeTs < completeTs) completeTs = found.completeTs;
       for (const id of found.ids) ids.push({ id, source });
     }

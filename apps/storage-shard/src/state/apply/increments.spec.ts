@@ -103,14 +103,14 @@ describe('the formats of store version 4 never change:', () => {
 
   it('a renewal', () => {
     const batch = { session: 1n, sequence: 1, mutations: [{ kind: 'renew', key: KEY, ttlMs: 7 }] } as const;
-    const command = { kind: 'mutate', batch, firstTs: 2n, sessionFloor: 0n } as const;
+    const command = { kind: 'mutate', batch, firstTs: 2n, sessionExpiryTs: 0n } as const;
     expect(encodedMutationsOf(encodeCommand(command))).toEqual(Buffer.from('010500000000000000070603302f6e', 'hex'));
     expect(decodeCommand(encodeCommand(command))).toEqual(command);
   });
 
   it('claimed keys before a batch, whose checksum they leave alone', () => {
     const batch = { session: 1n, sequence: 1, mutations: [{ kind: 'put', key: KEY, value: KEY }] } as const;
-    const command = { kind: 'mutate', batch, firstTs: 2n, sessionFloor: 0n } as const;
+    const command = { kind: 'mutate', batch, firstTs: 2n, sessionExpiryTs: 0n } as const;
     const bytes = Buffer.concat([Buffer.from('2801016b', 'hex'), encodeCommand(command)]);
     expect(encodeCommand({ ...command, claimed: ['k'] })).toEqual(bytes);
     expect(decodeCommand(bytes)).toEqual({ ...command, claimed: ['k'] });

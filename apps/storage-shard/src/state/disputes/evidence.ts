@@ -1,7 +1,7 @@
 import { compareDigests } from '@synod/membership';
 import type { RowHolder, RowVariant, StoredRows } from '@synod/messages';
 import { ByteReader, ByteWriter, FORMATS, type PointReader, SynodError } from '@synod/runtime';
-import { decodeFloor } from '../rows/floor';
+import { decodeLimits } from '../rows/gc-limits';
 import { keyBytes, keyText } from '../rows/key-text';
 import {
   decodeDecision,
@@ -26,7 +26,7 @@ const DECODERS: Readonly<Record<number, (row: Buffer) => unknown>> = {
   [ROWS.decisions]: decodeStoredDecision,
   [ROWS.sessions]: decodeSession,
   [ROWS.watermarks]: decodeWatermarks,
-  [ROWS.floor]: decodeFloor,
+  [ROWS.limits]: decodeLimits,
   [ROWS.deadlinesByKey]: (row) => row.readBigInt64BE(),
 };
 

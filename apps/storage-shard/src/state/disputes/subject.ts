@@ -60,7 +60,7 @@ export function meaningOf(row: Buffer): Pick<DisputedRow, 'kind' | 'key'> & { re
     case ROWS.prepared:
       return { kind: 'locks', key: row, subject: WHOLE_SHARD };
     case ROWS.watermarks:
-    case ROWS.floor:
+    case ROWS.limits:
       return { kind: 'timestamps', key: row, subject: WHOLE_SHARD };
   }
   return { kind: 'unknown', key: row, subject: UNUSED };

@@ -26,7 +26,7 @@ const DEADLINE_KIND = 4;
 /** Watermark timestamps of a shard. They never decrease. */
 export interface Watermarks {
   readonly highestTs: Timestamp;
-  readonly sessionFloor: Timestamp;
+  readonly sessionExpiryTs: Timestamp;
 }
 
 /** Value that a transaction writes; undefined deletes the key. */
@@ -183,12 +183,12 @@ export function decodeSession(row: Uint8Array): Session {
   return { id, owner, sequence, checksum, firstTs, results };
 }
 
-export function encodeWatermarks({ highestTs, sessionFloor }: Watermarks): Buffer {
-  return new ByteWriter().int64(highestTs).int64(sessionFloor).finish();
+export function encodeWatermarks({ highestTs, sessionExpiryTs }: Watermarks): Buffer {
+  return new ByteWriter().int64(highestTs).int64(sessionExpiryTs).finish();
 }
 
 export function decodeWatermarks(row: Uint8Array): Watermarks {
-  return decodeWhole(row, 'watermarks of a shard', (from) => ({ highestTs: from.int64(), sessionFloor: from.int64() }));
+  return decodeWhole(row, 'watermarks of a shard', (from) => ({ highestTs: from.int64(), sessionExpiryTs: from.int64() }));
 }
 
 export function encodePrepared(state: ParticipantState & { phase: 'prepared' }): Buffer {

@@ -47,14 +47,14 @@ export class Sessions {
 
   constructor(
     stored: readonly Session[] = [],
-    /** Expiry threshold. The shard may forget any session that was last used before this timestamp. */
-    private floor_: Timestamp = 0n,
+    /** Expiry threshold. The shard may remove any session that was last used before this timestamp. */
+    private expiryTs_: Timestamp = 0n,
   ) {
     for (const session of stored.toSorted((a, b) => Number(a.firstTs - b.firstTs))) this.record(session);
   }
 
-  get floor(): Timestamp {
-    return this.floor_;
+  get expiryTs(): Timestamp {
+    return this.expiryTs_;
   }
 
   /** Time at which the least recently used session ran its last batch; undefined if there are no sessions. */
@@ -75,8 +75,8 @@ export class Sessions {
   admit(name: SessionName, sequence: number, checksum: number, count: number): 'new' | Session | SessionRefusal {
     const { id, owner } = name;
     const known = this.sessions.get(keyOf(name));
-    // Invariant `old-and-unknown-is-rejected`: the shard may have run this batch and then forgotten the session.
-    if (known === undefined && id < this.floor_) return 'expired';
+    // Invariant `old-and-unknown-is-rejected`: the shard may have run this batch and then removed the session.
+    if (known === undefined && id < this.expiryTs_) return 'expired';
     if (known !== undefined && sequence < known.sequence) return 'superseded';
     if (known?.sequence === sequence) return known.checksum === checksum ? known : 'other-content';
     const growth = bytesOf(count) - (known === undefined ? 0 : bytesOf(known.results.length));
@@ -94,14 +94,14 @@ export class Sessions {
   }
 
   /**
-   * Expires the sessions that were last used before `floor`, and removes up to `countMax` of them.
+   * Expires the sessions that were last used before `expiryTs`, and removes up to `countMax` of them.
    * @returns the removed sessions
    */
-  collect(floor: Timestamp, countMax = COLLECTED_MAX): SessionName[] {
-    if (floor > this.floor_) this.floor_ = floor;
+  collect(expiryTs: Timestamp, countMax = COLLECTED_MAX): SessionName[] {
+    if (expiryTs > this.expiryTs_) this.expiryTs_ = expiryTs;
     const collected: SessionName[] = [];
     for (const session of this.sessions.values()) {
-      if (session.firstTs >= this.floor_ || collected.length === countMax) break;
+      if (session.firstTs >= this.expiryTs_ || collected.length === countMax) break;
       this.remove(session);
       collected.push(session);
     }

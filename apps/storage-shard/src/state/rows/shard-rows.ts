@@ -38,7 +38,7 @@ import {
   type Decision,
 } from '@synod/two-phase-commit';
 import { DeadlineIndex } from './deadline-index';
-import { decodeFloor, encodeFloor, type FloorState, NO_FLOOR } from './floor';
+import { decodeLimits, encodeLimits, type GcLimits, NO_LIMITS } from './gc-limits';
 import { keyBytes } from './key-text';
 import { LockTable, type Prepared } from './lock-table';
 import {
@@ -76,7 +76,7 @@ import type { Session, SessionName } from './sessions';
  * | 6 | transaction id, anchor shard | decision record; only at the anchor shard |
  * | 7 | session id, owner if any | latest batch of the session, with its results |
  * | 8 | nothing | watermarks |
- * | 9 | nothing | floor, horizon, holds and cutover |
+ * | 9 | nothing | safe point, horizon, protected timestamps and cutover |
  * | 13 | deadline, user key | nothing; see `DeadlineIndex` |
  * | 14 | user key | deadline of the key's row of kind 13 |
  * | 15 | nothing | open dispute; see `Dispute` |
@@ -91,7 +91,7 @@ export const ROWS = {
   decisions: 6,
   sessions: 7,
   watermarks: 8,
-  floor: 9,
+  limits: 9,
   keysByDeadline: 13,
   deadlinesByKey: 14,
   dispute: 15,
@@ -107,7 +107,7 @@ export class RowKeys {
   readonly deadlines: DeadlineIndex;
   readonly versions: Versions;
   readonly watermarks: Buffer;
-  readonly floor: Buffer;
+  readonly limits: Buffer;
 
   /** @param prefix prefix of all keys of the shard in the store */
   constructor(private readonly prefix: Buffer) {
@@ -117,7 +117,7 @@ export class RowKeys {
     );
     this.versions = new Versions(this.start(ROWS.versions).finish());
     this.watermarks = this.start(ROWS.watermarks).finish();
-    this.floor = this.start(ROWS.floor).finish();
+    this.limits = this.start(ROWS.limits).finish();
   }
 
   /** Returns the store key of a row. `inShard` begins with the row's kind. */
@@ -169,7 +169,7 @@ export interface VersionListener {
 export class ShardMemory {
   readonly locks = new LockTable();
   /** In-memory copy of the row that stores the garbage-collection limits. */
-  limits = NO_FLOOR;
+  limits = NO_LIMITS;
   /** Number of versions written since the replica started. Not replicated. */
   versionsWritten = 0;
   /** Total size of the written values, in bytes. */
@@ -185,8 +185,8 @@ export class ShardRows implements ShardView {
     protected readonly memory: ShardMemory,
   ) {}
 
-  get floor(): Timestamp {
-    return this.memory.limits.floor;
+  get safePoint(): Timestamp {
+    return this.memory.limits.safePoint;
   }
 
   get undatedTs(): Timestamp | undefined {
@@ -239,14 +239,14 @@ export class ShardRows implements ShardView {
     return this.keys.versions.newestDeadline(this.reader, key);
   }
 
-  storedLimits(): FloorState {
-    const row = this.reader.get(this.keys.floor);
-    return row === undefined ? NO_FLOOR : decodeFloor(row);
+  storedLimits(): GcLimits {
+    const row = this.reader.get(this.keys.limits);
+    return row === undefined ? NO_LIMITS : decodeLimits(row);
   }
 
   watermarks(): Watermarks {
     const row = this.reader.get(this.keys.watermarks);
-    return row === undefined ? { highestTs: 0n, sessionFloor: 0n } : decodeWatermarks(row);
+    return row === undefined ? { highestTs: 0n, sessionExpiryTs: 0n } : decodeWatermarks(row);
   }
 }
 
@@ -309,9 +309,9 @@ export class ShardRowsReader extends ShardRows {
     return this.keys.deadlines.due(this.store, now);
   }
 
-  /** Searches for old versions that are safe to delete. Reads at or above the garbage-collection floor do not need them. */
+  /** Searches for old versions that are safe to delete. Reads at or above the safe point do not need them. */
   oldVersions(pageRows: number): AsyncGenerator<GarbagePage> {
-    return this.keys.versions.garbage(this.store, this.floor, pageRows);
+    return this.keys.versions.garbage(this.store, this.safePoint, pageRows);
   }
 
   /** Yields, in pages, the transactions that began in `[fromTs, toTs)`. Includes only those with a stored decision record or outcome. */
@@ -370,9 +370,9 @@ export class ShardRowsWriter extends ShardRows {
     this.transaction.remove(this.keys.session(name));
   }
 
-  putLimits(limits: FloorState): void {
+  putLimits(limits: GcLimits): void {
     this.memory.limits = limits;
-    this.transaction.put(this.keys.floor, encodeFloor(limits));
+    this.transaction.put(this.keys.limits, encodeLimits(limits));
   }
 
   dropVersion(id: VersionId): void {

@@ -11,7 +11,7 @@ export interface MemoryVersion<V> {
 
 /** In-memory shard for tests, implementing only two-phase commit. `V` is the value type. */
 export class MemoryShard<V> implements ShardView {
-  floor: Timestamp = 0n;
+  safePoint: Timestamp = 0n;
   private readonly participations = new Map<string, ParticipantState>();
   private readonly decisions = new Map<string, Decision>();
   private readonly intents = new Map<Key, { readonly lock: Lock; readonly value: V }>();

@@ -1,29 +1,29 @@
 import { isDeepStrictEqual } from 'node:util';
-import { checkTimestamp, FLOOR_SHARD, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { checkTimestamp, SAFE_POINT_SHARD, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { beginTsOf, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
 import type { Leadership } from '../leadership';
 import type { TimestampSource } from '../ports';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
-import { isHeld, raised, settledTs } from '../../state/rows/floor';
+import { isProtected, raised, settledTs } from '../../state/rows/gc-limits';
 import { later, spanOf } from '../../state/rows/timestamps';
 
 /** Minimum and maximum duration of a lease that keeps a snapshot readable. Within these limits, the duration equals the retention time. */
 const LEASE_MIN_MS = 3_000;
 const LEASE_MAX_MS = 60_000;
 /**
- * Granularity of the expiry times of snapshot leases (holds). Expiry times are rounded up, and leases that expire together are merged. This
+ * Granularity of the expiry times of protected timestamps. Expiry times are rounded up, and leases that expire together are merged. This
  * keeps the number of leases small even with many clients.
  */
 const LEASE_STEP = spanOf(1_000);
 /** Maximum time for which a client can keep a snapshot readable beyond the retention time: one day. */
-const HOLD_MAX_MS = 86_400_000;
+const PROTECTION_MAX_MS = 86_400_000;
 /**
  * Limit on how long a client can keep a snapshot readable after the retention time has passed, expressed as a multiple of the retention
- * time. The absolute limit `HOLD_MAX_MS` also applies. The relative limit lets an operator release old snapshots by lowering the retention
+ * time. The absolute limit `PROTECTION_MAX_MS` also applies. The relative limit lets an operator release old snapshots by lowering the retention
  * time.
  */
-const HOLD_RETENTIONS_MAX = 600;
+const PROTECTION_RETENTIONS_MAX = 600;
 /**
  * Maximum amount by which the timestamp in a transaction id may be ahead of the oracle's time. The margin is large, so that most ids can be
  * checked against a cached oracle timestamp, without a request to the oracle.
@@ -32,9 +32,9 @@ const ID_LEAD_MAX = spanOf(120_000);
 
 /**
  * Handles the garbage-collection requests `hold` and `raise-floor` on a shard's leader. These requests need no read barrier, because a
- * stale answer is still safe. A snapshot lease (hold) is never removed before it expires, and the garbage-collection floor never decreases.
+ * stale answer is still safe. A protected timestamp is never removed before it expires, and the safe point never decreases.
  */
-export class FloorRequests {
+export class GcRequests {
   /** Highest timestamp that this replica has heard from the oracle. */
   private clockTs: Timestamp = 0n;
 
@@ -51,22 +51,22 @@ export class FloorRequests {
    */
   async hold({ shard, readTs }: StorageRequest & { kind: 'hold' }): Promise<StorageResponse> {
     checkTimestamp(readTs, 'readTs');
-    if (shard !== FLOOR_SHARD)
-      throw new SynodError('invalid-argument', `shard is ${shard}: send holds to shard ${FLOOR_SHARD}`);
+    if (shard !== SAFE_POINT_SHARD)
+      throw new SynodError('invalid-argument', `shard is ${shard}: send holds to shard ${SAFE_POINT_SHARD}`);
     const retentionMs = this.admit();
     const nowTs = await this.timestamps.next(1);
-    const ageMaxMs = retentionMs + Math.min(HOLD_MAX_MS, HOLD_RETENTIONS_MAX * retentionMs);
+    const ageMaxMs = retentionMs + Math.min(PROTECTION_MAX_MS, PROTECTION_RETENTIONS_MAX * retentionMs);
     if (readTs < nowTs - spanOf(ageMaxMs)) throw snapshotExpired(readTs);
     const leaseMs = Math.min(Math.max(retentionMs, LEASE_MIN_MS), LEASE_MAX_MS);
     const hold = { readTs, untilTs: ((nowTs + spanOf(leaseMs)) / LEASE_STEP + 1n) * LEASE_STEP };
     const { limits } = this.state;
-    if (readTs >= limits.floor && !isHeld(limits, hold)) await this.leadership.propose({ kind: 'hold', ...hold });
-    if (readTs < this.state.limits.floor) throw snapshotExpired(readTs);
+    if (readTs >= limits.safePoint && !isProtected(limits, hold)) await this.leadership.propose({ kind: 'hold', ...hold });
+    if (readTs < this.state.limits.safePoint) throw snapshotExpired(readTs);
     return { kind: 'held', leaseMs };
   }
 
   async raise(request: StorageRequest & { kind: 'raise-floor' }): Promise<StorageResponse> {
-    for (const field of ['floor', 'horizon', 'clockTs'] as const) checkTimestamp(request[field], field);
+    for (const field of ['safePoint', 'horizon', 'clockTs'] as const) checkTimestamp(request[field], field);
     if (request.cutoverTs !== undefined) checkTimestamp(request.cutoverTs, 'cutoverTs');
     this.admit();
     this.clockTs = later(this.clockTs, request.clockTs);
@@ -77,7 +77,7 @@ export class FloorRequests {
     const { limits, locks } = this.state;
     return {
       kind: 'floor',
-      floor: limits.floor,
+      safePoint: limits.safePoint,
       settledTs: settledTs(limits, locks.all()),
       cutoverTs: limits.cutoverTs,
       idle: await this.isIdle(),

@@ -1,13 +1,13 @@
 import type { Routing } from '@synod/routing';
-import { FLOOR_SHARD, type FloorReport, type FloorTarget } from '@synod/messages';
+import { SAFE_POINT_SHARD, type GcReport, type GcTarget } from '@synod/messages';
 import { type Clock, type Log, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { type BackgroundTask, IDLE_TICK_US } from '../background-task';
 import type { ShardRouter, TimestampSource } from '../../leader/ports';
 import { earlier, later, spanOf } from '../../state/rows/timestamps';
 
-const ROUNDS_PER_RETENTION = 4;
-const ROUND_INTERVAL_MAX_MS = 30_000;
+const CYCLES_PER_RETENTION = 4;
+const CYCLE_INTERVAL_MAX_MS = 30_000;
 /** Maximum number of concurrent requests to shards. */
 const REQUESTS_INFLIGHT_MAX = 256;
 
@@ -22,20 +22,17 @@ interface DrivingNode {
 }
 
 /**
- * Periodically raises the garbage-collection floor of every shard. Runs on the leader of `FLOOR_SHARD`.
+ * Periodically raises the safe point of every shard. Runs on the leader of `SAFE_POINT_SHARD`.
  * Two drivers can safely run at once, because a driver only passes state between the shards. All durable state is in the shards' logs.
  */
-export class FloorDriver implements BackgroundTask {
+export class SafePointDriver implements BackgroundTask {
   private horizon: Timestamp = 0n;
   /**
-   * Oracle timestamp from the previous garbage-collection round. Snapshot leases (holds) expire against this time instead of the current
-   * time. After an outage, clients thus have one round in which to renew their leases.
+   * Oracle timestamp from the previous garbage-collection cycle. Protected timestamps expire against this time instead of the current
+   * time. After an outage, clients thus have one cycle in which to renew their leases.
    */
   private clockTs: Timestamp = 0n;
-  /**
-   * Whether all shards were idle in the previous round. While they are idle, the garbage-collection floor is not raised, which avoids log
-   * writes.
-   */
+  /** Whether all shards were idle in the previous cycle. While they are idle, the safe point is not raised, which avoids log writes. */
   private idle = false;
   private running = false;
   private waitingSinceUs: number | undefined;
@@ -51,7 +48,7 @@ export class FloorDriver implements BackgroundTask {
     if (
       this.running ||
       !routing.store.supports('garbage-collection') ||
-      replicas.hosts.get(FLOOR_SHARD)?.leads !== true
+      replicas.hosts.get(SAFE_POINT_SHARD)?.leads !== true
     ) {
       this.waitingSinceUs = undefined;
       return;
@@ -62,44 +59,44 @@ export class FloorDriver implements BackgroundTask {
     if (nowUs - this.waitingSinceUs < this.intervalUs) return;
     this.waitingSinceUs = nowUs;
     this.running = true;
-    void this.round(retentionMs)
+    void this.cycle(retentionMs)
       .catch((error: unknown) => this.failed(error))
       .finally(() => (this.running = false));
   }
 
-  /** Reports whether garbage waits for a round that is due before the next idle tick. */
+  /** Reports whether garbage waits for a cycle that is due before the next idle tick. */
   hasWork(): boolean {
     if (this.idle || this.waitingSinceUs === undefined) return false;
     return this.waitingSinceUs + this.intervalUs < this.ports.clock.monotonicUs() + IDLE_TICK_US;
   }
 
   private get intervalUs(): number {
-    return 1_000 * Math.min(this.node.routing.store.settings.retentionMs / ROUNDS_PER_RETENTION, ROUND_INTERVAL_MAX_MS);
+    return 1_000 * Math.min(this.node.routing.store.settings.retentionMs / CYCLES_PER_RETENTION, CYCLE_INTERVAL_MAX_MS);
   }
 
-  private async round(retentionMs: number): Promise<void> {
+  private async cycle(retentionMs: number): Promise<void> {
     const { horizon, clockTs } = this;
     const nowTs = await this.node.timestamps.next(1);
     const wanted = this.idle ? 0n : later(0n, nowTs - spanOf(retentionMs));
     const proposedTs = this.node.routing.store.supports('values-stored-once') ? nowTs : undefined;
-    // One log orders all holds and floors, so a hold either stops this floor or is refused.
-    const { floor, cutoverTs } = await this.raise(FLOOR_SHARD, {
-      floor: wanted,
+    // One log orders all protections and safe points, so a protection either stops this safe point or is refused.
+    const { safePoint, cutoverTs } = await this.raise(SAFE_POINT_SHARD, {
+      safePoint: wanted,
       horizon,
       clockTs,
       cutoverTs: proposedTs,
     });
     this.clockTs = nowTs;
-    const reports = await this.raiseAll({ floor, horizon, clockTs, cutoverTs });
+    const reports = await this.raiseAll({ safePoint, horizon, clockTs, cutoverTs });
     this.idle = reports.every((report) => report?.idle ?? true);
     // Invariant `horizon-respects-locks`: a silent shard may hold a lock of any transaction above the old horizon.
     this.horizon = reports.map((report) => report?.settledTs ?? horizon).reduce(earlier);
   }
 
   /** Returns the report of each shard; undefined for a shard that did not answer. */
-  private async raiseAll(target: FloorTarget): Promise<(FloorReport | undefined)[]> {
+  private async raiseAll(target: GcTarget): Promise<(GcReport | undefined)[]> {
     const shards = Array.from({ length: this.node.routing.shardCount }, (_, shard) => shard);
-    const reports: (FloorReport | undefined)[] = [];
+    const reports: (GcReport | undefined)[] = [];
     while (shards.length > 0) {
       const answers = shards
         .splice(0, REQUESTS_INFLIGHT_MAX)
@@ -109,14 +106,14 @@ export class FloorDriver implements BackgroundTask {
     return reports;
   }
 
-  private async raise(shard: ShardId, target: FloorTarget): Promise<FloorReport> {
+  private async raise(shard: ShardId, target: GcTarget): Promise<GcReport> {
     const answer = await this.router.request(shard, { kind: 'raise-floor', shard, ...target });
     if (answer.kind === 'floor') return answer;
-    throw new SynodError('corrupt', `shard ${shard} answered raise-floor with ${answer.kind}`);
+    throw new SynodError('corrupt', `shard ${shard} answered raise-safePoint with ${answer.kind}`);
   }
 
   private failed(error: unknown): undefined {
     if (!(error instanceof SynodError)) throw error;
-    this.ports.log.debug('a floor was not raised', { reason: error.message });
+    this.ports.log.debug('a safe point was not raised', { reason: error.message });
   }
 }
