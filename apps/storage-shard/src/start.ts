@@ -8,7 +8,7 @@ import { readConfig } from './node/config';
 import { DiskWatch } from './maintenance/disk/disk-watch';
 import { DATA_FOLDER, NodeStorage } from './maintenance/disk/node-storage';
 import { recoverDisk } from './maintenance/disk/disk-recovery';
-import { ReadinessChecks } from './node/readiness-checks';
+import { readinessChecks } from './node/readiness-checks';
 import { StorageNode } from './node/storage-node';
 import { exposeNode } from './node/node-metrics';
 import { OutageLog } from './maintenance/disk/outage-log';
@@ -86,7 +86,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       () => shards.obstacle,
       () => ({ shards: shards.statuses().length }),
     );
-    shards.tasks.add(new ReadinessChecks(ports.timers, () => node.readiness.check()));
+    shards.tasks.add(readinessChecks(ports.timers, () => node.readiness.check()));
     exposeNode(metrics, shards);
     await reportQuarantine(data, metrics, log);
 
@@ -101,7 +101,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
 
     // `start` waits until the cluster is created, without a time limit. Meanwhile, the service runs and reports that it is not ready.
     shards.start().catch(failed);
-    const outages = new OutageLog({ ...ports, coordination }, () => shards.vacantCount);
+    const outages = new OutageLog({ ...ports, coordination }, () => shards.vacancies.count());
     outages.start();
     node.onStop('resign', () => outages.stop());
   });

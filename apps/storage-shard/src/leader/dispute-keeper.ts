@@ -142,7 +142,7 @@ export class DisputeKeeper {
             { key: evidence.row, value: this.rightVariant(evidence, ruling)?.value },
             { key: evidenceKey(evidence.row), value: undefined },
           ]);
-        await this.writeGroups(term, writes);
+        await this.write(term, writes);
       }
       await this.write(term, [
         { key: DISPUTE_ROW, value: isOver ? undefined : new Dispute(shard, remaining).encode() },
@@ -203,20 +203,14 @@ export class DisputeKeeper {
     return { found: rows.map(({ key, value }) => decodeEvidence(key.subarray(1), value)), next: next?.subarray(1) };
   }
 
-  private write(term: Term, rows: readonly RowWrite[]): Promise<void> {
-    return this.writeGroups(
-      term,
-      rows.map((row) => [row]),
-    );
-  }
-
-  /** Writes rows through the log, in order. The rows of one group share a command. */
-  private async writeGroups(term: Term, groups: readonly (readonly RowWrite[])[]): Promise<void> {
+  /** Writes rows through the log, in order. The rows of an inner array share a command. */
+  private async write(term: Term, groups: readonly (RowWrite | RowWrite[])[]): Promise<void> {
     const rows: RowWrite[] = [];
     let bytes = 0;
     for (const group of groups) {
-      rows.push(...group);
-      bytes += group.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+      const added = [group].flat();
+      rows.push(...added);
+      bytes += added.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
       if (bytes < BATCH_BYTES && group !== groups.at(-1)) continue;
       this.leadership.assertStill(term);
       await this.leadership.propose({ kind: 'overwrite', rows: rows.splice(0) });

@@ -9,9 +9,9 @@ export type Term = number;
 
 /** Tracks whether this replica leads its Paxos group. Translates failed reads and proposals into client errors. */
 export class Leadership {
+  leads = false;
   private group: Group<ShardResult> | undefined;
   private term: Term = 0;
-  private leading = false;
   private paused = false;
 
   constructor(
@@ -23,12 +23,9 @@ export class Leadership {
     private readonly proposing: (command: ShardCommand) => ShardCommand,
   ) {}
 
+  /** Connects this replica to its Paxos group. Call this method once, before any other method. */
   attach(group: Group<ShardResult>): void {
     this.group = group;
-  }
-
-  get leads(): boolean {
-    return this.leading;
   }
 
   /** Whether this replica's rows are known to be wrong. */
@@ -42,7 +39,7 @@ export class Leadership {
   }
 
   changed(leads: boolean): void {
-    this.leading = leads;
+    this.leads = leads;
     this.term++;
   }
 
@@ -51,7 +48,7 @@ export class Leadership {
    * @throws {SynodError} `not-leader` if this replica does not lead
    */
   current(): Term {
-    if (!this.leading) throw this.notLeader();
+    if (!this.leads) throw this.notLeader();
     return this.term;
   }
 
@@ -64,7 +61,7 @@ export class Leadership {
   }
 
   isStill(term: Term): boolean {
-    return this.leading && this.term === term;
+    return this.leads && this.term === term;
   }
 
   /**
@@ -81,7 +78,7 @@ export class Leadership {
 
   /** Returns the leadership that an attester must confirm in place of a barrier; undefined if the read needs the barrier. */
   lead(): Lead | undefined {
-    return this.leading ? this.group?.lead?.() : undefined;
+    return this.leads ? this.group?.lead?.() : undefined;
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { Group, NodeId } from '@synod/groups';
+import type { NodeId } from '@synod/groups';
 import type { Clock, Log, Probes, Timers, Tracer } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { Gate } from './gate/gate';
@@ -7,7 +7,7 @@ import { KeyExpiry } from './writes/key-expiry';
 import { DigestingMachine } from '../state/digesting-machine';
 import { GcRequests } from './gc/gc-requests';
 import { ShardCollector } from './gc/shard-collector';
-import { ShardStateMachine, type LockEvent, type ShardResult } from '../state/shard-state-machine';
+import { ShardStateMachine, type LockEvent } from '../state/shard-state-machine';
 import { ShardChanges, type WatchHooks } from './reads/shard-changes';
 import { LazyResolves } from './recovery/lazy-resolves';
 import { Leadership } from './leadership';
@@ -104,11 +104,6 @@ export class ShardHost {
 
   get leads(): boolean {
     return this.leadership.leads;
-  }
-
-  /** Connects this host to its Paxos group. Call this method once, before any other method. */
-  attach(group: Group<ShardResult>): void {
-    this.leadership.attach(group);
   }
 
   leadershipChanged(leads: boolean): void {

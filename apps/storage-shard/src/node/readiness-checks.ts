@@ -1,32 +1,15 @@
 import type { Cancel, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../maintenance/background-task';
 
-/** Task that checks the node's readiness as soon as it may have changed. */
-export class ReadinessChecks implements BackgroundTask {
-  private cancelCheck: Cancel | undefined;
-
-  constructor(
-    private readonly timers: Timers,
-    private readonly check: () => void,
-  ) {}
-
-  start(): void {
-    this.check();
-  }
-
-  tick(): void {
-    this.check();
-  }
-
-  leaderChanged(): void {
+/** Returns the task that checks the node's readiness as soon as it may have changed. */
+export function readinessChecks(timers: Timers, check: () => void): BackgroundTask {
+  let cancelCheck: Cancel | undefined;
+  const leaderChanged = (): void => {
     // One check serves all elections of an event-loop turn, because it reads every shard.
-    this.cancelCheck ??= this.timers.after(0, () => {
-      this.cancelCheck = undefined;
-      this.check();
+    cancelCheck ??= timers.after(0, () => {
+      cancelCheck = undefined;
+      check();
     });
-  }
-
-  stop(): void {
-    this.cancelCheck?.();
-  }
+  };
+  return { start: check, tick: check, leaderChanged, stop: () => cancelCheck?.() };
 }

@@ -31,7 +31,7 @@ import type { GroupStatus } from '@synod/groups';
 import type { ServiceHandlers } from '@synod/rpc';
 import { callWithin, SynodError, systemClock } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import { authorizeWrites } from '../requests/access';
+import { authorizeWrites } from '../requests/dispatch';
 import { authorizeWatch } from '../requests/kinds/changes';
 
 /** The parts of a storage node that `storageService` uses. */

@@ -8,7 +8,7 @@ import {
   StoreWatches,
   TimestampClient,
 } from '@synod/routing';
-import { type BootstrappedCluster, Registration, type ShardPlacement } from '@synod/metadata';
+import { type BootstrappedCluster, Registration } from '@synod/metadata';
 import { type Caller, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
@@ -26,7 +26,7 @@ import { ShardHost } from '../leader/shard-host';
 import { WriteFlow } from '../leader/pipeline/write-flow';
 import { GroupCommit } from '../leader/pipeline/group-commit';
 import type { StorageNodeOptions } from '../maintenance/node-options';
-import { UpgradeFence } from '../maintenance/older-formats/upgrade-fence';
+import { fenceOlderReleases } from '../maintenance/older-formats/upgrade-fence';
 import { Mover } from '../maintenance/moves/mover';
 import { PeerAddresses } from '../maintenance/replicas/peer-addresses';
 import { Reconciler } from '../maintenance/replicas/reconciler';
@@ -34,9 +34,8 @@ import { Reporter } from '../maintenance/moves/reporter';
 import { ShardReplicas } from '../maintenance/replicas/shard-replicas';
 import { ShardSizes } from '../maintenance/replicas/shard-sizes';
 import { Throttle } from '../maintenance/replicas/throttle';
-import { authorize } from '../requests/access';
+import { authorize, checkFeature, demandOf, runAtShard } from '../requests/dispatch';
 import type { RequestNode } from '../requests/declaration';
-import { checkFeature, demandOf, runAtShard } from '../requests/dispatch';
 import { declarationOf } from '../requests/table';
 import { NodeWatches } from '../requests/watches/node-watches';
 import { Notifier } from './notifier';
@@ -61,9 +60,9 @@ export class StorageNode implements RequestNode {
   readonly withdrawal: Withdrawal;
   readonly admission: Admission;
   readonly tasks: BackgroundTasks;
+  readonly vacancies: Vacancies;
   readonly recentGets = { answered: 0, redirected: 0 };
   private readonly holds: SnapshotHolds;
-  private readonly vacancies: Vacancies;
   private readonly mover: Mover;
   private readonly registration: Registration;
   private readonly local = { request: this.requestLocalFirst.bind(this) };
@@ -105,7 +104,7 @@ export class StorageNode implements RequestNode {
     this.tasks.add(this.admission, this.space, this.digests, this.withdrawal, this.vacancies);
     this.tasks.add(new PromptChecks(this, this.digests), this.mover, throttle, new Reconciler(this));
     this.tasks.add(sizes, new Reporter(this, sizes, this.digests, this.mover));
-    this.tasks.add(new UpgradeFence(options, this.routing, this.replicas), new PeerAddresses(this));
+    this.tasks.add({ start: () => void fenceOlderReleases(this).catch(options.failed) }, new PeerAddresses(this));
     this.tasks.add(new SafePointDriver(ports, this, this.local), new Collection(this));
     this.tasks.add({
       tick: () => this.replicas.hosts.forEach((host) => host.sweep()),
@@ -155,11 +154,6 @@ export class StorageNode implements RequestNode {
   /** Size of the data that waits in memory for the disk, in bytes. */
   get backlogBytes(): number {
     return this.hosting ? this.replicas.replication.backlog.bytes : 0;
-  }
-
-  /** Number of this node's shards that have been without a leader for longer than an election. */
-  get vacantCount(): number {
-    return this.vacancies.count();
   }
 
   /** Reason why this node is not ready; undefined if the node is ready. */
@@ -252,10 +246,8 @@ export class StorageNode implements RequestNode {
     const { clusterId, nodeId } = this.options;
     if (clusterId !== undefined && clusterId !== cluster.clusterId)
       throw otherCluster(nodeId, clusterId, cluster.clusterId);
-    const placements = Array.from({ length: cluster.shardCount }, (_, shard) => this.routing.placementOf(shard)).filter(
-      (placement): placement is ShardPlacement => placement !== undefined,
-    );
-    return { cluster, placements };
+    const placements = Array.from({ length: cluster.shardCount }, (_, shard) => this.routing.placementOf(shard) ?? []);
+    return { cluster, placements: placements.flat() };
   }
 
   private createHost(shard: ShardId, shardCount: number): ShardHost {

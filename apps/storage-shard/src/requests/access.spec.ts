@@ -1,7 +1,7 @@
 import { ownedTxnId, Permit, Rights } from '@synod/access';
 import { tenant } from '@synod/access/testing';
 import type { Mutation, StorageRequest } from '@synod/messages';
-import { authorize } from './access';
+import { authorize } from './dispatch';
 import {
   aborted,
   committed,

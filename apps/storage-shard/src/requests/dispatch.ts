@@ -1,10 +1,13 @@
-import { mutationBytes, type StorageRequest } from '@synod/messages';
+import { mutationBytes, type StorageRequest, type Mutation, type Write } from '@synod/messages';
 import type { StoreView } from '@synod/metadata';
 import { type Demand, KEY_COST_BYTES, SynodError, URGENT, type Work } from '@synod/runtime';
+import type { Audience, Permit } from '@synod/access';
 import type { ShardHost } from '../leader/shard-host';
 import { type Answer, FEATURES } from './declaration';
 import { checkOwn } from './kinds/checks';
 import { declarationOf } from './table';
+
+const USERS: ReadonlySet<Audience> = new Set(['user', 'store-user', 'job', 'administrator']);
 
 /** Returns the needs of a request for the scheduler; undefined for an urgent request. */
 export function demandOf(request: StorageRequest): Demand | undefined {
@@ -37,8 +40,38 @@ export function runAtShard(host: ShardHost, request: StorageRequest, work: Work 
   if (!('run' in declaration)) throw new Error(`the node answers ${request.kind} itself`);
   const { validate, keys, run } = declaration;
   const writeBytes = validate?.(request, host);
-  keys.reads?.(request).forEach((key, index) => checkOwn(host, key, 'keys', index));
-  keys.writes?.(request).forEach(({ key }, index) => checkOwn(host, key, 'writes', index));
+  let index = 0;
+  for (const key of keys.reads?.(request) ?? []) checkOwn(host, key, 'keys', index++);
+  index = 0;
+  for (const { key } of keys.writes?.(request) ?? []) checkOwn(host, key, 'writes', index++);
   if (declaration.cost !== 'write') return run(host, request, work);
   return host.pipeline.admit(writeBytes ?? 0, () => Promise.resolve(run(host, request, work)));
+}
+
+/**
+ * Checks a request against the caller's permissions, without reading any stored data (invariant `access-needs-a-right`).
+ * @returns the request to run, which may name the user as its owner
+ * @throws {SynodError} `permission-denied`
+ */
+export function authorize(request: StorageRequest, permit: Permit): StorageRequest {
+  const { user } = permit;
+  if (user === undefined) return request;
+  const { callers, keys, forUser } = declarationOf(request);
+  if (!callers.some((audience) => USERS.has(audience))) permit.deny(`send ${request.kind}`);
+  for (const key of keys.reads?.(request) ?? []) permit.checkKey('read', key);
+  for (const { start, end } of keys.scans?.(request) ?? []) permit.checkScan(start, end);
+  authorizeWrites(keys.writes?.(request) ?? [], permit);
+  return forUser?.(request, permit, user) ?? request;
+}
+
+/**
+ * Checks the caller's permissions for writes. Puts and deletions need only write permission. Other writes also need read permission,
+ * because their results depend on the old value.
+ * @throws {SynodError} `permission-denied`
+ */
+export function authorizeWrites(writes: readonly (Mutation | Write)[], permit: Permit): void {
+  for (const write of writes) {
+    permit.checkKey('write', write.key);
+    if ('kind' in write ? write.kind !== 'put' : write.by !== undefined) permit.checkKey('read', write.key);
+  }
 }

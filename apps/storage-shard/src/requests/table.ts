@@ -1,14 +1,12 @@
 import type { StorageRequest } from '@synod/messages';
 import type { Declaration, Kind } from './declaration';
-import { attest } from './kinds/attest';
+import { attest, get, getRecent, read, readIndex } from './kinds/get';
 import { changes } from './kinds/changes';
 import { claim, release } from './kinds/claim';
-import { get, getRecent, read, readIndex } from './kinds/get';
-import { list } from './kinds/list';
+import { list, scan, survey } from './kinds/list';
 import { mutate } from './kinds/mutate';
 import { decide, resolve, status } from './kinds/outcome';
 import { commitOnePhase, prepare } from './kinds/prepare';
-import { scan, survey } from './kinds/scan';
 import { digest, expel, hold, identify, ping, raiseFloor, settleDispute, showDispute } from './kinds/upkeep';
 
 /** All requests of `Storage/Exchange`. A kind without a declaration does not compile. */

@@ -1,7 +1,6 @@
-import { invariant, unreachable } from '@synod/invariant';
+import { invariant } from '@synod/invariant';
 import type { StateMachine } from '@synod/groups';
 import type { BatchResult } from '@synod/messages';
-import { deadlineAt } from '@synod/metadata';
 import {
   crc32,
   type PointStore,
@@ -39,10 +38,10 @@ import {
   type RowWrite,
   type ShardCommand,
 } from './commands';
-import { type BadIncrement, evaluateIncrements, type Stored } from './apply/increments';
+import { type BadIncrement, evaluateIncrements } from './apply/increments';
 import { keyBytes, keyText } from './rows/key-text';
 import type { Prepared } from './rows/lock-table';
-import { decodePrepared, decodeSession } from './rows/row-codec';
+import { decodePrepared, decodeSession, type Stored } from './rows/row-codec';
 import { type Session, type SessionRefusal, Sessions } from './rows/sessions';
 import { RowKeys, ROWS, ShardMemory, ShardRowsReader, ShardRowsWriter } from './rows/shard-rows';
 
@@ -83,16 +82,18 @@ export interface LockEvent {
 export class ShardStateMachine implements StateMachine<ShardResult> {
   readonly memory = new ShardMemory();
   readonly locks = this.memory.locks;
+  /** Read-only view of the applied state. Available after `load`. */
+  rows!: ShardRowsReader;
+  /** Highest timestamp applied, including commit timestamps. Invariant `shard-timestamps-increase`: every later write has a higher one. */
+  highestTs: Timestamp = 0n;
+  sessions = new Sessions();
   /** Rows that the shard must not serve or change; undefined while no dispute is open. */
   dispute: Dispute | undefined;
   private readonly beganWithDuplicates: boolean;
-  private sessions = new Sessions();
-  private highest: Timestamp = 0n;
   private readonly events: LockEvent[] = [];
   /** Rows that `preload` has read for the next `load`. */
   private preloaded: { prefix: Buffer; prepared: Prepared[]; sessions: Session[] } | undefined;
   private keys!: RowKeys;
-  private rows_!: ShardRowsReader;
 
   constructor(
     private readonly shard: ShardId,
@@ -102,16 +103,6 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     initialStoreVersion = STORE_VERSION,
   ) {
     this.beganWithDuplicates = !storeSupports(initialStoreVersion, 'begins-in-current-layout');
-  }
-
-  /** Read-only view of the applied state. Available after `load`. */
-  get rows(): ShardRowsReader {
-    return this.rows_;
-  }
-
-  /** Highest timestamp applied, including commit timestamps. Invariant `shard-timestamps-increase`: every later write has a higher one. */
-  get highestTs(): Timestamp {
-    return this.highest;
   }
 
   get limits(): GcLimits {
@@ -124,11 +115,6 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
    */
   get keepsDuplicates(): boolean {
     return this.beganWithDuplicates && this.memory.limits.cutoverTs === undefined;
-  }
-
-  /** Time at which the longest-idle session was last used; undefined if there are no sessions. */
-  get oldestSessionTs(): Timestamp | undefined {
-    return this.sessions.oldestTs;
   }
 
   /** Reports whether a transaction's records may have been garbage-collected. If so, a missing record says nothing about the outcome. */
@@ -149,13 +135,13 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
 
   load(prefix: Buffer, store: PointStore): void {
     this.keys = new RowKeys(prefix);
-    this.rows_ = new ShardRowsReader(store, this.keys, this.memory);
+    this.rows = new ShardRowsReader(store, this.keys, this.memory);
     const { highestTs, sessionExpiryTs } = this.rows.watermarks();
     // A shard that has never applied a write has nothing to preload.
     invariant(this.preloaded?.prefix.equals(prefix) ?? highestTs === 0n, 'apply-depends-on-the-log');
     const { prepared = [], sessions = [] } = this.preloaded ?? {};
     this.preloaded = undefined;
-    this.highest = highestTs;
+    this.highestTs = highestTs;
     this.memory.limits = this.rows.storedLimits();
     this.dispute = Dispute.decode(this.shard, store.get(this.keys.row(DISPUTE_ROW)));
     this.locks.load(prepared);
@@ -166,7 +152,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   apply(transaction: PointTransaction, bytes: Uint8Array): ShardResult {
     const rows = new ShardRowsWriter(transaction, this.keys, this.memory, this.keepsDuplicates);
     const command = decodeCommand(bytes);
-    if (!isUnordered(bytes) && !this.advanceTo(command)) return { kind: 'stale-timestamp', highestTs: this.highest };
+    if (!isUnordered(bytes) && !this.advanceTo(command)) return { kind: 'stale-timestamp', highestTs: this.highestTs };
     switch (command.kind) {
       case 'mutate':
         return this.mutate(rows, command, crc32(encodedMutationsOf(bytes)));
@@ -174,7 +160,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
         return { kind: 'keys-expired', locked: expire(rows, this.locks, command.keys, command.ts) };
       case 'prepare':
       case 'stamped-prepare': {
-        const prepTs = command.kind === 'prepare' ? this.highest : command.prepTs;
+        const prepTs = command.kind === 'prepare' ? this.highestTs : command.prepTs;
         const { outcome, changes } = prepare(rows, command.work, prepTs);
         const evaluated = evaluateIncrements(rows, changes);
         if (!Array.isArray(evaluated)) return evaluated;
@@ -232,8 +218,8 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   finish(transaction: PointTransaction): void {
-    if (this.highest === 0n) return;
-    const watermarks = { highestTs: this.highest, sessionExpiryTs: this.sessions.expiryTs };
+    if (this.highestTs === 0n) return;
+    const watermarks = { highestTs: this.highestTs, sessionExpiryTs: this.sessions.expiryTs };
     new ShardRowsWriter(transaction, this.keys, this.memory).putWatermarks(watermarks);
   }
 
@@ -273,8 +259,8 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   private advance(firstTs: Timestamp, count: number): boolean {
-    if (firstTs <= this.highest) return false;
-    this.highest = firstTs + BigInt(count - 1);
+    if (firstTs <= this.highestTs) return false;
+    this.highestTs = firstTs + BigInt(count - 1);
     return true;
   }
 
@@ -332,7 +318,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
           break;
         }
         case ROWS.watermarks:
-          ({ highestTs: this.highest, sessionExpiryTs: expiryTs } = rows.watermarks());
+          ({ highestTs: this.highestTs, sessionExpiryTs: expiryTs } = rows.watermarks());
           break;
         case ROWS.limits:
           this.memory.limits = rows.storedLimits();
@@ -351,31 +337,8 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   /** Writes the changes that a step of two-phase commit has produced. */
   private change(rows: ShardRowsWriter, changes: readonly Change<Stored>[], participants: readonly ShardId[]): void {
     for (const change of changes) {
-      switch (change.kind) {
-        case 'participation':
-          rows.putParticipation(change.txn, change.state);
-          this.updateLocks(change.txn, change.state);
-          break;
-        case 'decision':
-          rows.putDecision(change.txn, { record: change.record, participants });
-          break;
-        case 'put-intent':
-          rows.putIntent(change.key, change.lock, change.value.value, change.value);
-          break;
-        case 'drop-intent':
-          rows.dropIntent(change.key);
-          break;
-        case 'commit-intent':
-          rows.commitIntent(change.key, change.commitTs);
-          break;
-        case 'put-version': {
-          const { key, commitTs, value: stored } = change;
-          rows.putVersion(keyBytes(key), commitTs, stored.value, deadlineAt(commitTs, stored));
-          break;
-        }
-        default:
-          unreachable(change);
-      }
+      rows.change(change, participants);
+      if (change.kind === 'participation') this.updateLocks(change.txn, change.state);
     }
   }
 

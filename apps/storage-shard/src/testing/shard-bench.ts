@@ -147,7 +147,7 @@ export class ShardBench {
         stateMachine: made.stateMachine,
         leadershipChanged: (leads) => made.leadershipChanged(leads),
       });
-      made.attach(joined);
+      made.leadership.attach(joined);
       return made;
     };
     return { group, stores, hosts: [host('s1', stores[0]), host('s2', stores[1])] };

@@ -53,9 +53,9 @@ export class ShortRetention implements Workload {
 }
 
 /** Describes data that garbage collection has not yet removed from an idle replica. Returns undefined if no such data remains. */
-async function garbageOf({ rows, limits, highestTs, oldestSessionTs }: ShardStateMachine): Promise<string | undefined> {
+async function garbageOf({ rows, limits, highestTs, sessions }: ShardStateMachine): Promise<string | undefined> {
   if (limits.horizon < highestTs) return 'writes above the horizon';
-  if (oldestSessionTs !== undefined) return 'a session';
+  if (sessions.oldestTs !== undefined) return 'a session';
   for await (const txns of rows.endedTxns(0n, TIMESTAMP_MAX, PAGE_ROWS)) return `${txns.length} records`;
   let versions = 0;
   for await (const { visited } of rows.oldVersions(PAGE_ROWS)) versions += visited;

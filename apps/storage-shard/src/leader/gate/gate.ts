@@ -45,7 +45,7 @@ export interface Yielded {
  */
 export class Gate {
   readonly claims: ShardClaims;
-  private readonly waits: LockWaits;
+  readonly waits: LockWaits;
 
   constructor(
     private readonly state: ShardStateMachine,
@@ -61,11 +61,6 @@ export class Gate {
     const { recovery, resolves } = parts;
     this.waits = new LockWaits(state.locks, leadership, recovery, resolves, ports.timers, options.waitersMax);
     this.claims = new ShardClaims(state.locks, leadership, this.waits, resolves, options, ports);
-  }
-
-  /** Whether a request waits for a lock or for an older write. */
-  get hasWaiters(): boolean {
-    return !this.waits.isEmpty;
   }
 
   /** Wakes all waiting requests after a change of leadership. They then fail, because another leader may already serve. */
@@ -108,11 +103,6 @@ export class Gate {
     const held = await this.awaitUnlocked(keys, intentOf, this.options.readWaitUs, 'read-met-intent');
     if (held !== undefined)
       throw new SynodError('unavailable', `key ${printableKey(held)} waits for another transaction; try again`);
-  }
-
-  /** Waits briefly for one lock, which may still be held afterwards. */
-  awaitLock(lock: Lock): Promise<void> {
-    return this.waits.wait(lock);
   }
 
   /**

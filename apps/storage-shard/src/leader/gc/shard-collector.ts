@@ -58,7 +58,7 @@ export class ShardCollector {
    */
   async collect(urgent: boolean, runningCount: () => number = () => 1): Promise<void> {
     const term = this.leadership.current();
-    while ((this.state.oldestSessionTs ?? this.sessionExpiryTs) < this.sessionExpiryTs) await this.remove(term, {});
+    while ((this.state.sessions.oldestTs ?? this.sessionExpiryTs) < this.sessionExpiryTs) await this.remove(term, {});
     await this.collectRecords(term);
     if (this.isSearchDue(urgent)) await this.collectVersions(term, runningCount);
   }

@@ -109,7 +109,8 @@ export class GroupCommit {
   }
 
   private stamp(batches: readonly WriteBatch[]): Promise<Timestamp> {
-    const count = batches.reduce((sum, batch) => sum + batch.timestampCount, 0);
+    let count = 0;
+    for (const batch of batches) count += batch.timestampCount;
     const { tracer } = this.ports;
     if (tracer === undefined) return this.timestamps.next(count);
     const writes = batches.flatMap((batch) => batch.writes);

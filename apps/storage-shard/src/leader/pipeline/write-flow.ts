@@ -22,7 +22,7 @@ export class WriteFlow {
   private admittedBytes = 0;
   private inflightBytes = 0;
   /** Batches that have not started yet because of flow control, oldest first. */
-  private readonly waiting: { readonly bytes: number; readonly start: () => void }[] = [];
+  private readonly waiting: { readonly bytes: number; readonly run: () => Promise<void> }[] = [];
   private awaitsDisk = false;
 
   constructor(private readonly disk: DiskBacklog) {}
@@ -48,11 +48,7 @@ export class WriteFlow {
    * @param run proposes the batch and resolves when the batch has finished; must not reject
    */
   schedule(bytes: number, run: () => Promise<void>): void {
-    const end = (): void => {
-      this.inflightBytes -= bytes;
-      this.startBatches();
-    };
-    this.waiting.push({ bytes, start: () => void run().then(end) });
+    this.waiting.push({ bytes, run });
     this.startBatches();
   }
 
@@ -73,7 +69,10 @@ export class WriteFlow {
       const batch = this.waiting.shift();
       if (batch === undefined) return;
       this.inflightBytes += batch.bytes;
-      batch.start();
+      void batch.run().then(() => {
+        this.inflightBytes -= batch.bytes;
+        this.startBatches();
+      });
     }
   }
 }

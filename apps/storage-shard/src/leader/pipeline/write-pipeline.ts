@@ -35,16 +35,6 @@ export interface UnstampedWrite {
   stamp(firstTs: Timestamp): ShardCommand;
 }
 
-/** In-memory lock that blocks reads of a batch's keys until the batch finishes. */
-export interface Latch {
-  readonly keys: ReadonlySet<Key>;
-  /**
-   * Promise that resolves when the write batch has been applied, the batch has failed, or this replica has lost leadership (invariant
-   * `latch-until-applied`).
-   */
-  readonly released: Promise<void>;
-}
-
 interface Queued extends Traced {
   readonly write: UnstampedWrite;
   /** Number of timestamps that the shard has rejected as too low. */
@@ -61,10 +51,11 @@ const STAMPS_MAX = 3;
 
 /** Carries the writes of one shard to its log. One batch is in flight at a time, so log order equals timestamp order. */
 export class WritePipeline implements ReadyShard {
+  /** Latch of the batch in flight, if any. Queued writes need no latch, because they have not requested timestamps yet. */
+  latch: BatchLatch | undefined;
   private readonly queue: Queued[] = [];
   /** Whether the shard waits for a group commit or has a batch in flight. */
   private busy = false;
-  private held: BatchLatch | undefined;
   private admitted = 0;
   private readonly writeEnded = (): void => {
     this.admitted--;
@@ -76,14 +67,6 @@ export class WritePipeline implements ReadyShard {
     private readonly admittedMax: number,
     private readonly ports: { readonly probes: Probes; readonly tracer?: Tracer | undefined },
   ) {}
-
-  /**
-   * Latch held by the in-flight write batch, if any. It blocks reads of the batch's keys. Queued writes need no latch, because they have
-   * not requested timestamps yet.
-   */
-  get latch(): Latch | undefined {
-    return this.held;
-  }
 
   /**
    * Runs the write of a client.
@@ -119,8 +102,8 @@ export class WritePipeline implements ReadyShard {
 
   /** Wakes the reads blocked by the in-flight batch. */
   releaseLatch(): void {
-    this.held?.release();
-    this.held = undefined;
+    this.latch?.release();
+    this.latch = undefined;
   }
 
   takeBatch(): WriteBatch {
@@ -144,7 +127,7 @@ export class WritePipeline implements ReadyShard {
           return false;
         }
         term = this.leadership.current();
-        this.held = new BatchLatch(writes);
+        this.latch = new BatchLatch(writes);
         return true;
       },
       propose: (firstTs, ended) => this.proposeBatch(writes, firstTs, term, ended),
@@ -216,8 +199,11 @@ export class WritePipeline implements ReadyShard {
   }
 }
 
-/** Latch of one batch. Most latches meet no read, so the set of keys and the promise are made on demand. */
-class BatchLatch implements Latch {
+/**
+ * In-memory lock that blocks reads of a batch's keys until the batch finishes. Most latches meet no read, so the set of keys and the promise
+ * are made on demand.
+ */
+class BatchLatch {
   private keySet: Set<Key> | undefined;
   private promise: Promise<void> | undefined;
   private resolve: (() => void) | undefined;
@@ -229,6 +215,7 @@ class BatchLatch implements Latch {
     return (this.keySet ??= new Set(this.writes.flatMap(({ write }) => write.keys)));
   }
 
+  /** Promise that resolves when the batch is applied or has failed, or when the leadership ends (invariant `latch-until-applied`). */
   get released(): Promise<void> {
     if (this.isReleased) return Promise.resolve();
     return (this.promise ??= new Promise((resolve) => (this.resolve = resolve)));

@@ -6,7 +6,7 @@ import {
   TRANSACTION_BYTES_MAX,
   type NewestValue,
 } from '@synod/messages';
-import { KEY_COST_BYTES, type Probes, SynodError, type Work } from '@synod/runtime';
+import { KEY_COST_BYTES, type Probes, SynodError, type Work, successor } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
 import type { Key, Timestamp, ShardId } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
@@ -116,8 +116,10 @@ export class ShardReads {
   async scan({ start, end, limit, readTs, packed }: Request<'scan'>, work: Work): Promise<StorageResponse> {
     const stop = end.length === 0 ? undefined : end;
     for (let from = start; ;) {
-      const page = await this.page(from, stop, limit, readTs, work);
-      const { entries, resume } = page;
+      const reads = new Map([[this.shard, this.range(from, stop, readTs)]]);
+      const { entries, resume } = await readPage(reads, { start: from, end: stop }, work, ([rows]) =>
+        rows.page(from, stop, readTs, limit),
+      );
       const rows = isJobRowKey(start) && !packed ? entries : entries.filter(({ key }) => !isJobRowKey(key));
       if (packed) return { kind: 'packed', rows: packRows(rows), resume };
       if (resume === undefined || rows.length > 0) return { kind: 'scan', rows, more: resume !== undefined };
@@ -130,7 +132,8 @@ export class ShardReads {
     this.leadership.current();
     const options = { start, end: end.length === 0 ? undefined : end, limit, pieceBytes };
     await this.slice(work);
-    return { kind: 'surveyed', pieces: await this.state.rows.survey(options) };
+    const { keys, store } = this.state.rows;
+    return { kind: 'surveyed', pieces: await keys.versions.survey(store, options) };
   }
 
   /**
@@ -177,30 +180,6 @@ export class ShardReads {
     if (this.retired) throw new SynodError('not-leader', `shard ${this.shard} has left this node; try again`);
   }
 
-  private async page(
-    start: Buffer,
-    end: Buffer | undefined,
-    limit: number,
-    readTs: Timestamp,
-    work: Work,
-  ): Promise<ScanPage> {
-    const read = this.range(start, end, readTs);
-    await read.catchUp();
-    for (;;) {
-      await work.slice();
-      const page = await read
-        .begin()
-        .page(start, end, readTs, limit)
-        .catch((error: unknown) => {
-          // A disputed row may be unreadable.
-          read.finish(start, end);
-          throw error;
-        });
-      if (read.finish(start, page.resume ?? end)) return page;
-      await read.awaitIntents();
-    }
-  }
-
   /** Asks for a slice. Fails if this replica no longer leads after a wait, because its rows may have been erased meanwhile. */
   private slice(work: Work): Promise<unknown> | undefined {
     const slice = work.slice();
@@ -219,7 +198,46 @@ export class ShardReads {
   }
 }
 
-function keysIn(keys: Iterable<Key>, start: Buffer, end: Buffer | undefined): Key[] {
+/**
+ * Reads one page from several shards, with the steps of `RangeRead` at each (invariant `reads-see-stamped-writes`).
+ * @param reads shards to read. One that loses its leader is removed from the map, but if it is the first, the read fails.
+ */
+export async function readPage(
+  reads: Map<ShardId, RangeRead>,
+  { start, end, reverse }: { start: Buffer; end: Buffer | undefined; reverse?: boolean },
+  work: Work,
+  page: (rows: [ShardRowsReader, ...ShardRowsReader[]]) => Promise<ScanPage>,
+): Promise<ScanPage> {
+  const [shard] = reads.keys();
+  const atEach = (step: (read: RangeRead) => Promise<unknown>): Promise<unknown> =>
+    Promise.all(
+      [...reads].map(([each, read]) =>
+        step(read).catch((error: unknown) => {
+          if (each === shard || !(error instanceof SynodError) || error.kind !== 'not-leader') throw error;
+          reads.delete(each);
+        }),
+      ),
+    );
+  await atEach((read) => read.catchUp());
+  for (;;) {
+    await work.slice();
+    for (const [each, read] of reads) if (each !== shard && !read.isLed()) reads.delete(each);
+    const readers = [...reads.values()];
+    const [first, ...others] = readers.map((read) => read.begin());
+    if (first === undefined) throw new Error(`shard ${shard} has no host`);
+    const found = await page([first, ...others]).catch((error: unknown) => {
+      // A disputed row may be unreadable.
+      for (const read of readers) read.finish(start, end);
+      throw error;
+    });
+    const { resume } = found;
+    const [from, to] = resume === undefined ? [start, end] : reverse ? [successor(resume), end] : [start, resume];
+    if (readers.filter((read) => !read.finish(from, to)).length === 0) return found;
+    await atEach((read) => read.awaitIntents());
+  }
+}
+
+export function keysIn(keys: Iterable<Key>, start: Buffer, end: Buffer | undefined): Key[] {
   const [from, to] = [keyText(start), end === undefined ? undefined : keyText(end)];
   return [...keys].filter((key) => key >= from && (to === undefined || key < to));
 }

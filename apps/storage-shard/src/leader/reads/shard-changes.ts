@@ -2,7 +2,7 @@ import type { Change } from '@synod/messages';
 import { type Probes, SynodError } from '@synod/runtime';
 import type { Key, Lock, ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
-import type { RangeRead } from './reads';
+import { type RangeRead, keysIn } from './reads';
 import { keyBytes, keyText } from '../../state/rows/key-text';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import { byTimestamp, bytesOfEntry, type ChangeId, ChangeLog } from './change-log';
@@ -50,7 +50,7 @@ export class ShardChanges {
     const undecided = this.intentsIn(bounds, throughTs);
     if (undecided.length === 0) return throughTs;
     this.probes.sometimes('watch-met-intent');
-    await Promise.all(undecided.map((lock) => this.gate.awaitLock(lock)));
+    await Promise.all(undecided.map((lock) => this.gate.waits.wait(lock)));
     const held = undecided.filter((lock) => this.state.locks.prepared(lock.txn)?.lock.attempt === lock.attempt);
     return below(held, throughTs);
   }
@@ -58,7 +58,8 @@ export class ShardChanges {
   /** Returns the change that a log names. */
   change({ key: text, ts }: ChangeId, keysOnly: boolean): Change {
     const key = keyBytes(text);
-    const found = this.state.rows.writtenAt(key, ts, keysOnly);
+    const { keys, store } = this.state.rows;
+    const found = keys.versions.writtenAt(store, key, ts, keysOnly);
     if (found === undefined)
       throw new SynodError('unavailable', `shard ${this.shard} has replaced its rows; try again`);
     return { key, value: found.value, version: ts, deadline: found.deadline };
@@ -84,7 +85,8 @@ export class ShardChanges {
       });
       limit = 2 * Math.max(bytes, bytesMax);
     };
-    await this.state.rows.visitWrites({ ...bounds, afterTs, throughTs }, (key, ts) => {
+    const { keys, store } = this.state.rows;
+    await keys.versions.visitWrites(store, { ...bounds, afterTs, throughTs }, (key, ts) => {
       if (ts > throughTs) return;
       const id = { key: keyText(key), ts };
       ids.push(id);
@@ -99,10 +101,9 @@ export class ShardChanges {
   private intentsIn({ start, end }: Bounds, ts: Timestamp): Lock[] {
     const { locks } = this.state;
     if (locks.isEmpty) return [];
-    const [from, to] = [keyText(start), end && keyText(end)];
     return [...locks.all()]
       .filter(({ lock }) => lock.prepTs <= ts)
-      .filter(({ exclusive }) => exclusive.some((key) => key >= from && (to === undefined || key < to)))
+      .filter(({ exclusive }) => keysIn(exclusive, start, end).length > 0)
       .map(({ lock }) => lock);
   }
 }

@@ -1,13 +1,5 @@
 import { type Log, type Probes, SynodError, type Clock } from '@synod/runtime';
-import {
-  type Decision,
-  type DecisionRecord,
-  type Lock,
-  recover,
-  type ShardId,
-  type TxnHandle,
-  txnName,
-} from '@synod/two-phase-commit';
+import { type Decision, type DecisionRecord, type Lock, recover, type ShardId, txnName } from '@synod/two-phase-commit';
 import type { StorageRequest } from '@synod/messages';
 import type { Leadership } from '../leadership';
 import type { ShardHostOptions } from '../options';
@@ -115,19 +107,14 @@ export class Recovery {
       case 'resolve':
         return step.outcome;
       case 'decide': {
-        const record = await this.decide(lock.txn, step.proposal);
+        const record = await this.ask({ kind: 'decide', shard: txn.anchor, txn, proposal: step.proposal });
+        if (record.state === 'none') throw unexpected(txn.anchor, 'an empty record after a decision');
         this.ports.probes.sometimes(
           record.state === 'aborted' ? 'dead-coordinator-recovered' : 'recovery-lost-to-commit',
         );
         return record;
       }
     }
-  }
-
-  private async decide(txn: TxnHandle, proposal: Decision): Promise<Decision> {
-    const record = await this.ask({ kind: 'decide', shard: txn.anchor, txn, proposal });
-    if (record.state === 'none') throw unexpected(txn.anchor, 'an empty record after a decision');
-    return record;
   }
 
   private async ask(request: StorageRequest): Promise<DecisionRecord> {

@@ -1,4 +1,3 @@
-import { LOGICAL_BITS } from '@synod/metadata';
 import { type Clock, type Log, type Probes, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
@@ -7,6 +6,7 @@ import type { WritePipeline } from '../pipeline/write-pipeline';
 import { keyText } from '../../state/rows/key-text';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import { NEVER } from '../../state/rows/deadline-index';
+import { spanOf } from '../../state/rows/timestamps';
 
 /** Finds expired keys on a shard's leader, and proposes their deletion. Does no I/O until a key is due to expire. */
 export class KeyExpiry {
@@ -27,7 +27,8 @@ export class KeyExpiry {
     if (this.running || !this.mayBeDue()) return;
     this.running = true;
     try {
-      await this.state.rows.findEarliestDeadline();
+      const { keys, store } = this.state.rows;
+      await keys.deadlines.findEarliest(store);
       if (this.mayBeDue()) await this.deleteDue(await this.timestamps.next(1));
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
@@ -43,20 +44,21 @@ export class KeyExpiry {
    * @param withinUs time from now within which an expiry counts too
    */
   mayBeDue(withinUs = 0): boolean {
-    const { rows, highestTs } = this.state;
-    if (rows.earliestDeadline === NEVER) return false;
+    const { highestTs } = this.state;
+    const { earliest } = this.state.rows.keys.deadlines;
+    if (earliest === NEVER) return false;
     if (this.seen === undefined) return true;
     const nowUs = this.ports.clock.monotonicUs();
-    const estimate = this.seen.ts + (BigInt(Math.floor((nowUs - this.seen.atUs) / 1_000)) << LOGICAL_BITS);
-    const ahead = BigInt(Math.floor(withinUs / 1_000)) << LOGICAL_BITS;
-    if (highestTs <= estimate) return rows.earliestDeadline <= estimate + ahead;
+    const estimate = this.seen.ts + spanOf(Math.floor((nowUs - this.seen.atUs) / 1_000));
+    const ahead = spanOf(Math.floor(withinUs / 1_000));
+    if (highestTs <= estimate) return earliest <= estimate + ahead;
     this.seen = { ts: highestTs, atUs: nowUs };
-    return rows.earliestDeadline <= highestTs + ahead;
+    return earliest <= highestTs + ahead;
   }
 
   private async deleteDue(now: Timestamp): Promise<void> {
     this.seen = { ts: now, atUs: this.ports.clock.monotonicUs() };
-    for await (const keys of this.state.rows.dueKeys(now)) {
+    for await (const keys of this.state.rows.keys.deadlines.due(this.state.rows.store, now)) {
       const locked = await this.propose(keys);
       if (locked.length === 0) continue;
       // Without a place in the lock queue, overlapping readers could keep a key alive for ever.

@@ -52,10 +52,12 @@ export class ShardMutations {
 
   private async run(request: Mutate, keys: readonly Key[]): Promise<StorageResponse> {
     const { mutations } = request;
+    let bytes = 0;
+    for (const mutation of mutations) bytes += mutationBytes(mutation);
     const result = await this.pipeline.submit({
       keys,
       timestampCount: mutations.length,
-      bytes: mutations.reduce((sum, mutation) => sum + mutationBytes(mutation), 0),
+      bytes,
       stamp: (firstTs) => this.commandOf(request, keys, firstTs),
     });
     if (result.kind === 'mutated') return result;

@@ -5,7 +5,7 @@ import { callWithin, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { TaskNode } from '../replicas/shard-replicas';
 import { digestCommand } from '../../state/digesting-machine';
-import { nodeAt } from '../replicas/node-target';
+import { nodeAt } from '../replicas/peer-addresses';
 
 /** Time limit for a follower to apply the `digest` command. A follower that takes longer is left out of the replica comparison. */
 const ASK = { effect: 'read', tryTimeoutUs: 2_000_000 } as const;

@@ -1,7 +1,6 @@
-import type { GroupMember } from '@synod/groups';
 import type { ShardReport } from '@synod/metadata';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { TaskNode } from '../replicas/shard-replicas';
+import { type TaskNode, votersOf } from '../replicas/shard-replicas';
 
 /** Facts from the beginning of a comparison. They tell which replicas the comparison vouches for if it finds the whole shard equal. */
 export interface Proof {
@@ -30,7 +29,7 @@ export class Proofs {
 
   /** Reports whether a shard has a single voter. If so, there is nothing to compare, and nothing is owed any longer. */
   addIfAlone(shard: ShardId): boolean {
-    const [voter, ...others] = this.votersOf(shard);
+    const [voter, ...others] = votersOf(this.node.replicas.groups.get(shard));
     if (voter === undefined || others.length > 0) return false;
     this.add(shard, { snapshotThrough: this.verifiedThrough(shard), highestId: voter.replicaId, afterUpgrade: true });
     return true;
@@ -38,7 +37,7 @@ export class Proofs {
 
   /** Remembers the rebuilds that a shard's configuration orders. The next configuration no longer mentions them. */
   noteRebuilds(shard: ShardId): void {
-    for (const { rebuildAfter } of this.votersOf(shard))
+    for (const { rebuildAfter } of votersOf(this.node.replicas.groups.get(shard)))
       if (rebuildAfter !== undefined) this.rebuilds.set(shard, rebuildAfter);
   }
 
@@ -73,7 +72,9 @@ export class Proofs {
   /** Reports whether a shard has a new or rebuilt voter that was never compared, or has not been compared since an upgrade. */
   isOwed(shard: ShardId): boolean {
     const comparedThroughId = this.comparedThroughId(shard);
-    const hasNewVoter = this.votersOf(shard).some(({ replicaId }) => replicaId > comparedThroughId);
+    const hasNewVoter = votersOf(this.node.replicas.groups.get(shard)).some(
+      ({ replicaId }) => replicaId > comparedThroughId,
+    );
     const hasRebuiltVoter = (this.rebuilds.get(shard) ?? -1) >= this.verifiedThrough(shard);
     return hasNewVoter || hasRebuiltVoter || this.isOwedAfterUpgrade(shard);
   }
@@ -95,9 +96,5 @@ export class Proofs {
 
   private highestInitialId(shard: ShardId): number {
     return Math.max(0, ...(this.node.routing.placementOf(shard)?.members ?? []).map(({ replicaId }) => replicaId));
-  }
-
-  private votersOf(shard: ShardId): GroupMember[] {
-    return this.node.replicas.groups.get(shard)?.configuration.members.filter(({ learner }) => !learner) ?? [];
   }
 }

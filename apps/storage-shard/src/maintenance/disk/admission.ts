@@ -11,7 +11,7 @@ import {
 import { callWithin, SynodError } from '@synod/runtime';
 import type { StorageNodeOptions } from '../node-options';
 import { RESCUE_ADVICE } from './outage-log';
-import { nodeAt } from '../replicas/node-target';
+import { nodeAt } from '../replicas/peer-addresses';
 
 const PING = { effect: 'read', tryTimeoutUs: 1_000_000 } as const;
 const RETRY_US = 100_000;
@@ -56,10 +56,8 @@ export class Admission {
 
   private async check(): Promise<'admitted' | 'wait' | SynodError> {
     const { nodeId, incarnation, returnsTo, clusterId = returnsTo } = this.self;
-    const [cluster, registration] = await Promise.all([
-      this.read(clusterKey()),
-      this.read(nodeKey('storage-shard', nodeId)),
-    ]);
+    const read = async (key: Buffer) => (await this.ports.coordination.range(key)).entries[0];
+    const [cluster, registration] = await Promise.all([read(clusterKey()), read(nodeKey('storage-shard', nodeId))]);
     const found = cluster && clusterCodec.decode(cluster).clusterId;
     if (found !== undefined && clusterId !== undefined && found !== clusterId)
       return otherCluster(nodeId, clusterId, found);
@@ -77,10 +75,6 @@ export class Admission {
         address: other.address,
       });
     return 'wait';
-  }
-
-  private async read(key: Buffer): Promise<CoordinationEntry | undefined> {
-    return (await this.ports.coordination.range(key)).entries[0];
   }
 
   private async remove({ key, modRevision }: CoordinationEntry): Promise<void> {

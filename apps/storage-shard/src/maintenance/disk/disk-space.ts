@@ -12,8 +12,8 @@ import type { StorageNodeOptions } from '../node-options';
  * registration, where the leaders see it.
  */
 export class DiskSpace implements BackgroundTask {
+  isFull = false;
   private readonly reserve: DiskReserve | undefined;
-  private full = false;
   private measuring = false;
 
   constructor(
@@ -25,10 +25,6 @@ export class DiskSpace implements BackgroundTask {
     this.reserve = space && new DiskReserve(space, space.reserveBytes, ports.log);
   }
 
-  get isFull(): boolean {
-    return this.full;
-  }
-
   start(): void {
     this.tick();
   }
@@ -38,7 +34,7 @@ export class DiskSpace implements BackgroundTask {
   }
 
   hasWork(): boolean {
-    return this.full;
+    return this.isFull;
   }
 
   /**
@@ -46,7 +42,7 @@ export class DiskSpace implements BackgroundTask {
    * @throws {SynodError} `no-space` if the request adds data and a replica of the shard is on a full disk
    */
   check(shard: ShardId, writes: readonly (Mutation | Write)[]): void {
-    const fullNode = this.full ? this.options.nodeId : this.routing.fullNodeOf(shard);
+    const fullNode = this.isFull ? this.options.nodeId : this.routing.fullNodeOf(shard);
     if (fullNode !== undefined && writes.some(addsData)) throw noSpace(shard, fullNode);
   }
 
@@ -54,9 +50,9 @@ export class DiskSpace implements BackgroundTask {
     this.measuring = true;
     await reserve.measure();
     this.measuring = false;
-    const full = this.full ? !reserve.hasRoomAgain : reserve.isInUse;
-    if (full === this.full) return;
-    this.full = full;
+    const full = this.isFull ? !reserve.hasRoomAgain : reserve.isInUse;
+    if (full === this.isFull) return;
+    this.isFull = full;
     this.registration.update({ full });
     const { log } = this.options.ports;
     const { freeBytes } = reserve;

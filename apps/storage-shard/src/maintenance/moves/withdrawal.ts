@@ -6,7 +6,7 @@ import { hasQuorum } from '@synod/paxos';
 import { SynodError } from '@synod/runtime';
 import type { BackgroundTask, BackgroundTasks } from '../background-task';
 import { successors } from './next-action';
-import type { TaskNode } from '../replicas/shard-replicas';
+import { type TaskNode, votersOf } from '../replicas/shard-replicas';
 
 type ShardGroup = ReconfigurableGroup<unknown>;
 
@@ -15,17 +15,13 @@ type ShardGroup = ReconfigurableGroup<unknown>;
  * (invariant `withdraws-when-spared`).
  */
 export class Withdrawal implements BackgroundTask, Standing {
-  private reason: string | undefined;
+  /** Reason why this node has stopped serving requests; undefined unless its store was found to be corrupt. */
+  obstacle: string | undefined;
 
   constructor(
     private readonly node: TaskNode & { readonly nodeId: NodeId; readonly tasks: BackgroundTasks },
     private readonly registration: Registration,
   ) {}
-
-  /** Reason why this node has stopped serving requests; undefined unless its store was found to be corrupt. */
-  get obstacle(): string | undefined {
-    return this.reason;
-  }
 
   /**
    * Whether each of this node's shards would still have a responsive majority without this node. Shards with a single voter are ignored.
@@ -53,8 +49,8 @@ export class Withdrawal implements BackgroundTask, Standing {
    * depend only on the log.
    */
   begin(corruption: SynodError): void {
-    if (this.reason !== undefined) return;
-    this.reason = `the data folder of ${this.node.nodeId} is corrupt: ${corruption.message}`;
+    if (this.obstacle !== undefined) return;
+    this.obstacle = `the data folder of ${this.node.nodeId} is corrupt: ${corruption.message}`;
     this.registration.update({ corrupt: true });
     this.tick();
     this.node.tasks.wake();
@@ -62,16 +58,16 @@ export class Withdrawal implements BackgroundTask, Standing {
 
   /** Returns the error for a request that has failed. If the request has met this node's damage, the caller should try a sound replica. */
   explain(error: unknown): unknown {
-    if (this.reason === undefined || !(error instanceof SynodError) || error.kind !== 'corrupt') return error;
-    return new SynodError('outcome-unknown', this.reason, { cause: error });
+    if (this.obstacle === undefined || !(error instanceof SynodError) || error.kind !== 'corrupt') return error;
+    return new SynodError('outcome-unknown', this.obstacle, { cause: error });
   }
 
   tick(): void {
-    if (this.reason !== undefined) for (const group of this.node.replicas.groups.values()) void this.stepDown(group);
+    if (this.obstacle !== undefined) for (const group of this.node.replicas.groups.values()) void this.stepDown(group);
   }
 
   hasWork(): boolean {
-    return this.reason !== undefined;
+    return this.obstacle !== undefined;
   }
 
   /**
@@ -128,8 +124,4 @@ export class Withdrawal implements BackgroundTask, Standing {
   private isResponsiveOther({ nodeId = this.node.nodeId, incarnation }: GroupMember): boolean {
     return nodeId !== this.node.nodeId && this.node.replicas.replication.isResponsive(nodeId, incarnation);
   }
-}
-
-function votersOf({ configuration }: ShardGroup): GroupMember[] {
-  return configuration.members.filter(({ learner }) => !learner);
 }

@@ -1,9 +1,8 @@
-import type { Routing } from '@synod/routing';
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey, StoreView } from '@synod/metadata';
 import { ManualTime, MemoryCoordination } from '@synod/metadata/testing';
 import { silentLog, storagePeerProtocol, systemRandom } from '@synod/runtime';
-import type { ShardReplicas } from '../replicas/shard-replicas';
-import { UpgradeFence } from './upgrade-fence';
+import type { TaskNode } from '../replicas/shard-replicas';
+import { fenceOlderReleases } from './upgrade-fence';
 
 it.each([
   { versions: [1, 4], protocols: [6] },
@@ -19,7 +18,7 @@ it.each([
     recordStoreVersion: (version: number) => Promise.resolve(void recorded.push(version)),
     failed: jest.fn(),
   };
-  new UpgradeFence(options, { store } as Routing, replicas as ShardReplicas).start();
+  fenceOlderReleases({ options, routing: { store }, replicas } as unknown as TaskNode).catch(options.failed);
   for (const storeVersion of versions) {
     coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion }));
     await time.advance(1_000_000);

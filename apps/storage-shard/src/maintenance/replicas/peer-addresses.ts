@@ -1,4 +1,4 @@
-import type { Cancel } from '@synod/runtime';
+import type { Cancel, Target } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { TaskNode } from './shard-replicas';
 
@@ -39,4 +39,9 @@ export class PeerAddresses implements BackgroundTask {
       if (peerAddress !== undefined) this.node.replicas.replication.setPeer(nodeId, peerAddress);
     }
   }
+}
+
+/** Returns the destination for a request that only one storage node can answer. */
+export function nodeAt(address: string): Target {
+  return { name: address, candidates: () => [address], led: false, leader: undefined };
 }

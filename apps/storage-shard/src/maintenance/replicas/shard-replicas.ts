@@ -8,6 +8,7 @@ import {
   peerProtocol,
   type ReconfigurableGroup,
   ReplicaHost,
+  type GroupMember,
 } from '@synod/groups';
 import { type BootstrappedCluster, isSameFolder, type ShardPlacement } from '@synod/metadata';
 import { STORE_VERSION, storagePeerProtocol } from '@synod/runtime';
@@ -189,8 +190,12 @@ export class ShardReplicas {
 
   private add({ shard, host, options }: LoadedShard): void {
     const group = this.replication.addGroup(options);
-    host.attach(group);
+    host.leadership.attach(group);
     this.groups.set(shard, group);
     this.hosts.set(shard, host);
   }
+}
+
+export function votersOf(group: ReconfigurableGroup<unknown> | undefined): GroupMember[] {
+  return group?.configuration.members.filter(({ learner }) => !learner) ?? [];
 }

@@ -76,7 +76,7 @@ export async function rescue(folders: readonly StoppedFolder[], options: RescueO
       `the folders have no readable copy of ${shardsText(missingShards)} (of ${shardCount}); add the folders of other nodes with --data-dir, or save the rest with --allow-missing-shards`,
     );
   }
-  for (const { copy, folder } of best.filter((each) => each.copy.isDisputed)) {
+  for (const { copy, folder } of best.filter((each) => each.copy.machine.dispute !== undefined)) {
     options.warn(
       `the replicas of shard ${copy.shard} differed, and no operator had named the right copy; the backup has the rows of ${folder.nodeId}, which may be wrong; to use another node's rows, leave out ${folder.name}`,
     );
@@ -89,7 +89,7 @@ export async function rescue(folders: readonly StoppedFolder[], options: RescueO
     shardCount,
     shards: described.map(({ report }) => report),
     missingShards,
-    timestamp: best.map(({ copy }) => copy.highestTs).reduce(later),
+    timestamp: best.map(({ copy }) => copy.machine.highestTs).reduce(later),
     inDoubt,
     tears,
     rolledBackToTs: rollback?.afterTs,
@@ -138,8 +138,9 @@ async function bestCopiesIn(
 async function rollbackFor(tears: Tears, copies: Copies): Promise<Rollback | undefined> {
   const afterTs = Rollback.targetOf(tears);
   if (afterTs === undefined) return undefined;
-  const changed = [...copies.values()].filter(({ highestTs }) => highestTs > afterTs);
-  if (changed.every(({ limits }) => limits.safePoint <= afterTs)) return Rollback.plan(copies, afterTs, tears.blindAfterTs);
+  const changed = [...copies.values()].filter(({ machine }) => machine.highestTs > afterTs);
+  if (changed.every(({ machine }) => machine.limits.safePoint <= afterTs))
+    return Rollback.plan(copies, afterTs, tears.blindAfterTs);
   const older = [...new Set([...tears.outdated, ...tears.named.flatMap(({ missingOn }) => missingOn)])];
   const time = new Date(Number(afterTs >> LOGICAL_BITS)).toISOString();
   throw refusal(
@@ -155,7 +156,7 @@ function describe({ copy, folder }: BestCopy, { behind }: Tears): RescuedShard {
     instance: copy.log.state.appliedThrough + copy.replayedCount,
     fromLog: copy.replayedCount,
     unconfirmed: copy.unconfirmedCount,
-    lastWriteTs: copy.highestTs,
+    lastWriteTs: copy.machine.highestTs,
     isComplete: copy.log.hasQuorum && !behind.has(copy.shard),
     keyCount: 0,
     rolledBackKeyCount: 0,

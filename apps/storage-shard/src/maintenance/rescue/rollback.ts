@@ -58,7 +58,7 @@ export class Rollback {
     for await (const key of copy.keysChangedAfter(this.afterTs)) {
       const [firstDropped] = await this.droppedVersions(copy, key);
       if (firstDropped !== undefined) rolledBack();
-      const kept = await copy.rows.readAt(key, firstDropped === undefined ? TIMESTAMP_MAX : firstDropped - 1n);
+      const kept = await copy.machine.rows.readAt(key, firstDropped === undefined ? TIMESTAMP_MAX : firstDropped - 1n);
       if (kept?.value === undefined) continue;
       page.push({ ...kept, key, value: kept.value });
       bytes += key.length + kept.value.length;
@@ -70,7 +70,7 @@ export class Rollback {
   }
 
   /** Returns the timestamps of a key's first dropped version and of all later versions, oldest first. */
-  private async droppedVersions({ rows }: ShardCopy, key: Buffer): Promise<Timestamp[]> {
+  private async droppedVersions({ machine: { rows } }: ShardCopy, key: Buffer): Promise<Timestamp[]> {
     const newestFirst: Timestamp[] = [];
     let found = rows.newest(key);
     for (; found !== undefined && found.version > this.afterTs; found = await rows.readAt(key, found.version - 1n))

@@ -6,7 +6,6 @@ import type { ScanEntry } from '@synod/store';
 import {
   beganBefore,
   type Decision,
-  type ParticipantState,
   type ShardId,
   type Timestamp,
   type TxnHandle,
@@ -18,7 +17,7 @@ import { DigestingMachine } from '../../state/digesting-machine';
 import { prefixOf } from '../../state/shard-groups';
 import { decodeCommand, encodeCommand, isResolve } from '../../state/commands';
 import { decodeDecision, decodeStoredDecision } from '../../state/rows/row-codec';
-import { RowKeys, ROWS, ShardRows, type ShardRowsReader } from '../../state/rows/shard-rows';
+import { RowKeys, ROWS, ShardRows } from '../../state/rows/shard-rows';
 import { ShardStateMachine } from '../../state/shard-state-machine';
 
 /** Amount of replayed data between two flushes to scratch space, in bytes. */
@@ -45,7 +44,7 @@ export class ShardCopy {
   private certain: { readonly highestTs: Timestamp; readonly limits: GcLimits } = { highestTs: 0n, limits: NO_LIMITS };
   /** Names of the transactions whose commit was replayed without their prepare. The copy has their outcome, but not their writes. */
   private readonly hollow = new Set<string>();
-  private readonly machine: ShardStateMachine;
+  readonly machine: ShardStateMachine;
   private readonly prefix: Buffer;
   private readonly keys: RowKeys;
 
@@ -59,23 +58,6 @@ export class ShardCopy {
     this.keys = new RowKeys(this.prefix);
   }
 
-  get rows(): ShardRowsReader {
-    return this.machine.rows;
-  }
-
-  /** Whether the shard had stopped serving rows in which its replicas differ. */
-  get isDisputed(): boolean {
-    return this.machine.dispute !== undefined;
-  }
-
-  get highestTs(): Timestamp {
-    return this.machine.highestTs;
-  }
-
-  get limits(): GcLimits {
-    return this.machine.limits;
-  }
-
   /** Safe point that the shard has certainly logged. */
   get certainSafePoint(): Timestamp {
     return this.certain.limits.safePoint;
@@ -84,11 +66,6 @@ export class ShardCopy {
   /** Timestamp up to which the copy contains every write and every prepare. An idle shard has a low value, although nothing is missing. */
   get completeThroughTs(): Timestamp {
     return later(this.certain.highestTs, this.certainSafePoint);
-  }
-
-  /** Transactions that are prepared here and have no outcome here. */
-  get inDoubt(): (ParticipantState & { phase: 'prepared' })[] {
-    return [...this.machine.locks.all()];
   }
 
   /**
@@ -115,7 +92,7 @@ export class ShardCopy {
   async replay(): Promise<void> {
     const digesting = new DigestingMachine(this.machine);
     await this.load(digesting);
-    this.certain = { highestTs: this.highestTs, limits: this.limits };
+    this.certain = { highestTs: this.machine.highestTs, limits: this.machine.limits };
     for (const { instance, commands, learned } of this.log.entries) {
       const isCertain = this.log.hasQuorum || (learned && this.unconfirmedCount === 0);
       try {
@@ -134,7 +111,7 @@ export class ShardCopy {
       // `digesting.committed` would start to hash rows.
       this.machine.committed();
       this.replayedCount++;
-      if (isCertain) this.certain = { highestTs: this.highestTs, limits: this.limits };
+      if (isCertain) this.certain = { highestTs: this.machine.highestTs, limits: this.machine.limits };
       else this.unconfirmedCount++;
       if (this.store.pendingBytes >= FLUSH_BYTES) await this.store.flush();
     }
@@ -152,7 +129,7 @@ export class ShardCopy {
 
   /** Returns the outcome of a transaction that this copy has recorded, as its anchor or as a participant. */
   outcomeOf(txn: TxnHandle): Decision | undefined {
-    if (txn.anchor === this.shard) return this.rows.storedDecision(txn)?.record;
+    if (txn.anchor === this.shard) return this.machine.rows.storedDecision(txn)?.record;
     const row = this.store.get(this.keys.txn(ROWS.ended, txn));
     return row && decodeDecision(row);
   }
@@ -196,7 +173,7 @@ export class ShardCopy {
   /** Yields the newest values of all keys, in pages of about 1 MiB. */
   async *pages(): AsyncGenerator<readonly ScanEntry[]> {
     for (let start: Buffer | undefined = Buffer.alloc(0); start !== undefined;) {
-      const { entries, resume } = await this.rows.page(start, undefined, TIMESTAMP_MAX, PAGE_ROWS);
+      const { entries, resume } = await this.machine.rows.page(start, undefined, TIMESTAMP_MAX, PAGE_ROWS);
       yield entries;
       start = resume;
     }

@@ -58,7 +58,7 @@ export async function findTears(copies: Copies): Promise<Tears> {
 export async function resolveInDoubt(copies: Copies): Promise<{ committed: number; aborted: number }> {
   const [committed, aborted] = [new Set<string>(), new Set<string>()];
   for (const copy of copies.values()) {
-    for (const { lock } of copy.inDoubt) {
+    for (const { lock } of [...copy.machine.locks.all()]) {
       const decision = knownCommit(lock.txn, copies);
       const commits = decision?.attempt === lock.attempt;
       (commits ? committed : aborted).add(`${txnName(lock.txn)}/${lock.attempt}`);
@@ -111,11 +111,11 @@ function judge(commit: Commit, witness: ShardCopy, copies: Copies): TornTransact
  */
 function blindSpots(copies: Copies): Map<ShardId, Timestamp> {
   const { horizon, cutoverTs } = [...copies.values()]
-    .map(({ limits }) => limits)
+    .map(({ machine }) => machine.limits)
     .reduce((a, b) => (a.horizon >= b.horizon ? a : b));
   const spots = new Map<ShardId, Timestamp>();
   for (const copy of copies.values()) {
-    const bounds = copy.inDoubt
+    const bounds = [...copy.machine.locks.all()]
       .filter(({ lock }) => beganBefore(lock.txn, horizon, cutoverTs))
       .filter(({ lock }) => copies.get(lock.txn.anchor)?.outcomeOf(lock.txn) === undefined)
       // The timestamp in an alias lies ahead of the transaction's begin.

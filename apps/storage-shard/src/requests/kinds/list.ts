@@ -1,10 +1,9 @@
 import { checkTimestamp, isJobRowKey, type ListRequest, type StorageResponse } from '@synod/messages';
-import { successor, SynodError, type Work } from '@synod/runtime';
-import type { ScanPage } from '@synod/store';
+import type { Work } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { RangeRead } from '../../leader/reads/reads';
+import { type RangeRead, readPage } from '../../leader/reads/reads';
 import type { ShardHost } from '../../leader/shard-host';
-import { type NodeRequest, PAGE } from '../declaration';
+import { type NodeRequest, PAGE, type ShardRequest } from '../declaration';
 import { checkPage } from './checks';
 
 export const list: NodeRequest<'list'> = {
@@ -21,7 +20,7 @@ export const list: NodeRequest<'list'> = {
 
 /**
  * Reads one page of a range from all the requested shards that this node leads. The shards share a store, so one merge reads just the
- * rows of the page. Each shard takes the same steps as for a scan (invariant `reads-see-stamped-writes`).
+ * rows of the page. Each shard takes the same steps as for a scan.
  * @throws {SynodError} `not-leader` if this node does not lead `request.shard`; the other errors of a scan
  */
 async function listAtNode(
@@ -36,37 +35,29 @@ async function listAtNode(
     const host = hosts.get(each);
     if (host !== undefined && (each === shard || host.leads)) reads.set(each, host.reads.range(start, end, readTs));
   }
-  /** Runs a step at every shard. A shard other than the first is left out if it has lost its leader. */
-  const atEach = (step: (read: RangeRead) => Promise<unknown>): Promise<unknown> =>
-    Promise.all(
-      [...reads].map(([each, read]) =>
-        step(read).catch((error: unknown) => {
-          if (each === shard || !(error instanceof SynodError) || error.kind !== 'not-leader') throw error;
-          reads.delete(each);
-        }),
-      ),
-    );
-  await atEach((read) => read.catchUp());
-  for (;;) {
-    await work.slice();
-    for (const [each, read] of reads) if (each !== shard && !read.isLed()) reads.delete(each);
-    const readers = [...reads.values()];
-    const [first, ...others] = readers.map((read) => read.begin());
-    if (first === undefined) throw new Error(`shard ${shard} has no host`);
-    const page: ScanPage = await first
-      .pageWith(others, { start, end, timestamp: readTs, limit, reverse, keysOnly })
-      .catch((error: unknown) => {
-        // A disputed row may be unreadable.
-        for (const read of readers) read.finish(start, end);
-        throw error;
-      });
-    const { entries, resume } = page;
-    const [from, to] = resume === undefined ? [start, end] : reverse ? [successor(resume), end] : [start, resume];
-    if (readers.filter((read) => !read.finish(from, to)).length > 0) {
-      await atEach((read) => read.awaitIntents());
-      continue;
-    }
-    const rows = isJobRowKey(start) ? entries : entries.filter(({ key }) => !isJobRowKey(key));
-    return { kind: 'listed', rows, resume, skippedShards: otherShards.filter((each) => !reads.has(each)) };
-  }
+  const { entries, resume } = await readPage(reads, { start, end, reverse }, work, ([first, ...others]) =>
+    first.pageWith(others, { start, end, timestamp: readTs, limit, reverse, keysOnly }),
+  );
+  const rows = isJobRowKey(start) ? entries : entries.filter(({ key }) => !isJobRowKey(key));
+  return { kind: 'listed', rows, resume, skippedShards: otherShards.filter((each) => !reads.has(each)) };
 }
+
+export const scan: ShardRequest<'scan'> = {
+  callers: ['store-user', 'storage-shard'],
+  keys: { scans: (range) => [range] },
+  cost: PAGE,
+  validate(request) {
+    checkPage(request);
+    checkTimestamp(request.readTs, 'readTs');
+  },
+  run: (host, request, work) => host.reads.scan(request, work).finally(() => host.reads.checkNotRetired()),
+};
+
+export const survey: ShardRequest<'survey'> = {
+  callers: ['store-user'],
+  keys: { scans: (range) => [range] },
+  // A survey keeps up to 10,000 keys in memory.
+  cost: { lane: 'long', bytes: 1 << 20 },
+  validate: checkPage,
+  run: (host, request, work) => host.reads.survey(request, work),
+};

@@ -8,8 +8,12 @@ export const mutate: ShardRequest<'mutate'> = {
   cost: 'write',
   countsAs: 'write',
   needs({ mutations }) {
-    if (mutations.some(({ kind }) => kind === 'renew')) return 'key-deadlines';
-    return mutations.some(({ ttlMs }) => ttlMs !== undefined) ? 'time-to-live' : undefined;
+    let feature: 'time-to-live' | undefined;
+    for (const { kind, ttlMs } of mutations) {
+      if (kind === 'renew') return 'key-deadlines';
+      if (ttlMs !== undefined) feature = 'time-to-live';
+    }
+    return feature;
   },
   forUser: (request, _, user) => ({ ...request, owner: ownerIdOf(user) }),
   validate({ session, mutations }) {

@@ -78,7 +78,7 @@ export const resolve: ShardRequest<'resolve'> = {
     }
     const resolved = resolves.resolve(txn, outcome);
     const { lock, exclusive: written = [] } = state.locks.prepared(txn) ?? {};
-    if (gate.hasWaiters || host.parts.watches.awaitsAny(written)) resolves.flush();
+    if (!gate.waits.isEmpty || host.parts.watches.awaitsAny(written)) resolves.flush();
     // The next transaction takes its snapshot while the outcome is logged.
     if (lock !== undefined && lock.attempt <= outcome.attempt) gate.claims.ended(lock);
     if ((await resolved).kind === 'resolved') return { kind: 'resolved' };

@@ -1,13 +1,8 @@
 import { addToCounter, type CounterFault, type Expiry } from '@synod/messages';
 import type { Change, Key } from '@synod/two-phase-commit';
 import { keyBytes } from '../rows/key-text';
-import { isExpiring, type Update, type Value } from '../rows/row-codec';
+import { isExpiring, type Update, type Value, type Stored } from '../rows/row-codec';
 import type { ShardRows } from '../rows/shard-rows';
-
-/** Value to store, with its expiry. */
-export interface Stored extends Expiry {
-  readonly value: Value;
-}
 
 /** Result of a vote that had no effect, because the transaction increments a key that is no counter. */
 export interface BadIncrement {

@@ -15,7 +15,8 @@ const EMPTY = Buffer.alloc(0);
  * An entry may be stale: a write that makes a key permanent does not update the index. The stale entry is removed at its deadline.
  */
 export class DeadlineIndex {
-  private lowerBound: Timestamp = 0n;
+  /** Lower bound on the expiry deadlines of all keys. It is cached to avoid disk reads, and is not replicated. */
+  earliest: Timestamp = 0n;
 
   constructor(
     /** Prefix of the index that is sorted by deadline. Each row has the key `(deadline, key)` and an empty value. */
@@ -23,11 +24,6 @@ export class DeadlineIndex {
     /** Prefix of the rows `key → deadline`. */
     private readonly byKey: Buffer,
   ) {}
-
-  /** Lower bound on the expiry deadlines of all keys. It is cached to avoid disk reads, and is not replicated. */
-  get earliest(): Timestamp {
-    return this.lowerBound;
-  }
 
   /** Sets a key's deadline in the index, replacing any earlier deadline. */
   set(transaction: PointTransaction, key: Uint8Array, deadline: Timestamp): void {
@@ -52,9 +48,9 @@ export class DeadlineIndex {
 
   /** Reads the first deadline in the index, and updates the cached lower bound `earliest` to that deadline. Calls must not overlap. */
   async findEarliest(store: PointStore): Promise<void> {
-    let found = this.lowerBound;
+    let found = this.earliest;
     // Entries that are added during the read lower the bound themselves.
-    this.lowerBound = NEVER;
+    this.earliest = NEVER;
     try {
       const [first] = await readRange(store, { start: this.entryKey(found), end: this.entryKey(NEVER), limit: 1 });
       found = first?.key.readBigInt64BE(this.byDeadline.length) ?? NEVER;
@@ -65,8 +61,8 @@ export class DeadlineIndex {
 
   /** Yields the keys with a deadline before `now`, in batches. */
   async *due(store: PointStore, now: Timestamp): AsyncGenerator<Buffer[]> {
-    if (this.lowerBound >= now) return;
-    for (let start = this.entryKey(this.lowerBound); ;) {
+    if (this.earliest >= now) return;
+    for (let start = this.entryKey(this.earliest); ;) {
       const entries: Entry[] = await readRange(store, { start, end: this.entryKey(now), limit: BATCH_KEYS });
       const last = entries.at(-1);
       if (last === undefined) return;
@@ -76,7 +72,7 @@ export class DeadlineIndex {
   }
 
   private lower(deadline: Timestamp): void {
-    if (deadline < this.lowerBound) this.lowerBound = deadline;
+    if (deadline < this.earliest) this.earliest = deadline;
   }
 
   private entryKey(deadline: Timestamp, key: Uint8Array = EMPTY): Buffer {

@@ -32,6 +32,11 @@ export interface Watermarks {
 /** Value that a transaction writes; undefined deletes the key. */
 export type Value = Buffer | undefined;
 
+/** Value to store, with its expiry. */
+export interface Stored extends Expiry {
+  readonly value: Value;
+}
+
 /** Change that a transaction makes to a key: a new value, or a number to add to the key's integer. */
 export type Update = Value | number | Expiring;
 
@@ -188,7 +193,10 @@ export function encodeWatermarks({ highestTs, sessionExpiryTs }: Watermarks): Bu
 }
 
 export function decodeWatermarks(row: Uint8Array): Watermarks {
-  return decodeWhole(row, 'watermarks of a shard', (from) => ({ highestTs: from.int64(), sessionExpiryTs: from.int64() }));
+  return decodeWhole(row, 'watermarks of a shard', (from) => ({
+    highestTs: from.int64(),
+    sessionExpiryTs: from.int64(),
+  }));
 }
 
 export function encodePrepared(state: ParticipantState & { phase: 'prepared' }): Buffer {

@@ -48,13 +48,9 @@ export class Sessions {
   constructor(
     stored: readonly Session[] = [],
     /** Expiry threshold. The shard may remove any session that was last used before this timestamp. */
-    private expiryTs_: Timestamp = 0n,
+    public expiryTs: Timestamp = 0n,
   ) {
     for (const session of stored.toSorted((a, b) => Number(a.firstTs - b.firstTs))) this.record(session);
-  }
-
-  get expiryTs(): Timestamp {
-    return this.expiryTs_;
   }
 
   /** Time at which the least recently used session ran its last batch; undefined if there are no sessions. */
@@ -76,7 +72,7 @@ export class Sessions {
     const { id, owner } = name;
     const known = this.sessions.get(keyOf(name));
     // Invariant `old-and-unknown-is-rejected`: the shard may have run this batch and then removed the session.
-    if (known === undefined && id < this.expiryTs_) return 'expired';
+    if (known === undefined && id < this.expiryTs) return 'expired';
     if (known !== undefined && sequence < known.sequence) return 'superseded';
     if (known?.sequence === sequence) return known.checksum === checksum ? known : 'other-content';
     const growth = bytesOf(count) - (known === undefined ? 0 : bytesOf(known.results.length));
@@ -98,10 +94,10 @@ export class Sessions {
    * @returns the removed sessions
    */
   collect(expiryTs: Timestamp, countMax = COLLECTED_MAX): SessionName[] {
-    if (expiryTs > this.expiryTs_) this.expiryTs_ = expiryTs;
+    if (expiryTs > this.expiryTs) this.expiryTs = expiryTs;
     const collected: SessionName[] = [];
     for (const session of this.sessions.values()) {
-      if (session.firstTs >= this.expiryTs_ || collected.length === countMax) break;
+      if (session.firstTs >= this.expiryTs || collected.length === countMax) break;
       this.remove(session);
       collected.push(session);
     }

@@ -1,17 +1,13 @@
 import { invariant } from '@synod/invariant';
-import type { Expiry } from '@synod/messages';
 import { deadlineAt } from '@synod/metadata';
 import {
   type GarbagePage,
   mergedPage,
   type MergedPageOptions,
-  type Piece,
   type ScanPage,
-  type SurveyOptions,
   type Version,
   type VersionId,
   Versions,
-  type WriteSpan,
 } from '@synod/store';
 import {
   ByteReader,
@@ -36,6 +32,8 @@ import {
   UNDECIDED,
   WORKING,
   type Decision,
+  type Change,
+  type ShardId,
 } from '@synod/two-phase-commit';
 import { DeadlineIndex } from './deadline-index';
 import { decodeLimits, encodeLimits, type GcLimits, NO_LIMITS } from './gc-limits';
@@ -59,6 +57,7 @@ import {
   type Value,
   type Watermarks,
   writeHandle,
+  type Stored,
 } from './row-codec';
 import type { Session, SessionName } from './sessions';
 
@@ -181,7 +180,7 @@ export class ShardMemory {
 export class ShardRows implements ShardView {
   constructor(
     private readonly reader: PointReader,
-    protected readonly keys: RowKeys,
+    readonly keys: RowKeys,
     protected readonly memory: ShardMemory,
   ) {}
 
@@ -253,7 +252,7 @@ export class ShardRows implements ShardView {
 /** Extension of `ShardRows` with range reads. Range reads are asynchronous, so they cannot be used while a log command is applied. */
 export class ShardRowsReader extends ShardRows {
   constructor(
-    private readonly store: PointStore,
+    readonly store: PointStore,
     keys: RowKeys,
     memory: ShardMemory,
   ) {
@@ -278,35 +277,6 @@ export class ShardRowsReader extends ShardRows {
   pageWith(others: readonly ShardRowsReader[], options: Omit<MergedPageOptions, 'bytesMax'>): Promise<ScanPage> {
     const sources = [this, ...others].map(({ keys }) => keys.versions);
     return mergedPage(this.store, sources, { ...options, bytesMax: PAGE_BYTES_MAX });
-  }
-
-  /** Returns the version of a key that was written at exactly `ts`. With `keysOnly`, its value is empty. */
-  writtenAt(key: Uint8Array, ts: Timestamp, keysOnly: boolean): Version | undefined {
-    return this.keys.versions.writtenAt(this.store, key, ts, keysOnly);
-  }
-
-  /** Calls `visit` for each version in a span. Commands that are applied after this call do not change the result. */
-  visitWrites(span: WriteSpan, visit: (key: Buffer, ts: Timestamp) => void): Promise<void> {
-    return this.keys.versions.visitWrites(this.store, span, visit);
-  }
-
-  /** Divides a key range into pieces of similar size. */
-  survey(options: SurveyOptions): Promise<Piece[]> {
-    return this.keys.versions.survey(this.store, options);
-  }
-
-  /** Lower bound on the expiry deadlines of all keys. The bound may be too low until `findEarliestDeadline` updates it. */
-  get earliestDeadline(): Timestamp {
-    return this.keys.deadlines.earliest;
-  }
-
-  findEarliestDeadline(): Promise<void> {
-    return this.keys.deadlines.findEarliest(this.store);
-  }
-
-  /** Yields the keys that may have expired before `now`, in batches. */
-  dueKeys(now: Timestamp): AsyncIterable<Buffer[]> {
-    return this.keys.deadlines.due(this.store, now);
   }
 
   /** Searches for old versions that are safe to delete. Reads at or above the safe point do not need them. */
@@ -354,12 +324,27 @@ export class ShardRowsWriter extends ShardRows {
     super(transaction, keys, memory);
   }
 
-  putIntent(key: Key, lock: Lock, value: Value, expiry?: Expiry): void {
-    this.transaction.put(this.keys.intent(key), encodeIntent(lock, value, expiry));
-  }
-
-  dropIntent(key: Key): void {
-    this.transaction.remove(this.keys.intent(key));
+  /** Writes one change that a step of two-phase commit has produced. */
+  change(change: Change<Stored>, participants: readonly ShardId[]): void {
+    const { transaction, keys } = this;
+    switch (change.kind) {
+      case 'participation':
+        return this.putParticipation(change.txn, change.state);
+      case 'decision': {
+        const stored = encodeStoredDecision({ record: change.record, participants });
+        return transaction.put(keys.txn(ROWS.decisions, change.txn), stored);
+      }
+      case 'put-intent':
+        return transaction.put(keys.intent(change.key), encodeIntent(change.lock, change.value.value, change.value));
+      case 'drop-intent':
+        return transaction.remove(keys.intent(change.key));
+      case 'commit-intent':
+        return this.commitIntent(change.key, change.commitTs);
+      case 'put-version': {
+        const { key, commitTs, value } = change;
+        return this.putVersion(keyBytes(key), commitTs, value.value, deadlineAt(commitTs, value));
+      }
+    }
   }
 
   putSession(session: Session): void {
@@ -389,10 +374,10 @@ export class ShardRowsWriter extends ShardRows {
   }
 
   /** Makes the uncommitted value of a key visible from `commitTs` on. */
-  commitIntent(key: Key, commitTs: Timestamp): void {
+  private commitIntent(key: Key, commitTs: Timestamp): void {
     const intent = this.transaction.get(this.keys.intent(key));
     invariant(intent !== undefined, 'prepared-keeps-its-intents');
-    this.dropIntent(key);
+    this.transaction.remove(this.keys.intent(key));
     const stored = decodeIntent(intent);
     this.putVersion(keyBytes(key), commitTs, stored.value, deadlineAt(commitTs, stored));
   }
@@ -410,7 +395,7 @@ export class ShardRowsWriter extends ShardRows {
     this.keys.deadlines.remove(this.transaction, key);
   }
 
-  putParticipation(txn: TxnHandle, state: ParticipantState): void {
+  private putParticipation(txn: TxnHandle, state: ParticipantState): void {
     const prepared = this.keys.txn(ROWS.prepared, txn);
     if (state.phase === 'prepared') return this.transaction.put(prepared, encodePrepared(state));
     this.transaction.remove(prepared);
@@ -422,9 +407,5 @@ export class ShardRowsWriter extends ShardRows {
         ? { state: 'committed', attempt, commitTs: state.commitTs }
         : { state: 'aborted', attempt };
     this.transaction.put(ended, encodeDecision(decision));
-  }
-
-  putDecision(txn: TxnHandle, stored: StoredDecision): void {
-    this.transaction.put(this.keys.txn(ROWS.decisions, txn), encodeStoredDecision(stored));
   }
 }
