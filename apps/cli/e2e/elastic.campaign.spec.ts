@@ -22,7 +22,7 @@ it('a node that stays down past the grace time is replaced, and gets replicas ag
   }));
 
 it('moves finish after the planner is killed in the middle of a copy', () =>
-  operating({}, async (cluster, _load, { kv, coordination }) => {
+  operating({}, async (cluster, _load, { kv, etcd: coordination }) => {
     // Each shard needs several chunks, because the rate limit only delays the chunks after the first.
     const values = Array.from({ length: 256 }, () => randomBytes(64 << 10));
     for (const [index, value] of values.entries()) await kv.put(`ballast/${index}`, value);
@@ -39,7 +39,8 @@ it('moves finish after the planner is killed in the middle of a copy', () =>
     await cluster.synod('moves', '--wait');
 
     expect((await cluster.synod('status')).match(/ 12 replicas/g)).toHaveLength(4);
-    for (const [index, value] of values.entries()) expect((await kv.get(`ballast/${index}`))?.equals(value)).toBe(true);
+    for (const [index, value] of values.entries())
+      expect(value.equals((await kv.getBytes(`ballast/${index}`)) ?? Buffer.alloc(0))).toBe(true);
   }));
 
 /** Returns the node id of the consensus leader, which runs the planner. */

@@ -1,6 +1,6 @@
 import { renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { eventually, processesNaming } from '@synod/harness';
 import { fixedPorts } from '@synod/launcher';
 import { readStoreState } from '@synod/metadata';
@@ -8,7 +8,7 @@ import { SteadyLoad } from './elastic/steady-load';
 import { Place, REPLICATED_STORE } from './test-cluster';
 
 let place: Place;
-let client: SynodClient;
+let client: Client;
 let load: SteadyLoad;
 
 async function printed(...args: string[]): Promise<string> {
@@ -18,7 +18,7 @@ async function printed(...args: string[]): Promise<string> {
 }
 
 async function replicasOn(node: string) {
-  const { shards } = await readStoreState(client.coordination);
+  const { shards } = await readStoreState(client.etcd);
   return shards.flatMap(({ report }) => report.members.filter(({ nodeId }) => nodeId === node));
 }
 
@@ -33,14 +33,14 @@ function metricBecomes(line: string): Promise<unknown> {
 beforeAll(async () => {
   place = await Place.find();
   await place.start(REPLICATED_STORE, { env: { SYNOD_SHARDS: '4' } });
-  client = await connect({ endpoints: [place.endpoint] });
+  client = await openClient({ endpoints: [place.endpoint] });
   load = new SteadyLoad(client);
   await load.progress();
 });
 
 afterAll(async () => {
   await load.stop();
-  client.close();
+  await client.close();
   await place.remove();
 });
 

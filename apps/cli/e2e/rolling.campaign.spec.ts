@@ -67,5 +67,5 @@ it('a rolling upgrade from version-4 fails no request, moves replicas between th
     await cluster.synod('moves', '--wait');
     await roll(cluster.ids(), 'present');
     await roll(['consensus-1', 'consensus-2', 'storage-shard-1', 'storage-shard-2'], 'version-4');
-    for (const key of ballast) expect((await client.kv.get(key))?.toString().trim()).toBe(key);
+    for (const key of ballast) expect((await client.kv.get(key))?.trim()).toBe(key);
   }));

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { CertsFolder, DAY_MS } from '@synod/certificates';
-import { connect, NodeClient } from '@synod/client';
+import { NodeClient, openClient } from '@synod/client';
 import { eventually, succeeds } from '@synod/harness';
 import {
   jobRowKey,
@@ -14,6 +14,7 @@ import {
 import { type Service, SERVICES } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
+import { connect } from '@synod/sdk';
 import { PEER_SERVICES, type Probe, probeTable } from './security/probes';
 import type { RawCaller } from './security/raw-caller';
 import {
@@ -151,8 +152,9 @@ describe('a secure cluster', () => {
   const connectAs = (user: string) =>
     connect({
       endpoints: [place.endpoint],
-      tls: clientTlsFiles(cluster.certs.path),
-      credentials: { user, password: PASSWORD },
+      certsDir: cluster.certs.path,
+      user,
+      password: PASSWORD,
     });
   const endOf = (jobId: string) =>
     eventually('the end of the job', async () => {
@@ -203,11 +205,11 @@ describe('a secure cluster', () => {
 
   it('shows root the log and the settings of every node, without secrets', async () => {
     const tls = clientTlsFiles(cluster.certs.path, 'root');
-    const client = await connect({ endpoints: [place.endpoint], tls });
+    const client = await openClient({ endpoints: [place.endpoint], tls });
     const material = new TlsMaterial(tls, silentLog);
     const channels = new GrpcChannels({}, channelTls(material));
     try {
-      const { nodes } = await client.status();
+      const { nodes } = await client.store.status();
       const inside = new NodeClient({ channels, secure: true, nodes: () => nodes });
       for (const service of SERVICES) {
         const node = nodes.find(({ nodeId }) => nodeId === `${service}-1`);
@@ -221,7 +223,7 @@ describe('a secure cluster', () => {
       const posing = { service: 'txn-coordinator', nodeId: 'posing', address: storage?.address ?? '' } as const;
       await expect(inside.log(posing)).rejects.toMatchObject({ kind: 'unavailable' });
     } finally {
-      client.close();
+      await client.close();
       channels.close();
       material.close();
     }
@@ -230,10 +232,12 @@ describe('a secure cluster', () => {
   it('refuses a scan that leaves the granted prefix', async () => {
     const client = await connectAs('ann');
     try {
-      expect((await client.kv.scan({ prefix: 'ann/' })).rows).toHaveLength(1);
-      await expect(client.kv.scan({ start: 'ann/', end: 'z' })).rejects.toMatchObject({ kind: 'permission-denied' });
+      expect(await client.kv.entries({ prefix: 'ann/' }).toArray()).toHaveLength(1);
+      await expect(client.kv.entries({ start: 'ann/', end: 'z' }).toArray()).rejects.toMatchObject({
+        kind: 'permission-denied',
+      });
     } finally {
-      client.close();
+      await client.close();
     }
   });
 
@@ -246,7 +250,7 @@ describe('a secure cluster', () => {
       await eventually('a refusal', async () => !(await succeeds(client.kv.get('eve/1'))));
       await expect(client.kv.put('eve/1', 'after')).rejects.toMatchObject({ kind: 'unauthenticated' });
     } finally {
-      client.close();
+      await client.close();
     }
   });
 

@@ -1,9 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { connect } from '@synod/client';
+import { connect } from '@synod/sdk';
 import { builtProgram, eventually, finished } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, loadOrCreatePlan, planCluster } from '@synod/launcher';
-import { clientTlsFiles } from '@synod/rpc';
 import { startCluster } from '../src/start-cluster';
 import { Place } from './test-cluster';
 
@@ -57,16 +56,16 @@ describe('synod up --single', () => {
     const writers = Promise.allSettled([0, 1, 2, 3].map(write));
     await eventually('some writes', () => acknowledged.length >= 30);
     first.kill('SIGKILL');
-    client.close();
+    await client.close();
     await writers;
     await first.ended();
 
     const second = place.up(['--single']);
     await second.ready();
     const reader = await connect({ endpoints: [place.endpoint] });
-    const read = await reader.kv.getMany(acknowledged.map((key) => Buffer.from(key)));
-    reader.close();
-    expect(read.map(String)).toEqual(acknowledged);
+    const read = await Promise.all(acknowledged.map((key) => reader.kv.get(key)));
+    await reader.close();
+    expect(read).toEqual(acknowledged);
     second.kill('SIGINT');
     expect(await second.ended()).toBe(0);
   });
@@ -124,14 +123,13 @@ describe('startCluster', () => {
 
   it('gives each test a cluster of its own; a backup carries keys and deadlines into the other, secure cluster', async () => {
     const clusters = await Promise.all([startCluster({ program }), startCluster({ program, secure: true })]);
-    const tls = [undefined, clientTlsFiles(clusters[1].certsDir!, 'root')];
     const [one, two] = await Promise.all(
-      clusters.map(({ endpoints }, index) => connect({ endpoints, tls: tls[index] })),
+      clusters.map(({ endpoints, certsDir }) => connect({ endpoints, ...(certsDir !== undefined && { certsDir }) })),
     );
     try {
       const key = Buffer.from('key');
       await one?.kv.put(key, Buffer.from('one'));
-      expect((await one?.kv.get(key))?.toString()).toBe('one');
+      expect(await one?.kv.get(key)).toBe('one');
       expect(await two?.kv.get(key)).toBeUndefined();
 
       const folder = path.join(place.folder, 'backup');
@@ -140,13 +138,12 @@ describe('startCluster', () => {
       expect((await place.synod(['kv', 'put', 'lasting', 'a day', '--ttl', '1d', ...atOne])).code).toBe(0);
       expect((await place.synod(['backup', 'save', folder, ...atOne])).out.toString()).toMatch(/^Saved 2 keys/);
       expect((await place.synod(['backup', 'restore', folder, ...atTwo])).out.toString()).toBe('Restored 2 keys.\n');
-      expect((await two?.kv.scan())?.rows).toMatchObject([
-        { key, value: Buffer.from('one'), deadline: undefined },
-        { value: Buffer.from('a day'), deadline: expect.any(BigInt) as bigint },
+      expect(await two?.kv.entries(undefined, { metadata: true }).toArray()).toMatchObject([
+        { key: 'key', value: 'one', expiresAt: undefined },
+        { value: 'a day', expiresAt: expect.any(Date) as Date },
       ]);
     } finally {
-      one?.close();
-      two?.close();
+      await Promise.all([one?.close(), two?.close()]);
       await Promise.all(clusters.map((cluster) => cluster.stop()));
     }
   });

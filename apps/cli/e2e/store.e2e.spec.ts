@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { connect as connectClient } from '@synod/client';
+import { openClient } from '@synod/client';
 import { eventually, finished, whereInstalled, WORKSPACE } from '@synod/harness';
 import { fixedPorts } from '@synod/launcher';
 import { serviceDefinition, type storageV1 } from '@synod/messages';
@@ -229,14 +229,24 @@ describe('the SDK', () => {
 });
 
 it('a shard answers a repeated batch again, and rejects its sequence number with other content', async () => {
-  const client = await connectClient({ endpoints: ready.consensus });
+  const client = await openClient({ endpoints: ready.consensus });
   try {
-    await client.routing.ready();
+    await client.store.routing.ready();
     const key = Buffer.from('repeated');
-    const shard = client.routing.shardOf(key);
-    const batch = { kind: 'mutate', shard, session: await client.timestamps.next(), sequence: 1, wait: false } as const;
+    const shard = client.store.routing.shardOf(key);
+    const batch = {
+      kind: 'mutate',
+      shard,
+      session: await client.store.timestamps.next(),
+      sequence: 1,
+      wait: false,
+    } as const;
     const send = (by: number) =>
-      client.router.request(shard, { ...batch, mutations: [{ kind: 'increment', key, by }] }, { timeoutUs: 60e6 });
+      client.store.router.request(
+        shard,
+        { ...batch, mutations: [{ kind: 'increment', key, by }] },
+        { timeoutUs: 60e6 },
+      );
     expect(await send(1)).toEqual(await send(1));
     await expect(send(2)).rejects.toMatchObject({
       kind: 'invalid-argument',
@@ -244,7 +254,7 @@ it('a shard answers a repeated batch again, and rejects its sequence number with
     });
     expect(await synod.kv.get(key)).toBe('1');
   } finally {
-    client.close();
+    await client.close();
   }
 });
 

@@ -39,7 +39,7 @@ whereInstalled('chromium', 'the console', () => {
       cluster = await ShownCluster.start(['--coordinators', '1', '--masters', '1', '--workers', '2']);
       await cluster.populate();
       job = await cluster.submit('orders/');
-      await lastOf(cluster.jobs.watch(job));
+      await lastOf(cluster.client.masters.watch(job));
     }, HALF_AN_HOUR_MS);
     afterAll(() => cluster.stop());
 
@@ -60,7 +60,7 @@ whereInstalled('chromium', 'the console', () => {
         for (const locale of ['en', 'zh-CN']) {
           const visitor = await Visitor.arrive(browser, cluster.ready.console, { locale });
           for (const [name, view] of Object.entries(views)) {
-            await cluster.synod.kv.getMany(['orders/100', 'orders/101', 'vault/gold']);
+            await Promise.all(['orders/100', 'orders/101', 'vault/gold'].map((key) => cluster.client.kv.get(key)));
             await visitor.open(view);
             for (const [width, colorScheme] of [320, 800, 1400].flatMap((each) => [
               [each, 'light'] as const,
@@ -119,7 +119,7 @@ whereInstalled('chromium', 'the console', () => {
       async () => {
         const { page, complaints } = await Visitor.arrive(browser, `${cluster.ready.console}`);
         await page.getByRole('link', { name: 'Store' }).click();
-        const { router, routing, timestamps } = cluster.synod;
+        const { router, routing, timestamps } = cluster.client.store;
         let round = 0;
         // This client plays a coordinator that vanishes after the vote. The shard aborts each such transaction after some seconds.
         await eventually('a transaction in doubt', async () => {
@@ -188,7 +188,7 @@ whereInstalled('chromium', 'the console', () => {
         for (const key of ['first', 'second']) {
           await visitor.sees('main > .notice', 'The coordination service does not answer');
           const cluster = await ShownCluster.start(['--single'], portBase);
-          await cluster.synod.kv.put(key, 'value');
+          await cluster.client.kv.put(key, 'value');
           await visitor.sees('.rows tr', key).finally(() => cluster.stop());
         }
         expect(visitor.complaints).toEqual([]);

@@ -17,7 +17,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
   let killed: string;
 
   async function addUser(name: string, right: Right | 'root'): Promise<void> {
-    const { coordination } = cluster.synod;
+    const { etcd: coordination } = cluster.client;
     const steps = [
       () => coordination.write(AUTH.UserAdd, { name, password: PASSWORD }),
       () => coordination.write(AUTH.RoleAdd, { name }),
@@ -118,7 +118,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.page.locator('.rows').getByRole('link', { name: ODD_KEY.text }).click();
     await visitor.sees('.value', /abc abc.*beginning of 1\sMiB/);
     await eventually('a hot key', async () => {
-      await persistently(() => cluster.synod.kv.get('vault/gold'));
+      await persistently(() => cluster.client.kv.get('vault/gold'));
       return (await visitor.text('.hot')).includes('vault/gold');
     });
     expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
@@ -224,7 +224,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.log .notice', 'You lack the right');
     await visitor.button(`Start ${killed}`).click();
     await visitor.sees('.verdict', 'All 7 nodes answer');
-    await persistently(() => cluster.synod.kv.get('vault/gold'));
+    await persistently(() => cluster.client.kv.get('vault/gold'));
     expect(await answerTo('activity', {})).toMatchObject({ result: { hotKeys: [], missing: [] } });
     expect(await answerTo('row', { key: 'vault/gold' })).toMatchObject({ failure: { kind: 'permission-denied' } });
   });
@@ -255,7 +255,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
         failure: { kind: 'permission-denied' },
       });
     expect(await cluster.client.kv.get('orders/100')).toBe('fruit 0');
-    await cluster.synod.coordination.write(AUTH.UserDelete, { name: 'ann' });
+    await cluster.client.etcd.write(AUTH.UserDelete, { name: 'ann' });
     await visitor.sees('h1', 'Sign in');
   });
 

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Client, connect, loadProgram, MapReduceClient, openClient, type SynodClient } from '@synod/client';
+import { type Client, loadProgram, openClient } from '@synod/client';
 import { builtProgram, eventually, freePortBase, LoggedProcess } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
-import { encodeHolder, type EtcdCoordination, placeKey } from '@synod/metadata';
+import { encodeHolder, placeKey } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { prefixEnd, silentLog, UNLIMITED } from '@synod/runtime';
 import { isKind } from '../src/failure';
@@ -53,7 +53,6 @@ interface Ready {
 
 /** Cluster of `synod up`, with a client that acts as root. */
 export class ShownCluster {
-  readonly jobs: MapReduceClient;
   private readonly material: TlsMaterial | undefined;
   private readonly channels: GrpcChannels;
   private readonly stopped = new AbortController();
@@ -63,15 +62,11 @@ export class ShownCluster {
     readonly folder: string,
     readonly up: LoggedProcess,
     readonly ready: Ready,
-    readonly synod: SynodClient<EtcdCoordination>,
     readonly client: Client,
   ) {
     this.material =
       ready.certsDir === undefined ? undefined : new TlsMaterial(clientTlsFiles(ready.certsDir, 'root'), silentLog);
     this.channels = new GrpcChannels({}, channelTls(this.material));
-    this.jobs = new MapReduceClient(this.channels, () =>
-      synod.routing.nodes('mapreduce-master').map(({ address }) => address),
-    );
   }
 
   static freePortBase(): Promise<number> {
@@ -91,15 +86,9 @@ export class ShownCluster {
     const up = new LoggedProcess('synod up', { program: builtProgram('cli'), flags: ['up', ...place, ...flags], env });
     const ready = JSON.parse(await up.logged('"ready":true')) as Ready;
     const tls = ready.certsDir === undefined ? undefined : clientTlsFiles(ready.certsDir, 'root');
-    const synod = await persistently(() => connect({ endpoints: ready.consensus, tls }));
-    await synod.routing.ready();
-    return new ShownCluster(
-      folder,
-      up,
-      ready,
-      synod,
-      await persistently(() => openClient({ endpoints: ready.consensus, tls })),
-    );
+    const client = await persistently(() => openClient({ endpoints: ready.consensus, tls }));
+    await client.store.routing.ready();
+    return new ShownCluster(folder, up, ready, client);
   }
 
   /**
@@ -107,7 +96,7 @@ export class ShownCluster {
    * waiter.
    */
   async populate(): Promise<{ holder: string; waiter: string }> {
-    const { kv, coordination } = this.synod;
+    const { kv, etcd: coordination } = this.client;
     const huge = Buffer.alloc(2 ** 20, 'abc ');
     const orders = Array.from(
       { length: 30 },
@@ -166,13 +155,13 @@ export class ShownCluster {
     const file = path.join(this.folder, 'orders.ts');
     writeFileSync(file, JOB);
     const output = `store:totals/${this.outputs++}/`;
-    return this.jobs.submit({ program: await loadProgram(file), input: `store:${prefix}`, output });
+    return this.client.masters.submit({ program: await loadProgram(file), input: `store:${prefix}`, output });
   }
 
   /** Stops the cluster, and returns the exit code of `synod up`. */
   async stop(): Promise<number | null> {
     this.stopped.abort();
-    for (const client of [this.jobs, this.synod, this.channels, this.material]) client?.close();
+    for (const client of [this.channels, this.material]) client?.close();
     await this.client.close();
     const code = await this.up.end('SIGTERM');
     rmSync(this.folder, { recursive: true, force: true });

@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess } from '@synod/harness';
 import { addressesOf, flagsOf, listedPorts, planCluster, portCount, type ProcessPlan } from '@synod/launcher';
 import { readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
@@ -44,10 +44,10 @@ it.each(Object.keys(DAMAGES))('with %s on one disk, every call gets the right an
     return new LoggedProcess(node.id, { program: builtProgram(node.service), flags });
   };
   const processes = plan.processes.map(start);
-  let client: SynodClient | undefined;
+  let client: Client | undefined;
   try {
     await Promise.all(processes.map((each) => each.logged('"ready"')));
-    const { kv, coordination } = (client = await connect({ endpoints: addressesOf(plan, 'consensus') }));
+    const { kv, etcd } = (client = await openClient({ endpoints: addressesOf(plan, 'consensus') }));
     await Promise.all(KEYS.map((key, index) => kv.put(key, valueOf(index))));
 
     // A running node has its newest tables in memory. Restart all storage nodes, so that the damaged one may lead.
@@ -72,14 +72,14 @@ it.each(Object.keys(DAMAGES))('with %s on one disk, every call gets the right an
     expect((await Promise.all(KEYS.map((key) => kv.increment(key, 1)))).map(String)).toEqual(raised);
 
     await eventually('a rebuilt node', async () => {
-      const state = await readStoreState(coordination);
+      const state = await readStoreState(etcd);
       const isRebuilt = state.shards.every(({ report }) => report.highestId > 3);
       return isRebuilt && underReplicated(state).length + remainingMoves(state).length === 0;
     });
-    expect((await kv.getMany(KEYS)).map(String)).toEqual(raised);
+    expect((await Promise.all(KEYS.map((key) => kv.get(key)))).map(String)).toEqual(raised);
     expect(processes[1]!.log).toContain('wrong checksum');
   } finally {
-    client?.close();
+    await client?.close();
     await Promise.all(processes.map((each) => each.end('SIGKILL')));
     rmSync(root, { recursive: true });
   }

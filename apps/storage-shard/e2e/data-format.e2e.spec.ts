@@ -1,10 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess, synod } from '@synod/harness';
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts } from '@synod/launcher';
 import { STORE_VERSION } from '@synod/runtime';
+import { rangeOf } from '@synod/routing';
 import { type KeptSample, keptSamples, sha256, unpack } from '../src/testing/kept-samples';
 
 const NODES = [
@@ -20,7 +21,7 @@ const RELEASED = ['storage-1', 'storage-4'];
 let root = '';
 let processes: LoggedProcess[] = [];
 let endpoints: string[] = [];
-let client: SynodClient | undefined;
+let client: Client | undefined;
 
 beforeEach(() => {
   root = mkdtempSync(path.join(tmpdir(), 'synod-kept-'));
@@ -31,7 +32,7 @@ afterEach(async () => {
   rmSync(root, { recursive: true });
 });
 
-async function start({ shards }: KeptSample): Promise<SynodClient> {
+async function start({ shards }: KeptSample): Promise<Client> {
   const allocate = listedPorts(await freePorts(3 * NODES.length));
   const plan: ClusterPlan = { processes: NODES.map(([service, id]) => ({ service, id, ports: allocate(service, 0) })) };
   processes = plan.processes.map((node) => {
@@ -41,34 +42,38 @@ async function start({ shards }: KeptSample): Promise<SynodClient> {
   });
   await Promise.all(processes.map((each) => each.logged('"ready"')));
   endpoints = addressesOf(plan, 'consensus');
-  return (client = await connect({ endpoints }));
+  return (client = await openClient({ endpoints }));
 }
 
 async function kill(): Promise<void> {
-  client?.close();
+  await client?.close();
   client = undefined;
   await Promise.all(processes.splice(0).map((each) => each.end('SIGKILL')));
 }
 
 /** Returns the rows in the form of `KeptSample.rows`. Leaves out the keys of the transactions in doubt. */
-async function rowsOf({ kv }: SynodClient, readTs?: string): Promise<string[]> {
+async function rowsOf({ store }: Client, readTs?: string): Promise<string[]> {
   const lines: string[] = [];
-  for await (const { key, value, version, deadline } of kv.rows(
-    readTs === undefined ? {} : { readTs: BigInt(readTs) },
-  )) {
-    const name = key.toString('latin1');
-    if (!name.startsWith('~'))
-      lines.push(`${escape(name)} ${value.length} ${sha256(value).slice(0, 8)} ${version} ${deadline ?? '-'}`);
+  // The public client rounds a deadline to milliseconds.
+  const options = { limit: 1_000, ...(readTs !== undefined && { readTs: BigInt(readTs) }) };
+  for await (const { rows } of store.pages(rangeOf({}), options)) {
+    for (const { key, value, version, deadline } of rows) {
+      const name = key.toString('latin1');
+      if (!name.startsWith('~'))
+        lines.push(`${escape(name)} ${value.length} ${sha256(value).slice(0, 8)} ${version} ${deadline ?? '-'}`);
+    }
   }
   return lines;
 }
 
-async function expectRows(opened: SynodClient, { rows, inDoubt: { committed, undecided } }: KeptSample): Promise<void> {
+async function expectRows(opened: Client, { rows, inDoubt: { committed, undecided } }: KeptSample): Promise<void> {
   // A read waits until the shard has given up the undecided transaction.
   const values = await eventually('the transactions in doubt to end', () =>
-    opened.kv.getMany([...committed, ...undecided]).catch(() => undefined),
+    opened
+      .snapshot((snapshot) => Promise.all([...committed, ...undecided].map((key) => snapshot.get(key))))
+      .catch(() => undefined),
   );
-  expect(values.map((value) => value?.toString())).toEqual(['committed', 'committed', undefined, undefined]);
+  expect(values).toEqual(['committed', 'committed', undefined, undefined]);
   expect(await rowsOf(opened)).toEqual(rows);
 }
 
@@ -93,7 +98,7 @@ it.each(keptSamples().filter(({ name }) => IN_CAMPAIGN || RELEASED.includes(name
     await kill();
     const reopened = await start(sample);
     await expectRows(reopened, sample);
-    expect((await reopened.kv.getMany(['~a', '~b'])).map(String)).toEqual(['new', 'new']);
+    expect(await Promise.all(['~a', '~b'].map((key) => reopened.kv.get(key)))).toEqual(['new', 'new']);
   },
 );
 

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { connect } from '@synod/client';
+import { openClient } from '@synod/client';
 import { stateRange } from '@synod/groups';
 import { builtProgram, eventually, type Finished, freePorts, LoggedProcess, synod } from '@synod/harness';
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts, planCluster, portCount } from '@synod/launcher';
@@ -67,14 +67,14 @@ async function falsify(nodeId: string, shardOf: (key: Buffer) => number): Promis
 
 it('a repair beside a wrong replica stops the wrong keys until an operator names the right copy', async () => {
   await start();
-  const writer = await connect({ endpoints: addressesOf(plan, 'consensus') });
+  const writer = await openClient({ endpoints: addressesOf(plan, 'consensus') });
   await Promise.all([...WRONG_KEYS, ...SOUND_KEYS].map((key) => writer.kv.put(key, 'right')));
   // These writes truncate the logs, so that the repair copies rows and cannot replay them.
   for (let round = 0; round < 24; round++)
     await Promise.all(SOUND_KEYS.slice(0, 4).map((key) => writer.kv.put(`${key}/${round}`, 'x'.repeat(500_000))));
-  writer.close();
+  await writer.close();
   await stop();
-  await falsify('storage-shard-1', (key) => writer.routing.shardOf(key));
+  await falsify('storage-shard-1', (key) => writer.store.routing.shardOf(key));
   rmSync(path.join(root, 'storage-shard-3'), { recursive: true });
 
   await start();
@@ -82,7 +82,7 @@ it('a repair beside a wrong replica stops the wrong keys until an operator names
     const { output } = await run(['status', '--json']);
     return output.includes(`"disputed":${SHARDS}`);
   });
-  const client = await connect({ endpoints: addressesOf(plan, 'consensus') });
+  const client = await openClient({ endpoints: addressesOf(plan, 'consensus') });
   try {
     // The gets share batches, and only those of the wrong keys fail.
     const gets = await Promise.allSettled([...WRONG_KEYS, ...SOUND_KEYS].map((key) => client.kv.get(key)));
@@ -102,16 +102,18 @@ it('a repair beside a wrong replica stops the wrong keys until an operator names
     expect(list).toContain('storage-shard-3(copy)');
 
     expect(await run(['disputes', 'settle', 'storage-shard-2'])).toMatchObject({ code: 0 });
-    expect((await client.kv.getMany(WRONG_KEYS)).map(String)).toEqual(WRONG_KEYS.map(() => 'right'));
+    expect((await Promise.all(WRONG_KEYS.map((key) => client.kv.get(key)))).map(String)).toEqual(
+      WRONG_KEYS.map(() => 'right'),
+    );
     expect(JSON.parse((await run(['disputes', '--json'])).output)).toEqual({ disputes: [] });
     await eventually('equal replicas', async () => {
-      const { shards } = (await client.status()).store;
+      const { shards } = (await client.store.status()).store;
       return shards.every(
         ({ report }) => report.comparedThroughId === report.highestId && report.dispute === undefined,
       );
     });
     expect(await run(['status', '--check'])).toMatchObject({ code: 0 });
   } finally {
-    client.close();
+    await client.close();
   }
 });

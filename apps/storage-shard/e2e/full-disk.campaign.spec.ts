@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, type SynodClient } from '@synod/client';
+import { connect, type Synod } from '@synod/sdk';
 import { builtProgram, eventually, freePorts, LoggedProcess, succeeds } from '@synod/harness';
 import { addressesOf, flagsOf, listedPorts, planCluster, portCount } from '@synod/launcher';
 import { freeBytesOf } from '@synod/membership';
@@ -21,7 +21,7 @@ const root = mkdtempSync(join(QUIET_FOLDER, 'synod-full-'));
 const channels = new GrpcChannels();
 let processes: LoggedProcess[] = [];
 let endpoints: readonly string[];
-let client: SynodClient;
+let client: Synod;
 
 const setRetention = (retentionMs: number) =>
   channels.callUnary(endpoints[0] ?? '', CHANGE_SETTINGS, { retentionMs }, { deadlineMs: 30_000, idempotent: true });
@@ -44,7 +44,7 @@ afterAll(async () => {
   await Promise.all(processes.map((each) => each.end('SIGKILL')));
   rmSync(root, { recursive: true });
   channels.close();
-  client.close();
+  await client.close();
 });
 
 /**

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, LoggedProcess, succeeds } from '@synod/harness';
 import {
   addressesOf,
@@ -24,7 +24,7 @@ const VALUE = 'precious';
 const root = mkdtempSync(join(tmpdir(), 'synod-healing-'));
 const processes = new Map<string, LoggedProcess>();
 let plan: ClusterPlan;
-let client: SynodClient;
+let client: Client;
 
 const storage = (index: number): ProcessPlan =>
   plan.processes.filter(({ service }) => service === 'storage-shard')[index] as ProcessPlan;
@@ -50,29 +50,29 @@ function rot(folder: string, ending: string): void {
 
 /** Calls `damage`, then waits until the node has a new replica of shard 0 and all shards are fully replicated. */
 async function expectRebuilt({ id }: ProcessPlan, damage: () => unknown): Promise<void> {
-  const highestId = client.routing.reportOf(0)?.highestId ?? Infinity;
+  const highestId = client.store.routing.reportOf(0)?.highestId ?? Infinity;
   await damage();
   await eventually(`${id} to be rebuilt`, async () => {
-    const state = await readStoreState(client.coordination);
+    const state = await readStoreState(client.etcd);
     const isNew = state.shards[0]?.report.members.some(
       ({ nodeId, replicaId }) => nodeId === id && replicaId > highestId,
     );
     return isNew === true && underReplicated(state).length + remainingMoves(state).length === 0;
   });
-  expect((await client.kv.getMany(KEYS)).map(String)).toEqual(KEYS.map(() => VALUE));
+  expect((await Promise.all(KEYS.map((key) => client.kv.get(key)))).map(String)).toEqual(KEYS.map(() => VALUE));
 }
 
 beforeAll(async () => {
   plan = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
   await Promise.all(plan.processes.map((node) => start(node).logged('"ready"')));
-  client = await connect({ endpoints: addressesOf(plan, 'consensus') });
+  client = await openClient({ endpoints: addressesOf(plan, 'consensus') });
   for (const key of KEYS) await client.kv.put(key, VALUE);
 });
 
 afterAll(async () => {
   await Promise.all([...processes.values()].map((each) => each.end('SIGKILL')));
   rmSync(root, { recursive: true });
-  client.close();
+  await client.close();
 });
 
 it.each([
@@ -104,7 +104,7 @@ it('a replica with a stray row is rebuilt in place', async () => {
     await stored?.close();
     return isGone;
   });
-  expect((await client.kv.getMany(KEYS)).map(String)).toEqual(KEYS.map(() => VALUE));
+  expect((await Promise.all(KEYS.map((key) => client.kv.get(key)))).map(String)).toEqual(KEYS.map(() => VALUE));
 });
 
 it('a running node whose folder is deleted is rebuilt without a new process', async () => {

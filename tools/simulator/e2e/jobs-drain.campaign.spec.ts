@@ -15,7 +15,7 @@ it('a scan keeps its snapshot while all replicas of an unread shard move to othe
   const { client, processes } = cluster;
   const env = { SYNOD_ENDPOINTS: processes.endpoints.join() };
   const nodesOfLastShard = async (): Promise<string[]> =>
-    (await readStoreState(client.coordination)).shards.at(-1)!.report.members.map(({ nodeId }) => nodeId);
+    (await readStoreState(client.etcd)).shards.at(-1)!.report.members.map(({ nodeId }) => nodeId);
 
   // The only map reads the shards in order, and stands at the gate before the middle of the input.
   const id = await cluster.submit('gatedBackfill', 'store', { maps: 1 });

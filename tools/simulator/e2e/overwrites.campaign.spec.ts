@@ -2,9 +2,10 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { eventually } from '@synod/harness';
 import type { Mutation } from '@synod/messages';
+import { rangeOf } from '@synod/routing';
 import { ProcessCluster } from './process-cluster';
 
 const OVERWRITES = Number(process.env.SYNOD_OVERWRITES ?? 10_000_000);
@@ -33,7 +34,7 @@ it(
   `${OVERWRITES} overwrites with a retention of one second never grow the store beyond twice its keys and values`,
   () =>
     withShortRetention(async (client, cluster) => {
-      await client.routing.ready();
+      await client.store.routing.ready();
       const load = new Load(client);
       const peak = { tables: 0, wal: 0 };
       const sampler = setInterval(() => {
@@ -55,33 +56,34 @@ it('a slow transaction and a slow scan outlive the retention time, and a release
     const outlastLease = () => sleep(7_000);
     await write('old');
     const seen: string[] = [];
-    for await (const { value } of client.kv.rows({ pageRows: 1 })) {
-      if (seen.push(value.toString()) === 1) await write('new').then(outlastLease);
+    // With pages of one row, the second row is read after the pause.
+    for await (const { rows } of client.store.pages(rangeOf({}), { limit: 1 })) {
+      if (seen.push(...rows.map(({ value }) => value.toString())) === 1) await write('new').then(outlastLease);
     }
     expect(seen).toEqual(['old', 'old']);
     const readTs = await client.transaction(async (transaction) => {
       await write('newer').then(outlastLease);
       transaction.put('c', 'slow');
-      return transaction.readTs;
+      return transaction.timestamp;
     });
     const failure = await eventually('an expired snapshot', () =>
-      client.kv.scan({ readTs }).then(
-        () => undefined,
-        (error: unknown) => error,
-      ),
+      client
+        .snapshot((snapshot) => snapshot.entries().toArray(), { at: readTs })
+        .then(
+          () => undefined,
+          (error: unknown) => error,
+        ),
     );
     expect(failure).toMatchObject({ kind: 'expired' });
   }));
 
-async function withShortRetention(
-  test: (client: SynodClient, cluster: ProcessCluster) => Promise<void>,
-): Promise<void> {
+async function withShortRetention(test: (client: Client, cluster: ProcessCluster) => Promise<void>): Promise<void> {
   // The size of a replica does not depend on the other replicas.
   const cluster = await ProcessCluster.plan({ consensus: 1, 'storage-shard': 1, 'txn-coordinator': 1 });
   try {
     await cluster.heal();
     await cluster.setRetention(1_000);
-    const client = await connect({ endpoints: cluster.endpoints });
+    const client = await openClient({ endpoints: cluster.endpoints });
     await test(client, cluster).finally(() => client.close());
     expect(cluster.crashes).toEqual([]);
   } finally {
@@ -100,24 +102,25 @@ class Load {
   private readonly lastPuts = new Uint32Array(KEYS);
   private puts = 0;
 
-  constructor(private readonly client: SynodClient) {
-    const shards = Array.from({ length: client.routing.shardCount }, (_, shard) => ({
+  constructor(private readonly client: Client) {
+    const shards = Array.from({ length: client.store.routing.shardCount }, (_, shard) => ({
       shard,
       numbers: [] as number[],
     }));
-    for (let number = 0; number < KEYS; number++) shards[client.routing.shardOf(keyOf(number))]?.numbers.push(number);
+    for (let number = 0; number < KEYS; number++)
+      shards[client.store.routing.shardOf(keyOf(number))]?.numbers.push(number);
     this.shards = shards.filter(({ numbers }) => numbers.length > 0);
   }
 
   /** Inserts all keys, then overwrites random keys. The shards take turns, and each shard has at most one batch in flight. */
   async write(): Promise<void> {
-    const session = await this.client.timestamps.next();
+    const session = await this.client.store.timestamps.next();
     const turns = this.shards.map((each) => ({ ...each, sequence: 0 }));
     const writer = async (): Promise<void> => {
       for (let turn = turns.shift(); turn !== undefined && this.puts < KEYS + OVERWRITES; turn = turns.shift()) {
         const { shard, numbers } = turn;
         const mutations = this.batchOf(numbers, turn.sequence * BATCH_PUTS);
-        await this.client.router.request(
+        await this.client.store.router.request(
           shard,
           { kind: 'mutate', shard, session, sequence: ++turn.sequence, mutations, wait: true },
           PATIENT,
@@ -134,7 +137,7 @@ class Load {
     for (const { shard, numbers } of this.shards) {
       for (let start = 0; start < numbers.length; start += BATCH_PUTS) {
         const part = numbers.slice(start, start + BATCH_PUTS);
-        const answer = await this.client.router.request(
+        const answer = await this.client.store.router.request(
           shard,
           { kind: 'get', shard, keys: part.map(keyOf), wait: true },
           PATIENT,

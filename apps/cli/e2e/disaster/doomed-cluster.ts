@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { connect, type SynodClient } from '@synod/client';
+import { connect, type Synod, type WriteOptions } from '@synod/sdk';
 import { eventually, type Finished, synod } from '@synod/harness';
-import type { EtcdCoordination } from '@synod/metadata';
 import { Place, type ReadyLine, type Up } from '../test-cluster';
 
 const ACCOUNTS = Array.from({ length: 16 }, (_, index) => `account/${index}`);
@@ -28,13 +27,13 @@ export async function withDoomedCluster(
 ): Promise<void> {
   const place = await Place.find();
   const up = place.up(['--no-restart', '--coordinators', '1', '--masters', '1', '--workers', '1', ...args]);
-  let client: SynodClient<EtcdCoordination> | undefined;
+  let client: Synod | undefined;
   try {
     const ready = await up.ready();
     client = await connect({ endpoints: ready.consensus });
     await test(new DoomedCluster(place, up, ready, client));
   } finally {
-    client?.close();
+    await client?.close();
     up.kill('SIGTERM');
     await up.ended();
     await place.remove();
@@ -53,18 +52,22 @@ export class DoomedCluster {
     readonly place: Place,
     private readonly up: Up,
     private readonly ready: ReadyLine,
-    private readonly client: SynodClient<EtcdCoordination>,
+    private readonly client: Synod,
   ) {}
 
   /** Writes small, large, expiring, overwritten and deleted keys. */
   async fill(): Promise<void> {
     const { kv } = this.client;
-    const put = async (key: string, value: string, ttlMs?: number): Promise<void> => {
-      await kv.put(key, value, ttlMs);
+    const put = async (key: string, value: string, options?: WriteOptions): Promise<void> => {
+      await kv.put(key, value, options);
       this.written.set(key, value);
     };
     await Promise.all(Array.from({ length: 500 }, (_, index) => put(`key/${index}`, `value ${index}`)));
-    await Promise.all([put('key/0', 'overwritten'), put('large', 'x'.repeat(900_000)), put('hour', 'ttl', HOUR_MS)]);
+    await Promise.all([
+      put('key/0', 'overwritten'),
+      put('large', 'x'.repeat(900_000)),
+      put('hour', 'ttl', { ttlMs: HOUR_MS }),
+    ]);
     await kv.delete('key/1');
     this.written.delete('key/1');
   }
@@ -83,9 +86,9 @@ export class DoomedCluster {
     const number = this.startedCount++;
     const [from = '', to = ''] = [number, number + 1 + (number % 7)].map((each) => ACCOUNTS[each % ACCOUNTS.length]);
     await this.client.transaction(async (transaction) => {
-      const [debit, credit] = await transaction.getMany([from, to]);
-      transaction.put(from, String(Number(debit?.toString() ?? 0) - 1));
-      transaction.put(to, String(Number(credit?.toString() ?? 0) + 1));
+      const [debit, credit] = await Promise.all([transaction.get(from), transaction.get(to)]);
+      transaction.put(from, String(Number(debit ?? 0) - 1));
+      transaction.put(to, String(Number(credit ?? 0) + 1));
       transaction.put(`receipt/${number}`, `${from} ${to}`);
     });
     this.transferred.push(number);
@@ -133,7 +136,7 @@ export class DoomedCluster {
 
   /** Stops the client and the remaining nodes. */
   async stop(): Promise<void> {
-    this.client.close();
+    await this.client.close();
     this.up.kill('SIGTERM');
     await this.up.ended();
   }
@@ -158,18 +161,18 @@ export class DoomedCluster {
   async restored(backup: string): Promise<Map<string, string>> {
     const place = await Place.find();
     const up = place.up(['--single']);
-    let client: SynodClient<EtcdCoordination> | undefined;
+    let client: Synod | undefined;
     try {
       client = await connect({ endpoints: (await up.ready()).consensus });
       expect(await place.synod(['backup', 'restore', path.join(this.place.folder, backup)])).toMatchObject({ code: 0 });
       const rows = new Map<string, string>();
-      for await (const { key, value, deadline } of client.kv.rows()) {
-        expect(deadline !== undefined).toBe(key.toString() === 'hour');
-        rows.set(key.toString(), value.toString());
+      for await (const { key, value, expiresAt } of client.kv.entries(undefined, { metadata: true })) {
+        expect(expiresAt !== undefined).toBe(key === 'hour');
+        rows.set(key, value);
       }
       return rows;
     } finally {
-      client?.close();
+      await client?.close();
       up.kill('SIGTERM');
       await up.ended();
       await place.remove();

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, succeeds, synod, WORKSPACE } from '@synod/harness';
 import {
   addressesOf,
@@ -17,7 +17,7 @@ import {
   type SupervisorEvent,
   withProcess,
 } from '@synod/launcher';
-import type { EtcdCoordination, Service } from '@synod/metadata';
+import type { Service } from '@synod/metadata';
 import { clientTlsFiles } from '@synod/rpc';
 import { SteadyLoad } from './steady-load';
 
@@ -36,24 +36,24 @@ const READY_MS = 100_000;
  */
 export async function operating(
   { release = 'present', mode = 'plain' }: { release?: Release; mode?: 'plain' | 'secure' },
-  operate: (cluster: OperatedCluster, load: SteadyLoad, client: SynodClient<EtcdCoordination>) => Promise<void>,
+  operate: (cluster: OperatedCluster, load: SteadyLoad, client: Client) => Promise<void>,
 ): Promise<void> {
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-operated-'));
   const plain = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
   const plan = mode === 'secure' ? await securePlan(plain, folder) : plain;
   const cluster = new OperatedCluster(plan, folder);
-  let client: SynodClient<EtcdCoordination> | undefined;
+  let client: Client | undefined;
   try {
     await cluster.restart(cluster.ids(), release);
     const tls = plan.security && clientTlsFiles(plan.security.certsDir, 'root');
-    client = await connect({ endpoints: addressesOf(plan, 'consensus'), tls });
+    client = await openClient({ endpoints: addressesOf(plan, 'consensus'), tls });
     const load = new SteadyLoad(client);
     await load.progress();
     await operate(cluster, load, client);
     await load.verify();
     expect(cluster.crashes).toEqual([]);
   } finally {
-    client?.close();
+    await client?.close();
     await cluster.remove();
   }
 }

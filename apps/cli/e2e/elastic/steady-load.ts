@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { SynodClient } from '@synod/client';
+import type { Synod } from '@synod/sdk';
 import { eventually } from '@synod/harness';
 
 const PREFIX = 'load/';
@@ -21,7 +21,7 @@ export class SteadyLoad {
   private readonly writers: Promise<unknown>[];
   private running = true;
 
-  constructor(private readonly client: SynodClient) {
+  constructor(private readonly client: Synod) {
     this.writers = this.rounds.map((_, writer) => this.write(writer).catch((error) => this.failures.push(error)));
   }
 
@@ -40,8 +40,7 @@ export class SteadyLoad {
     await this.stop();
     expect(this.failures).toEqual([]);
     const found: [string, number][] = [];
-    for await (const { key, value } of this.client.kv.rows({ prefix: PREFIX }))
-      found.push([String(key), Number(value)]);
+    for await (const { key, value } of this.client.kv.entries({ prefix: PREFIX })) found.push([key, Number(value)]);
     expect(found).toEqual([...this.expected].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
@@ -58,7 +57,7 @@ export class SteadyLoad {
       await client.kv.put(fresh, String(this.add(fresh, round)));
       expect(await client.kv.increment(from, 2)).toBe(this.add(from, 2));
       await client.transaction(async (transaction) => {
-        const [source = 0, target = 0] = await transaction.getMany([from, to]);
+        const [source = 0, target = 0] = await Promise.all([transaction.get(from), transaction.get(to)]);
         transaction.put(from, String(Number(source) - 1));
         transaction.put(to, String(Number(target) + 1));
       });

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { type PreparedProgram, prepareProgram } from '@synod/engine';
 import { eventually } from '@synod/harness';
 import type { ClusterShape } from '@synod/launcher';
@@ -39,7 +39,7 @@ export class JobCluster {
   private constructor(
     readonly processes: ProcessCluster,
     readonly machines: Machines,
-    readonly client: SynodClient,
+    readonly client: Client,
   ) {}
 
   static async start(counts: Partial<ClusterShape> = {}): Promise<JobCluster> {
@@ -48,7 +48,7 @@ export class JobCluster {
     const processes = await ProcessCluster.plan(shape, machines.environment);
     await machines.connect(processes.plan);
     await processes.heal();
-    const client = await connect({ endpoints: processes.endpoints });
+    const client = await openClient({ endpoints: processes.endpoints });
     await Promise.all(NUMBERS.map((number) => client.kv.put(`in/${number}`, number)));
     return new JobCluster(processes, machines, client);
   }
@@ -135,8 +135,8 @@ export class JobCluster {
         if (name.startsWith('part')) text += readFileSync(path.join(output, name), 'utf8');
     } else {
       const prefix = output.slice('store:'.length);
-      for await (const { key, value } of this.client.kv.rows({ prefix }))
-        text += `${key.toString('utf8', prefix.length)}\t${value.toString()}\n`;
+      for await (const { key, value } of this.client.kv.entries({ prefix }))
+        text += `${key.slice(prefix.length)}\t${value}\n`;
     }
     return text.replace(/#.*\t/g, '\t').split('\n').slice(0, -1).sort();
   }
@@ -162,7 +162,7 @@ export class JobCluster {
   /** Checks that a finished job has left no temporary files or rows, and that no node has crashed. */
   async expectClean(jobId: string): Promise<void> {
     await eventually('the workers to remove their files', () => this.jobFolders(jobId).length === 0);
-    expect((await this.client.kv.scan({ prefix: jobRowKey(jobId) })).rows).toEqual([]);
+    expect(await this.client.kv.entries({ prefix: jobRowKey(jobId) }).toArray()).toEqual([]);
     expect(readdirSync(this.outputs).filter((name) => name !== 'out')).toEqual([]);
     expect(this.processes.crashes.splice(0)).toEqual([]);
   }
@@ -176,7 +176,7 @@ export class JobCluster {
   }
 
   async remove(): Promise<void> {
-    this.client.close();
+    await this.client.close();
     this.channels.close();
     await this.processes.remove();
     this.machines.remove();
