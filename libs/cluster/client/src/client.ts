@@ -7,6 +7,7 @@ import { openCoordination } from './coordination';
 import { checkJob, ClusterJobs } from './jobs/jobs';
 import { Masters } from './jobs/masters';
 import { openQueues } from './queues/queues';
+import { Suspects } from './queues/suspects';
 import { JsonLosses } from './store/json-losses';
 import { StoredKeyValues } from './store/key-values';
 import { Transactions } from './store/transactions';
@@ -28,6 +29,8 @@ export interface ClientOptions {
   readonly pageRows?: number;
   /** Tells a person about an error that no caller receives; by default a process warning. */
   readonly warn?: (text: string) => void;
+  /** Suspect messages of the process, if it has several clients. */
+  readonly suspects?: Suspects;
   /** Closes the ports, as the last step of `close`. */
   readonly release?: () => void | Promise<void>;
 }
@@ -67,7 +70,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const queuing = openQueues(
     { kv, snapshot, transaction: (work, options) => transactions.run(work, options) },
     { run: (program, options) => jobs.run(program, options), check: checkJob },
-    { ...ports, warn },
+    { ...ports, warn, suspects: options.suspects ?? new Suspects() },
     calls,
   );
 

@@ -6,11 +6,14 @@ import { checkInteger, checkObject, checkSpelling, checkText, wrong } from './ar
 import { Calls } from './calls';
 import { createClient } from './client';
 import { identityOf } from './identity';
+import { Suspects } from './queues/suspects';
 import { clientTracing, traced } from './traced';
 
 /** Ports of the consensus members that `synod up` starts on this machine. */
 const LOCAL_PORTS = [2379, 2389, 2399];
 const TEXT_OPTIONS = ['certsDir', 'user', 'password', 'token'] as const;
+/** A crash ends the handlers of all connections, so they share one record of suspect messages. */
+const suspects = new Suspects();
 
 /**
  * Connects to a cluster.
@@ -30,7 +33,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
     link.release();
     await tracer?.close();
   };
-  const client = createClient(link.ports, { ...link, cacheBytes: options.cacheBytes, release });
+  const client = createClient(link.ports, { ...link, cacheBytes: options.cacheBytes, release, suspects });
   // The parts are no public interface.
   // oxlint-disable-next-line no-unused-vars
   const { store, masters, etcd, ...synod } = client;

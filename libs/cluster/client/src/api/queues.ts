@@ -75,7 +75,7 @@ export interface StoredMessage<T = unknown> {
   readonly enqueuedAtMs: number;
   /** Time from which the message may run. For a dead letter, the time of its last failure. */
   readonly dueAtMs: number;
-  /** Error of the last failed attempt, with its stack; at most 2,000 characters. */
+  /** Error of the last failed attempt, with its stack and its causes; at most 2,000 characters. */
   readonly error: string | undefined;
 }
 
@@ -84,7 +84,7 @@ export interface QueueCounts extends Readonly<Record<MessageState, number>> {
   readonly name: string;
   /** Whether counting stopped at `countMax`, so that the numbers are lower bounds. */
   readonly capped: boolean;
-  /** Time for which the oldest waiting message has been due; 0 if none waits for a worker. */
+  /** Time for which the oldest waiting message has been due, also behind others of its group; 0 if none waits. */
   readonly lagMs: number;
 }
 

@@ -8,8 +8,6 @@ import type { Producer } from './producer';
 
 /** Number of renewals within the time of a lease. */
 const RENEWALS = 3;
-/** Time limit for returning a message at the end of `close`. After a failure, its lease runs out instead. */
-const RELEASE_MS = 2_000;
 
 /** End of a handler. `lost` leaves the message to whoever finds its lease ended. */
 export type Ending =
@@ -58,9 +56,15 @@ export class Attempt {
   /** Takes the lease. Returns false if another worker was faster. */
   async take(): Promise<boolean> {
     const { abandoned: signal } = this.parts;
-    if (!(await this.hold(this.waiting.value, { signal }))) return false;
-    // After an outage, the answer may come when the lease is nearly over.
-    return this.leftUs() > this.parts.leaseMs * 500 || this.hold(this.value, { signal });
+    try {
+      if (!(await this.hold(this.waiting.value, { signal }))) return false;
+      // After an outage, the answer may come when the lease is nearly over.
+      return this.leftUs() > this.parts.leaseMs * 500 || (await this.hold(this.value, { signal }));
+    } catch (error) {
+      // The lease may be written, and would then cost an attempt that no handler has seen.
+      await this.release().catch(() => undefined);
+      throw error;
+    }
   }
 
   /** Runs the handler, and renews the lease. Resolves when the attempt is over, which may be before the handler is. */
@@ -106,7 +110,7 @@ export class Attempt {
 
   /** Returns the message to the queue as it was. */
   async release(): Promise<void> {
-    await this.parts.store.kv.compareAndSet(this.key, this.value, this.waiting.value, { timeoutMs: RELEASE_MS });
+    await this.parts.store.kv.compareAndSet(this.key, this.value, this.waiting.value, { signal: this.parts.abandoned });
   }
 
   private async call(handler: Handler): Promise<void> {

@@ -52,13 +52,13 @@ export async function countMessages(now: Snapshot, keys: QueueKeys, countMax: nu
   const counts = { name: keys.queue, waiting: 0, delayed: 0, running: 0, dead: 0, capped: false, lagMs: 0 };
   const count = async (ranges: readonly Range[]): Promise<void> => {
     let left = countMax;
-    for await (const { range, row, state, dueAtMs } of find(now, keys, ranges)) {
+    for await (const { row, state, dueAtMs } of find(now, keys, ranges)) {
       if (left-- === 0) {
         counts.capped = true;
         return;
       }
       counts[state]++;
-      if (state === 'waiting' && range === 'due' && row !== undefined)
+      if (state === 'waiting' && row !== undefined)
         counts.lagMs = Math.max(counts.lagMs, timeOf(now.timestamp) - dueAtMs);
     }
   };

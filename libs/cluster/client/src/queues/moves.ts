@@ -76,10 +76,9 @@ async function passTurn(tx: StoreTransaction, keys: QueueKeys, { group, turn = 0
   if (next === undefined) return tx.delete(keys.group(group));
   tx.delete(next.keyBytes);
   const row = decodeRow(next);
-  if (row !== undefined) {
-    const dueAtMs = Math.max(nowMs, row.dueAtMs ?? 0);
-    return tx.put(keys.dueAt(dueAtMs, row.name), encodeRow({ ...row, dueAtMs: undefined }));
-  }
+  // The message keeps its own due time. At the present time, it would wait for the whole backlog again.
+  if (row !== undefined)
+    return tx.put(keys.dueAt(row.dueAtMs ?? nowMs, row.name), encodeRow({ ...row, dueAtMs: undefined }));
   tx.put(keys.deadAt(nowMs, next.key.slice(keys.held.length)), next.bytes);
   await passTurn(tx, keys, { group, turn: Number(next.key.slice(next.key.lastIndexOf('/') + 1)) } as Row);
 }

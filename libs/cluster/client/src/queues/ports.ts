@@ -3,6 +3,7 @@ import type { KeyValues } from '../api/key-values';
 import type { Synod } from '../api/synod';
 import type { TransactionOptions } from '../api/transactions';
 import type { StoreTransaction } from '../store/transactions';
+import type { Suspects } from './suspects';
 
 export type { StoreTransaction };
 
@@ -17,6 +18,7 @@ export interface QueuePorts {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
+  readonly suspects: Suspects;
   /** Tells a person about an error that no caller receives. */
   readonly warn: (text: string) => void;
 }

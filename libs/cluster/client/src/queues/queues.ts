@@ -154,7 +154,7 @@ class StoredQueues implements Queues {
       const { program, ...jobOptions } = job;
       await this.jobs.check(program, jobOptions);
     }
-    const schedule = await saveSchedule(this.store, definition, limits());
+    const schedule = await saveSchedule(this.background.shared, definition, limits);
     this.background.follow(name, keys, job);
     return schedule;
   }

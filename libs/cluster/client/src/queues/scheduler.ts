@@ -76,22 +76,35 @@ export class Scheduler {
   }
 
   private async fire(tx: StoreTransaction, key: Uint8Array): Promise<void> {
-    const { keys } = this;
     const schedule = decodeSchedule((await tx.getEntry(key))?.value);
-    const nowMs = timeOf(tx.timestamp);
-    if (schedule?.nextAtMs === undefined || schedule.nextAtMs > nowMs) return;
-    const { name, group, data, missed } = schedule;
-    const times = timesOf(schedule);
-    let dueMs: number | undefined =
-      missed === 'all' ? schedule.nextAtMs : times.withoutMissed(schedule.nextAtMs, nowMs);
-    for (let count = 0; dueMs !== undefined && dueMs <= nowMs && count < BATCH_MAX; count++) {
-      const id = `${name}@${new Date(dueMs).toISOString()}`;
-      const row = { id, name: this.shared.producer.name(group), enqueuedAtMs: dueMs, attempts: 0, group, data };
-      await add(tx, keys, withDataStored(tx, keys, row), dueMs);
-      dueMs = times.after(dueMs);
-    }
-    tx.put(key, encodeSchedule({ ...schedule, nextAtMs: dueMs }));
+    if (schedule === undefined || !isDue(schedule, tx)) return;
+    tx.put(key, encodeSchedule(await enqueueDue(tx, this.shared, this.keys, schedule)));
   }
+}
+
+export function isDue({ nextAtMs = Infinity }: ScheduleRow, tx: StoreTransaction): boolean {
+  return nextAtMs <= timeOf(tx.timestamp);
+}
+
+/** Enqueues a batch of the runs that are due. Returns the advanced schedule, which the caller must write in the same transaction. */
+export async function enqueueDue(
+  tx: StoreTransaction,
+  { producer }: Shared,
+  keys: QueueKeys,
+  schedule: ScheduleRow,
+): Promise<ScheduleRow> {
+  const nowMs = timeOf(tx.timestamp);
+  const { name, group, data, missed } = schedule;
+  const times = timesOf(schedule);
+  let dueMs = schedule.nextAtMs;
+  if (dueMs !== undefined && missed !== 'all') dueMs = times.withoutMissed(dueMs, nowMs);
+  for (let count = 0; dueMs !== undefined && dueMs <= nowMs && count < BATCH_MAX; count++) {
+    const id = `${name}@${new Date(dueMs).toISOString()}`;
+    const row = { id, name: producer.name(group), enqueuedAtMs: dueMs, attempts: 0, group, data };
+    await add(tx, keys, withDataStored(tx, keys, row), dueMs);
+    dueMs = times.after(dueMs);
+  }
+  return { ...schedule, nextAtMs: dueMs };
 }
 
 function timesOf({ name, cron, timeZone }: ScheduleRow): DueTimes {

@@ -5,9 +5,10 @@ import { timeOf } from '../store/time';
 import { DueTimes } from './due-times';
 import { escaped, QueueKeys, SCHEDULES_PREFIX, unescaped } from './layout';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
-import type { Store } from './ports';
+import type { Store, StoreTransaction } from './ports';
 import { dataOf } from './producer';
-import { decodeSchedule, encodeSchedule, type ScheduleRow } from './scheduler';
+import { decodeSchedule, encodeSchedule, enqueueDue, isDue, type ScheduleRow } from './scheduler';
+import type { Shared } from './shared';
 
 /** The name of a job's queue adds `JOB_QUEUE` to the name of its schedule. */
 const NAME_BYTES_MAX = 90;
@@ -49,25 +50,52 @@ export function definitionOf(name: unknown, options: unknown): Definition {
   };
 }
 
-/** Stores a schedule with its queue, so that a worker needs no right outside its queue. */
-export function saveSchedule(store: Store, { keys, times, row }: Definition, options: CallOptions): Promise<Schedule> {
-  const { name, cron, timeZone } = row;
-  return store.transaction(async (tx) => {
-    const queue = await tx.get(pointerOf(name));
-    const oldKey = queue === undefined ? undefined : new QueueKeys(queue).schedule(name);
-    const oldValue = oldKey === undefined ? undefined : await tx.get(oldKey);
-    const old = decodeSchedule(oldValue);
-    const hasSameTimes = old?.cron === cron && old.timeZone === timeZone;
-    const nextAtMs = hasSameTimes ? old.nextAtMs : times.after(timeOf(tx.timestamp));
-    if (nextAtMs === undefined && !hasSameTimes) throw invalid(`cron ${JSON.stringify(cron)} is never due`);
-    const saved = { ...row, nextAtMs };
-    if (queue !== keys.queue || oldValue !== encodeSchedule(saved)) {
-      if (oldKey !== undefined) tx.delete(oldKey);
-      tx.put(pointerOf(name), keys.queue);
-      tx.put(keys.schedule(name), encodeSchedule(saved));
-    }
-    return scheduleOf(saved, keys.queue);
-  }, options);
+/**
+ * Stores a schedule with its queue, so that a worker needs no right outside its queue. If its times change, the runs that are due by the
+ * old times are enqueued first.
+ * @param limits returns the signal and the time that the call has left
+ */
+export async function saveSchedule(
+  shared: Shared,
+  definition: Definition,
+  limits: () => CallOptions,
+): Promise<Schedule> {
+  for (;;) {
+    const saved = await shared.store.transaction((tx) => save(tx, shared, definition), limits());
+    if (hasSameTimes(saved, definition.row)) return scheduleOf(saved, definition.keys.queue);
+  }
+}
+
+/** Returns the row that it has written. The row keeps the old times while more runs are due than one transaction enqueues. */
+async function save(tx: StoreTransaction, shared: Shared, { keys, times, row }: Definition): Promise<ScheduleRow> {
+  const { name } = row;
+  const queue = await tx.get(pointerOf(name));
+  const oldKey = queue === undefined ? undefined : new QueueKeys(queue).schedule(name);
+  const oldValue = oldKey === undefined ? undefined : await tx.get(oldKey);
+  const old = decodeSchedule(oldValue);
+  let saved: ScheduleRow = { ...row, nextAtMs: old?.nextAtMs };
+  if (old === undefined || !hasSameTimes(old, row)) {
+    const nextAtMs = times.after(timeOf(tx.timestamp));
+    if (nextAtMs === undefined) throw invalid(`cron ${JSON.stringify(row.cron)} is never due`);
+    if (old !== undefined && isDue(old, tx))
+      saved = await enqueueDue(tx, shared, keys, {
+        ...saved,
+        cron: old.cron,
+        timeZone: old.timeZone,
+        missed: old.missed,
+      });
+    if (!isDue(saved, tx)) saved = { ...row, nextAtMs };
+  }
+  if (queue !== keys.queue || oldValue !== encodeSchedule(saved)) {
+    if (oldKey !== undefined) tx.delete(oldKey);
+    tx.put(pointerOf(name), keys.queue);
+    tx.put(keys.schedule(name), encodeSchedule(saved));
+  }
+  return saved;
+}
+
+function hasSameTimes(a: Definition['row'], b: Definition['row']): boolean {
+  return a.cron === b.cron && a.timeZone === b.timeZone;
 }
 
 export function deleteSchedule(store: Store, name: unknown, options: CallOptions): Promise<boolean> {

@@ -1,6 +1,8 @@
 import type { QueuePorts } from './ports';
 
 const ERROR_LENGTH_MAX = 2_000;
+/** Number of errors of a chain of causes that are kept. */
+const ERRORS_MAX = 5;
 /** Shortest time between two warnings of one kind. */
 const QUIET_US = 60_000_000;
 
@@ -29,13 +31,32 @@ export class Warnings {
   }
 }
 
-/** Returns the text of anything that a handler may throw. */
+/** Returns the text of anything that a handler may throw, with its causes. Each gets a share of the length, so a stack hides no cause. */
 export function describe(error: unknown): string {
+  const chain = new Set([error]);
+  for (const link of chain) for (const cause of causesOf(link)) if (chain.size < ERRORS_MAX) chain.add(cause);
+  const share = Math.floor((ERROR_LENGTH_MAX + 1) / chain.size) - 1;
+  return [...chain]
+    .map((link, index) => `${index === 0 ? '' : 'Caused by: '}${textOf(link)}`.slice(0, share))
+    .join('\n');
+}
+
+/** Returns the `cause` of an error, and the `errors` of an `AggregateError`. */
+function causesOf(error: unknown): unknown[] {
   try {
-    if (typeof error !== 'object' || error === null) return String(error).slice(0, ERROR_LENGTH_MAX);
+    const { cause, errors } = error as { cause?: unknown; errors?: unknown };
+    return [cause, ...(Array.isArray(errors) ? (errors as unknown[]) : [])].filter((each) => each != null);
+  } catch {
+    return [];
+  }
+}
+
+function textOf(error: unknown): string {
+  try {
+    if (typeof error !== 'object' || error === null) return String(error);
     const { name = 'Error', message, stack } = error as Partial<Error>;
-    if (typeof message !== 'string') return JSON.stringify(error).slice(0, ERROR_LENGTH_MAX);
-    return (stack?.includes(message) === true ? stack : `${name}: ${message}`).slice(0, ERROR_LENGTH_MAX);
+    if (typeof message !== 'string') return JSON.stringify(error);
+    return stack?.includes(message) === true ? stack : `${name}: ${message}`;
   } catch {
     return 'the handler threw a value that has no text';
   }

@@ -1,14 +1,5 @@
-import { MemoryClient } from '../testing/memory-client';
-
-function aQueue() {
-  const { cluster, time, synod } = new MemoryClient();
-  cluster.finalizeUpgrade();
-  cluster.oracleHasClock = true;
-  const enqueue = async (...all: number[]) => {
-    for (const data of all) await time.until(synod.queues.enqueue('mail', data));
-  };
-  return { time, synod, enqueue, pass: () => time.advance(1_000_000) };
-}
+import { aQueue } from '../testing/memory-queues';
+import { encodeRow, QueueKeys } from './layout';
 
 it('a worker runs waiting and new messages in their order, and none runs again', async () => {
   const { time, synod, enqueue, pass } = aQueue();
@@ -49,4 +40,86 @@ it('a message whose last attempt fails becomes a dead letter, and the next one r
   await pass();
   expect(ran).toEqual([2]);
   expect(await time.until(synod.queues.counts('mail'))).toMatchObject({ running: 0, dead: 1 });
+});
+
+it('a worker that closes at once leaves no lease and counts no attempt, at whichever step it is', async () => {
+  for (let steps = 0; steps < 40; steps++) {
+    const { queues, enqueue, settle, pass, peek } = aQueue();
+    await enqueue(1, 2, 3, 4, 5, 6);
+    let count = 0;
+    const closed = new Promise((resolve) => {
+      const worker = queues.work('mail', { concurrency: 2 }, async () => {
+        if (++count !== 2) return;
+        let ready = Promise.resolve();
+        for (let step = 0; step < steps; step++) ready = ready.then(() => undefined);
+        void ready.then(() => resolve(worker.close({ timeoutMs: 0 })));
+      });
+    });
+    await settle(closed);
+    await pass();
+    expect((await peek()).filter(({ attempts }) => attempts > 0)).toEqual([]);
+  }
+});
+
+it('two workers start a burst roughly in order after a quiet stretch', async () => {
+  const { synod, queues, enqueue, settle, pass, sleep } = aQueue();
+  const started: number[] = [];
+  const work = () => queues.work<number>('mail', ({ data }) => data >= 0 && started.push(data) && sleep(20));
+  work();
+  work();
+  for (let n = 0; n < 100; n++) {
+    await enqueue(-1);
+    await pass(100);
+  }
+  await settle(synod.transaction(async (tx) => [...Array(100).keys()].forEach((n) => tx.enqueue('mail', n))));
+  await pass(5_000);
+  expect(started).toHaveLength(100);
+  expect(started.reduce((sum, n, place) => sum + Math.abs(n - place), 0) / 100).toBeLessThan(8);
+});
+
+it.each([2, 9])(
+  'a last attempt after a crash runs beside no suspect of another queue with %i attempts',
+  async (attemptsMax) => {
+    const { synod, queues, settle, pass, sleep } = aQueue();
+    const events: string[] = [];
+    const row = { id: 'i', name: 'n', enqueuedAtMs: 0, attempts: 1, lapsed: true, data: '1' } as const;
+    for (const queue of ['a', 'b']) await settle(synod.kv.put(new QueueKeys(queue).dueAt(0, 'n'), encodeRow(row)));
+    const handler = async () => {
+      events.push('start');
+      await sleep(500);
+      events.push('end');
+    };
+    queues.work('a', { attemptsMax }, handler);
+    queues.work('b', { attemptsMax: 2 }, handler);
+    await pass(2_000);
+    expect(events).toEqual(['start', 'end', 'start', 'end']);
+  },
+);
+
+it('a group goes before a younger backlog, and its waiting messages count for the lag', async () => {
+  const { queues, enqueue, settle, pass, sleep } = aQueue();
+  const ran: unknown[] = [];
+  for (const data of ['a', 'b', 'c']) await settle(queues.enqueue('mail', data, { group: 'g' }));
+  await pass(60_000);
+  await enqueue(...Array(20).keys());
+  queues.work('mail', ({ data }) => ran.push(data) && sleep(200));
+  await pass(100);
+  expect((await settle(queues.counts('mail'))).lagMs).toBeGreaterThanOrEqual(60_000);
+  await pass(10_000);
+  expect(ran.slice(0, 6)).toContain('c');
+});
+
+it('a dead letter keeps the causes of its error, also after a long stack and in a cycle', async () => {
+  const { queues, enqueue, pass, peek } = aQueue();
+  const refused = new Error('connection refused');
+  const error = new Error('x'.repeat(3_000), { cause: new AggregateError([refused], 'all addresses failed') });
+  refused.cause = error;
+  await enqueue(1);
+  queues.work('mail', { attemptsMax: 1 }, () => Promise.reject(error));
+  await pass();
+  const text = (await peek())[0]?.error;
+  expect(text).toMatch(
+    /^Error: x+\nCaused by: AggregateError: all addresses failed.*Caused by: Error: connection refused/s,
+  );
+  expect(text?.length).toBeLessThanOrEqual(2_000);
 });

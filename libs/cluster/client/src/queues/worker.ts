@@ -1,4 +1,4 @@
-import { FORMATS, onAbort } from '@synod/runtime';
+import { type Cancel, FORMATS, onAbort } from '@synod/runtime';
 import type { Entry } from '../api/key-values';
 import type { CallOptions } from '../api/options';
 import type { Handler, QueueMetrics, Worker, WorkOptions } from '../api/queues';
@@ -11,14 +11,19 @@ import { Mirror, type Mirrored, PAGE_ROWS } from './mirror';
 import { fail, type Failure } from './moves';
 import { Scheduler } from './scheduler';
 import type { Shared } from './shared';
+import type { Suspicion } from './suspects';
 import { describe, Warnings } from './warnings';
 import type { WorkSettings } from './work-options';
 
 const DRAIN_MS = 30_000;
+/** Time for which a worker that has stopped its handlers waits for its writes. After that, the leases run out instead. */
+const LAST_WRITES_MS = 5_000;
 const BACKOFF_MS_MAX = 3_600_000;
 /** Steps by which `spread` follows lost and won races. It settles where one race in seventeen is lost. */
 const SPREAD_UP = 4;
 const SPREAD_DOWN = 0.25;
+/** Limit of `spread` for each slot that competes for messages. It bounds how far a message starts from its place. */
+const SPREAD_PER_SLOT = 4;
 
 export type Counters = { -readonly [Name in keyof QueueMetrics]: number };
 
@@ -45,7 +50,6 @@ export class QueueWorker implements Worker {
   private readonly tasks = new Set<Promise<void>>();
   /** Number of used slots. A message frees its slot before its acknowledgement, which then shares a batch with the next lease. */
   private busy = 0;
-  private runsSuspect = false;
   /** Number of due messages that the worker may skip at random, so that it does not race other workers for the same ones. */
   private spread = 0;
   private readonly origin: string;
@@ -73,8 +77,10 @@ export class QueueWorker implements Worker {
     const about = JSON.stringify({ format: FORMATS.queueRows });
     store.kv.insert(keys.about, about, { signal }).catch(() => undefined);
     const cancel = onAbort(settings.signal, () => void this.close());
+    const stopListening = ports.suspects.onLeave(() => this.pump());
     this.closed = Promise.all([this.mirror.run(), new Scheduler(shared, keys, signal, report).run()]).then(async () => {
       cancel();
+      stopListening();
       await Promise.all(this.tasks);
     });
   }
@@ -85,11 +91,14 @@ export class QueueWorker implements Worker {
     this.closing.abort();
     this.alarm.set(Infinity);
     this.mirror.setPace('eager');
-    const abandon = (): void => {
-      this.abandoning.abort();
+    const { timers } = this.shared.ports;
+    let cancel: Cancel | undefined;
+    const stopHandlers = (): void => {
+      // Writes go on. An aborted request for a lease, or an aborted acknowledgement, would leave its message leased.
+      cancel = timers.after(LAST_WRITES_MS * 1_000, () => this.abandoning.abort());
       for (const attempt of this.attempts.values()) attempt.stop();
     };
-    const cancel = timeoutMs === Infinity ? undefined : this.shared.ports.timers.after(timeoutMs * 1_000, abandon);
+    if (timeoutMs !== Infinity) cancel = timers.after(timeoutMs * 1_000, stopHandlers);
     await this.closed;
     cancel?.();
   }
@@ -108,6 +117,7 @@ export class QueueWorker implements Worker {
     const ready: Mirrored<Due>[] = [];
     let wakeMs = Infinity;
     let index = 0;
+    let rivalSlots = 0;
     for (; index < rows.length && ready.length < free + Math.floor(this.spread); index++) {
       const due = rows[index] as Mirrored<Due>;
       const lease = due.message?.row.lease;
@@ -115,7 +125,10 @@ export class QueueWorker implements Worker {
       if (due.atMs <= reachedMs) ready.push(due);
       else wakeMs = Math.min(wakeMs, due.atMs);
       if (due.atMs > reachedMs && lease === undefined) break;
+      if (lease !== undefined) rivalSlots++;
     }
+    // Without a backlog, workers race for the same message whatever they skip. Such races say nothing about the next burst.
+    this.spread = ready.length < free ? 0 : Math.min(this.spread, SPREAD_PER_SLOT * (concurrency + rivalSlots));
     if (rows.length - index < PAGE_ROWS / 2) this.mirror.extend();
     this.alarm.set(ready.length < free ? wakeMs : Infinity);
     this.mirror.setPace(ready.length < free ? 'eager' : 'relaxed');
@@ -130,22 +143,19 @@ export class QueueWorker implements Worker {
     if (startedCount < chosen.length) this.pump();
   }
 
-  /**
-   * Reports whether a message is at its last attempt after the death of a worker. Such messages run one at a time, so that a message which
-   * kills its process does not take the others with it to the dead letters.
-   */
-  private isSuspect({ message }: Due): boolean {
-    if (message?.row.lapsed !== true || message.row.lease !== undefined) return false;
-    return message.row.attempts + 1 >= this.settings.attemptsMax;
+  private suspicionOf({ message }: Due): Suspicion {
+    if (message?.row.lapsed !== true || message.row.lease !== undefined) return 'none';
+    return message.row.attempts + 1 >= this.settings.attemptsMax ? 'last-chance' : 'suspect';
   }
 
   private mustWait(due: Due): boolean {
-    return this.runsSuspect && this.isSuspect(due);
+    return !this.shared.ports.suspects.admits(this.suspicionOf(due));
   }
 
   private start(due: Mirrored<Due>): void {
-    const isSuspect = this.isSuspect(due);
-    this.runsSuspect ||= isSuspect;
+    const { suspects } = this.shared.ports;
+    const suspicion = this.suspicionOf(due);
+    suspects.enter(suspicion);
     this.busy++;
     let hasSlot = true;
     const freeSlot = (): void => {
@@ -162,7 +172,7 @@ export class QueueWorker implements Worker {
           : this.endLease(due, message.row);
     const task = this.mirror.attend(due, work).then(() => {
       this.tasks.delete(task);
-      if (isSuspect) this.runsSuspect = false;
+      suspects.leave(suspicion);
       freeSlot();
     });
     this.tasks.add(task);

@@ -1,0 +1,22 @@
+import { timeOf } from '../store/time';
+import { MemoryClient } from './memory-client';
+
+/** Returns a client whose cluster supports queues, with shorthands for the queue `mail`. */
+export function aQueue() {
+  const client = new MemoryClient();
+  const { cluster, time, synod, warnings } = client;
+  cluster.finalizeUpgrade();
+  cluster.oracleHasClock = true;
+  const settle = <T>(call: Promise<T>): Promise<T> => time.until(call, 600_000_000);
+  return {
+    ...{ client, time, synod, warnings, settle },
+    queues: synod.queues,
+    enqueue: async (...all: unknown[]) => {
+      for (const data of all) await settle(synod.queues.enqueue('mail', data));
+    },
+    pass: (ms = 1_000) => time.advance(ms * 1_000),
+    sleep: (ms: number) => new Promise<void>((resolve) => void time.after(ms * 1_000, resolve)),
+    nowMs: () => settle(synod.snapshot((now) => Promise.resolve(timeOf(now.timestamp)))),
+    peek: () => settle(synod.queues.peek('mail', { limit: Infinity })),
+  };
+}
