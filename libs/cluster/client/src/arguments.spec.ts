@@ -61,6 +61,21 @@ const MISTAKES: [named: string, call: (synod: Synod) => Promise<unknown>][] = [
   ['pattern is of type RegExp', ({ jobs }) => jobs.run('grep', { ...job, pattern: any(/a/) })],
   ['words', ({ jobs }) => jobs.run('index', { ...job, words: any('ascii') })],
   ['the id of the job', ({ jobs }) => jobs.get(any({ id: 'j' }))],
+  ['offset; pass the cursor', ({ kv }) => collect(kv.entries('a', any({ offset: 10 })))],
+  ['skip; pass the cursor', ({ kv }) => collect(kv.entries(any({ prefix: 'a', skip: 10 })))],
+  ['take; use limit', (synod) => synod.snapshot((snapshot) => collect(snapshot.entries('a', any({ take: 1 }))))],
+  ['NX; for a write with a condition', ({ kv }) => kv.put('k', 'v', any({ NX: true }))],
+  ['where; pass a prefix', ({ kv }) => kv.deleteRange('a', any({ where: {} }))],
+  ['readOnly; use synod.snapshot', (synod) => synod.transaction(async () => 1, any({ readOnly: true }))],
+  ['forUpdate; use lock', (synod) => inTransaction(synod, 'get', 'k', { forUpdate: true })],
+  ['startRevision; pass a cursor', ({ kv }) => kv.watch('a', any({ startRevision: 1 })).ready],
+  ['ifAvailable; use tryAcquire', ({ locks }) => locks.acquire('l', any({ ifAvailable: true }))],
+  ['limit; it returns the whole list', ({ coordination }) => coordination.list('a', any({ limit: 1 }))],
+  ['offset; it returns the whole list', ({ jobs }) => jobs.list(any({ offset: 1 }))],
+  ['deduplication; use id', ({ queues }) => queues.enqueue('q', 1, any({ deduplication: { id: 'a' } }))],
+  ['queueName; use group', (synod) => inTransaction(synod, 'enqueue', 'q', 1, { queueName: 'serial' })],
+  ['limiter; there is no limit', async ({ queues }) => queues.work('q', any({ limiter: {} }), () => 1)],
+  ['port; use endpoints', () => connect(any({ port: 6379 }))],
   ['options is of type string', () => connect(any('127.0.0.1:1'))],
   ['mean endpoints', () => connect(any({ endpoint: '127.0.0.1:1' }))],
   ['endpoints is of type string', () => connect({ endpoints: any('127.0.0.1:1') })],
@@ -103,4 +118,19 @@ it('one object of options serves several calls, and may have fields of the appli
     return [value, await collect(synod.kv.entries('k', shared)), await collect(synod.kv.entries(range, range))];
   };
   expect(await time.until(use())).toMatchObject(['w', [{ key: 'k' }], [{ key: 'k' }]]);
+});
+
+it('an option that no call knows gets one warning, and an option of another call gets none', async () => {
+  const { time, synod, warnings } = new MemoryClient();
+  const use = async (): Promise<void> => {
+    await synod.kv.put('k', 'v', any({ colour: 1, absent: undefined, maxAgeMs: 0 }));
+    await synod.kv.get('k', any({ colour: 2 }));
+    await synod.kv.get('k', new AbortController());
+    await synod.transaction(async (tx) => tx.put('k', 'w', any({ flavour: 1 })));
+    await synod.snapshot((snapshot) => collect(snapshot.entries('k', any({ shape: 1 }))));
+  };
+  await time.until(use());
+  expect(warnings).toEqual(
+    ['colour', 'flavour', 'shape'].map((name) => `no call has the option "${name}", so it is ignored`),
+  );
 });

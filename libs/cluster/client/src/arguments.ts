@@ -66,7 +66,7 @@ const SYNONYMS = new Map([
 ]);
 
 /**
- * Refuses options that resemble one of `names`, such as `ttl` for `ttlMs`. Other unknown options pass, because an application may share
+ * Refuses options that resemble one of `names`, such as `ttl` for `ttlMs`. Other unknown options are not refused, because an application may share
  * one object between calls, or keep fields of its own in it.
  */
 export function checkSpelling(options: Readonly<Record<string, unknown>>, names: readonly string[]): void {

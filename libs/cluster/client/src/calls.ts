@@ -1,6 +1,8 @@
 import { type Call, callWithin, type Clock, SynodError, UNLIMITED } from '@synod/runtime';
 import type { CallOptions } from './api/options';
-import { checkObject, checkSpelling, invalid, wrong } from './arguments';
+import { checkObject, checkSpelling, wrong } from './arguments';
+import { checkRefused, NOTHING, type Refused } from './refused-options';
+import { UnknownOptions } from './unknown-options';
 
 /** Options whose misspelling is refused in every call. */
 const SPELLED = ['signal', 'timeoutMs', 'ttlMs', 'maxAgeMs', 'attemptsMax', 'lease', 'ifRevision', 'fromRevision'];
@@ -11,8 +13,14 @@ const TIMEOUT_MS_MAX = 1e12;
 export class Calls {
   private readonly closing = new AbortController();
   private isClosed = false;
+  private readonly unknown: UnknownOptions;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    warn: (text: string) => void,
+  ) {
+    this.unknown = new UnknownOptions(warn);
+  }
 
   /** Signal that aborts in `close`. Its reason is a `failed-precondition` error. */
   get closed(): AbortSignal {
@@ -21,14 +29,13 @@ export class Calls {
 
   /**
    * Starts a call.
-   * @param refused options of other calls that this call would ignore with harm
+   * @param further options that only this call knows, and whose misspelling is refused
    * @throws the reason of an aborted signal; {SynodError} `failed-precondition` after `close`; `invalid-argument` for wrong options
    */
-  begin(options: unknown, refused: readonly string[] = []): Call {
+  begin(options: unknown, refused = NOTHING, further?: readonly string[]): Call {
     this.checkOpen();
     if (options === undefined) return UNLIMITED;
-    checkOptions(options, refused);
-    const { signal, timeoutMs } = options;
+    const { signal, timeoutMs } = this.check(options, refused, further);
     if (signal != null && !isSignal(signal)) throw wrong(signal, 'signal', 'an AbortSignal');
     signal?.throwIfAborted();
     if (timeoutMs === undefined) return signal == null ? UNLIMITED : { ...UNLIMITED, signal };
@@ -38,12 +45,24 @@ export class Calls {
   }
 
   /** Starts a call that consists of other public calls. Returns a function that gives the options of the next: the signal, and the time left. */
-  steps(options: unknown): () => CallOptions {
-    const { signal, deadlineUs } = this.begin(options);
+  steps(options: unknown, refused?: Refused): () => CallOptions {
+    const { signal, deadlineUs } = this.begin(options, refused);
     return () => ({
       ...(signal && { signal }),
       ...(deadlineUs < Infinity && { timeoutMs: Math.max(0, deadlineUs - this.clock.monotonicUs()) / 1_000 }),
     });
+  }
+
+  /**
+   * Checks that options are an object, without refused and misspelt names, and returns them. Warns about names that no call knows.
+   * @param further options that only this call knows
+   */
+  check(options: unknown, refused: Refused, further?: readonly string[]): Readonly<Record<string, unknown>> {
+    checkObject(options, 'options');
+    checkRefused(options, refused);
+    checkSpelling(options, further === undefined ? SPELLED : [...further, ...SPELLED]);
+    this.unknown.check(options);
+    return options;
   }
 
   /** @throws {SynodError} `failed-precondition` after `close` */
@@ -57,18 +76,9 @@ export class Calls {
   }
 }
 
-/**
- * Checks that options are an object, without misspelt names and without those in `refused`.
- * @param further options that only this call knows
- */
-export function checkOptions(
-  options: unknown,
-  refused: readonly string[],
-  further?: readonly string[],
-): asserts options is Readonly<Record<string, unknown>> {
-  checkObject(options, 'options');
-  checkSpelling(options, further === undefined ? SPELLED : [...SPELLED, ...further]);
-  for (const name of refused) if (options[name] !== undefined) throw invalid(`this call does not support ${name}`);
+/** Tells a person about a mistake or an error that no caller receives. */
+export function warnProcess(text: string): void {
+  process.emitWarning(`synod: ${text}`);
 }
 
 function isSignal(given: unknown): given is AbortSignal {

@@ -2,7 +2,7 @@ import { EtcdCoordination, underReplicated } from '@synod/metadata';
 import { type ClientPorts, dialCluster, type DialOptions, StoreClient } from '@synod/routing';
 import type { Call, Channels } from '@synod/runtime';
 import type { Synod } from './api/synod';
-import { Calls } from './calls';
+import { Calls, warnProcess } from './calls';
 import { openCoordination } from './coordination';
 import { checkJob, ClusterJobs } from './jobs/jobs';
 import { Masters } from './jobs/masters';
@@ -57,10 +57,10 @@ export async function openClient(
 export function createClient(ports: Ports, options: ClientOptions): Client {
   const { endpoints, cacheBytes, pageRows = PAGE_ROWS, release } = options;
   const etcd = options.etcd ?? new EtcdCoordination(ports, { endpoints, identity: 'client' });
-  const calls = new Calls(ports.clock);
+  const { warn = warnProcess } = options;
+  const calls = new Calls(ports.clock, warn);
   const store = new StoreClient(etcd, () => endpoints, ports, { cacheBytes });
   const masters = new Masters(ports, () => store.routing.nodes('mapreduce-master').map(({ address }) => address));
-  const { warn = (text) => process.emitWarning(`synod: ${text}`) } = options;
   const losses = new JsonLosses('putJson', warn);
   const transactions = new Transactions(store, calls, pageRows, losses);
   const coordinating = openCoordination(ports, etcd, calls);
@@ -69,7 +69,10 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const snapshot: Synod['snapshot'] = (work, options) => transactions.snapshot(work, options);
   const queuing = openQueues(
     { kv, snapshot, transaction: (work, options) => transactions.run(work, options) },
-    { run: (program, options) => jobs.run(program, options), check: checkJob },
+    {
+      run: (program, options) => jobs.run(program, options),
+      check: (program, options) => checkJob(calls, program, options),
+    },
     { ...ports, warn, suspects: options.suspects ?? new Suspects() },
     calls,
   );

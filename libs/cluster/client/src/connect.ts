@@ -2,16 +2,18 @@ import { dialCluster } from '@synod/routing';
 import { listening, localAddress } from '@synod/rpc';
 import { SynodError, systemClock } from '@synod/runtime';
 import type { ConnectOptions, Synod } from './api/synod';
-import { checkInteger, checkObject, checkSpelling, checkText, wrong } from './arguments';
-import { Calls } from './calls';
+import { checkInteger, checkObject, checkText, wrong } from './arguments';
+import { Calls, warnProcess } from './calls';
 import { createClient } from './client';
 import { identityOf } from './identity';
 import { Suspects } from './queues/suspects';
+import { NOT_FOR_CONNECT } from './refused-options';
 import { clientTracing, traced } from './traced';
 
 /** Ports of the consensus members that `synod up` starts on this machine. */
 const LOCAL_PORTS = [2379, 2389, 2399];
 const TEXT_OPTIONS = ['certsDir', 'user', 'password', 'token'] as const;
+const OPTIONS = ['endpoints', 'credentials', 'tls', 'cacheBytes', 'tracing', ...TEXT_OPTIONS];
 /** A crash ends the handlers of all connections, so they share one record of suspect messages. */
 const suspects = new Suspects();
 
@@ -20,7 +22,7 @@ const suspects = new Suspects();
  * @throws {SynodError} `unavailable` if no cluster answers within `timeoutMs`, by default 8,000
  */
 export async function connect(options: ConnectOptions = {}): Promise<Synod> {
-  const call = new Calls(systemClock).begin(options);
+  const call = new Calls(systemClock, warnProcess).begin(options, NOT_FOR_CONNECT, OPTIONS);
   checkConnectOptions(options);
   const identity = identityOf(options, process.env);
   const endpoints = options.endpoints ?? (await endpointsIn(process.env));
@@ -43,7 +45,6 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
 /** Refuses options that would be ignored, because the client would then connect to another cluster or as another user. */
 function checkConnectOptions(options: unknown): void {
   checkObject(options, 'options');
-  checkSpelling(options, ['endpoints', 'credentials', 'tls', 'cacheBytes', 'tracing', ...TEXT_OPTIONS]);
   const { endpoints = [], cacheBytes = 0 } = options;
   if (!Array.isArray(endpoints)) throw wrong(endpoints, 'endpoints', 'an array of addresses');
   endpoints.forEach((endpoint, index) => checkText(endpoint, `endpoints[${index}]`));

@@ -164,7 +164,7 @@ it('wrong arguments are refused by name, and write nothing', async () => {
     ['schedule', ['s', { cron: '0 25 * * *', queue: 'q' }], 'is no cron line'],
     ['schedule', ['s', { cron: '0 0 30 2 *', queue: 'q' }], 'is never due'],
     ['schedule', ['s', { cron: '@daily', timeZone: 'Mars/Base', queue: 'q' }], 'timeZone "Mars/Base" is unknown'],
-    ['schedule', ['s', { cron: '@daily', tz: 'Asia/Shanghai', queue: 'q' }], 'has no field tz'],
+    ['schedule', ['s', { cron: '@daily', tz: 'Asia/Shanghai', queue: 'q' }], 'does not support tz; use timeZone'],
     ['schedule', ['s', { cron: '@daily' }], 'one of queue and job'],
     ['schedule', ['s', { cron: '@daily', job: { program: 'nothing' } }], 'unknown program nothing'],
     ['purge', ['q', { status: 'dead' }], 'has no field status'],

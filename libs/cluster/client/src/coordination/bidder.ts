@@ -13,6 +13,7 @@ import {
 import type { LeaseOptions } from '../api/coordination';
 import type { Lock } from '../api/locks';
 import type { Calls } from '../calls';
+import { NOT_FOR_LOCKS } from '../refused-options';
 import { type LeasePorts, type Leases, leaveToExpire, ttlSecondsOf } from './leases';
 import { LockBusyError } from './lock-busy-error';
 import { LockQueue, type Place, PlaceLost } from './lock-queue';
@@ -51,7 +52,7 @@ export class Bidder {
 
   /** Begins a call of the application. */
   bid(name: Buffer, value: Buffer | undefined, options: LeaseOptions): Bid {
-    const call = this.ports.calls.begin(options, ['lease']);
+    const call = this.ports.calls.begin(options, NOT_FOR_LOCKS);
     const bid = { name, value, ttlSeconds: ttlSecondsOf(options), waits: true, call };
     // A time limit of 0 applies to the wait in the queue. Asking the cluster takes time even for a free lock.
     return call.timeoutUs > 0 ? bid : { ...bid, waits: false, call: { ...UNLIMITED, signal: call.signal } };

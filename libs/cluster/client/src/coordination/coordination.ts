@@ -11,6 +11,13 @@ import type {
 } from '../api/coordination';
 import type { Bytes, CallOptions } from '../api/options';
 import { bytesOf, invalid } from '../arguments';
+import {
+  NOT_FOR_COORDINATION_DELETIONS,
+  NOT_FOR_COORDINATION_GETS,
+  NOT_FOR_COORDINATION_LISTS,
+  NOT_FOR_COORDINATION_PUTS,
+  NOT_FOR_COORDINATION_WATCHES,
+} from '../refused-options';
 import type { Bidder, LockPorts } from './bidder';
 import { Changes, keyOf } from './changes';
 import { leaveToExpire, ttlSecondsOf } from './leases';
@@ -28,18 +35,18 @@ export class CoordinationKeys implements Coordination {
   ) {}
 
   async get(key: Bytes, options: CallOptions = {}): Promise<CoordinationKey | undefined> {
-    const call = this.ports.calls.begin(options);
+    const call = this.ports.calls.begin(options, NOT_FOR_COORDINATION_GETS);
     const [entry] = (await readFirst(this.ports.etcd, { key: bytesOf(key, 'key') }, call)).entries;
     return entry && keyOf(entry);
   }
 
   async list(prefix: Bytes, options: CallOptions = {}): Promise<readonly CoordinationKey[]> {
-    const call = this.ports.calls.begin(options);
+    const call = this.ports.calls.begin(options, NOT_FOR_COORDINATION_LISTS);
     return (await readAll(this.ports, rangeOf(prefix), call)).entries.map(keyOf);
   }
 
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<bigint | undefined> {
-    const call = this.ports.calls.begin(options, ['ttlMs']);
+    const call = this.ports.calls.begin(options, NOT_FOR_COORDINATION_PUTS);
     const put = {
       key: bytesOf(key, 'key'),
       value: bytesOf(value, 'value', VALUE_BYTES_MAX),
@@ -53,7 +60,7 @@ export class CoordinationKeys implements Coordination {
   }
 
   async delete(key: Bytes, options: CallOptions = {}): Promise<boolean> {
-    const call = this.ports.calls.begin(options, ['ifRevision']);
+    const call = this.ports.calls.begin(options, NOT_FOR_COORDINATION_DELETIONS);
     const deleteRange = { key: bytesOf(key, 'key') };
     const answer = await this.ports.etcd.send({ body: { deleteRange }, bytes: deleteRange.key.length }, 'once', call);
     return Number(answer.deleteRange?.deleted) > 0;
@@ -61,7 +68,7 @@ export class CoordinationKeys implements Coordination {
 
   async watch(prefix: Bytes, options: WatchOptions = {}): Promise<AsyncIterable<CoordinationChange>> {
     const { etcd, calls } = this.ports;
-    const call = calls.begin(options);
+    const call = calls.begin(options, NOT_FOR_COORDINATION_WATCHES);
     const range = rangeOf(prefix);
     const from = revisionOf(options.fromRevision, 'fromRevision') ?? 0n;
     const { clusterId, revision } = await readFirst(etcd, { key: range.key }, call);

@@ -1,8 +1,9 @@
 import { type Call, type Clock, type Timers, UNLIMITED, waitFor } from '@synod/runtime';
 import type { Job, JobOptions, JobProgress, Jobs, ListedJob } from '../api/jobs';
 import type { CallOptions } from '../api/options';
-import { checkInteger, checkObject, checkSpelling, checkText, wrong } from '../arguments';
+import { checkInteger, checkObject, checkText, wrong } from '../arguments';
 import type { Calls } from '../calls';
+import { NOT_FOR_JOBS, NOT_FOR_WHOLE_LISTS } from '../refused-options';
 import type { JobProgress as JobState } from './job-progress';
 import { loadProgram } from './job-request';
 import { resultsOf } from './job-results';
@@ -11,6 +12,7 @@ import { lastOf, type Masters } from './masters';
 const TEXT_OPTIONS = ['output', 'pattern', 'words', 'requestId'];
 const OBJECT_OPTIONS = ['inputs', 'params', 'sideFiles'];
 const NUMBER_OPTIONS = ['reducers', 'splitBytes'];
+const OPTIONS = ['input', ...TEXT_OPTIONS, ...NUMBER_OPTIONS, ...OBJECT_OPTIONS];
 
 /** Implements `Synod.jobs`. */
 export class ClusterJobs implements Jobs {
@@ -21,7 +23,7 @@ export class ClusterJobs implements Jobs {
   ) {}
 
   async run(name: string, options: JobOptions = {}): Promise<Job> {
-    const call = this.calls.begin(options, ['ttlMs', 'at']);
+    const call = this.calls.begin(options, NOT_FOR_JOBS, OPTIONS);
     checkText(name, 'the program');
     checkJobOptions(options);
     const { input, inputs, params, sideFiles, output, reducers, splitBytes, pattern, words } = options;
@@ -38,7 +40,7 @@ export class ClusterJobs implements Jobs {
   }
 
   async list(options?: CallOptions): Promise<readonly ListedJob[]> {
-    return (await this.masters.list(this.calls.begin(options))).map((state) => this.listed(state));
+    return (await this.masters.list(this.calls.begin(options, NOT_FOR_WHOLE_LISTS))).map((state) => this.listed(state));
   }
 
   private listed(state: JobState): ListedJob {
@@ -75,14 +77,13 @@ export class ClusterJobs implements Jobs {
 }
 
 /** Throws if a job's program or options are wrong, without asking a master. */
-export async function checkJob(program: string, options: JobOptions): Promise<void> {
-  checkJobOptions(options);
+export async function checkJob(calls: Calls, program: string, options: JobOptions): Promise<void> {
+  checkJobOptions(calls.check(options, NOT_FOR_JOBS, OPTIONS));
   await loadProgram(program);
 }
 
 function checkJobOptions(options: unknown): void {
   checkObject(options, 'options');
-  checkSpelling(options, ['input', ...TEXT_OPTIONS, ...NUMBER_OPTIONS, ...OBJECT_OPTIONS]);
   for (const name of OBJECT_OPTIONS) if (options[name] !== undefined) checkObject(options[name], name);
   for (const [name, file] of Object.entries(options['sideFiles'] ?? {})) checkText(file, `sideFiles.${name}`);
   for (const [name, place] of Object.entries(options['inputs'] ?? {}))

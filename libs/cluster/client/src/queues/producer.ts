@@ -1,10 +1,11 @@
 import { VALUE_BYTES_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { CallOptions, MessageOptions } from '../api/options';
+import type { MessageOptions } from '../api/options';
 import type { Enqueued } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
-import { checkFunction, checkInteger, checkSpelling, invalid } from '../arguments';
-import { checkOptions } from '../calls';
+import { checkFunction, checkInteger, invalid } from '../arguments';
+import type { Calls } from '../calls';
+import { NOT_FOR_MESSAGES } from '../refused-options';
 import { JsonLosses } from '../store/json-losses';
 import { timeOf } from '../store/time';
 import { checkReadsEnded } from '../store/transactions';
@@ -21,8 +22,6 @@ const DELAY_MS_MAX = 3_653 * DAY_MS;
 /** Number of consecutive messages that share a hash tag. Their enqueues, leases and acknowledgements then share batches. */
 const RUN_LENGTH = 64;
 const OPTIONS = ['delayMs', 'id', 'idTtlMs', 'group'];
-/** Options of other calls and of other queue libraries, which an enqueue would ignore with harm. */
-const REFUSED = ['ttlMs', 'attemptsMax', 'attempts', 'backoffMs', 'priority', 'jobId', 'singletonKey', 'groupKey'];
 
 /** Checked arguments of an enqueue. */
 interface Request {
@@ -55,11 +54,12 @@ export class Producer {
     private readonly store: Store,
     private readonly ports: QueuePorts,
     private readonly clock: ClusterClock,
+    private readonly calls: Calls,
   ) {}
 
-  /** @param limits returns the signal and the time that the call has left */
-  async enqueue(queue: string, data: unknown, options: unknown, limits: () => CallOptions): Promise<Enqueued> {
+  async enqueue(queue: string, data: unknown, options: unknown): Promise<Enqueued> {
     const request = this.request(queue, data, options);
+    const limits = this.calls.steps(options);
     const { keys, delayMs, id = request.uid } = request;
     if (hasReads(request) || !isInline(request.data))
       return { id, duplicate: !(await this.store.transaction((tx) => write(tx, request), limits())) };
@@ -118,8 +118,7 @@ export class Producer {
 
   private request(queue: unknown, value: unknown, options: unknown = {}): Request {
     const keys = keysOf(queue);
-    checkOptions(options, REFUSED);
-    checkSpelling(options, OPTIONS);
+    this.calls.check(options, NOT_FOR_MESSAGES, OPTIONS);
     const { delayMs = 0, id, idTtlMs = DAY_MS, group } = options as MessageOptions;
     checkInteger(delayMs, 'delayMs', 0, DELAY_MS_MAX);
     checkInteger(idTtlMs, 'idTtlMs', 1, DELAY_MS_MAX);

@@ -17,6 +17,7 @@ import type {
 import type { Synod } from '../api/synod';
 import { checkFields, checkFunction, checkInteger, checkText, invalid, wrong } from '../arguments';
 import type { Calls } from '../calls';
+import { NOT_FOR_SCHEDULES, NOT_FOR_WHOLE_LISTS } from '../refused-options';
 import { ClusterClock } from './cluster-clock';
 import { countMessages, peek, purge, queueNames, retry } from './inspection';
 import { QueueKeys } from './layout';
@@ -51,8 +52,8 @@ export interface OpenQueues {
 
 export function openQueues(store: Store, jobs: JobStarter, ports: QueuePorts, calls: Calls): OpenQueues {
   const clock = new ClusterClock(store, ports);
-  const producer = new Producer(store, ports, clock);
-  const background = new Background({ store, ports, clock, producer }, jobs);
+  const producer = new Producer(store, ports, clock, calls);
+  const background = new Background({ calls, store, ports, clock, producer }, jobs);
   return {
     queues: new StoredQueues(background, jobs, calls),
     transaction: (work, options) => producer.transaction(work, options),
@@ -102,7 +103,7 @@ class Background {
         const output = options.output?.replaceAll('{time}', time);
         return this.jobs.run(program, { ...options, ...(output !== undefined && { output }), requestId: id, signal });
       };
-      this.starters.set(name, this.work(keys, settingsOf({}), start));
+      this.starters.set(name, this.work(keys, settingsOf(this.shared.calls, {}), start));
     } else if (!this.schedulers.has(keys.queue)) {
       const warnings = new Warnings(this.shared.ports, keys.queue);
       const scheduler = new Scheduler(this.shared, keys, this.closing.signal, (error) => warnings.error(error));
@@ -135,19 +136,19 @@ class StoredQueues implements Queues {
   }
 
   async enqueue(queue: string, data: unknown, options?: MessageOptions & CallOptions): Promise<Enqueued> {
-    return this.background.shared.producer.enqueue(queue, data, options, this.calls.steps(options));
+    return this.background.shared.producer.enqueue(queue, data, options);
   }
 
   work<T>(queue: string, given: WorkOptions | Handler<T>, last?: Handler<T>): Worker {
     const [options, handler] = typeof given === 'function' && last === undefined ? [{}, given] : [given, last];
-    const settings = settingsOf(options);
+    const settings = settingsOf(this.calls, options);
     this.calls.begin({ signal: settings.signal });
     checkFunction(handler, 'the handler');
     return this.background.work(keysOf(queue), settings, handler as Handler);
   }
 
   async schedule(name: string, options: ScheduleOptions): Promise<Schedule> {
-    const limits = this.calls.steps(options);
+    const limits = this.calls.steps(options, NOT_FOR_SCHEDULES);
     const definition = definitionOf(name, options);
     const { keys, job } = definition;
     if (job !== undefined) {
@@ -166,11 +167,11 @@ class StoredQueues implements Queues {
   }
 
   async schedules(options?: CallOptions): Promise<Schedule[]> {
-    return listSchedules(this.store, this.calls.steps(options)());
+    return listSchedules(this.store, this.calls.steps(options, NOT_FOR_WHOLE_LISTS)());
   }
 
   async list(options?: CountOptions): Promise<QueueCounts[]> {
-    const [limits, countMax] = [this.calls.steps(options), countMaxOf(options)];
+    const [limits, countMax] = [this.calls.steps(options, NOT_FOR_WHOLE_LISTS), countMaxOf(options)];
     return this.store.snapshot(async (now) => {
       const all: QueueCounts[] = [];
       for (const name of await queueNames(now)) all.push(await countMessages(now, new QueueKeys(name), countMax));

@@ -1,22 +1,17 @@
 import type { WorkOptions } from '../api/queues';
-import { checkFunction, checkInteger, checkObject, checkSpelling } from '../arguments';
-import { checkOptions } from '../calls';
+import { checkFunction, checkInteger } from '../arguments';
+import type { Calls } from '../calls';
+import { NOT_FOR_WORKERS } from '../refused-options';
 
 const DEFAULTS = { concurrency: 1, attemptsMax: 5, backoffMs: 1_000, leaseMs: 30_000, timeoutMs: 600_000 };
 const CONCURRENCY_MAX = 10_000;
 const DAY_MS = 86_400_000;
-/** Options of other queue libraries, which a worker would ignore with harm. */
-const REFUSED = ['attempts', 'retries', 'retryLimit', 'lockDuration', 'ttlMs'];
 
 export type WorkSettings = Readonly<typeof DEFAULTS> & Pick<WorkOptions, 'signal' | 'onError'>;
 
 /** Checks the options of a worker, and adds the defaults. */
-export function settingsOf(options: unknown): WorkSettings {
-  checkObject(options, 'options');
-  // For other calls, `leaseMs` is a misspelling of `lease`.
-  checkOptions({ ...options, leaseMs: undefined }, REFUSED);
-  checkSpelling(options, [...Object.keys(DEFAULTS), 'onError']);
-  const given = options as WorkOptions;
+export function settingsOf(calls: Calls, options: unknown): WorkSettings {
+  const given: WorkOptions = calls.check(options, NOT_FOR_WORKERS, [...Object.keys(DEFAULTS), 'onError']);
   const integer = (name: keyof typeof DEFAULTS, min: number, max: number): number => {
     const value = given[name] ?? DEFAULTS[name];
     if (value !== max) checkInteger(value, name, min, Math.min(max, Number.MAX_SAFE_INTEGER));

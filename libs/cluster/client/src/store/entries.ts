@@ -1,13 +1,15 @@
 import type { Row } from '@synod/messages';
 import { cursorAfter, keyOfCursor, type ListOrder, rangeAfter, type ScanRange } from '@synod/routing';
 import type { Entries, Entry, Key, ListOptions } from '../api/key-values';
-import { checkInteger, checkSpelling, wrong } from '../arguments';
-import { checkOptions } from '../calls';
-import { captureRange, LIST_OPTIONS, NOT_FOR_ENTRIES } from './key-range';
+import { checkInteger, wrong } from '../arguments';
+import type { Calls } from '../calls';
+import { NOT_FOR_ENTRIES, NOT_FOR_RANGES } from '../refused-options';
+import { captureRange, LIST_OPTIONS } from './key-range';
 import { asBytes, entryOf, expiresAtOf } from './values';
 
 /** Rows of a range, as the store or a transaction has them. */
 export interface RowSource {
+  readonly calls: Calls;
   /** Maximum number of rows to fetch at a time. */
   readonly pageRows: number;
   pages(
@@ -32,7 +34,13 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
 
   async function* iterate(): AsyncGenerator<Key> {
     const whole = captured();
-    const { limit, reverse, keysOnly, metadata, after } = listOptionsOf(options, isShared ? [] : NOT_FOR_ENTRIES);
+    const { limit, reverse, keysOnly, metadata, after } = listOptionsOf(
+      source.calls.check(
+        options === undefined ? {} : options,
+        isShared ? NOT_FOR_RANGES : NOT_FOR_ENTRIES,
+        LIST_OPTIONS,
+      ),
+    );
     const order = { ...whole, reverse };
     const rest = after === undefined ? order : rangeAfter(order, keyOfCursor(order, after, 'after'), order);
     let left = limit;
@@ -70,9 +78,7 @@ export function withCursor<T>(iteration: AsyncGenerator<T>, cursor: () => string
     AsyncGenerator<T>;
 }
 
-function listOptionsOf(options: unknown = {}, refused: readonly string[]) {
-  checkOptions(options, refused);
-  checkSpelling(options, LIST_OPTIONS);
+function listOptionsOf(options: Readonly<Record<string, unknown>>) {
   const { limit = Infinity, reverse = false, keysOnly = false, metadata = false, after } = options;
   if (limit !== Infinity) checkInteger(limit, 'limit', 1);
   if (typeof reverse !== 'boolean') throw wrong(reverse, 'reverse', 'true or false');

@@ -1,13 +1,12 @@
 import { isUint8Array } from 'node:util/types';
 import { coversAllKeys, rangeOf, type ScanRange } from '@synod/routing';
 import type { KeyRange } from '../api/key-values';
-import { bytesOf, checkFields, invalid, wrong } from '../arguments';
+import { bytesOf, checkFields, checkObject, invalid, wrong } from '../arguments';
+import { checkRefused, NOT_FOR_RANGES } from '../refused-options';
 
 /** Fields of a range. The last two let an application pass one object as both range and options. */
 const FIELDS = ['prefix', 'start', 'end', 'signal', 'timeoutMs'];
 
-/** Options that an iteration would ignore with harm: it would yield other rows than the caller expects. */
-export const NOT_FOR_ENTRIES = ['prefix', 'start', 'end', 'at'];
 export const LIST_OPTIONS = ['limit', 'reverse', 'after', 'keysOnly', 'metadata'];
 
 /**
@@ -44,6 +43,8 @@ export function rangeToDelete(given: unknown, { all = false }: { readonly all?: 
 }
 
 function scanRangeOf(given: unknown, options: readonly string[]): ScanRange {
+  checkObject(given, 'the range');
+  checkRefused(given, NOT_FOR_RANGES);
   checkFields(given, 'the range', [...FIELDS, ...options]);
   const range = given as KeyRange;
   const bounds: { prefix?: Buffer; start?: Buffer; end?: Buffer } = {};

@@ -15,16 +15,13 @@ import type { Bytes, CallOptions } from '../api/options';
 import type { KeyWatch, KeyWatchOptions, WatchedKeys } from '../api/watches';
 import { checkFunction, checkInteger, wrong } from '../arguments';
 import type { Calls } from '../calls';
+import { NOT_FOR_GETS, NOT_FOR_RANGE_DELETIONS, NOT_FOR_WRITES } from '../refused-options';
 import { entriesOf, type RowSource } from './entries';
 import type { JsonLosses } from './json-losses';
-import { LIST_OPTIONS, NOT_FOR_ENTRIES, rangeToDelete } from './key-range';
+import { rangeToDelete } from './key-range';
 import { asBytes, asJson, asText, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 import { watchOf } from './watch';
 
-/** Options of other calls that these calls would ignore with harm. */
-const NOT_FOR_GETS = ['at'];
-const NOT_FOR_WRITES = ['lease', 'ifRevision'];
-const NOT_FOR_RANGE_DELETIONS = [...NOT_FOR_ENTRIES, ...LIST_OPTIONS, 'dryRun'];
 const MAX_AGE_MS_MAX = 0xffff_ffff;
 
 /** Implements `Synod.kv`. */
@@ -117,6 +114,7 @@ export class StoredKeyValues implements KeyValues {
   entries(range?: KeyRange | Bytes, options?: ListOptions & CallOptions): Entries<Entry> {
     const { store, calls, pageRows } = this;
     const source: RowSource = {
+      calls,
       pageRows,
       // The time limit applies to each page, because the time between pages is the caller's.
       pages: (rest, paging, given) => store.pages(rest, { ...paging, nextCall: () => calls.begin(given) }),

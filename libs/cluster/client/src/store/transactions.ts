@@ -19,15 +19,17 @@ import type {
   TransactionOptions,
 } from '../api/transactions';
 import { checkBigint, checkFunction, checkInteger, wrong } from '../arguments';
-import { type Calls, checkOptions } from '../calls';
+import type { Calls } from '../calls';
+import {
+  NOT_FOR_SNAPSHOTS,
+  NOT_FOR_TRANSACTION_READS,
+  NOT_FOR_TRANSACTION_WRITES,
+  NOT_FOR_TRANSACTIONS,
+} from '../refused-options';
 import { entriesOf, type RowSource } from './entries';
 import type { JsonLosses } from './json-losses';
 import { copyOneShot } from './one-shot';
 import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
-
-/** Options of other calls that a transaction or its writes would ignore with harm. */
-const NOT_FOR_WRITES = ['lease', 'ifRevision', 'at'];
-const NOT_FOR_TRANSACTIONS = [...NOT_FOR_WRITES, 'ttlMs'];
 
 /** Transaction of the store. The queues add `enqueue` to it. */
 export type StoreTransaction = Omit<Transaction, 'enqueue'>;
@@ -52,7 +54,7 @@ export class Transactions {
   }
 
   async snapshot<T>(work: (snapshot: Snapshot) => Promise<T>, options: SnapshotOptions | undefined): Promise<T> {
-    const call = this.calls.begin(options);
+    const call = this.calls.begin(options, NOT_FOR_SNAPSHOTS);
     checkFunction(work, 'the work of a snapshot');
     const at = options?.at;
     if (at !== undefined) checkBigint(at, 'at');
@@ -65,7 +67,7 @@ export class Transactions {
   }
 
   private open(buffered: BufferedTransaction, call: Call): OpenTransaction {
-    return new OpenTransaction(buffered, this.pageRows, this.losses, () =>
+    return new OpenTransaction(buffered, this.calls, this.pageRows, this.losses, () =>
       this.store.router.require('key-deadlines', 'getEntry', { call }),
     );
   }
@@ -101,6 +103,7 @@ class OpenTransaction implements StoreTransaction {
 
   constructor(
     private readonly buffered: BufferedTransaction,
+    private readonly calls: Calls,
     private readonly pageRows: number,
     private readonly losses: JsonLosses,
     /** Throws if a node may leave out the deadline of a key. */
@@ -129,14 +132,20 @@ class OpenTransaction implements StoreTransaction {
   }
 
   entries(range?: KeyRange | Bytes, options?: ListOptions): Entries<Entry> {
-    return entriesOf({ pageRows: this.pageRows, pages: (rest, paging) => this.pages(rest, paging) }, range, options);
+    return entriesOf(
+      { calls: this.calls, pageRows: this.pageRows, pages: (rest, paging) => this.pages(rest, paging) },
+      range,
+      options,
+    );
   }
 
   put(key: Bytes, value: Bytes, options?: unknown): void {
     const write = { key: keyOf(key), value: valueOf(value) };
     if (options === undefined) return this.buffered.write(write);
-    checkOptions(options, NOT_FOR_WRITES, ['expiresAt']);
-    this.buffered.write({ ...write, ...expiryOf(options) });
+    this.buffered.write({
+      ...write,
+      ...expiryOf(this.calls.check(options, NOT_FOR_TRANSACTION_WRITES, ['expiresAt'])),
+    });
   }
 
   putJson(key: Bytes, value: unknown, options?: unknown): void {
@@ -149,8 +158,8 @@ class OpenTransaction implements StoreTransaction {
     this.buffered.write({ key: keyOf(key), value: undefined });
   }
 
-  increment(key: Bytes, by = 1, options: unknown = {}): void {
-    checkOptions(options, NOT_FOR_WRITES);
+  increment(key: Bytes, by = 1, given: unknown = {}): void {
+    const options = this.calls.check(given, NOT_FOR_TRANSACTION_WRITES);
     checkInteger(by, 'the increment', Number.MIN_SAFE_INTEGER);
     this.buffered.increment(keyOf(key), by, expiryOf(options).ttlMs);
   }
@@ -162,7 +171,7 @@ class OpenTransaction implements StoreTransaction {
   ): Promise<T | undefined> {
     const key = keyOf(given);
     // `keys.map(tx.get, tx)` passes an index.
-    const reading = readOptionsOf(typeof options === 'number' ? undefined : options);
+    const reading = readOptionsOf(this.calls, typeof options === 'number' ? undefined : options);
     this.reading++;
     try {
       const row = await this.buffered.getRow(key, reading).catch((error: unknown) => this.readAlone(key, error));
@@ -194,10 +203,9 @@ class OpenTransaction implements StoreTransaction {
   }
 }
 
-function readOptionsOf(options: unknown): ReadOptions {
+function readOptionsOf(calls: Calls, options: unknown): ReadOptions {
   if (options === undefined) return {};
-  checkOptions(options, []);
-  const { lock = false } = options;
+  const { lock = false } = calls.check(options, NOT_FOR_TRANSACTION_READS);
   if (typeof lock !== 'boolean') throw wrong(lock, 'lock', 'true or false');
   return { lock };
 }

@@ -2,13 +2,12 @@ import { isUint8Array } from 'node:util/types';
 import { type Change, KEY_BYTES_MAX, type WatchedKeys } from '@synod/messages';
 import type { OpenWatch, StoreWatches, WatchOptions } from '@synod/routing';
 import type { ChangeBatch, KeyChange, KeyWatch, KeyWatchOptions } from '../api/watches';
-import { bytesOf, checkFields, checkSpelling, invalid, wrong } from '../arguments';
-import { type Calls, checkOptions } from '../calls';
+import { bytesOf, checkFields, invalid, wrong } from '../arguments';
+import type { Calls } from '../calls';
+import { NOT_FOR_WATCHES } from '../refused-options';
 import { asBytes, entryOf, expiresAtOf, keyOf } from './values';
 
 const OPTIONS = ['after', 'snapshot', 'keysOnly', 'progress'];
-/** Options of other calls that a watch would ignore with harm. */
-const NOT_FOR_WATCHES = ['prefix', 'key', 'start', 'end', 'at', 'fromRevision', 'limit', 'reverse'];
 
 /** Implements `kv.watch`. Reports wrong arguments when `ready` or the iteration is awaited. */
 export function watchOf(
@@ -43,9 +42,8 @@ function watchedKeysOf(given: unknown): WatchedKeys {
   return key === undefined ? prefixOf(prefix) : { key: keyOf(key), isPrefix: false };
 }
 
-function optionsOf(calls: Calls, options: unknown = {}): WatchOptions {
-  checkOptions(options, NOT_FOR_WATCHES);
-  checkSpelling(options, OPTIONS);
+function optionsOf(calls: Calls, given: unknown = {}): WatchOptions {
+  const options = calls.check(given, NOT_FOR_WATCHES, OPTIONS);
   const { signal, timeoutUs } = calls.begin(options);
   const flag = (name: string): boolean => {
     const value = options[name] ?? false;
