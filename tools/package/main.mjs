@@ -22,12 +22,13 @@ const ENTRIES = {
   index: {
     file: 'index.cjs',
     source: 'libs/cluster/client/src/sdk.ts',
-    names: ['connect', 'SynodError', 'LockBusyError', 'timeOf'],
+    names: ['connect', 'SynodError', 'LockBusyError', 'PermanentError', 'RetryLaterError', 'timeOf'],
     types: [
       'libs/runtime/src/errors.ts',
       'libs/cluster/client/src/api',
       'libs/cluster/client/src/connect.ts',
       'libs/cluster/client/src/coordination/lock-busy-error.ts',
+      'libs/cluster/client/src/queues/handler-errors.ts',
       'libs/cluster/client/src/store/time.ts',
     ],
   },

@@ -124,8 +124,7 @@ const POLICY = {
   'limiter rateLimit rate': "there is no limit on the rate; the worker's concurrency limits its handlers",
 };
 export const NOT_FOR_MESSAGES = refusing(POLICY, {
-  'attemptsMax maxAttempts backoffMs backoff': "set the worker's attemptsMax and backoffMs",
-  'runAt startAfter dueAtMs processAt scheduledAt': 'use delayMs',
+  'startAfter dueAtMs processAt scheduledAt': 'use runAt or delayMs',
   'jobId jobKey jobKeyMode singletonKey deduplication debounce MessageDeduplicationId': 'use id',
   'singletonSeconds singletonMinutes singletonHours': 'use id and idTtlMs',
   'groupKey groupId queueName MessageGroupId': 'use group',

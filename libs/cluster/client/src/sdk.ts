@@ -1,7 +1,7 @@
 // The npm package `synod` exports these names.
 export { connect } from './connect';
 export { SynodError, type ErrorKind } from '@synod/runtime';
-export type { Bytes, CallOptions, MessageOptions } from './api/options';
+export type { Bytes, CallOptions, MessageOptions, StartOptions } from './api/options';
 export type { ClientMetrics, ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
 export type {
   DeleteRangeOptions,
@@ -46,6 +46,7 @@ export type {
   Worker,
   WorkOptions,
 } from './api/queues';
+export { PermanentError, RetryLaterError, type RetryLaterOptions } from './queues/handler-errors';
 export { LockBusyError } from './coordination/lock-busy-error';
 export type { Lock, LockHolder, LockOptions, Locks } from './api/locks';
 export type {

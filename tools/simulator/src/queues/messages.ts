@@ -1,4 +1,4 @@
-import { type CallOptions, type Message, type MessageOptions, type Synod, timeOf } from '@synod/sdk';
+import { type CallOptions, type Message, type MessageOptions, RetryLaterError, type Synod, timeOf } from '@synod/sdk';
 import { type Anomaly, checkQueue, type EnqueueOperation, History, verdictOf, type World } from '@synod/simulation';
 import { Broken } from '../broken';
 import type { Application } from '../sdk/application';
@@ -8,9 +8,11 @@ export const QUEUE = 'orders';
 export const WORK = { concurrency: 4, attemptsMax: 3, backoffMs: 100, leaseMs: 1_500, timeoutMs: 3_000 };
 const EFFECTS = 'effects/';
 const GROUPS = 4;
+/** Number of times that a handler gives a message back; more than it has attempts. */
+const POSTPONEMENTS = WORK.attemptsMax + 1;
 
 /** Behaviour of a handler. All but `plain` write their effect in the acknowledging transaction, if they get that far. */
-const KINDS = { quick: 50, plain: 24, flaky: 12, slow: 6, late: 3, throws: 3, hangs: 1, kills: 1 };
+const KINDS = { quick: 50, plain: 24, flaky: 12, slow: 6, postpones: 4, late: 3, throws: 3, hangs: 1, kills: 1 };
 type Kind = keyof typeof KINDS;
 const DRAWN = Object.entries(KINDS).flatMap(([kind, weight]) => Array<Kind>(weight).fill(kind as Kind));
 
@@ -19,6 +21,7 @@ export interface Data {
   readonly kind: Kind;
   /** Cluster's time before which the message must not start. */
   readonly notBeforeMs: number;
+  readonly attemptsMax: number;
   readonly padding: string;
 }
 
@@ -33,6 +36,7 @@ export class Messages implements Workload<Application> {
   private readonly history: History<EnqueueOperation['input'], object>;
   /** Highest attempt that has begun for each message. */
   private readonly attempts = new Map<string, number>();
+  private readonly postponed = new Map<string, number>();
   private readonly excused = new Set<string>();
   private readonly moved = new Set<string>();
   private readonly anomalies: Record<string, Anomaly[]> = { 'never-early': [], 'only-the-holder-acknowledges': [] };
@@ -60,12 +64,17 @@ export class Messages implements Workload<Application> {
   /** @param kill ends the process of the worker */
   async handle(app: Application, message: Message<Data>, kill: () => void): Promise<void> {
     const { data, group, attempt, transaction } = message;
-    const { id, kind, notBeforeMs } = data;
+    const { id, kind, notBeforeMs, attemptsMax } = data;
     this.attempts.set(id, Math.max(attempt, this.attempts.get(id) ?? 0));
-    if (attempt > WORK.attemptsMax) throw this.broken('attempts-are-bounded', `${id} has attempt ${attempt}`);
+    if (attempt > attemptsMax) throw this.broken('attempts-are-bounded', `${id} has attempt ${attempt}`);
     if (kind === 'kills') kill();
     if (kind === 'kills' || kind === 'hangs') await new Promise(() => undefined);
     if (kind === 'throws' || (kind === 'flaky' && attempt === 1)) throw new Error(`${id} fails`);
+    const postponed = this.postponed.get(id) ?? 0;
+    if (kind === 'postpones' && postponed < POSTPONEMENTS) {
+      this.postponed.set(id, postponed + 1);
+      throw new RetryLaterError(`${id} is postponed`, { delayMs: 50, countAttempt: false });
+    }
     // A late handler ignores its signal, and goes on beside the next attempt.
     const pausesMs = { slow: 2_000, late: attempt === 1 ? 3_500 : 800 }[kind as string] ?? app.random.below(100);
     await app.sleep(1 + 1_000 * pausesMs);
@@ -114,9 +123,13 @@ export class Messages implements Workload<Application> {
     const id = `m${this.count++}`;
     const delayMs = random.below(5) === 0 ? random.below(2_000) : 0;
     const padding = random.below(8) === 0 ? 'x'.repeat(2_000) : '';
+    const kind = DRAWN[random.below(DRAWN.length)] as Kind;
+    const attemptsMax = random.below(4) === 0 ? [2, 4][random.below(2)] : undefined;
+    const notBeforeMs = delayMs && nowMs + delayMs;
     return {
-      data: { id, kind: DRAWN[random.below(DRAWN.length)] as Kind, notBeforeMs: delayMs && nowMs + delayMs, padding },
-      delayMs,
+      data: { id, kind, notBeforeMs, attemptsMax: attemptsMax ?? WORK.attemptsMax, padding },
+      ...(delayMs > 0 && random.below(2) === 0 ? { runAt: new Date(notBeforeMs) } : { delayMs }),
+      attemptsMax,
       id: random.below(4) === 0 ? id : undefined,
       group: random.below(3) === 0 ? `g${random.below(GROUPS)}` : undefined,
     };

@@ -15,10 +15,20 @@ export interface CallOptions {
   readonly timeoutMs?: number;
 }
 
-/** Options of one message. */
-export interface MessageOptions {
-  /** Time before the message may start, in milliseconds of the cluster's clock. In a transaction it counts from `timestamp`. */
+/** Time from which a message may start, by the cluster's clock. At most one of the fields may be given. */
+export interface StartOptions {
+  /** Time before the message may start, in milliseconds. In a transaction it counts from `timestamp`. */
   readonly delayMs?: number | undefined;
+  /** Time at which the message may start. A time in the past counts as the present. */
+  readonly runAt?: Date | undefined;
+}
+
+/** Options of one message. */
+export interface MessageOptions extends StartOptions {
+  /** Number of attempts after which this message becomes a dead letter; by default the worker's `attemptsMax`. May be `Infinity`. */
+  readonly attemptsMax?: number | undefined;
+  /** Pause before the second attempt at this message; by default the worker's `backoffMs`. */
+  readonly backoffMs?: number | undefined;
   /** Id against duplicates, of at most 200 bytes. While the queue remembers an id, it drops further messages with that id. */
   readonly id?: string | undefined;
   /** Time for which the queue remembers `id` after the delay, whatever becomes of the message; one day by default. */

@@ -28,7 +28,10 @@ export interface Message<T = unknown> {
   readonly transaction: <R>(work: (tx: Transaction) => R | Promise<R>, options?: TransactionOptions) => Promise<R>;
 }
 
-/** Function that processes a message. Returning acknowledges the message, and throwing fails the attempt. */
+/**
+ * Function that processes a message. Returning acknowledges the message, and throwing fails the attempt. A `PermanentError` or a
+ * `RetryLaterError` chooses what follows.
+ */
 export type Handler<T = unknown> = (message: Message<T>) => unknown;
 
 /** Options of `Queues.work`. */

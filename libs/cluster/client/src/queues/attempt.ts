@@ -2,9 +2,10 @@ import { type Cancel, SynodError } from '@synod/runtime';
 import type { Handler, Message } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
 import { encodeRow, type QueueKeys, type Row } from './layout';
-import { fail, type Failure, finish } from './moves';
+import { fail, finish } from './moves';
 import type { QueuePorts, Store, StoreTransaction } from './ports';
 import type { Producer } from './producer';
+import type { Failure } from './retries';
 
 /** Number of renewals within the time of a lease. */
 const RENEWALS = 3;

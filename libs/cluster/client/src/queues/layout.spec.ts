@@ -33,6 +33,16 @@ describe('format 1 of queues', () => {
     expect(encodeRow(row!)).toBe(sample);
   });
 
+  it('has this message with options of its own, which seems leased for ever to a worker that does not know them', () => {
+    const start = '{"format":1,"id":"i","name":"n","enqueuedAtMs":5,"attempts":1,"attemptsMax":9,"backoffMs":0';
+    const reserved = `${start},"lease":{"token":"reserved","ms":1000000000000000}`;
+    const [waiting, running] = [`${reserved}}\n1`, `${reserved},"ownLease":{"token":"t","ms":1000}}\n1`];
+    expect(decode(waiting)).toMatchObject({ attemptsMax: 9, backoffMs: 0, lease: undefined });
+    expect(encodeRow({ ...decode(waiting)!, lease: { token: 't', ms: 1_000 } })).toBe(running);
+    expect(decode(running)?.lease).toEqual({ token: 't', ms: 1_000 });
+    expect(encodeRow({ ...decode(running)!, lease: undefined })).toBe(waiting);
+  });
+
   it('has this schedule', () => {
     const sample = '{"format":1,"name":"n","cron":"@daily","timeZone":"UTC","missed":"all","data":"null","nextAtMs":9}';
     expect(decodeSchedule(sample)).toMatchObject({

@@ -7,6 +7,11 @@ export const SCHEDULES_PREFIX = 'synod/schedules/';
 /** Size up to which data lies in the row of its message. Every lease rewrites that row, and every worker watches it. */
 export const INLINE_BYTES_MAX = 1_024;
 const DIGITS = 15;
+/**
+ * Lease that never ends. A worker that does not know a message's own `attemptsMax` and `backoffMs` would apply its own. So the row of such
+ * a message shows this lease, which keeps that worker away, and has its true lease in `ownLease`.
+ */
+const RESERVED = { token: 'reserved', ms: 1e15 };
 
 /** Message as its row has it. The row is a line of JSON with all fields but `data`, and then `data`. */
 export interface Row {
@@ -21,6 +26,9 @@ export interface Row {
   readonly turn?: number | undefined;
   /** End of the delay of a message that waits behind another of its group. */
   readonly dueAtMs?: number | undefined;
+  /** Options of the message that replace the worker's. */
+  readonly attemptsMax?: number | undefined;
+  readonly backoffMs?: number | undefined;
   readonly error?: string | undefined;
   /** Whether an attempt has ended with the silence of its worker. */
   readonly lapsed?: true | undefined;
@@ -93,7 +101,9 @@ export function timeIn(key: string, prefix: string): number {
 }
 
 export function encodeRow({ data, ...header }: Row): string {
-  const line = JSON.stringify({ format: FORMATS.queueRows, ...header });
+  const isReserved = header.attemptsMax !== undefined || header.backoffMs !== undefined;
+  const reservation = isReserved && { lease: RESERVED, ownLease: header.lease };
+  const line = JSON.stringify({ format: FORMATS.queueRows, ...header, ...reservation });
   return data === undefined ? line : `${line}\n${data}`;
 }
 
@@ -102,12 +112,15 @@ export function decodeRow({ value, bytes }: { readonly value: string; readonly b
   const end = value.indexOf('\n');
   const header = parseRecord(end < 0 ? value : value.slice(0, end));
   if (header === undefined || (value.includes('\uFFFD') && !Buffer.from(value).equals(bytes))) return undefined;
-  const row = header as Partial<Row>;
+  const row = header as { -readonly [Name in keyof Row]?: Row[Name] } & { ownLease?: Row['lease'] };
+  if (row.lease?.token === RESERVED.token) [row.lease, row.ownLease] = [row.ownLease, undefined];
   const isSound =
     typeof row.id === 'string' &&
     typeof row.name === 'string' &&
     Number.isInteger(row.attempts) &&
     (row.group === undefined || (typeof row.group === 'string' && Number.isInteger(row.turn))) &&
+    Number.isInteger(row.attemptsMax ?? 0) &&
+    Number.isInteger(row.backoffMs ?? 0) &&
     (row.lease === undefined || Number.isInteger(row.lease?.ms));
   return isSound ? { ...(row as Row), data: end < 0 ? undefined : value.slice(end + 1) } : undefined;
 }

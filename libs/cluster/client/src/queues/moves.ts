@@ -2,6 +2,8 @@ import type { Bytes } from '../api/options';
 import { timeOf } from '../store/time';
 import { decodeRow, encodeRow, INLINE_BYTES_MAX, type QueueKeys, type Row } from './layout';
 import type { StoreTransaction } from './ports';
+import type { Failure } from './retries';
+import { dueTime } from './start-time';
 
 // The steps of a message between the ranges of its queue. Each runs in a transaction that has read the row. All keys of a step have one hash
 // tag. Invariant `one-head-per-group`: a group that has messages has exactly one of them in `due`, the one with the lowest turn.
@@ -38,26 +40,19 @@ export async function finish(tx: StoreTransaction, keys: QueueKeys, key: Bytes, 
   await passTurn(tx, keys, row);
 }
 
-/** End of an attempt that has failed. */
-export interface Failure {
-  readonly error: string;
-  readonly lapsed?: true;
-  /** Pause before the next attempt; undefined if there is none. */
-  readonly pauseMs: number | undefined;
-}
-
 /** Moves a running message to the time of its next attempt, or to the dead letters. */
 export async function fail(
   tx: StoreTransaction,
   keys: QueueKeys,
   key: Bytes,
   row: Row,
-  { error, lapsed = row.lapsed, pauseMs }: Failure,
+  failure: Failure,
 ): Promise<void> {
   const nowMs = timeOf(tx.timestamp);
-  const failed = encodeRow({ ...row, lease: undefined, error, lapsed });
+  const change = failure.kind === 'given-back' ? { attempts: row.attempts - 1 } : { error: failure.error };
+  const failed = encodeRow({ ...row, lease: undefined, ...change });
   tx.delete(key);
-  if (pauseMs !== undefined) return tx.put(keys.dueAt(nowMs + pauseMs, row.name), failed);
+  if (failure.kind !== 'dead') return tx.put(keys.dueAt(dueTime(failure.next, nowMs), row.name), failed);
   tx.put(keys.deadAt(nowMs, row.name), failed);
   await passTurn(tx, keys, row);
 }

@@ -15,19 +15,18 @@ import { encodeRow, groupTag, idTag, type QueueKeys, type Row } from './layout';
 import { add, isInline, withDataStored } from './moves';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
 import type { QueuePorts, Store, StoreTransaction } from './ports';
+import { DAY_MS, DELAY_MS_MAX, dueTime, type StartTime, startTimeOf } from './start-time';
 
-const DAY_MS = 86_400_000;
-/** Longest delay, and longest memory for an id: ten years. */
-const DELAY_MS_MAX = 3_653 * DAY_MS;
 /** Number of consecutive messages that share a hash tag. Their enqueues, leases and acknowledgements then share batches. */
 const RUN_LENGTH = 64;
-const OPTIONS = ['delayMs', 'id', 'idTtlMs', 'group'];
+const OPTIONS = ['delayMs', 'runAt', 'attemptsMax', 'backoffMs', 'id', 'idTtlMs', 'group'];
 
 /** Checked arguments of an enqueue. */
 interface Request {
   readonly keys: QueueKeys;
   readonly data: string;
-  readonly delayMs: number;
+  readonly start: StartTime;
+  readonly policy: Pick<Row, 'attemptsMax' | 'backoffMs'>;
   readonly id: string | undefined;
   readonly idTtlMs: number;
   readonly group: string | undefined;
@@ -60,11 +59,12 @@ export class Producer {
   async enqueue(queue: string, data: unknown, options: unknown): Promise<Enqueued> {
     const request = this.request(queue, data, options);
     const limits = this.calls.steps(options);
-    const { keys, delayMs, id = request.uid } = request;
+    const { keys, start, id = request.uid } = request;
     if (hasReads(request) || !isInline(request.data))
       return { id, duplicate: !(await this.store.transaction((tx) => write(tx, request), limits())) };
-    const nowMs = (delayMs === 0 ? this.clock.recentMs() : undefined) ?? (await this.clock.read(limits()));
-    const dueAtMs = delayMs > 0 ? nowMs + delayMs : (this.latestMs = Math.max(this.latestMs, nowMs));
+    const isDelayed = start.delayMs > 0 || start.runAtMs > 0;
+    const nowMs = (isDelayed ? undefined : this.clock.recentMs()) ?? (await this.clock.read(limits()));
+    const dueAtMs = isDelayed ? dueTime(start, nowMs) : (this.latestMs = Math.max(this.latestMs, nowMs));
     const row = rowOf(request, nowMs);
     await this.store.kv.put(keys.dueAt(dueAtMs, row.name), encodeRow(row), limits());
     return { id, duplicate: false };
@@ -88,7 +88,7 @@ export class Producer {
           return;
         }
         const row = withDataStored(tx, request.keys, rowOf(request, timeOf(tx.timestamp)));
-        tx.put(request.keys.dueAt(row.enqueuedAtMs + request.delayMs, row.name), encodeRow(row));
+        tx.put(request.keys.dueAt(dueTime(request.start, row.enqueuedAtMs), row.name), encodeRow(row));
       };
       try {
         if (frame !== undefined) await frame.before(tx);
@@ -119,8 +119,8 @@ export class Producer {
   private request(queue: unknown, value: unknown, options: unknown = {}): Request {
     const keys = keysOf(queue);
     this.calls.check(options, NOT_FOR_MESSAGES, OPTIONS);
-    const { delayMs = 0, id, idTtlMs = DAY_MS, group } = options as MessageOptions;
-    checkInteger(delayMs, 'delayMs', 0, DELAY_MS_MAX);
+    const { id, idTtlMs = DAY_MS, group } = options as MessageOptions;
+    const [start, policy] = [startTimeOf(options as MessageOptions), policyOf(options as MessageOptions)];
     checkInteger(idTtlMs, 'idTtlMs', 1, DELAY_MS_MAX);
     if (id !== undefined) checkName(id, 'id', ID_BYTES_MAX);
     if (group !== undefined) checkName(group, 'group', ID_BYTES_MAX);
@@ -128,7 +128,7 @@ export class Producer {
     this.losses.check(value, data);
     const { uid, tag: runTag } = this.next();
     const tag = group !== undefined ? groupTag(group) : id !== undefined ? idTag(id) : runTag;
-    return { keys, data, delayMs, id, idTtlMs, group, uid, tag };
+    return { keys, data, start, policy, id, idTtlMs, group, uid, tag };
   }
 }
 
@@ -142,12 +142,20 @@ export function dataOf(value: unknown, bytesMax: number): string {
   throw invalid(`the message has ${Buffer.byteLength(data)} bytes as JSON: at most ${bytesMax}; ${advice}`);
 }
 
+function policyOf({ attemptsMax, backoffMs }: MessageOptions): Request['policy'] {
+  // JSON has no `Infinity`.
+  if (attemptsMax === Infinity) return policyOf({ attemptsMax: Number.MAX_SAFE_INTEGER, backoffMs });
+  if (attemptsMax !== undefined) checkInteger(attemptsMax, 'attemptsMax', 1);
+  if (backoffMs !== undefined) checkInteger(backoffMs, 'backoffMs', 0, DAY_MS);
+  return { attemptsMax, backoffMs };
+}
+
 function hasReads({ id, group }: Request): boolean {
   return id !== undefined || group !== undefined;
 }
 
-function rowOf({ uid, tag, id = uid, group, data }: Request, enqueuedAtMs: number): Row {
-  return { id, name: uid + tag, enqueuedAtMs, attempts: 0, group, data };
+function rowOf({ uid, tag, id = uid, group, policy, data }: Request, enqueuedAtMs: number): Row {
+  return { id, name: uid + tag, enqueuedAtMs, attempts: 0, group, ...policy, data };
 }
 
 /** Writes messages in their order, after one round of reads for all of them. */
@@ -162,13 +170,14 @@ function readsOf({ keys, id, group }: Request): string[] {
 
 /** Writes a message. Returns false, and writes nothing, if the queue remembers its id. */
 async function write(tx: StoreTransaction, request: Request): Promise<boolean> {
-  const { keys, id, delayMs, idTtlMs } = request;
+  const { keys, id, idTtlMs } = request;
+  const nowMs = timeOf(tx.timestamp);
+  const dueAtMs = dueTime(request.start, nowMs);
   if (id !== undefined) {
     if ((await tx.get(keys.id(id))) !== undefined) return false;
-    tx.put(keys.id(id), '', { ttlMs: delayMs + idTtlMs });
+    tx.put(keys.id(id), '', { ttlMs: Math.min(dueAtMs - nowMs, DELAY_MS_MAX) + idTtlMs });
   }
-  const nowMs = timeOf(tx.timestamp);
-  await add(tx, keys, withDataStored(tx, keys, rowOf(request, nowMs)), nowMs + delayMs);
+  await add(tx, keys, withDataStored(tx, keys, rowOf(request, nowMs)), dueAtMs);
   return true;
 }
 

@@ -2,10 +2,10 @@ import type { WorkOptions } from '../api/queues';
 import { checkFunction, checkInteger } from '../arguments';
 import type { Calls } from '../calls';
 import { NOT_FOR_WORKERS } from '../refused-options';
+import { DAY_MS } from './start-time';
 
 const DEFAULTS = { concurrency: 1, attemptsMax: 5, backoffMs: 1_000, leaseMs: 30_000, timeoutMs: 600_000 };
 const CONCURRENCY_MAX = 10_000;
-const DAY_MS = 86_400_000;
 
 export type WorkSettings = Readonly<typeof DEFAULTS> & Pick<WorkOptions, 'signal' | 'onError'>;
 

@@ -9,17 +9,17 @@ import { Attempt, type AttemptParts, type Ending, leaseLost } from './attempt';
 import { Alarm } from './cluster-clock';
 import { decodeRow, type QueueKeys, type Row, timeIn } from './layout';
 import { Mirror, type Mirrored, PAGE_ROWS } from './mirror';
-import { fail, type Failure } from './moves';
+import { fail } from './moves';
+import { attemptsMaxOf, type Failure, failureOf, givesBack } from './retries';
 import { Scheduler } from './scheduler';
 import type { Shared } from './shared';
 import type { Suspicion } from './suspects';
-import { describe, Warnings } from './warnings';
+import { Warnings } from './warnings';
 import type { WorkSettings } from './work-options';
 
 const DRAIN_MS = 30_000;
 /** Time for which a worker that has stopped its handlers waits for its writes. After that, the leases run out instead. */
 const LAST_WRITES_MS = 5_000;
-const BACKOFF_MS_MAX = 3_600_000;
 /** Steps by which `spread` follows lost and won races. It settles where one race in seventeen is lost. */
 const SPREAD_UP = 4;
 const SPREAD_DOWN = 0.25;
@@ -147,7 +147,7 @@ export class QueueWorker implements Worker {
 
   private suspicionOf({ message }: Due): Suspicion {
     if (message?.row.lapsed !== true || message.row.lease !== undefined) return 'none';
-    return message.row.attempts + 1 >= this.settings.attemptsMax ? 'last-chance' : 'suspect';
+    return message.row.attempts + 1 >= attemptsMaxOf(message.row, this.settings) ? 'last-chance' : 'suspect';
   }
 
   private mustWait(due: Due): boolean {
@@ -201,7 +201,7 @@ export class QueueWorker implements Worker {
 
   private async settle(attempt: Attempt, ending: Ending): Promise<void> {
     const { row } = attempt;
-    if ('error' in ending) this.report(ending.error, row);
+    if ('error' in ending && (attempt.isAcknowledged || !givesBack(ending.error))) this.report(ending.error, row);
     if (attempt.isAcknowledged) {
       this.counters.acknowledged++;
       return;
@@ -221,7 +221,7 @@ export class QueueWorker implements Worker {
         this.counters.leasesLost++;
         return;
       case 'failed': {
-        const failure = this.failureOf(row, describe(ending.error));
+        const failure = failureOf(row, ending.error, this.settings, this.shared.ports.random);
         if (await attempt.fail(failure)) return this.count(row, failure);
         this.counters.leasesLost++;
         return;
@@ -232,11 +232,11 @@ export class QueueWorker implements Worker {
   /** Fails the attempt of a silent worker, unless that has renewed its lease. */
   private async endLease({ key, version }: Due, row: Row): Promise<void> {
     const error = `the worker did not renew its lease within ${row.lease?.ms} ms: its process died, was blocked or was cut off`;
-    const failure = { ...this.failureOf(row, error), lapsed: true } as const;
+    const failure = failureOf(row, error, this.settings, this.shared.ports.random);
     const hasEnded = await this.shared.store.transaction(
       async (tx) => {
         const isUnchanged = (await tx.getEntry(key))?.version === version;
-        if (isUnchanged) await fail(tx, this.keys, key, row, failure);
+        if (isUnchanged) await fail(tx, this.keys, key, { ...row, lapsed: true }, failure);
         return isUnchanged;
       },
       { signal: this.closing.signal },
@@ -259,20 +259,10 @@ export class QueueWorker implements Worker {
     );
   }
 
-  private failureOf({ attempts }: Row, error: string): Failure {
-    const { attemptsMax, backoffMs } = this.settings;
-    if (attempts >= attemptsMax) return { error, pauseMs: undefined };
-    const pauseMs = Math.min(Math.max(backoffMs, BACKOFF_MS_MAX), backoffMs * 2 ** Math.min(attempts - 1, 40));
-    return { error, pauseMs: pauseMs + this.shared.ports.random.below(1 + Math.floor(pauseMs / 4)) };
-  }
-
-  private count({ id }: Row, { error, pauseMs }: Failure): void {
-    if (pauseMs !== undefined) {
-      this.counters.retried++;
-      return;
-    }
-    this.counters.dead++;
-    if (this.settings.onError === undefined) this.warnings.deadLetter(id, error);
+  private count({ id }: Row, failure: Failure): void {
+    if (failure.kind === 'given-back') return;
+    this.counters[failure.kind]++;
+    if (failure.kind === 'dead' && this.settings.onError === undefined) this.warnings.deadLetter(id, failure.error);
   }
 
   private report(error: unknown, row?: Row): void {
