@@ -103,6 +103,15 @@ it('the command line lists, shows, retries and purges messages', async () => {
   expect((await cli('queue purge --all', name)).output).toBe('Deleted 2 messages.\n');
 });
 
+it('the command line enqueues, replaces, shows and cancels a message by its id', async () => {
+  expect((await cli('queue enqueue remind 1 --id a')).output).toBe('a\n');
+  expect(await cli('queue enqueue remind 2 --id a')).toMatchObject({ code: 1 });
+  await cli('queue enqueue remind 3 --id a --replace --run-at 2099-01-01T00:00:00Z');
+  expect(JSON.parse((await cli('queue get remind a --json')).output)).toMatchObject({ data: 3, state: 'delayed' });
+  expect((await cli('queue cancel remind a')).output).toBe('Cancelled the message.\n');
+  expect(await cli('queue cancel remind a')).toMatchObject({ code: 1 });
+});
+
 it('rights apply by the prefix of a queue', async () => {
   await cli('role add sender --write synod/queues/mail/');
   await cli('role add mailer --queue mail');

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SynodError } from '@synod/runtime';
-import type { MessageState, QueueCounts, Schedule, StoredMessage } from '@synod/sdk';
+import type { MessageOptions, MessageState, QueueCounts, Schedule, StoredMessage } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { escapeBytes, table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
@@ -51,6 +51,23 @@ export function queueCommand(): Command {
     .addOption(state(STATES.filter((each) => each !== 'running')))
     .addOption(new Option('--all', 'waiting, delayed and dead messages').conflicts(['state', 'id']))
     .action(purge);
+  const onMessage = (name: string, description: string): Command =>
+    withEndpoints(queue.command(name)).description(description).argument('<queue>').argument('<id>');
+  onMessage('get', 'Print the latest message with an id.')
+    .option('--json', 'as a JSON object, with its whole data and error')
+    .action(get);
+  onMessage('cancel', 'Delete a waiting or delayed message, and free its id.').action(cancel);
+  withEndpoints(queue.command('enqueue'))
+    .description('Add a message, or replace one, and print its id.')
+    .argument('<queue>')
+    .argument('<data>', 'JSON', jsonOf)
+    .option('--id <id>', 'id against duplicates')
+    .option('--replace', 'take the place of a waiting or delayed message with this id')
+    .option('--group <group>', 'group whose messages run one at a time')
+    .option('--run-at <time>', 'earliest start, such as 2030-01-31T08:00:00Z', dateOf)
+    .option('--attempts-max <count>', "number of attempts (default: the worker's)", countOf)
+    .option('--backoff-ms <ms>', "pause before the second attempt (default: the worker's)", countOf)
+    .action(enqueue);
   withEndpoints(queue.command('schedules'))
     .description('Print the schedules with their next due times.')
     .option('--json', 'one JSON object for each schedule')
@@ -76,7 +93,30 @@ async function list(names: readonly string[], options: ListOptions): Promise<voi
 
 async function peek(name: string, options: ChoiceOptions): Promise<void> {
   const { state, id, limit } = options;
-  const messages = await withClient(options, ({ queues }) => queues.peek(name, { state, id, limit }));
+  printMessages(await withClient(options, ({ queues }) => queues.peek(name, { state, id, limit })), options);
+}
+
+async function get(name: string, id: string, options: PrintOptions): Promise<void> {
+  const message = await withClient(options, ({ queues }) => queues.get(name, id));
+  if (message === undefined) throw new SynodError('not-found', `the queue has no message with the id ${id}`);
+  printMessages([message], options);
+}
+
+async function cancel(name: string, id: string, options: EndpointOptions): Promise<void> {
+  if (!(await withClient(options, ({ queues }) => queues.cancel(name, id))))
+    throw new SynodError('not-found', `the queue has no waiting or delayed message with the id ${id}`);
+  process.stdout.write('Cancelled the message.\n');
+}
+
+async function enqueue(name: string, data: unknown, options: EndpointOptions & MessageOptions): Promise<void> {
+  const { id, replace, group, runAt, attemptsMax, backoffMs } = options;
+  const given = { id, replace, group, runAt, attemptsMax, backoffMs };
+  const enqueued = await withClient(options, ({ queues }) => queues.enqueue(name, data, given));
+  if (enqueued.duplicate) throw new SynodError('already-exists', `the queue remembers the id ${id}; pass --replace`);
+  process.stdout.write(`${text(enqueued.id)}\n`);
+}
+
+function printMessages(messages: readonly StoredMessage[], options: PrintOptions): void {
   const heading = ['id', 'state', 'attempts', 'since or until', 'group', 'data', 'error'];
   print(messages, options, 'There are no such messages.', heading, (message: StoredMessage) => [
     text(message.id),
@@ -171,6 +211,20 @@ function shortened(given: string): string {
 
 function timeText(timeMs: number): string {
   return new Date(timeMs).toISOString().replace(/\.\d+/, '');
+}
+
+function jsonOf(given: string): unknown {
+  try {
+    return JSON.parse(given);
+  } catch {
+    throw new InvalidArgumentError('expected JSON; text needs double quotes');
+  }
+}
+
+function dateOf(given: string): Date {
+  const date = new Date(given);
+  if (/^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(given) && !Number.isNaN(date.getTime())) return date;
+  throw new InvalidArgumentError('expected a time with its zone, such as 2030-01-31T08:00:00Z');
 }
 
 function countOf(given: string): number {

@@ -125,7 +125,8 @@ const POLICY = {
 };
 export const NOT_FOR_MESSAGES = refusing(POLICY, {
   'startAfter dueAtMs processAt scheduledAt': 'use runAt or delayMs',
-  'jobId jobKey jobKeyMode singletonKey deduplication debounce MessageDeduplicationId': 'use id',
+  'jobId singletonKey deduplication MessageDeduplicationId': 'use id',
+  'jobKey jobKeyMode debounce': 'use id and replace',
   'singletonSeconds singletonMinutes singletonHours': 'use id and idTtlMs',
   'groupKey groupId queueName MessageGroupId': 'use group',
   'repeat cron every': 'use queues.schedule',

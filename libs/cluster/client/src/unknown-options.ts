@@ -7,7 +7,7 @@ const KNOWN = new Set(
     'prefix start end limit reverse after keysOnly metadata snapshot progress',
     'lease ifRevision fromRevision',
     'input inputs params sideFiles output reducers splitBytes pattern words requestId',
-    'delayMs runAt id idTtlMs group concurrency backoffMs leaseMs onError countMax state',
+    'delayMs runAt id idTtlMs replace group concurrency backoffMs leaseMs onError countMax state',
     'cron timeZone missed queue data job',
     // The result of `startCluster` serves as the options of `connect`.
     'stop',

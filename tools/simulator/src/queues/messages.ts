@@ -38,6 +38,7 @@ export class Messages implements Workload<Application> {
   private readonly attempts = new Map<string, number>();
   private readonly postponed = new Map<string, number>();
   private readonly excused = new Set<string>();
+  private readonly cancelled = new Set<string>();
   private readonly moved = new Set<string>();
   private readonly anomalies: Record<string, Anomaly[]> = { 'never-early': [], 'only-the-holder-acknowledges': [] };
   private effects: string[][] = [];
@@ -52,6 +53,7 @@ export class Messages implements Workload<Application> {
     const choice = random.below(20);
     if (choice === 0) return this.retry(app);
     if (choice === 1) return this.purge(app);
+    if (choice === 2) await this.cancel(app);
     const now = await app.call((options) => app.synod.snapshot((it) => Promise.resolve(timeOf(it.timestamp)), options));
     if (now.kind !== 'yes') return;
     const planned = Array.from({ length: choice < 12 ? 1 : 1 + random.below(4) }, () => this.plan(app, now.value));
@@ -115,6 +117,12 @@ export class Messages implements Workload<Application> {
     const { effects, excused, moved } = this;
     return Object.entries({
       ...checkQueue(this.history.operations(), { effects, excused, moved }),
+      'cancelled-message-never-runs': verdictOf(
+        effects
+          .flat()
+          .filter((id) => this.cancelled.has(id))
+          .map((id) => ({ name: 'cancelled', detail: id, operations: [] })),
+      ),
       ...Object.fromEntries(Object.entries(this.anomalies).map(([name, found]) => [name, verdictOf(found)])),
     }).map(([name, verdict]) => ({ name, verdict }));
   }
@@ -135,7 +143,7 @@ export class Messages implements Workload<Application> {
     };
   }
 
-  private async send(app: Application, planned: readonly Planned[], way: 'alone' | 'in a transaction'): Promise<void> {
+  private async send(app: Application, planned: readonly Planned[], way: 'alone' | 'in a transaction') {
     const { synod } = app;
     const input = planned.map(({ data, group }) => ({ id: data.id, group }));
     const pending = this.history.invoke(`p${this.count++}`, input);
@@ -144,6 +152,7 @@ export class Messages implements Workload<Application> {
     );
     if (kind === 'yes') pending.ok({});
     else pending[kind === 'no' ? 'fail' : 'info']();
+    return kind;
   }
 
   private async sendAlone({ queues }: Synod, { data, ...given }: Planned, options: CallOptions): Promise<void> {
@@ -171,6 +180,34 @@ export class Messages implements Workload<Application> {
     if (purged.kind === 'yes' && purged.value === 0) return;
     this.excused.add(message.data.id);
     if (message.group !== undefined) this.world.probes.sometimes('purged-from-group');
+  }
+
+  /** Enqueues a message with an id, and takes it back in one of three ways while the workers race for it. */
+  private async cancel(app: Application): Promise<void> {
+    const { synod, random } = app;
+    const plan = (): Planned => {
+      const { data, group } = this.plan(app, 0);
+      return { data: { ...data, notBeforeMs: 0, attemptsMax: WORK.attemptsMax }, group, id: data.id };
+    };
+    const first = { ...plan(), delayMs: random.below(3) * 200 };
+    const { id } = first.data;
+    if ((await this.send(app, [first], 'alone')) !== 'yes') return;
+    await app.sleep(1 + random.below(300_000));
+    const way = random.below(3);
+    if (way === 0) {
+      // The answer does not show whether the first message had started. The second must take effect in either case.
+      this.excused.add(id);
+      await this.send(app, [{ ...plan(), id, replace: true }], 'alone');
+      return;
+    }
+    const result = await app.call((options) =>
+      way === 1 ? synod.queues.cancel(QUEUE, id, options) : synod.transaction((tx) => tx.cancel(QUEUE, id), options),
+    );
+    if (result.kind === 'no' || (result.kind === 'yes' && !result.value)) return;
+    this.excused.add(id);
+    if (result.kind !== 'yes') return;
+    this.cancelled.add(id);
+    this.world.probes.sometimes('message-cancelled');
   }
 
   private note(name: string, detail: string): void {

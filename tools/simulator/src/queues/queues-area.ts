@@ -24,6 +24,7 @@ export const QUEUE_STATES = [
   'dead-after-lapses',
   'dead-letter-retried',
   'duplicate-dropped',
+  'message-cancelled',
   'purged-from-group',
   'queue-lease-lost',
   'queue-worker-closed',

@@ -34,6 +34,11 @@ export interface MessageOptions extends StartOptions {
   /** Time for which the queue remembers `id` after the delay, whatever becomes of the message; one day by default. */
   readonly idTtlMs?: number | undefined;
   /**
+   * Whether the message takes the place of a waiting or delayed one with its `id`. It is never dropped as a duplicate: if the earlier message
+   * runs, is done or is a dead letter, this one is added.
+   */
+  readonly replace?: boolean | undefined;
+  /**
    * Group key, of at most 200 bytes. The messages of a group run one at a time, in the order of their commits. A message that is delayed or
    * waits for a retry holds up its group; a dead letter does not.
    */

@@ -163,8 +163,15 @@ export interface QueueMetrics {
  * ```
  */
 export interface Queues {
-  /** Adds a message. After `outcome-unknown`, the call is safe to repeat if the message has an `id`. */
+  /** Adds a message. After `outcome-unknown`, the call is safe to repeat if the message has an `id`, and no `replace`. */
   enqueue(queue: string, data: unknown, options?: MessageOptions & CallOptions): Promise<Enqueued>;
+  /**
+   * Returns the latest message with an id; undefined if it is done or gone. For an id that the enqueue was given, the cost does not depend
+   * on the length of the queue.
+   */
+  get<T = unknown>(queue: string, id: string, options?: CallOptions): Promise<StoredMessage<T> | undefined>;
+  /** Deletes the latest message with an id, and frees the id. Returns false if the message runs, is a dead letter or is gone. */
+  cancel(queue: string, id: string, options?: CallOptions): Promise<boolean>;
   /** Starts a worker, which runs until it or the connection is closed. */
   work<T = unknown>(queue: string, options: WorkOptions, handler: Handler<T>): Worker;
   work<T = unknown>(queue: string, handler: Handler<T>): Worker;

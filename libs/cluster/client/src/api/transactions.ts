@@ -68,6 +68,8 @@ export interface Transaction extends Snapshot {
   increment(key: Bytes, by?: number, options?: Pick<ExpiryOptions, 'ttlMs'>): void;
   /** Adds a message to a queue if the transaction commits. A duplicate is dropped, and the transaction goes on. */
   enqueue(queue: string, data: unknown, options?: MessageOptions): void;
+  /** Cancels a message like `Queues.cancel`, if the transaction commits. It sees the transaction's earlier enqueues, and must be awaited. */
+  cancel(queue: string, id: string): Promise<boolean>;
 }
 
 /** Options of `Synod.transaction`. */

@@ -99,7 +99,7 @@ export class Attempt {
   acknowledge(): Promise<boolean> {
     const { store, keys, abandoned: signal } = this.parts;
     const { key, row, value } = this;
-    if (row.group === undefined && row.data !== undefined)
+    if (row.group === undefined && row.data !== undefined && row.indexed !== true)
       return store.kv.compareAndSet(key, value, undefined, { signal });
     return this.ifHeld((tx) => finish(tx, keys, key, row));
   }
@@ -160,7 +160,10 @@ export class Attempt {
   }
 
   private async isHeld(tx: StoreTransaction): Promise<boolean> {
-    return (await tx.getEntry(this.key))?.value === this.value;
+    const { indexed, id } = this.row;
+    // The next step needs the place, which thus costs no round trip of its own.
+    const [entry] = await Promise.all([tx.getEntry(this.key), indexed && tx.get(this.parts.keys.place(id))]);
+    return entry?.value === this.value;
   }
 
   private async hold(expected: string, options: TransactionOptions): Promise<boolean> {

@@ -1,19 +1,20 @@
 import { prefixEnd } from '@synod/runtime';
-import type { Entry, KeyValue } from '../api/key-values';
 import type { CallOptions } from '../api/options';
 import type { MessageState, QueueCounts, Selection, StoredMessage } from '../api/queues';
 import type { Snapshot } from '../api/transactions';
 import { timeOf } from '../store/time';
-import { decodeRow, QueueKeys, QUEUES_PREFIX, type Row, timeIn, unescaped } from './layout';
-import { add, erase, finish } from './moves';
+import { findOnly } from './by-id';
+import { ALL_RANGES, type Found, messageOf, type Range, remove, scan } from './found';
+import { idTag, QueueKeys, QUEUES_PREFIX, unescaped } from './layout';
+import { add } from './moves';
 import type { Store, StoreTransaction } from './ports';
 
 /** Number of messages that one transaction retries or purges. */
 const BATCH_MAX = 200;
-const UNREADABLE = 'the row is no message of a format that this release knows; its text is the data';
 
-type Range = 'due' | 'held' | 'dead';
 type Choice = Pick<Selection, 'state' | 'id'>;
+/** Step for some messages that the transaction has read. Returns the number that it has changed. */
+type Move = (tx: StoreTransaction, batch: readonly Found[]) => Promise<number>;
 
 const RANGES: Readonly<Record<MessageState, readonly Range[]>> = {
   waiting: ['due', 'held'],
@@ -21,17 +22,6 @@ const RANGES: Readonly<Record<MessageState, readonly Range[]>> = {
   running: ['due'],
   dead: ['dead'],
 };
-
-/** Row of a range, with its state at some moment. */
-interface Found {
-  readonly range: Range;
-  readonly entry: KeyValue;
-  /** Message; undefined if the row is none. */
-  readonly row: Row | undefined;
-  readonly id: string;
-  readonly state: MessageState;
-  readonly dueAtMs: number;
-}
 
 /** Returns the names of the queues. Reads one key of each. */
 export async function queueNames(now: Snapshot): Promise<string[]> {
@@ -52,7 +42,7 @@ export async function countMessages(now: Snapshot, keys: QueueKeys, countMax: nu
   const counts = { name: keys.queue, waiting: 0, delayed: 0, running: 0, dead: 0, capped: false, lagMs: 0 };
   const count = async (ranges: readonly Range[]): Promise<void> => {
     let left = countMax;
-    for await (const { row, state, dueAtMs } of find(now, keys, ranges)) {
+    for await (const { row, state, dueAtMs } of scan(now, keys, ranges)) {
       if (left-- === 0) {
         counts.capped = true;
         return;
@@ -68,24 +58,22 @@ export async function countMessages(now: Snapshot, keys: QueueKeys, countMax: nu
 
 export async function peek(now: Snapshot, keys: QueueKeys, choice: Choice, limit: number): Promise<StoredMessage[]> {
   const messages: StoredMessage[] = [];
-  for await (const found of find(now, keys, choice.state ? RANGES[choice.state] : ['due', 'held', 'dead'])) {
-    if (!isChosen(found, choice)) continue;
-    const { entry, row, id, state, dueAtMs } = found;
-    const { group, attempts = 0, enqueuedAtMs = dueAtMs, error } = row ?? { error: UNREADABLE };
-    const data = row === undefined ? entry.value : parsed(row.data ?? (await now.getEntry(keys.data(row.name)))?.value);
-    if (messages.push({ id, state, data, group, attempts, enqueuedAtMs, dueAtMs, error }) === limit) break;
+  const only = await findOnly(now, keys, choice.id);
+  if (only !== undefined && isChosen(only, choice)) return [await messageOf(now, keys, only)];
+  for await (const found of scan(now, keys, choice.state ? RANGES[choice.state] : ALL_RANGES)) {
+    if (isChosen(found, choice) && messages.push(await messageOf(now, keys, found)) === limit) break;
   }
   return messages;
 }
 
 /** @param limits returns the signal and the time that the call has left */
-export function retry(
+export async function retry(
   store: Store,
   keys: QueueKeys,
   id: string | undefined,
   limits: () => CallOptions,
 ): Promise<number> {
-  return change(store, keys, 'dead', { id }, limits, async (tx, batch) => {
+  const move: Move = async (tx, batch) => {
     const letters = batch.flatMap(({ entry, row }) => (row === undefined ? [] : [{ entry, row }]));
     await Promise.all(letters.flatMap(({ row }) => (row.group === undefined ? [] : [tx.get(keys.group(row.group))])));
     for (const { entry, row } of letters) {
@@ -93,27 +81,63 @@ export function retry(
       await add(tx, keys, { ...row, attempts: 0, lapsed: undefined }, timeOf(tx.timestamp));
     }
     return letters.length;
-  });
+  };
+  const choice = { id, state: 'dead' } as const;
+  return (await changeOnly(store, keys, choice, limits, move)) ?? change(store, keys, 'dead', choice, limits, move);
 }
 
 export async function purge(store: Store, keys: QueueKeys, choice: Choice, limits: () => CallOptions): Promise<number> {
-  let count = 0;
+  const move: Move = async (tx, batch) => {
+    // Only one message of a group is due, so these steps share no key, unless messages share an id.
+    const ids = new Set<string>();
+    const repeated = new Set(batch.filter(({ id }) => ids.has(id) || !ids.add(id)));
+    await Promise.all(batch.filter((found) => !repeated.has(found)).map((found) => remove(tx, keys, found)));
+    for (const found of repeated) await remove(tx, keys, found);
+    return batch.length;
+  };
+  let count = await changeOnly(store, keys, choice, limits, move);
+  if (count !== undefined) return count;
+  count = 0;
   // In the direction in which messages move, so that none slips from an unread range into one that is done.
   for (const range of ['held', 'due', 'dead'] as const) {
     if (choice.state !== undefined && !RANGES[choice.state].includes(range)) continue;
-    count += await change(store, keys, range, choice, limits, async (tx, batch) => {
-      const remove = async ({ entry, row }: Found): Promise<void> => {
-        if (row === undefined) tx.delete(entry.keyBytes);
-        else if (range === 'due') await finish(tx, keys, entry.keyBytes, row);
-        else erase(tx, keys, entry.keyBytes, row);
-      };
-      // Only one message of a group is due, so these steps share no key.
-      await Promise.all(batch.map(remove));
-      return batch.length;
-    });
+    count += await change(store, keys, range, choice, limits, move);
   }
-  if (choice.state === undefined && choice.id === undefined) await store.kv.delete(keys.about, limits());
+  if (choice.state === undefined && choice.id === undefined) {
+    await sweepPlaces(store, keys, limits);
+    await store.kv.delete(keys.about, limits());
+  }
   return count;
+}
+
+/** Deletes the places whose messages a worker of an earlier release has finished. */
+function sweepPlaces(store: Store, keys: QueueKeys, limits: () => CallOptions): Promise<void> {
+  return store.snapshot(async (now) => {
+    const used = new Set<string>();
+    for await (const { id } of scan(now, keys, ALL_RANGES)) used.add(idTag(id));
+    const batch: { key: string; value: string }[] = [];
+    const flush = () =>
+      Promise.all(batch.splice(0).map(({ key, value }) => store.kv.compareAndSet(key, value, undefined, limits())));
+    for await (const place of now.entries(keys.places))
+      if (!used.has(place.key.slice(keys.places.length)) && batch.push(place) === BATCH_MAX) await flush();
+    await flush();
+  }, limits());
+}
+
+/** Changes the only message with the chosen id. Returns undefined if the index does not show one, so that the caller must scan. */
+async function changeOnly(
+  store: Store,
+  keys: QueueKeys,
+  choice: Choice,
+  limits: () => CallOptions,
+  move: Move,
+): Promise<number | undefined> {
+  if (choice.id === undefined) return undefined;
+  return store.transaction(async (tx) => {
+    const only = await findOnly(tx, keys, choice.id);
+    if (only === undefined || !isChosen(only, choice)) return undefined;
+    return only.state === 'running' ? 0 : move(tx, [only]);
+  }, limits());
 }
 
 /** Changes the chosen messages of one snapshot in batches. Leaves out those that run, or have changed since. Returns their number. */
@@ -123,11 +147,14 @@ function change(
   range: Range,
   choice: Choice,
   limits: () => CallOptions,
-  move: (tx: StoreTransaction, batch: readonly Found[]) => Promise<number>,
+  move: Move,
 ): Promise<number> {
   const commit = (batch: readonly Found[]): Promise<number> =>
     store.transaction(async (tx) => {
-      const present = await Promise.all(batch.map(({ entry }) => tx.getEntry(entry.keyBytes)));
+      const [present] = await Promise.all([
+        Promise.all(batch.map(({ entry }) => tx.getEntry(entry.keyBytes))),
+        Promise.all(batch.flatMap(({ row }) => (row?.indexed ? [tx.get(keys.place(row.id))] : []))),
+      ]);
       return move(
         tx,
         batch.filter(({ entry }, index) => present[index]?.value === entry.value),
@@ -136,7 +163,7 @@ function change(
   return store.snapshot(async (now) => {
     const batch: Found[] = [];
     let count = 0;
-    for await (const found of find(now, keys, [range])) {
+    for await (const found of scan(now, keys, [range])) {
       if (found.state === 'running' || !isChosen(found, choice)) continue;
       // A transaction may scan a hundred times, and the head of a group may need a scan.
       const batchMax = range === 'due' && found.row?.group !== undefined ? 50 : BATCH_MAX;
@@ -146,34 +173,8 @@ function change(
   }, limits());
 }
 
-async function* find(now: Snapshot, keys: QueueKeys, ranges: readonly Range[]): AsyncGenerator<Found> {
-  const nowMs = timeOf(now.timestamp);
-  for (const range of ranges) {
-    for await (const entry of now.entries(keys[range], { metadata: true })) {
-      const row = decodeRow(entry);
-      const dueAtMs = range === 'held' ? (row?.dueAtMs ?? 0) : timeIn(entry.key, keys[range]);
-      const id = row?.id ?? entry.key.slice(keys[range].length);
-      yield { range, entry, row, id, dueAtMs, state: range === 'dead' ? 'dead' : stateOf(entry, row, dueAtMs, nowMs) };
-    }
-  }
-}
-
-/** A message whose lease has ended waits for a worker. */
-function stateOf({ version }: Entry, row: Row | undefined, dueAtMs: number, nowMs: number): MessageState {
-  if (row?.lease !== undefined) return timeOf(version) + row.lease.ms > nowMs ? 'running' : 'waiting';
-  return dueAtMs > nowMs ? 'delayed' : 'waiting';
-}
-
 function isChosen(found: Found, { state = found.state, id = found.id }: Choice): boolean {
   return found.state === state && found.id === id;
-}
-
-function parsed(data: string | undefined): unknown {
-  try {
-    return JSON.parse(data ?? '');
-  } catch {
-    return data;
-  }
 }
 
 function endOf(prefix: string): Buffer {

@@ -1,5 +1,6 @@
 import { KEY_BYTES_MAX } from '@synod/messages';
 import { decodeRow, encodeRow, escaped, groupTag, QueueKeys, unescaped } from './layout';
+import { decodePlace, encodePlace } from './places';
 import { decodeSchedule } from './scheduler';
 
 const decode = (value: string | Buffer) => decodeRow({ value: value.toString(), bytes: Buffer.from(value) });
@@ -41,6 +42,12 @@ describe('format 1 of queues', () => {
     expect(encodeRow({ ...decode(waiting)!, lease: { token: 't', ms: 1_000 } })).toBe(running);
     expect(decode(running)?.lease).toEqual({ token: 't', ms: 1_000 });
     expect(encodeRow({ ...decode(running)!, lease: undefined })).toBe(waiting);
+  });
+
+  it('has this row in the index of ids', () => {
+    const sample = '{"format":1,"name":"u{ia}","key":"due/000000000000005/u{ia}","older":0}';
+    expect(new QueueKeys('q').place('a')).toBe('synod/queues/q/places/{ia}');
+    expect(encodePlace(decodePlace(sample)!)).toBe(sample);
   });
 
   it('has this schedule', () => {

@@ -30,6 +30,8 @@ export interface Row {
   readonly attemptsMax?: number | undefined;
   readonly backoffMs?: number | undefined;
   readonly error?: string | undefined;
+  /** Whether the index of ids counts the message. */
+  readonly indexed?: true | undefined;
   /** Whether an attempt has ended with the silence of its worker. */
   readonly lapsed?: true | undefined;
   /** Lease of a running message. It ends `ms` after the row's version. `token` makes the row of each attempt unique. */
@@ -46,6 +48,7 @@ export class QueueKeys {
   readonly held: string;
   readonly dead: string;
   readonly schedules: string;
+  readonly places: string;
 
   constructor(readonly queue: string) {
     const prefix = (this.prefix = `${QUEUES_PREFIX}${escaped(queue)}/`);
@@ -54,6 +57,7 @@ export class QueueKeys {
     this.held = `${prefix}held/`;
     this.dead = `${prefix}dead/`;
     this.schedules = `${prefix}schedules/`;
+    this.places = `${prefix}places/`;
   }
 
   dueAt(timeMs: number, name: string): string {
@@ -79,6 +83,10 @@ export class QueueKeys {
 
   id(id: string): string {
     return `${this.prefix}ids/${idTag(id)}`;
+  }
+
+  place(id: string): string {
+    return this.places + idTag(id);
   }
 
   schedule(name: string): string {

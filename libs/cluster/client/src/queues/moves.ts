@@ -1,12 +1,14 @@
 import type { Bytes } from '../api/options';
 import { timeOf } from '../store/time';
 import { decodeRow, encodeRow, INLINE_BYTES_MAX, type QueueKeys, type Row } from './layout';
+import { dropPlace, movePlace } from './places';
 import type { StoreTransaction } from './ports';
 import type { Failure } from './retries';
 import { dueTime } from './start-time';
 
 // The steps of a message between the ranges of its queue. Each runs in a transaction that has read the row. All keys of a step have one hash
-// tag. Invariant `one-head-per-group`: a group that has messages has exactly one of them in `due`, the one with the lowest turn.
+// tag, but for the index of ids.
+// Invariant `one-head-per-group`: a group that has messages has exactly one of them in `due`, the one with the lowest turn.
 
 /** Returns a new message's row, after it has written large data to a key of its own. */
 export function withDataStored(tx: StoreTransaction, keys: QueueKeys, row: Row): Row {
@@ -19,24 +21,25 @@ export function isInline(data: string): boolean {
   return data.length * 3 <= INLINE_BYTES_MAX || Buffer.byteLength(data) <= INLINE_BYTES_MAX;
 }
 
-/** Adds a message to the queue, or to the end of its group. Reads nothing for a message without a group. */
+/** Adds a message to the queue, or to the end of its group. Reads nothing for a message without a group and a place. */
 export async function add(tx: StoreTransaction, keys: QueueKeys, row: Row, dueAtMs: number): Promise<void> {
-  if (row.group === undefined) return tx.put(keys.dueAt(dueAtMs, row.name), encodeRow(row));
+  if (row.group === undefined) return putRow(tx, keys, keys.dueAt(dueAtMs, row.name), row);
   const turn = Number((await tx.get(keys.group(row.group))) ?? 0);
   tx.put(keys.group(row.group), String(turn + 1));
-  if (turn === 0) tx.put(keys.dueAt(dueAtMs, row.name), encodeRow({ ...row, turn }));
-  else tx.put(keys.heldAt(row.group, turn), encodeRow({ ...row, turn, dueAtMs }));
+  if (turn === 0) await putRow(tx, keys, keys.dueAt(dueAtMs, row.name), { ...row, turn });
+  else await putRow(tx, keys, keys.heldAt(row.group, turn), { ...row, turn, dueAtMs });
 }
 
 /** Deletes a message in any range, and its data. Leaves its group alone. */
-export function erase(tx: StoreTransaction, keys: QueueKeys, key: Bytes, row: Row): void {
+export async function erase(tx: StoreTransaction, keys: QueueKeys, key: Bytes, row: Row): Promise<void> {
   tx.delete(key);
   if (row.data === undefined) tx.delete(keys.data(row.name));
+  await dropPlace(tx, keys, row);
 }
 
 /** Deletes a message from `due`, and lets the next of its group follow. */
 export async function finish(tx: StoreTransaction, keys: QueueKeys, key: Bytes, row: Row): Promise<void> {
-  erase(tx, keys, key, row);
+  await erase(tx, keys, key, row);
   await passTurn(tx, keys, row);
 }
 
@@ -50,11 +53,16 @@ export async function fail(
 ): Promise<void> {
   const nowMs = timeOf(tx.timestamp);
   const change = failure.kind === 'given-back' ? { attempts: row.attempts - 1 } : { error: failure.error };
-  const failed = encodeRow({ ...row, lease: undefined, ...change });
+  const failed = { ...row, lease: undefined, ...change };
   tx.delete(key);
-  if (failure.kind !== 'dead') return tx.put(keys.dueAt(dueTime(failure.next, nowMs), row.name), failed);
-  tx.put(keys.deadAt(nowMs, row.name), failed);
+  if (failure.kind !== 'dead') return putRow(tx, keys, keys.dueAt(dueTime(failure.next, nowMs), row.name), failed);
+  await putRow(tx, keys, keys.deadAt(nowMs, row.name), failed);
   await passTurn(tx, keys, row);
+}
+
+async function putRow(tx: StoreTransaction, keys: QueueKeys, key: string, row: Row): Promise<void> {
+  tx.put(key, encodeRow(row));
+  await movePlace(tx, keys, row, key);
 }
 
 /** Makes the next message of a group its head, or ends the group. While the group has a backlog, this does not conflict with enqueues. */
@@ -73,7 +81,7 @@ async function passTurn(tx: StoreTransaction, keys: QueueKeys, { group, turn = 0
   const row = decodeRow(next);
   // The message keeps its own due time. At the present time, it would wait for the whole backlog again.
   if (row !== undefined)
-    return tx.put(keys.dueAt(row.dueAtMs ?? nowMs, row.name), encodeRow({ ...row, dueAtMs: undefined }));
+    return putRow(tx, keys, keys.dueAt(row.dueAtMs ?? nowMs, row.name), { ...row, dueAtMs: undefined });
   tx.put(keys.deadAt(nowMs, next.key.slice(keys.held.length)), next.bytes);
   await passTurn(tx, keys, { group, turn: Number(next.key.slice(next.key.lastIndexOf('/') + 1)) } as Row);
 }

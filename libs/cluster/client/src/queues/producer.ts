@@ -1,25 +1,27 @@
 import { VALUE_BYTES_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { MessageOptions } from '../api/options';
+import type { CallOptions, MessageOptions } from '../api/options';
 import type { Enqueued } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
-import { checkFunction, checkInteger, invalid } from '../arguments';
+import { checkFunction, checkInteger, invalid, wrong } from '../arguments';
 import type { Calls } from '../calls';
-import { NOT_FOR_MESSAGES } from '../refused-options';
+import { NOT_FOR_MESSAGES, NOT_FOR_TRANSACTIONS } from '../refused-options';
 import { JsonLosses } from '../store/json-losses';
 import { timeOf } from '../store/time';
 import { checkReadsEnded } from '../store/transactions';
 import { toJson } from '../store/values';
+import { ById } from './by-id';
 import type { ClusterClock } from './cluster-clock';
 import { encodeRow, groupTag, idTag, type QueueKeys, type Row } from './layout';
 import { add, isInline, withDataStored } from './moves';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
+import { INDEXED, withPlace } from './places';
 import type { QueuePorts, Store, StoreTransaction } from './ports';
 import { DAY_MS, DELAY_MS_MAX, dueTime, type StartTime, startTimeOf } from './start-time';
 
 /** Number of consecutive messages that share a hash tag. Their enqueues, leases and acknowledgements then share batches. */
 const RUN_LENGTH = 64;
-const OPTIONS = ['delayMs', 'runAt', 'attemptsMax', 'backoffMs', 'id', 'idTtlMs', 'group'];
+const OPTIONS = ['delayMs', 'runAt', 'attemptsMax', 'backoffMs', 'id', 'idTtlMs', 'replace', 'group'];
 
 /** Checked arguments of an enqueue. */
 interface Request {
@@ -29,6 +31,7 @@ interface Request {
   readonly policy: Pick<Row, 'attemptsMax' | 'backoffMs'>;
   readonly id: string | undefined;
   readonly idTtlMs: number;
+  readonly replace: boolean;
   readonly group: string | undefined;
   /** Unique text that sorts in the order of this client's calls. */
   readonly uid: string;
@@ -61,7 +64,10 @@ export class Producer {
     const limits = this.calls.steps(options);
     const { keys, start, id = request.uid } = request;
     if (hasReads(request) || !isInline(request.data))
-      return { id, duplicate: !(await this.store.transaction((tx) => write(tx, request), limits())) };
+      return {
+        id,
+        duplicate: (await this.store.transaction((tx) => this.writeAll(tx, [request], limits), limits())) === 0,
+      };
     const isDelayed = start.delayMs > 0 || start.runAtMs > 0;
     const nowMs = (isDelayed ? undefined : this.clock.recentMs()) ?? (await this.clock.read(limits()));
     const dueAtMs = isDelayed ? dueTime(start, nowMs) : (this.latestMs = Math.max(this.latestMs, nowMs));
@@ -70,16 +76,20 @@ export class Producer {
     return { id, duplicate: false };
   }
 
-  /** Runs a transaction of the store that also has `enqueue`. */
+  /** Runs a transaction of the store that also has `enqueue` and `cancel`. */
   async transaction<T>(
     work: (tx: Transaction) => T | Promise<T>,
     options?: TransactionOptions,
     frame?: Frame,
   ): Promise<T> {
     checkFunction(work, 'the work of a transaction');
+    const limits = this.calls.steps(options, NOT_FOR_TRANSACTIONS);
     return this.store.transaction(async (tx) => {
-      /** Messages that need reads. `enqueue` returns nothing to await, so they are written when the function has returned. */
+      /** Messages that need reads. `enqueue` returns nothing to await, so they are written before a cancel, or at the end. */
       let deferred: Request[] | undefined = [];
+      /** End of the last cancel. Cancels run one at a time, because they may share a group. */
+      let cancelling: Promise<boolean> | undefined;
+      let cancelCount = 0;
       const enqueue = (queue: string, data: unknown, given?: MessageOptions): void => {
         if (deferred === undefined) throw ended();
         const request = this.request(queue, data, given);
@@ -90,12 +100,27 @@ export class Producer {
         const row = withDataStored(tx, request.keys, rowOf(request, timeOf(tx.timestamp)));
         tx.put(request.keys.dueAt(dueTime(request.start, row.enqueuedAtMs), row.name), encodeRow(row));
       };
+      const cancel = async (queue: string, id: string): Promise<boolean> => {
+        if (deferred === undefined) throw ended();
+        const messages = new ById(this.store, keysOf(queue), limits);
+        checkName(id, 'id', ID_BYTES_MAX);
+        const earlier = deferred.splice(0);
+        cancelCount++;
+        cancelling = Promise.resolve(cancelling).then(async () => {
+          await this.writeAll(tx, earlier, limits);
+          return messages.cancel(tx, id);
+        });
+        return cancelling.finally(() => cancelCount--);
+      };
       try {
         if (frame !== undefined) await frame.before(tx);
-        const result = await work(Object.assign(tx, { enqueue }));
+        const result = await work(Object.assign(tx, { enqueue, cancel }));
+        if (cancelCount > 0) throw unawaited();
         checkReadsEnded(tx);
+        // A cancel that failed may have written a part, so the transaction fails even if its function caught the error.
+        if (cancelling !== undefined) await cancelling;
         if (frame !== undefined) await frame.after(tx);
-        while (deferred.length > 0) await writeAll(tx, deferred.splice(0));
+        while (deferred.length > 0) await this.writeAll(tx, deferred.splice(0), limits);
         return result;
       } finally {
         deferred = undefined;
@@ -109,6 +134,34 @@ export class Producer {
     return uid + (group === undefined ? tag : groupTag(group));
   }
 
+  /** Writes messages in their order, after one round of reads for all of them. Returns the number that were no duplicates. */
+  private async writeAll(
+    tx: StoreTransaction,
+    requests: readonly Request[],
+    limits: () => CallOptions,
+  ): Promise<number> {
+    await Promise.all(requests.flatMap(readsOf).map((key) => tx.get(key)));
+    let count = 0;
+    for (const request of requests) if (await this.write(tx, request, limits)) count++;
+    return count;
+  }
+
+  /** Writes a message. Returns false, and writes nothing, if it is a duplicate. */
+  private async write(tx: StoreTransaction, request: Request, limits: () => CallOptions): Promise<boolean> {
+    const { keys, id, idTtlMs, replace } = request;
+    const nowMs = timeOf(tx.timestamp);
+    const dueAtMs = dueTime(request.start, nowMs);
+    let row = rowOf(request, nowMs);
+    if (id !== undefined) {
+      if (replace) await new ById(this.store, keys, limits).cancel(tx, id);
+      else if ((await tx.get(keys.id(id))) !== undefined) return false;
+      tx.put(keys.id(id), INDEXED, { ttlMs: Math.min(dueAtMs - nowMs, DELAY_MS_MAX) + idTtlMs });
+      row = await withPlace(tx, keys, row);
+    }
+    await add(tx, keys, withDataStored(tx, keys, row), dueAtMs);
+    return true;
+  }
+
   private next(): Pick<Request, 'uid' | 'tag'> {
     const origin = (this.origin ??= this.ports.random.bytes(9).toString('base64url'));
     const count = this.count++;
@@ -119,16 +172,18 @@ export class Producer {
   private request(queue: unknown, value: unknown, options: unknown = {}): Request {
     const keys = keysOf(queue);
     this.calls.check(options, NOT_FOR_MESSAGES, OPTIONS);
-    const { id, idTtlMs = DAY_MS, group } = options as MessageOptions;
+    const { id, idTtlMs = DAY_MS, replace = false, group } = options as MessageOptions;
     const [start, policy] = [startTimeOf(options as MessageOptions), policyOf(options as MessageOptions)];
     checkInteger(idTtlMs, 'idTtlMs', 1, DELAY_MS_MAX);
     if (id !== undefined) checkName(id, 'id', ID_BYTES_MAX);
+    if (typeof replace !== 'boolean') throw wrong(replace, 'replace', 'true or false');
+    if (replace && id === undefined) throw invalid('replace needs the id of the message');
     if (group !== undefined) checkName(group, 'group', ID_BYTES_MAX);
     const data = dataOf(value, VALUE_BYTES_MAX);
     this.losses.check(value, data);
     const { uid, tag: runTag } = this.next();
     const tag = group !== undefined ? groupTag(group) : id !== undefined ? idTag(id) : runTag;
-    return { keys, data, start, policy, id, idTtlMs, group, uid, tag };
+    return { keys, data, start, policy, id, idTtlMs, replace, group, uid, tag };
   }
 }
 
@@ -158,29 +213,20 @@ function rowOf({ uid, tag, id = uid, group, policy, data }: Request, enqueuedAtM
   return { id, name: uid + tag, enqueuedAtMs, attempts: 0, group, ...policy, data };
 }
 
-/** Writes messages in their order, after one round of reads for all of them. */
-async function writeAll(tx: StoreTransaction, requests: readonly Request[]): Promise<void> {
-  await Promise.all(requests.flatMap(readsOf).map((key) => tx.get(key)));
-  for (const request of requests) await write(tx, request);
-}
-
 function readsOf({ keys, id, group }: Request): string[] {
-  return [...(id === undefined ? [] : [keys.id(id)]), ...(group === undefined ? [] : [keys.group(group)])];
+  return [
+    ...(id === undefined ? [] : [keys.id(id), keys.place(id)]),
+    ...(group === undefined ? [] : [keys.group(group)]),
+  ];
 }
 
-/** Writes a message. Returns false, and writes nothing, if the queue remembers its id. */
-async function write(tx: StoreTransaction, request: Request): Promise<boolean> {
-  const { keys, id, idTtlMs } = request;
-  const nowMs = timeOf(tx.timestamp);
-  const dueAtMs = dueTime(request.start, nowMs);
-  if (id !== undefined) {
-    if ((await tx.get(keys.id(id))) !== undefined) return false;
-    tx.put(keys.id(id), '', { ttlMs: Math.min(dueAtMs - nowMs, DELAY_MS_MAX) + idTtlMs });
-  }
-  await add(tx, keys, withDataStored(tx, keys, rowOf(request, nowMs)), dueAtMs);
-  return true;
+function unawaited(): SynodError {
+  return new SynodError(
+    'failed-precondition',
+    "the transaction's function returned before its cancel had ended; await it; nothing was written",
+  );
 }
 
 function ended(): SynodError {
-  return new SynodError('failed-precondition', 'the transaction has ended; enqueue before its function returns');
+  return new SynodError('failed-precondition', 'the transaction has ended; use it before its function returns');
 }

@@ -18,10 +18,12 @@ import type { Synod } from '../api/synod';
 import { checkFields, checkFunction, checkInteger, checkText, invalid, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { NOT_FOR_SCHEDULES, NOT_FOR_WHOLE_LISTS } from '../refused-options';
+import { ById } from './by-id';
 import { ClusterClock } from './cluster-clock';
+import { messageOf } from './found';
 import { countMessages, peek, purge, queueNames, retry } from './inspection';
 import { QueueKeys } from './layout';
-import { keysOf } from './names';
+import { checkName, ID_BYTES_MAX, keysOf } from './names';
 import type { QueuePorts, Store } from './ports';
 import { Producer } from './producer';
 import { Scheduler } from './scheduler';
@@ -137,6 +139,21 @@ class StoredQueues implements Queues {
 
   async enqueue(queue: string, data: unknown, options?: MessageOptions & CallOptions): Promise<Enqueued> {
     return this.background.shared.producer.enqueue(queue, data, options);
+  }
+
+  async get<T>(queue: string, id: string, options?: CallOptions): Promise<StoredMessage<T> | undefined> {
+    const [limits, keys] = [this.calls.steps(options), keysOf(queue)];
+    checkName(id, 'id', ID_BYTES_MAX);
+    return this.store.snapshot(async (now) => {
+      const found = await new ById(this.store, keys, limits).find(now, id);
+      return found && ((await messageOf(now, keys, found)) as StoredMessage<T>);
+    }, limits());
+  }
+
+  async cancel(queue: string, id: string, options?: CallOptions): Promise<boolean> {
+    const [limits, keys] = [this.calls.steps(options), keysOf(queue)];
+    checkName(id, 'id', ID_BYTES_MAX);
+    return this.store.transaction((tx) => new ById(this.store, keys, limits).cancel(tx, id), limits());
   }
 
   work<T>(queue: string, given: WorkOptions | Handler<T>, last?: Handler<T>): Worker {

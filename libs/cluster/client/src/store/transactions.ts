@@ -31,8 +31,8 @@ import type { JsonLosses } from './json-losses';
 import { copyOneShot } from './one-shot';
 import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 
-/** Transaction of the store. The queues add `enqueue` to it. */
-export type StoreTransaction = Omit<Transaction, 'enqueue'>;
+/** Transaction of the store. The queues add `enqueue` and `cancel` to it. */
+export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel'>;
 
 /** Implements `Synod.transaction`, `Synod.snapshot` and `Synod.execute`. */
 export class Transactions {
