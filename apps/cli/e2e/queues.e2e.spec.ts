@@ -112,6 +112,14 @@ it('the command line enqueues, replaces, shows and cancels a message by its id',
   expect(await cli('queue cancel remind a')).toMatchObject({ code: 1 });
 });
 
+it('the command line triggers and removes a schedule', async () => {
+  await synod.queues.schedule('yearly', { cron: '@yearly', queue: 'audits' });
+  const { output } = await cli('queue trigger yearly');
+  expect(await synod.queues.peek('audits')).toMatchObject([{ id: output.trim() }]);
+  expect((await cli('queue unschedule yearly')).output).toBe('Removed the schedule.\n');
+  expect(await cli('queue unschedule yearly')).toMatchObject({ code: 1 });
+});
+
 it('rights apply by the prefix of a queue', async () => {
   await cli('role add sender --write synod/queues/mail/');
   await cli('role add mailer --queue mail');

@@ -72,6 +72,10 @@ export function queueCommand(): Command {
     .description('Print the schedules with their next due times.')
     .option('--json', 'one JSON object for each schedule')
     .action(schedules);
+  const onSchedule = (name: string, description: string): Command =>
+    withEndpoints(queue.command(name)).description(description).argument('<schedule>');
+  onSchedule('trigger', 'Enqueue a run of a schedule now, and print its id.').action(trigger);
+  onSchedule('unschedule', 'Remove a schedule, until a process declares it again.').action(unschedule);
   return queue;
 }
 
@@ -161,6 +165,16 @@ async function schedules(options: PrintOptions): Promise<void> {
       each.nextAtMs === undefined ? 'never' : timeText(each.nextAtMs),
     ],
   );
+}
+
+async function trigger(name: string, options: EndpointOptions): Promise<void> {
+  process.stdout.write(`${text(await withClient(options, ({ queues }) => queues.trigger(name)))}\n`);
+}
+
+async function unschedule(name: string, options: EndpointOptions): Promise<void> {
+  if (!(await withClient(options, ({ queues }) => queues.unschedule(name))))
+    throw new SynodError('not-found', `there is no schedule ${JSON.stringify(name)}`);
+  process.stdout.write('Removed the schedule.\n');
 }
 
 /** Returns gauges in Prometheus's text format. */

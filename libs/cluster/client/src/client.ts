@@ -71,6 +71,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     { kv, snapshot, transaction: (work, options) => transactions.run(work, options) },
     {
       run: (program, options) => jobs.run(program, options),
+      get: (id, options) => jobs.get(id, options),
       check: (program, options) => checkJob(calls, program, options),
     },
     { ...ports, warn, suspects: options.suspects ?? new Suspects() },

@@ -8,7 +8,7 @@ const KNOWN = new Set(
     'lease ifRevision fromRevision',
     'input inputs params sideFiles output reducers splitBytes pattern words requestId',
     'delayMs runAt id idTtlMs replace group concurrency backoffMs leaseMs onError countMax state',
-    'cron timeZone missed queue data job',
+    'cron timeZone missed overlap queue data job',
     // The result of `startCluster` serves as the options of `connect`.
     'stop',
   ].flatMap((names) => names.split(' ')),

@@ -129,4 +129,14 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     killedBy: ['no-message-is-lost'],
     seed: 1,
   },
+  {
+    name: 'schedule-overlaps-a-running-run',
+    area: 'queues',
+    breaks: 'A schedule that skips enqueues nothing while its last run waits or runs.',
+    file: `${QUEUES}/scheduler.ts`,
+    find: "last.state === 'dead'",
+    replace: "last.state !== 'waiting'",
+    killedBy: ['skipping-schedule-has-one-run'],
+    seed: 1,
+  },
 ];

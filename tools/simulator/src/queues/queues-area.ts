@@ -6,6 +6,7 @@ import { Application } from '../sdk/application';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { runSeed, SeedRun, type SeedOptions } from '../seed-run';
 import { SimulatedCluster } from '../simulated-cluster';
+import { LONE, LoneRuns } from './lone-runs';
 import { type Data, Messages, QUEUE, WORK } from './messages';
 import { Ticks, TICKS } from './ticks';
 
@@ -46,6 +47,7 @@ class QueuesArea {
   private readonly workers: readonly SimNode<Application>[];
   private readonly messages: Messages;
   private readonly ticks = new Ticks();
+  private readonly loneRuns = new LoneRuns();
   private readonly run: SeedRun<Application>;
   /** Functions that close the worker of a process and start another. */
   private readonly restarts = new Map<Application, () => void>();
@@ -73,7 +75,7 @@ class QueuesArea {
       world,
       nemesis: this.nemesis,
       tally: this.tally,
-      workloads: [this.messages, this.ticks],
+      workloads: [this.messages, this.ticks, this.loneRuns],
       thinkUsMax: 500_000,
       patienceUs: PATIENCE_US,
       acknowledgedMin: 150,
@@ -98,7 +100,7 @@ class QueuesArea {
     cluster.turbulent = false;
     await run.endClients();
     await run.until('cluster-heals', () => cluster.healthy);
-    await run.finished('schedule-goes-on', () => this.ticks.stop(app));
+    await run.finished('schedule-goes-on', () => this.loneRuns.stop(app).then(() => this.ticks.stop(app)));
     await run.finished('queue-runs-empty', () => awaitEmptyQueues(app));
     await run.until('workers-run', () => workers.every(({ state, host }) => state === 'running' && host !== undefined));
     await run.finished('no-handle-left', async () => {
@@ -139,6 +141,7 @@ class QueuesArea {
     };
     startOrders();
     queues.work(TICKS, { ...WORK, attemptsMax: Infinity, onError }, (message) => ticks.handle(message));
+    queues.work(LONE, { ...WORK, attemptsMax: Infinity, onError }, () => this.loneRuns.handle(app));
     return app;
   }
 

@@ -114,6 +114,11 @@ export interface ScheduleTimes extends CallOptions {
    * overtaken. `all` enqueues every one.
    */
   readonly missed?: 'latest' | 'all' | undefined;
+  /**
+   * Rule for a due time at which the last run still waits or runs. `allow`, the default, enqueues another. `skip` leaves the time out. The
+   * run of a job lasts until the job has ended.
+   */
+  readonly overlap?: 'allow' | 'skip' | undefined;
 }
 
 /** Schedule that enqueues `data` in `queue`, or that starts a job. `{time}` in the job's output stands for the due time. */
@@ -129,6 +134,7 @@ export interface Schedule {
   readonly cron: string;
   readonly timeZone: string;
   readonly missed: 'latest' | 'all';
+  readonly overlap: 'allow' | 'skip';
   /** Queue that gets the messages. A schedule of a job has a queue of its own. */
   readonly queue: string;
   /** Next due time, in milliseconds since 1970; undefined if there is none. */
@@ -183,6 +189,11 @@ export interface Queues {
   schedule(name: string, options: ScheduleOptions): Promise<Schedule>;
   /** Removes a schedule. Returns false if there is none. Messages that it has enqueued stay. */
   unschedule(name: string, options?: CallOptions): Promise<boolean>;
+  /**
+   * Enqueues a run of a schedule now, whatever its `overlap`, and returns the id of the message. The next due time stays.
+   * @throws {SynodError} `not-found` if there is no such schedule
+   */
+  trigger(name: string, options?: CallOptions): Promise<string>;
   schedules(options?: CallOptions): Promise<Schedule[]>;
   /** Returns the counts of every queue that has keys in the store. */
   list(options?: CountOptions): Promise<QueueCounts[]>;

@@ -1,7 +1,7 @@
 import { KEY_BYTES_MAX } from '@synod/messages';
 import { decodeRow, encodeRow, escaped, groupTag, QueueKeys, unescaped } from './layout';
 import { decodePlace, encodePlace } from './places';
-import { decodeSchedule } from './scheduler';
+import { decodeSchedule, encodeSchedule } from './scheduler';
 
 const decode = (value: string | Buffer) => decodeRow({ value: value.toString(), bytes: Buffer.from(value) });
 
@@ -48,6 +48,13 @@ describe('format 1 of queues', () => {
     const sample = '{"format":1,"name":"u{ia}","key":"due/000000000000005/u{ia}","older":0}';
     expect(new QueueKeys('q').place('a')).toBe('synod/queues/q/places/{ia}');
     expect(encodePlace(decodePlace(sample)!)).toBe(sample);
+  });
+
+  it('has this schedule that skips runs, whose cron line stops a process that does not know the option', () => {
+    const sample =
+      '{"format":1,"name":"n","cron":"upgrade synod in this process to run a schedule with the option overlap","timeZone":"UTC","missed":"all","overlap":"skip","data":"null","nextAtMs":9,"lastId":"l","ownCron":"@daily"}';
+    expect(decodeSchedule(sample)).toMatchObject({ cron: '@daily', overlap: 'skip', lastId: 'l' });
+    expect(encodeSchedule(decodeSchedule(sample)!)).toBe(sample);
   });
 
   it('has this schedule', () => {

@@ -1,4 +1,3 @@
-import type { Jobs } from '../api/jobs';
 import type { CallOptions, MessageOptions } from '../api/options';
 import type {
   CountOptions,
@@ -26,8 +25,16 @@ import { QueueKeys } from './layout';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
 import type { QueuePorts, Store } from './ports';
 import { Producer } from './producer';
+import { jobHandler, type JobStarter } from './scheduled-jobs';
 import { Scheduler } from './scheduler';
-import { definitionOf, deleteSchedule, listSchedules, saveSchedule, type ScheduledJob } from './schedules';
+import {
+  definitionOf,
+  deleteSchedule,
+  listSchedules,
+  saveSchedule,
+  type ScheduledJob,
+  triggerSchedule,
+} from './schedules';
 import { Warnings } from './warnings';
 import { settingsOf, type WorkSettings } from './work-options';
 import type { Shared } from './shared';
@@ -36,12 +43,6 @@ import { type Counters, QueueWorker } from './worker';
 const COUNT_MAX = 10_000;
 const PEEK_LIMIT = 20;
 const STATES: readonly unknown[] = ['waiting', 'delayed', 'running', 'dead'];
-
-/** Calls with which a schedule starts a job. */
-export interface JobStarter extends Pick<Jobs, 'run'> {
-  /** Throws the errors that `run` would throw before it asks a master. */
-  check(program: string, options: Omit<ScheduledJob, 'program'>): Promise<void>;
-}
 
 /** Queues of one client, and what the client needs to offer and to end them. */
 export interface OpenQueues {
@@ -99,13 +100,10 @@ class Background {
   follow(name: string, keys: QueueKeys, job: ScheduledJob | undefined): void {
     this.leave(name);
     if (job !== undefined) {
-      const start: Handler = ({ id, enqueuedAtMs, signal }) => {
-        const { program, ...options } = job;
-        const time = new Date(enqueuedAtMs).toISOString().replace(/[-:]|\.\d+/g, '');
-        const output = options.output?.replaceAll('{time}', time);
-        return this.jobs.run(program, { ...options, ...(output !== undefined && { output }), requestId: id, signal });
-      };
-      this.starters.set(name, this.work(keys, settingsOf(this.shared.calls, {}), start));
+      this.starters.set(
+        name,
+        this.work(keys, settingsOf(this.shared.calls, {}), jobHandler(this.jobs, keys.queue, job)),
+      );
     } else if (!this.schedulers.has(keys.queue)) {
       const warnings = new Warnings(this.shared.ports, keys.queue);
       const scheduler = new Scheduler(this.shared, keys, this.closing.signal, (error) => warnings.error(error));
@@ -181,6 +179,10 @@ class StoredQueues implements Queues {
     const existed = await deleteSchedule(this.store, name, this.calls.steps(options)());
     this.background.leave(name);
     return existed;
+  }
+
+  async trigger(name: string, options?: CallOptions): Promise<string> {
+    return triggerSchedule(this.background.shared, name, this.calls.steps(options)());
   }
 
   async schedules(options?: CallOptions): Promise<Schedule[]> {

@@ -1,12 +1,15 @@
 import { FORMATS, SynodError } from '@synod/runtime';
 import type { Entry } from '../api/key-values';
+import type { CallOptions } from '../api/options';
 import type { Schedule } from '../api/queues';
 import { timeOf } from '../store/time';
+import { ById } from './by-id';
 import { Alarm } from './cluster-clock';
 import { DueTimes } from './due-times';
 import { parseRecord, type QueueKeys } from './layout';
 import { Mirror } from './mirror';
 import { add, withDataStored } from './moves';
+import { readPlace, withPlace } from './places';
 import type { StoreTransaction } from './ports';
 import type { Shared } from './shared';
 
@@ -15,19 +18,32 @@ const BATCH_MAX = 100;
 /** Maximum number of schedules whose transactions run at a time. */
 const FIRING_MAX = 16;
 
+/**
+ * Cron line that a schedule with `overlap: 'skip'` shows to a process that does not know the option. That process fails to read the line, and
+ * reports it instead of enqueueing. The true line is in `ownCron`.
+ */
+const NEEDS_UPGRADE = 'upgrade synod in this process to run a schedule with the option overlap';
+
 /** Schedule as its row has it. */
-export interface ScheduleRow extends Omit<Schedule, 'queue'> {
+export interface ScheduleRow extends Omit<Schedule, 'queue' | 'overlap'> {
+  readonly overlap?: 'skip' | undefined;
   readonly group?: string | undefined;
   /** Data of each message, as JSON. */
   readonly data: string;
+  /** Id of the last run; only with `overlap`. */
+  readonly lastId?: string | undefined;
 }
 
 export function encodeSchedule(row: ScheduleRow): string {
-  return JSON.stringify({ format: FORMATS.queueRows, ...row });
+  const reservation = row.overlap && { cron: NEEDS_UPGRADE, ownCron: row.cron };
+  return JSON.stringify({ format: FORMATS.queueRows, ...row, ...reservation });
 }
 
 export function decodeSchedule(value: string | undefined): ScheduleRow | undefined {
-  return parseRecord(value ?? '') as ScheduleRow | undefined;
+  const record = parseRecord(value ?? '') as (ScheduleRow & { readonly ownCron?: string }) | undefined;
+  if (record === undefined) return undefined;
+  const { ownCron = record.cron, ...row } = record;
+  return { ...row, cron: ownCron };
 }
 
 /**
@@ -78,7 +94,10 @@ export class Scheduler {
   private async fire(tx: StoreTransaction, key: Uint8Array): Promise<void> {
     const schedule = decodeSchedule((await tx.getEntry(key))?.value);
     if (schedule === undefined || !isDue(schedule, tx)) return;
-    tx.put(key, encodeSchedule(await enqueueDue(tx, this.shared, this.keys, schedule)));
+    tx.put(
+      key,
+      encodeSchedule(await enqueueDue(tx, this.shared, this.keys, schedule, () => ({ signal: this.signal }))),
+    );
   }
 }
 
@@ -89,22 +108,38 @@ export function isDue({ nextAtMs = Infinity }: ScheduleRow, tx: StoreTransaction
 /** Enqueues a batch of the runs that are due. Returns the advanced schedule, which the caller must write in the same transaction. */
 export async function enqueueDue(
   tx: StoreTransaction,
-  { producer }: Shared,
+  shared: Shared,
   keys: QueueKeys,
   schedule: ScheduleRow,
+  limits: () => CallOptions,
 ): Promise<ScheduleRow> {
   const nowMs = timeOf(tx.timestamp);
-  const { name, group, data, missed } = schedule;
   const times = timesOf(schedule);
-  let dueMs = schedule.nextAtMs;
-  if (dueMs !== undefined && missed !== 'all') dueMs = times.withoutMissed(dueMs, nowMs);
+  let { nextAtMs: dueMs, lastId } = schedule;
+  if (dueMs !== undefined && schedule.missed !== 'all') dueMs = times.withoutMissed(dueMs, nowMs);
   for (let count = 0; dueMs !== undefined && dueMs <= nowMs && count < BATCH_MAX; count++) {
-    const id = `${name}@${new Date(dueMs).toISOString()}`;
-    const row = { id, name: producer.name(group), enqueuedAtMs: dueMs, attempts: 0, group, data };
-    await add(tx, keys, withDataStored(tx, keys, row), dueMs);
+    const last = lastId && (await new ById(shared.store, keys, limits).follow(tx, await readPlace(tx, keys, lastId)));
+    if (!last || last.state === 'dead') {
+      const id = await enqueueRun(tx, shared, keys, schedule, dueMs);
+      lastId = schedule.overlap && id;
+    }
     dueMs = times.after(dueMs);
   }
-  return { ...schedule, nextAtMs: dueMs };
+  return { ...schedule, nextAtMs: dueMs, lastId };
+}
+
+/** Enqueues one run, and returns its id. */
+export async function enqueueRun(
+  tx: StoreTransaction,
+  { producer }: Shared,
+  keys: QueueKeys,
+  { name, group, data, overlap }: ScheduleRow,
+  dueMs: number,
+): Promise<string> {
+  const id = `${name}@${new Date(dueMs).toISOString()}`;
+  const row = { id, name: producer.name(group), enqueuedAtMs: dueMs, attempts: 0, group, data };
+  await add(tx, keys, withDataStored(tx, keys, overlap === 'skip' ? await withPlace(tx, keys, row) : row), dueMs);
+  return id;
 }
 
 function timesOf({ name, cron, timeZone }: ScheduleRow): DueTimes {

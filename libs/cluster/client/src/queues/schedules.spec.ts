@@ -18,3 +18,24 @@ it.each([
   const times = (await peek()).map(({ enqueuedAtMs }) => enqueuedAtMs);
   expect(times).toEqual(Array.from({ length: count }, (_, index) => hourMs - (count - 1 - index) * HOUR_MS));
 });
+
+it('a schedule that skips has one run at a time, also if it is declared again, and goes on after a dead letter', async () => {
+  const { queues, settle, pass, peek } = aQueue();
+  for (let count = 0; count < 2; count++) {
+    await settle(queues.schedule('s', { cron: '* * * * * *', queue: 'mail', overlap: 'skip' }));
+    await pass(5_000);
+  }
+  expect(await peek()).toHaveLength(1);
+  queues.work('mail', { attemptsMax: 1 }, () => Promise.reject(new Error('down')));
+  await pass(5_000);
+  expect((await peek()).length).toBeGreaterThan(3);
+});
+
+it('a trigger enqueues a run at once, and keeps the next due time', async () => {
+  const { queues, settle, peek } = aQueue();
+  const schedule = await settle(queues.schedule('s', { cron: '@yearly', queue: 'mail', data: 7 }));
+  const id = await settle(queues.trigger('s'));
+  expect(await peek()).toMatchObject([{ id, data: 7, state: 'waiting' }]);
+  expect(await settle(queues.schedules())).toEqual([schedule]);
+  await expect(settle(queues.trigger('other'))).rejects.toMatchObject({ kind: 'not-found' });
+});

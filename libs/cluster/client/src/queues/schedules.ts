@@ -1,3 +1,4 @@
+import { SynodError } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { Schedule, ScheduleOptions } from '../api/queues';
 import { checkFields, checkObject, checkText, invalid, wrong } from '../arguments';
@@ -7,7 +8,7 @@ import { escaped, QueueKeys, SCHEDULES_PREFIX, unescaped } from './layout';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
 import type { Store, StoreTransaction } from './ports';
 import { dataOf } from './producer';
-import { decodeSchedule, encodeSchedule, enqueueDue, isDue, type ScheduleRow } from './scheduler';
+import { decodeSchedule, encodeSchedule, enqueueDue, enqueueRun, isDue, type ScheduleRow } from './scheduler';
 import type { Shared } from './shared';
 
 /** The name of a job's queue adds `JOB_QUEUE` to the name of its schedule. */
@@ -15,7 +16,7 @@ const NAME_BYTES_MAX = 90;
 const JOB_QUEUE = 'job:';
 /** One transaction may enqueue the data a hundred times. */
 const DATA_BYTES_MAX = 65_536;
-const FIELDS = ['cron', 'timeZone', 'missed', 'signal', 'timeoutMs'];
+const FIELDS = ['cron', 'timeZone', 'missed', 'overlap', 'signal', 'timeoutMs'];
 
 export type ScheduledJob = Extract<ScheduleOptions, { job: unknown }>['job'];
 
@@ -31,11 +32,12 @@ export interface Definition {
 export function definitionOf(name: unknown, options: unknown): Definition {
   checkName(name, 'the name of the schedule', NAME_BYTES_MAX);
   checkObject(options, 'the schedule');
-  const { cron, timeZone = 'UTC', missed = 'latest', queue, job, group } = options;
+  const { cron, timeZone = 'UTC', missed = 'latest', overlap = 'allow', queue, job, group } = options;
   if ((queue === undefined) === (job === undefined)) throw invalid('the schedule needs one of queue and job');
   checkFields(options, 'the schedule', [...FIELDS, ...(job === undefined ? ['queue', 'data', 'group'] : ['job'])]);
   const times = new DueTimes(cron, timeZone);
   if (missed !== 'latest' && missed !== 'all') throw wrong(missed, 'missed', '"latest" or "all"');
+  if (overlap !== 'allow' && overlap !== 'skip') throw wrong(overlap, 'overlap', '"allow" or "skip"');
   if (group !== undefined) checkName(group, 'group', ID_BYTES_MAX);
   if (job !== undefined) {
     checkObject(job, 'job');
@@ -45,7 +47,15 @@ export function definitionOf(name: unknown, options: unknown): Definition {
   return {
     keys: keysOf(job === undefined ? queue : JOB_QUEUE + name),
     times,
-    row: { name, cron: cron as string, timeZone: timeZone as string, missed, group, data },
+    row: {
+      name,
+      cron: cron as string,
+      timeZone: timeZone as string,
+      missed,
+      overlap: overlap === 'skip' ? overlap : undefined,
+      group,
+      data,
+    },
     job: job && ({ ...job } as ScheduledJob),
   };
 }
@@ -61,30 +71,41 @@ export async function saveSchedule(
   limits: () => CallOptions,
 ): Promise<Schedule> {
   for (;;) {
-    const saved = await shared.store.transaction((tx) => save(tx, shared, definition), limits());
+    const saved = await shared.store.transaction((tx) => save(tx, shared, definition, limits), limits());
     if (hasSameTimes(saved, definition.row)) return scheduleOf(saved, definition.keys.queue);
   }
 }
 
 /** Returns the row that it has written. The row keeps the old times while more runs are due than one transaction enqueues. */
-async function save(tx: StoreTransaction, shared: Shared, { keys, times, row }: Definition): Promise<ScheduleRow> {
+async function save(
+  tx: StoreTransaction,
+  shared: Shared,
+  { keys, times, row }: Definition,
+  limits: () => CallOptions,
+): Promise<ScheduleRow> {
   const { name } = row;
   const queue = await tx.get(pointerOf(name));
   const oldKey = queue === undefined ? undefined : new QueueKeys(queue).schedule(name);
   const oldValue = oldKey === undefined ? undefined : await tx.get(oldKey);
   const old = decodeSchedule(oldValue);
-  let saved: ScheduleRow = { ...row, nextAtMs: old?.nextAtMs };
+  let saved: ScheduleRow = { ...row, nextAtMs: old?.nextAtMs, lastId: row.overlap && old?.lastId };
   if (old === undefined || !hasSameTimes(old, row)) {
     const nextAtMs = times.after(timeOf(tx.timestamp));
     if (nextAtMs === undefined) throw invalid(`cron ${JSON.stringify(row.cron)} is never due`);
     if (old !== undefined && isDue(old, tx))
-      saved = await enqueueDue(tx, shared, keys, {
-        ...saved,
-        cron: old.cron,
-        timeZone: old.timeZone,
-        missed: old.missed,
-      });
-    if (!isDue(saved, tx)) saved = { ...row, nextAtMs };
+      saved = await enqueueDue(
+        tx,
+        shared,
+        keys,
+        {
+          ...saved,
+          cron: old.cron,
+          timeZone: old.timeZone,
+          missed: old.missed,
+        },
+        limits,
+      );
+    if (!isDue(saved, tx)) saved = { ...row, nextAtMs, lastId: saved.lastId };
   }
   if (queue !== keys.queue || oldValue !== encodeSchedule(saved)) {
     if (oldKey !== undefined) tx.delete(oldKey);
@@ -96,6 +117,21 @@ async function save(tx: StoreTransaction, shared: Shared, { keys, times, row }: 
 
 function hasSameTimes(a: Definition['row'], b: Definition['row']): boolean {
   return a.cron === b.cron && a.timeZone === b.timeZone;
+}
+
+/** Enqueues a run with the present as its due time, and returns its id. */
+export function triggerSchedule(shared: Shared, name: unknown, options: CallOptions): Promise<string> {
+  checkName(name, 'the name of the schedule', NAME_BYTES_MAX);
+  return shared.store.transaction(async (tx) => {
+    const queue = await tx.get(pointerOf(name));
+    const keys = queue === undefined ? undefined : new QueueKeys(queue);
+    const schedule = keys && decodeSchedule(await tx.get(keys.schedule(name)));
+    if (keys === undefined || schedule === undefined)
+      throw new SynodError('not-found', `there is no schedule ${JSON.stringify(name)}`);
+    const id = await enqueueRun(tx, shared, keys, schedule, timeOf(tx.timestamp));
+    if (schedule.overlap === 'skip') tx.put(keys.schedule(name), encodeSchedule({ ...schedule, lastId: id }));
+    return id;
+  }, options);
 }
 
 export function deleteSchedule(store: Store, name: unknown, options: CallOptions): Promise<boolean> {
@@ -124,6 +160,6 @@ function pointerOf(name: string): string {
   return SCHEDULES_PREFIX + escaped(name);
 }
 
-function scheduleOf({ name, cron, timeZone, missed, nextAtMs }: ScheduleRow, queue: string): Schedule {
-  return { name, cron, timeZone, missed, queue, nextAtMs };
+function scheduleOf({ name, cron, timeZone, missed, overlap, nextAtMs }: ScheduleRow, queue: string): Schedule {
+  return { name, cron, timeZone, missed, overlap: overlap ?? 'allow', queue, nextAtMs };
 }
