@@ -46,6 +46,9 @@ describe('synod', () => {
       /"m2:1" is not a host/,
     ],
     ['a --data without a cluster', ['doctor', '--data', '/nowhere'], /^error: \/nowhere has no cluster.json;/],
+    ['a peer address with a path', ['member', 'add', 'n4', 'm4/x'], /expected a host, host:port/],
+    ['a wildcard as a peer address', ['member', 'replace', 'n3', '0.0.0.0'], /that the other members can reach/],
+    ['a member name with a space', ['member', 'add', 'n 4', 'm4'], /expected a node id/],
     ['an unknown service', ['serve', 'frob', '--data', '/nowhere'], /^error: unknown service frob; one of .*\n$/],
     [
       'an unknown program',

@@ -10,6 +10,7 @@ import { consoleCommand } from './commands/console';
 import { doctorCommand } from './doctor/doctor';
 import { kvCommand } from './commands/kv';
 import { lockCommand } from './commands/lock';
+import { memberCommand } from './members/member';
 import { mrCommand } from './jobs/mr';
 import { playCommand } from './commands/play';
 import { queueCommand } from './commands/queue';
@@ -51,6 +52,7 @@ export const COMMANDS = {
   'Use the sharded store': () => [kvCommand(), txnCommand(), queueCommand(), backupCommand()],
   'Run jobs': () => [mrCommand()],
   'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],
+  'Operate the coordination service': () => [memberCommand()],
   'Secure a cluster': () => [certsCommand(), userCommand(), roleCommand(), tokenCommand()],
   [HELP]: () => [playCommand(), completionCommand()],
 };

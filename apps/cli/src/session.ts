@@ -3,6 +3,7 @@ import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
 import { type Client, openClient } from '@synod/client';
 import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
+import { serviceDefinition } from '@synod/messages';
 import {
   addressOfEndpoint,
   channelTls,
@@ -10,6 +11,7 @@ import {
   hostNames,
   listening,
   parseAddress,
+  statusOf,
   TlsMaterial,
 } from '@synod/rpc';
 import { silentLog, SynodError } from '@synod/runtime';
@@ -159,5 +161,24 @@ export async function withChannels<T>({ tls }: Identity, work: (channels: GrpcCh
   } finally {
     channels.close();
     material?.close();
+  }
+}
+
+/** Logs in with the given credentials, and returns the access token as metadata for calls. Returns no token if the cluster requires no login. */
+export async function tokenFor(
+  channels: GrpcChannels,
+  endpoint: string,
+  { credentials }: Target,
+): Promise<Readonly<Record<string, string>>> {
+  if (credentials === undefined) return {};
+  if ('token' in credentials) return { token: credentials.token };
+  const { Authenticate } = serviceDefinition('etcdserverpb.Auth');
+  const { user: name, password } = credentials;
+  try {
+    const { token } = await channels.callUnary(endpoint, Authenticate, { name, password }, { deadlineMs: 10_000 });
+    return { token };
+  } catch (error) {
+    if (statusOf(error)?.details === 'etcdserver: authentication is not enabled') return {};
+    throw error;
   }
 }

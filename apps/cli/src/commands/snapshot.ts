@@ -10,7 +10,7 @@ import { SynodError } from '@synod/runtime';
 import { NODE_ID, UsageError } from '@synod/service-kit';
 import { PROGRAMS } from '../foreground';
 import { table } from '../format';
-import { targetOf, type Target, withChannels, withEndpoints, type EndpointOptions } from '../session';
+import { targetOf, type Target, tokenFor, withChannels, withEndpoints, type EndpointOptions } from '../session';
 import { SYNOD } from '../terminal';
 
 const DIGEST_BYTES = 32;
@@ -187,25 +187,6 @@ async function saveFolder(file: string, folder: string, withoutLog: boolean): Pr
   if (removed) process.stderr.write(`warning: the cluster removed ${member}; later writes are missing here\n`);
   const log = fromLog === 0 ? '' : `; instances from its log: ${fromLog}, by its vote alone: ${unconfirmed}`;
   return `${sizeBytes} bytes from ${folder}: ${member} at revision ${revision}, round ${round}, instance ${instance}${log}`;
-}
-
-/** Logs in with the given credentials, and returns the access token as metadata for calls. Returns no token if the cluster requires no login. */
-async function tokenFor(
-  channels: GrpcChannels,
-  endpoint: string,
-  { credentials }: Target,
-): Promise<Readonly<Record<string, string>>> {
-  if (credentials === undefined) return {};
-  if ('token' in credentials) return { token: credentials.token };
-  const { Authenticate } = serviceDefinition('etcdserverpb.Auth');
-  const { user: name, password } = credentials;
-  try {
-    const { token } = await channels.callUnary(endpoint, Authenticate, { name, password }, { deadlineMs: 10_000 });
-    return { token };
-  } catch (error) {
-    if (statusOf(error)?.details === 'etcdserver: authentication is not enabled') return {};
-    throw error;
-  }
 }
 
 async function status(file: string, json: boolean): Promise<void> {

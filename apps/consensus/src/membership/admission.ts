@@ -31,9 +31,10 @@ export class Admission {
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.code === 'member-not-found') {
-        throw rejection(
-          `cluster ${this.clusterId} has no place at ${joinsAt} for ${nodeId}: add it first (member add), with the address that --initial-cluster names for ${nodeId}`,
-        );
+        const advice = configuration.members.some((member) => member.nodeId === nodeId)
+          ? `${nodeId} is a member at another address; if its machine is lost, run "synod member replace ${nodeId} ${joinsAt}" (with etcdctl: member update)`
+          : `add it first with "synod member add ${nodeId} ${joinsAt}", or correct its address in --initial-cluster`;
+        throw rejection(`cluster ${this.clusterId} has no place at ${joinsAt} for ${nodeId}: ${advice}`);
       }
       if (error.code === 'member-exists') {
         throw rejection(

@@ -97,7 +97,7 @@ export class StoreAdmin {
         if (registrations.some((node) => node.service === service && node.nodeId === id)) return;
         refuse(`cannot finalize: ${id} is down, so its release is unknown; start it, or run \`${removal}\``);
       };
-      for (const id of consensusMembers) checkUp('consensus', id, 'etcdctl member remove');
+      for (const id of consensusMembers) checkUp('consensus', id, `synod member remove ${id}`);
       for (const { nodeId, state } of nodes) {
         if (state !== 'removed') checkUp('storage-shard', nodeId, `synod node remove ${nodeId}`);
       }
