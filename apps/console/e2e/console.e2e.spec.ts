@@ -124,6 +124,32 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
   });
 
+  it('adds a key without replacing one, finds it in the tree, and shows the end of long keys', async () => {
+    const { kv } = cluster.client;
+    const prefix = `tenants/<b>${'long-name-'.repeat(12)}/`;
+    await kv.put(`${prefix}1041`, 'kept');
+    await visitor.open('store?prefix=tenants/');
+    await visitor.page.locator('.prefixes').getByRole('link', { name: '<b>long-name' }).click();
+    await visitor.sees('.prefixes [aria-current=true]', '<b>long-name');
+    await visitor.page.getByRole('link', { name: 'Add a key' }).click();
+    const field = visitor.page.locator('.new-row input');
+    expect(await field.inputValue()).toBe(prefix);
+    await field.fill(`${prefix}1041`);
+    await visitor.page.locator('.new-row textarea').fill('new');
+    await visitor.button('Save').click();
+    await visitor.sees('.new-row .conflict', 'exists already');
+    expect(await visitor.inaccessible()).toEqual([]);
+    await field.fill(`${prefix}1042`);
+    await visitor.button('Save').click();
+    await visitor.sees('.value pre', 'new');
+    expect([await kv.get(`${prefix}1041`), await kv.get(`${prefix}1042`)]).toEqual(['kept', 'new']);
+
+    const link = visitor.page.locator('.rows').getByRole('link', { name: `${prefix}1042` });
+    const [line, end] = [await link.boundingBox(), await link.getByText('1042', { exact: true }).boundingBox()];
+    expect(end!.width).toBeGreaterThan(20);
+    expect(end!.x + end!.width).toBeLessThanOrEqual(line!.x + line!.width + 1);
+  });
+
   it('formats JSON, and edits a value without losing its deadline or a concurrent change', async () => {
     const { kv } = cluster.client;
     const [key, field] = ['seats/7', visitor.page.getByLabel('New value')];
@@ -140,6 +166,9 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.value .notice', 'this text is not');
     expect(await visitor.inaccessible()).toEqual([]);
     await visitor.button('Save').click();
+    await visitor.button('Yes, replace the JSON').waitFor();
+    expect(await kv.get(key)).toContain('"id"');
+    await visitor.button('Yes, replace the JSON').click();
     await visitor.button('Edit').waitFor();
     await visitor.sees('.value pre', '1/2');
     expect(await kv.getEntry(key)).toMatchObject({ value: '1/2', expiresAt });

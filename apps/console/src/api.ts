@@ -17,9 +17,13 @@ export interface Calls {
   locks: [{ prefix: string }, Lock[]];
   watches: [object, { count: number; ranges: WatchedRange[] } & Partly];
   rows: [Listing, Page<StoreRow>];
+  /** Lists the prefixes one level below `prefix`. `above` leads from the top level down to `prefix`. */
+  prefixes: [Listing, Page<Level> & { above: Level[] }];
   row: [{ key: string }, { row?: ChosenRow }];
   /** Replaces a value and keeps its deadline. `done` is false if the key no longer has this version. */
   saveRow: [{ key: string; version: string } & Draft, { done: boolean }];
+  /** Writes a new key. `done` is false if the key exists. */
+  addRow: [{ key: string; text: string }, { done: boolean }];
   deleteRow: [{ key: string; version: string }, { done: boolean }];
   activity: [object, { hotKeys: HotKey[]; inDoubt: InDoubt[]; inDoubtCount: number } & Partly];
   queues: [object, QueueCounts[]];
@@ -138,6 +142,12 @@ export interface Shown {
   text: string;
   bytes: number;
   cut: boolean;
+}
+
+/** Node in the tree of prefixes, such as the prefix `shop/orders/` with the name `orders/`. */
+export interface Level {
+  prefix: string;
+  name: string;
 }
 
 export interface Listing {

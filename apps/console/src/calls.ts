@@ -10,8 +10,9 @@ import type { LocalCluster } from './local-cluster';
 import { Sessions } from './sessions';
 import { keyHistory, listKeys, listLeases, listLocks, listWatches } from './views/coordination';
 import { listJobs, readJob, readJobLogs } from './views/jobs';
+import { listPrefixes } from './views/prefixes';
 import { handleDeadLetters, listMessages, listQueues, listSchedules } from './views/queues';
-import { deleteRow, listRows, readActivity, readRow, saveRow } from './views/store';
+import { addRow, deleteRow, listRows, readActivity, readRow, saveRow } from './views/store';
 
 const SWEEP_MS = 10_000;
 const LOG_LINES = 200;
@@ -37,6 +38,8 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   locks: z.object({ prefix: text }),
   watches: nothing,
   rows: listing,
+  prefixes: listing,
+  addRow: z.object({ key: text, text }),
   row: z.object({ key: text }),
   saveRow: versioned.extend({ text, escaped: z.boolean() }),
   deleteRow: versioned,
@@ -143,6 +146,8 @@ export class Calls {
       locks: async ({ prefix }, token) => listLocks(await etcd(token), prefix),
       watches: (_, token) => listWatches(this.observer(token)),
       rows: async (request, token) => listRows(await client(token), request),
+      prefixes: async (request, token) => listPrefixes((await client(token)).store, request),
+      addRow: async (request, token) => addRow(await client(token), request),
       row: async ({ key }, token) => readRow(await client(token), key),
       saveRow: async (request, token) => saveRow(await client(token), request),
       deleteRow: async (request, token) => deleteRow(await client(token), request),

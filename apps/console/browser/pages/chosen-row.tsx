@@ -113,6 +113,7 @@ function Editor({ edit, save, cancel }: { edit: Edit; save: (text: string) => Pr
   const [isSent, setSent] = useState(false);
   const field = useRef<HTMLTextAreaElement>(null);
   useEffect(() => field.current?.focus(), []);
+  const breaksJson = edit.wasJson && !edit.escaped && !isJson(text);
   const submit = (event: Event): void => {
     event.preventDefault();
     setSent(true);
@@ -130,12 +131,17 @@ function Editor({ edit, save, cancel }: { edit: Edit; save: (text: string) => Pr
         spellcheck={false}
       />
       {edit.escaped && <p class="hint">{words.escaped}</p>}
-      {edit.wasJson && !edit.escaped && !isJson(text) && <p class="notice">{words.noLongerJson}</p>}
+      {breaksJson && <p class="notice">{words.noLongerJson}</p>}
       <p class="buttons">
-        <button class="primary" disabled={isSent}>
-          {words.save}
-        </button>
-        <button type="button" onClick={cancel}>
+        {breaksJson ? (
+          // The key withdraws the question when the text changes, so that the confirmation cannot save an older text.
+          <Confirmed key={text} label={words.save} confirmation={words.reallySave} action={() => save(text)} />
+        ) : (
+          <button class="primary" disabled={isSent}>
+            {words.save}
+          </button>
+        )}
+        <button type="button" class="leave" onClick={cancel}>
           {all.cancel}
         </button>
       </p>

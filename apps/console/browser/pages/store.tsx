@@ -4,22 +4,35 @@ import { type PageProps, useWords } from '../context';
 import { bytesText, durationText, numberText, timeText } from '../format';
 import { Pager, PrefixField } from '../parts/browse';
 import { Loaded, Missing, Panel } from '../parts/panel';
-import { Bytes, Progress, Table } from '../parts/table';
+import { Bytes, ListedKey, Progress, Table } from '../parts/table';
 import { linkTo, type Place } from '../place';
 import { type Live, useLive } from '../server';
 import { ChosenRow } from './chosen-row';
+import { NewRow } from './new-row';
+import { Prefixes } from './prefixes';
 
 export function Store({ cluster, query }: PageProps) {
   const all = useWords();
   const words = all.store;
-  const { prefix = '', from = '', key } = query;
+  const { prefix = '', from = '', key, add } = query;
   const [writes, setWrites] = useState(0);
   const listed = useLive('rows', { prefix, from }, { everyMs: 2_000, version: writes });
   const activity = useLive('activity', {});
   return (
     <div class="grid halves">
       <div>
-        <Panel name="rows" title={words.rows} aside={<PrefixField page="store" prefix={prefix} />}>
+        <Panel
+          name="rows"
+          title={words.rows}
+          aside={
+            <>
+              <a class="add" href={linkTo('store', { ...query, key: '', add: 'key' })}>
+                {words.addKey}
+              </a>
+              <PrefixField page="store" prefix={prefix} />
+            </>
+          }
+        >
           <Loaded live={listed}>
             {({ rows, next }) => (
               <>
@@ -31,7 +44,13 @@ export function Store({ cluster, query }: PageProps) {
                   columns={[
                     [
                       all.key,
-                      (row) => <Bytes of={row.key} href={linkTo('store', { ...query, key: row.key.text })} />,
+                      (row) => (
+                        <ListedKey
+                          of={row.key}
+                          among={rows}
+                          href={linkTo('store', { ...query, add: '', key: row.key.text })}
+                        />
+                      ),
                       'half',
                     ],
                     [words.value, ({ value }) => <Bytes of={value} />, 'half'],
@@ -52,6 +71,16 @@ export function Store({ cluster, query }: PageProps) {
         </Panel>
       </div>
       <div>
+        {add !== undefined && (
+          <NewRow
+            prefix={prefix}
+            closed={linkTo('store', { ...query, add: '' })}
+            added={(name) => {
+              setWrites((old) => old + 1);
+              location.hash = linkTo('store', { ...query, add: '', key: name });
+            }}
+          />
+        )}
         {key !== undefined && (
           <ChosenRow
             key={key}
@@ -61,6 +90,7 @@ export function Store({ cluster, query }: PageProps) {
             written={() => setWrites((old) => old + 1)}
           />
         )}
+        <Prefixes key={`below ${prefix}`} prefix={prefix} writes={writes} />
         <HotKeys live={activity} query={query} />
         <InDoubt live={activity} />
         <Moves cluster={cluster} />
@@ -83,7 +113,13 @@ function HotKeys({ live, query }: { live: Live<ResultOf<'activity'>>; query: Pla
               nameOf={({ key, node }) => `${node} ${key.text}`}
               empty={words.noHotKeys}
               columns={[
-                [all.key, ({ key }) => <Bytes of={key} href={linkTo('store', { ...query, key: key.text })} />, 'fill'],
+                [
+                  all.key,
+                  ({ key }) => (
+                    <ListedKey of={key} among={hotKeys} href={linkTo('store', { ...query, add: '', key: key.text })} />
+                  ),
+                  'fill',
+                ],
                 [all.node, ({ node }) => node, 'wide'],
                 [words.reads, ({ readsPerSecond }) => numberText(readsPerSecond), 'number'],
                 [words.writes, ({ writesPerSecond }) => numberText(writesPerSecond), 'number'],

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import type { Shown } from '../../src/api';
+import { partsOf } from '../../src/key-parts';
 import { useWords } from '../context';
 import { bytesText } from '../format';
 
@@ -52,6 +53,19 @@ export function Bytes({ of, href }: { of: Shown; href?: string }) {
   return (
     <a class="line" href={href}>
       <code>{text}</code>
+    </a>
+  );
+}
+
+/** Shows a key of a list as a link on one line. If the line is too short, the parts that other keys have too are cut first. */
+export function ListedKey({ of, among, href }: { of: Shown; among: readonly { key: Shown }[]; href: string }) {
+  const keys = among.map(({ key }) => key.text);
+  const [ofAll, ofSome, own] = partsOf(of.text, keys);
+  return (
+    <a class="line key" href={href} title={of.text} aria-label={of.text}>
+      {ofAll && <code class="of-all">{ofAll}</code>}
+      {ofSome && <code class="of-some">{ofSome}</code>}
+      <code>{own}</code>
     </a>
   );
 }

@@ -47,6 +47,15 @@ export function saveRow(synod: Client, request: RequestOf<'saveRow'>): Promise<R
   });
 }
 
+export async function addRow(synod: Client, { key, text }: RequestOf<'addRow'>): Promise<ResultOf<'addRow'>> {
+  const [name, value] = [bytesOf(key), valueOfDraft({ text, escaped: false })];
+  return synod.transaction(async (tx) => {
+    if ((await tx.getEntry(name)) !== undefined) return { done: false };
+    tx.put(name, value);
+    return { done: true };
+  });
+}
+
 export async function deleteRow(synod: Client, request: RequestOf<'deleteRow'>): Promise<ResultOf<'deleteRow'>> {
   const [key, version] = [bytesOf(request.key), BigInt(request.version)];
   // oxlint-disable-next-line no-thenable
