@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { isatty } from 'node:tty';
+import { InvalidArgumentError } from 'commander';
 import type { Service } from '@synod/metadata';
 import {
   checkPortsAreFree,
@@ -18,6 +19,15 @@ export const PROGRAMS = path.resolve(__dirname, '..');
 
 /** Default data folder of a cluster, relative to the working folder. */
 export const DEFAULT_FOLDER = '.synod';
+
+/** Parses the value of `--port-base`. */
+export function portBase(text: string): number {
+  const value = Number(text);
+  if (!Number.isInteger(value) || value < 1024 || value > 60_000) {
+    throw new InvalidArgumentError('expected a port from 1024 to 60000');
+  }
+  return value;
+}
 
 /** Returns the name of a service's lock file. The lock stops two commands from running the service in the same data folder. */
 export function serviceLock(service: Service): string {

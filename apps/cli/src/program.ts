@@ -8,6 +8,7 @@ import { backupCommand } from './commands/backup';
 import { completionCommand } from './commands/completion';
 import { consoleCommand } from './commands/console';
 import { doctorCommand } from './doctor/doctor';
+import { hostCommand } from './host/host';
 import { kvCommand } from './commands/kv';
 import { lockCommand } from './commands/lock';
 import { memberCommand } from './members/member';
@@ -40,7 +41,7 @@ const KV_SYNONYMS = new Map(
 
 /** Commands, grouped and ordered as in the help text. */
 export const COMMANDS = {
-  'Run a cluster': () => [upCommand(), serveCommand()],
+  'Run a cluster': () => [upCommand(), hostCommand(), serveCommand()],
   'Look at a cluster': () => [statusCommand(), shardsCommand(), consoleCommand(), doctorCommand()],
   'Operate the sharded store': () => [
     nodeCommand(),

@@ -23,6 +23,7 @@ import {
   checkPorts,
   DEFAULT_FOLDER,
   type ForegroundCluster,
+  portBase,
   PROGRAMS,
   reportEvent,
   runInForeground,
@@ -60,7 +61,7 @@ export function upCommand(): Command {
     .option('--coordinators <count>', 'transaction coordinators', count, DEFAULT_SHAPE['txn-coordinator'])
     .option('--masters <count>', 'MapReduce masters', count, DEFAULT_SHAPE['mapreduce-master'])
     .option('--workers <count>', 'MapReduce workers', count, DEFAULT_SHAPE['mapreduce-worker'])
-    .option('--port-base <port>', `first port instead of ${DEFAULT_PORT_BASE}; all other ports move along`, port)
+    .option('--port-base <port>', `first port instead of ${DEFAULT_PORT_BASE}; all other ports move along`, portBase)
     .addOption(
       new Option('--single', 'one node of each service, all in one process, for development and tests').conflicts([
         'consensus',
@@ -242,13 +243,5 @@ function count(text: string): number {
   const value = Number(text);
   if (!Number.isInteger(value) || value < 1 || value > 99)
     throw new InvalidArgumentError('expected a whole number from 1 to 99');
-  return value;
-}
-
-function port(text: string): number {
-  const value = Number(text);
-  if (!Number.isInteger(value) || value < 1024 || value > 60_000) {
-    throw new InvalidArgumentError('expected a port from 1024 to 60000');
-  }
   return value;
 }

@@ -100,6 +100,7 @@ async function join(changes: MemberChanges, { name, peer }: Newcomer, { wait }: 
     const initial = [...others, { name, peer }].map((member) => `${member.name}=${member.peer}`).join();
     say(`Start ${plain(name)} with an empty data folder. Add these flags to synod-consensus:`);
     say(plain(`  --node-id ${name} --initial-cluster-state existing --initial-cluster ${initial}`));
+    say('With "synod host", put the machine into --hosts instead, and add --join.');
   }
   if (!wait && !runs) return;
   say(`waiting until ${plain(name)} has caught up; after Ctrl-C, run this command again`);

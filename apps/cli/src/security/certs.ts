@@ -18,7 +18,7 @@ import { bareHost } from '@synod/rpc';
 import { DEFAULT_FOLDER } from '../foreground';
 import { table } from '../format';
 import { colorsOf, SYNOD } from '../terminal';
-import { nodesAt } from './node-hosts';
+import { layoutOf, machineOf, machinesOf, nodesAt } from './node-hosts';
 import { repeated } from './repeated';
 
 interface FolderOptions {
@@ -44,11 +44,18 @@ export function certsCommand(): Command {
         '--hosts <hosts>',
         'machines that each run all five services, such as m1,m2,m3; or a pattern for three nodes of each service, such as {node}.example.com',
       )
-        .argParser(nodesAt)
+        .argParser(layoutOf)
         .conflicts('nodes'),
     )
     .action(create);
-  const addCommand = certs.command('add').description('Create the certificate of a node, a user or the console.');
+  const addCommand = certs
+    .command('add')
+    .description('Create the certificates of a host, a node, a user or the console.');
+  adding(addCommand.command('host'))
+    .description('Create the certificates of all services of one machine, in a folder for "synod host".')
+    .argument('<host>', 'name or IP address of the machine', machineOf)
+    .requiredOption('--hosts <hosts>', 'all machines in their order, as for "synod host"', machinesOf)
+    .action(addHost);
   adding(addCommand.command('node <id>'))
     .description('Create the certificate of the node with the given --node-id.')
     .addOption(new Option('--service <service>', 'role of the node').choices(SERVICES).makeOptionMandatory())
@@ -97,14 +104,39 @@ function folderOf({ certsDir }: FolderOptions): CertsFolder {
   );
 }
 
-async function create(options: IssueOptions & { readonly nodes: boolean; readonly hosts?: Holder[] }): Promise<void> {
+async function create(
+  options: IssueOptions & { readonly nodes: boolean; readonly hosts?: ReturnType<typeof layoutOf> },
+): Promise<void> {
   const folder = folderOf(options);
   await folder.create();
+  const { nodes = [], machines = [] } = options.hosts ?? {};
   const isLocal = options.nodes && options.hosts === undefined;
   const plan = isLocal ? planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE)) : { processes: [] };
-  await issue([...(options.hosts ?? []), ...holdersOf(plan)], options);
+  await issue([...nodes, ...holdersOf(plan)], options, machines);
   const { cert, key } = folder.authorityFiles;
   process.stdout.write(`Every machine needs ${cert}. No node needs ${key}: keep the key secret.\n`);
+}
+
+async function addHost(host: string, options: AddOptions & { readonly hosts: string[] }): Promise<void> {
+  if (!options.hosts.includes(host)) throw new UsageError(`--hosts does not contain ${host}; list all machines`);
+  const folder = folderOf(options);
+  const nodes = nodesAt(options.hosts.join()).filter(
+    (node) => node.kind === 'node' && node.role !== CONSOLE.role && node.hosts.includes(host),
+  );
+  const taken = nodes.find((node) => existsSync(folder.filesOf(node).cert));
+  if (taken !== undefined && options.replace !== true) {
+    const advice = `if ${host} takes the place of another machine, add --replace`;
+    throw new SynodError('already-exists', `${taken.name} has a certificate already; ${advice}`);
+  }
+  // All machines share the console's certificate, so it must name the new machine too.
+  const consoles = folder
+    .list()
+    .flatMap(({ holder, state }) =>
+      holder.kind === 'node' && holder.role === CONSOLE.role && state !== 'foreign' && !holder.hosts.includes(host)
+        ? [{ ...holder, hosts: [...holder.hosts, host] }]
+        : [],
+    );
+  await issue([...nodes, ...consoles], options, [host]);
 }
 
 function addNode(
@@ -139,16 +171,25 @@ async function renew(names: readonly string[], options: IssueOptions): Promise<v
   await issue(holders, options);
 }
 
-async function issue(holders: readonly Holder[], options: IssueOptions): Promise<void> {
+/** @param machines machines that get a folder with their own files */
+async function issue(
+  holders: readonly Holder[],
+  options: IssueOptions,
+  machines: readonly string[] = [],
+): Promise<void> {
+  const folder = folderOf(options);
   for (const holder of holders) {
-    const { cert, key } = await folderOf(options).issue(holder, validFor(options.days * DAY_MS));
+    const { cert, key } = await folder.issue(holder, validFor(options.days * DAY_MS));
     process.stdout.write(`wrote ${cert} and ${path.basename(key)}\n`);
   }
+  folder.updateHostFolders(machines);
+  for (const machine of machines) process.stdout.write(`Copy ${folder.hostFolder(machine)} to ${machine}.\n`);
 }
 
 async function rotate(options: FolderOptions): Promise<void> {
   const folder = folderOf(options);
   await folder.rotate();
+  folder.updateHostFolders();
   process.stdout.write(`Added a new authority. Continue in this order:
   1. Copy ${folder.authorityFiles.cert} to all nodes and clients.
   2. Run "${SYNOD} certs renew", and copy the new files to their holders.
@@ -159,6 +200,7 @@ async function rotate(options: FolderOptions): Promise<void> {
 function retire(options: FolderOptions): void {
   const folder = folderOf(options);
   folder.retire();
+  folder.updateHostFolders();
   process.stdout.write(
     `Only the newest authority remains. Copy ${folder.authorityFiles.cert} to all nodes and clients.\n`,
   );

@@ -1,3 +1,4 @@
+import { isIPv6, SocketAddress } from 'node:net';
 import { InvalidArgumentError } from 'commander';
 import { checkHolder, CONSOLE, type Holder } from '@synod/certificates';
 import { LOCAL_HOSTS } from '@synod/launcher';
@@ -8,6 +9,38 @@ import { bareHost } from '@synod/rpc';
 const NODE = '{node}';
 /** Number of nodes per service when `--hosts` is a single pattern instead of a list. */
 const NODES_OF_PATTERN = 3;
+
+/**
+ * Returns a machine's name or IP address, spelled as a certificate spells it.
+ * @throws {InvalidArgumentError} if the text is neither
+ */
+export function machineOf(text: string): string {
+  const host = bareHost(text.trim());
+  try {
+    if (host.startsWith('*')) throw new Error(`"${host}" is not one machine`);
+    checkHolder({ ...CONSOLE, hosts: [host] });
+  } catch (error) {
+    throw new InvalidArgumentError((error as Error).message);
+  }
+  return isIPv6(host) ? new SocketAddress({ address: host, family: 'ipv6' }).address : host;
+}
+
+/**
+ * Returns the machines of a list such as `m1,m2,m3`.
+ * @throws {InvalidArgumentError} if a machine is invalid or listed twice
+ */
+export function machinesOf(text: string): string[] {
+  const machines = text.split(',').map(machineOf);
+  const twice = machines.find((machine, index) => machines.indexOf(machine) !== index);
+  if (twice !== undefined) throw new InvalidArgumentError(`${twice} is listed twice`);
+  return machines;
+}
+
+/** Returns the nodes of `--hosts`, and the machines that get a folder of their own. A pattern or a wildcard names no machine. */
+export function layoutOf(text: string): { readonly nodes: Holder[]; readonly machines: string[] } {
+  const nodes = nodesAt(text);
+  return { nodes, machines: text.includes(NODE) || text.includes('*') ? [] : text.split(',').map(machineOf) };
+}
 
 /**
  * Returns the nodes for the option `--hosts`. The n-th host runs the nodes `consensus-n`, `storage-shard-n`, and so on. The console may

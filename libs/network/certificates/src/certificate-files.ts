@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { KeyedCertificate } from './authority';
 
@@ -18,6 +18,11 @@ export function writeCertificate(files: CertificateFiles, { cert, key }: KeyedCe
   // The certificate goes first. After a crash during a rotation, `ca.pem` then still has a certificate for the key in `ca.key`.
   renameSync(drafts.cert, files.cert);
   renameSync(drafts.key, files.key);
+}
+
+/** Copies a certificate or a key with its mode, and replaces the target atomically. */
+export function copyFile(from: string, to: string): void {
+  renameSync(writeDraft(to, readFileSync(from, 'utf8'), statSync(from).mode & 0o777), to);
 }
 
 /** Writes a temporary file beside `file`, and returns the temporary path. */

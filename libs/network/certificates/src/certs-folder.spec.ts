@@ -1,5 +1,14 @@
 import { X509Certificate } from 'node:crypto';
-import { chmodSync, copyFileSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { validFor } from './authority';
@@ -31,6 +40,24 @@ describe('CertsFolder', () => {
   it("a user's certificate has no role and cannot serve", async () => {
     const { subject, subjectAltName, keyUsage } = new X509Certificate(read((await certs.issue(user('a@b.c'))).cert));
     expect([subject, subjectAltName, ...keyUsage]).toEqual(['CN=a@b.c', undefined, CLIENT_AUTH]);
+  });
+
+  it("a machine's folder has the current files of its own nodes, and no other key", async () => {
+    await certs.issue(NODE);
+    await certs.issue({ ...NODE, name: 's2', hosts: ['other.example'] });
+    await certs.issue(user('root'));
+    certs.updateHostFolders(['db.example']);
+    const copy = new CertsFolder(certs.hostFolder('db.example'));
+    const files = (): string[] => (readdirSync(copy.path, { recursive: true }) as string[]).sort();
+    expect(files()).toEqual(['ca.pem', 'nodes', 'nodes/s1.key', 'nodes/s1.pem']);
+
+    const { key } = await certs.issue(NODE);
+    certs.updateHostFolders();
+    expect([read(copy.filesOf(NODE).key), statSync(copy.filesOf(NODE).key).mode & 0o777]).toEqual([read(key), 0o600]);
+
+    await certs.issue({ ...NODE, hosts: ['new.example'] });
+    certs.updateHostFolders();
+    expect(files()).toEqual(['ca.pem', 'nodes']);
   });
 
   it('an IPv6 address survives a renewal', async () => {

@@ -1,9 +1,9 @@
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { SynodError } from '@synod/runtime';
 import { Authority, validFor, type Validity } from './authority';
-import { type CertificateFiles, writeCertificate } from './certificate-files';
+import { type CertificateFiles, copyFile, writeCertificate } from './certificate-files';
 import { checkHolder, type Holder, holderOf, profileOf } from './holder';
 
 export const DAY_MS = 24 * 3_600_000;
@@ -25,7 +25,7 @@ export interface ListedCertificate {
 /**
  * Folder with the certificates of a cluster, as `--certs-dir` expects:
  *
- *     ca.pem  ca.key  nodes/<node id>.pem|.key  users/<name>.pem|.key
+ *     ca.pem  ca.key  nodes/<node id>.pem|.key  users/<name>.pem|.key  hosts/<host>/
  *
  * Methods throw a `SynodError` of kind `failed-precondition` if a file that they need is missing or damaged.
  */
@@ -102,6 +102,35 @@ export class CertsFolder {
       throw refusal(`the newest authority did not sign ${dependent.cert}; run "synod certs renew", or delete the file`);
     }
     writeCertificate(this.authorityFiles, own);
+  }
+
+  /** Returns the path of the folder with the files that one machine needs. */
+  hostFolder(host: string): string {
+    return path.join(this.path, 'hosts', host);
+  }
+
+  /**
+   * Brings the folders of all machines up to date. Each gets `ca.pem`, and the files of the nodes whose certificates name the machine.
+   * @param added machines that have no folder yet
+   */
+  updateHostFolders(added: readonly string[] = []): void {
+    for (const host of added) mkdirSync(this.hostFolder(host), { recursive: true, mode: 0o700 });
+    const root = this.hostFolder('');
+    if (!existsSync(root)) return;
+    const nodes = this.list().flatMap(({ holder }) => (holder.kind === 'node' ? [holder] : []));
+    for (const entry of readdirSync(root, { withFileTypes: true }).filter((each) => each.isDirectory())) {
+      const target = new CertsFolder(this.hostFolder(entry.name));
+      const own = nodes.filter(({ hosts }) => hosts.includes(entry.name));
+      copyFile(this.authorityFiles.cert, target.authorityFiles.cert);
+      for (const node of own) {
+        const [from, to] = [this.filesOf(node), target.filesOf(node)];
+        copyFile(from.cert, to.cert);
+        if (existsSync(from.key)) copyFile(from.key, to.key);
+      }
+      const kept = own.map((node) => target.filesOf(node).cert);
+      for (const { cert, key } of target.issued().filter(({ cert }) => !kept.includes(cert)))
+        for (const file of [cert, key]) rmSync(file, { force: true });
+    }
   }
 
   private trusted(): X509Certificate[] {

@@ -1,5 +1,5 @@
 import { type Service, SERVICES } from '@synod/metadata';
-import { localAddress } from '@synod/rpc';
+import { formatAddress, localAddress } from '@synod/rpc';
 
 /** Number of processes of each service in a cluster. */
 export type ClusterShape = Readonly<Record<Service, number>>;
@@ -21,7 +21,7 @@ export const SINGLE_SHAPE: ClusterShape = {
   'mapreduce-worker': 1,
 };
 
-/** Loopback ports of one process. Only nodes that host Paxos groups have a peer port. */
+/** Ports of one process. Only nodes that host Paxos groups have a peer port. */
 export interface Ports {
   readonly client: number;
   readonly peer?: number;
@@ -36,9 +36,25 @@ export interface ProcessPlan {
   readonly ports: Ports;
 }
 
-/** Plan of a whole cluster on one machine. */
+/** Place of one machine in a cluster of several machines. */
+export interface HostPlace {
+  /** Name or IP address at which others reach this machine. */
+  readonly name: string;
+  /** IP address on which the processes listen. */
+  readonly bind: string;
+  /** Consensus members of all machines. */
+  readonly members: readonly { readonly id: string; readonly host: string; readonly ports: Ports }[];
+  /** Number of storage nodes that a new cluster waits for. */
+  readonly storageNodes: number;
+  /** Returns further flags for a service. */
+  readonly moreFlags: (service: Service) => readonly string[];
+}
+
+/** Plan of the processes on one machine: a whole cluster, or the machine's part of a cluster. */
 export interface ClusterPlan {
   readonly processes: readonly ProcessPlan[];
+  /** Place of the machine. Absent if the whole cluster runs on this machine's loopback interface. */
+  readonly host?: HostPlace;
   /**
    * Folders that jobs may access when secure mode is off. This field is not saved with the plan. If it is absent, the MapReduce masters use
    * their own default.
@@ -151,24 +167,28 @@ export function addressesOf(plan: ClusterPlan, service: Service): string[] {
 
 /** Returns the command-line flags for one process of a cluster plan. */
 export function flagsOf(plan: ClusterPlan, process: ProcessPlan, dataFolder: string): string[] {
-  const flags = [
+  const { host } = plan;
+  const at = (name: string | undefined, port = 0): string =>
+    name === undefined ? localAddress(port) : formatAddress({ host: name, port });
+  const members =
+    host?.members ??
+    plan.processes.filter(({ service }) => service === 'consensus').map((each) => ({ ...each, host: undefined }));
+  const flags: (readonly string[])[] = [
     ['--node-id', process.id],
     ['--data-dir', dataFolder],
-    ['--listen', addressOf(process)],
-    ['--http-listen', localAddress(process.ports.http)],
+    ['--listen', at(host?.bind, process.ports.client)],
+    ['--http-listen', at(host?.bind, process.ports.http)],
   ];
-  if (process.ports.peer !== undefined) flags.push(['--peer-listen', localAddress(process.ports.peer)]);
+  if (process.ports.peer !== undefined) flags.push(['--peer-listen', at(host?.bind, process.ports.peer)]);
   if (process.service === 'consensus') {
-    const initialMembers = plan.processes.filter(({ service }) => service === 'consensus');
-    flags.push([
-      '--initial-cluster',
-      initialMembers.map(({ id, ports }) => `${id}=${localAddress(ports.peer ?? 0)}`).join(','),
-    ]);
-    const storageNodes = plan.processes.filter(({ service }) => service === 'storage-shard').length;
+    flags.push(['--initial-cluster', members.map((each) => `${each.id}=${at(each.host, each.ports.peer)}`).join(',')]);
+    const storageNodes =
+      host?.storageNodes ?? plan.processes.filter(({ service }) => service === 'storage-shard').length;
     flags.push(['--founding-storage-nodes', String(storageNodes)]);
   } else {
-    flags.push(['--consensus', addressesOf(plan, 'consensus').join(',')]);
+    flags.push(['--consensus', members.map((each) => at(each.host, each.ports.client)).join(',')]);
   }
+  if (host !== undefined) flags.push(['--host', host.name], host.moreFlags(process.service));
   if (plan.security !== undefined) flags.push(['--certs-dir', plan.security.certsDir]);
   const { jobFolders = [] } = plan.security ?? plan;
   if (process.service === 'mapreduce-master' && jobFolders.length > 0)

@@ -15,6 +15,7 @@ export {
   portCount,
   type ClusterPlan,
   type ClusterShape,
+  type HostPlace,
   type PortAllocator,
   type Ports,
   type ProcessPlan,

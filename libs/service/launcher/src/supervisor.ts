@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { createWriteStream, type WriteStream } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+import { createInterface } from 'node:readline';
 import { SynodError } from '@synod/runtime';
 import { addressOf, flagsOf, type ClusterPlan, type ProcessPlan } from './cluster-plan';
 import { nodeEnvironment } from './node-environment';
@@ -24,6 +25,8 @@ export type SupervisorEvent =
       readonly id: string;
       readonly pid: number;
       readonly cause: string;
+      /** Exit code; null if a signal ended the process. */
+      readonly code: number | null;
       /** Last error message that the process wrote; undefined if it wrote none. */
       readonly error: string | undefined;
     }
@@ -38,6 +41,10 @@ export interface SupervisorOptions {
   readonly programs: string;
   /** Whether to restart processes that exit on their own. */
   readonly restart: boolean;
+  /** Whether to restart also a process that a signal has stopped in good order. A node that its cluster has removed stays stopped. */
+  readonly restartStopped?: boolean;
+  /** Receiver of each line that a process writes. If it is given, there are no log files. */
+  readonly output?: (line: string) => void;
   readonly environment?: Readonly<Record<string, string>>;
   readonly report: (event: SupervisorEvent) => void;
 }
@@ -102,7 +109,7 @@ export class Supervisor {
 
   /** Starts the processes with the given ids; by default, all processes. Does not wait until they are ready. */
   async start(ids: readonly string[] = [...this.supervised.keys()]): Promise<void> {
-    await mkdir(path.join(this.options.folder, 'logs'), { recursive: true });
+    if (this.options.output === undefined) await mkdir(path.join(this.options.folder, 'logs'), { recursive: true });
     for (const id of ids) {
       if (this.stopping) return;
       const supervised = this.find(id);
@@ -243,11 +250,12 @@ export class Supervisor {
     supervised.child = child;
     supervised.lastOutput = '';
     supervised.startedAtMs = Date.now();
-    supervised.log ??= createWriteStream(this.logOf(supervised), { flags: 'a' });
+    if (options.output === undefined) supervised.log ??= createWriteStream(this.logOf(supervised), { flags: 'a' });
     const log = supervised.log;
     for (const stream of [child.stdout, child.stderr]) {
+      if (options.output !== undefined) createInterface({ input: stream }).on('line', options.output);
       stream.on('data', (chunk: Buffer) => {
-        log.write(chunk);
+        log?.write(chunk);
         supervised.lastOutput = (supervised.lastOutput + chunk.toString()).slice(-LAST_OUTPUT_BYTES);
       });
     }
@@ -259,23 +267,28 @@ export class Supervisor {
     supervised.child = undefined;
     if (this.stopping || supervised.stoppedOnPurpose) return;
     const { id } = supervised.process;
+    const error = lastErrorIn(supervised.lastOutput);
     // Somebody has sent a signal to stop this process. `nx` does so on Ctrl-C: it signals all processes, and not only the supervisor.
     if (code === 0 || signal === 'SIGTERM' || signal === 'SIGINT') {
-      supervised.stoppedOnPurpose = true;
       // A member that its cluster has removed ends with code 0 and a reason.
-      if (!supervised.wasReady) supervised.startError = lastErrorIn(supervised.lastOutput);
+      if (this.options.restartStopped === true && error === undefined) return this.restartLater(supervised);
+      supervised.stoppedOnPurpose = true;
+      if (!supervised.wasReady) supervised.startError = error;
       this.options.report({ kind: 'stopped', id, pid: child.pid ?? 0 });
       return;
     }
     const cause = signal ?? `exit code ${code}`;
-    const error = lastErrorIn(supervised.lastOutput);
     if (signal === null && code !== 0 && !supervised.wasReady) {
       supervised.startError = error ?? `${cause}; see ${this.logOf(supervised)}`;
       // A call of `ready` is in progress and reports the error to its caller.
       if (this.waiters > 0) return;
     }
-    this.options.report({ kind: 'died', id, pid: child.pid ?? 0, cause, error });
-    if (!this.options.restart) return;
+    this.options.report({ kind: 'died', id, pid: child.pid ?? 0, cause, code, error });
+    if (this.options.restart) this.restartLater(supervised);
+  }
+
+  private restartLater(supervised: Supervised): void {
+    const { id } = supervised.process;
     const { first, most } = RESTART_PAUSE_MS;
     if (Date.now() - supervised.startedAtMs > STEADY_MS) supervised.restartPauseMs = first;
     setTimeout(() => {

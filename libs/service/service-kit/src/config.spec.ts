@@ -48,6 +48,14 @@ describe('loadConfig', () => {
     });
   });
 
+  it("FILE#SERVICE reads only the service's section, and an error names the line", () => {
+    const config = (slots: string): string =>
+      `${file(`hosts: m1\nother:\n  slots: 9\ntest:\n  slots: ${slots}\n`)}#test`;
+    expect(load([...needed, '--config', config('3')]).slots).toBe(3);
+    expect(() => load([...needed, '--config', config('many')])).toThrow(/config.json:5: slots "many"/);
+    expect(load([...needed, '--config', `${file('hosts: m1')}#test`]).slots).toBe(2);
+  });
+
   it('a switch may have a value or none', () => {
     expect(load([...needed, '--insecure-listen']).insecureListen).toBe(true);
     expect(load([...needed, '--insecure-listen', 'false']).insecureListen).toBe(false);

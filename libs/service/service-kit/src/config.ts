@@ -63,7 +63,7 @@ export function readSettings<S extends Settings>(
   if (flags.has('version')) throw new InfoRequested(`${service} ${RELEASE}\n`);
   if (flags.has('help')) throw new InfoRequested(helpText(service, description, table));
   const configFile = textOf(flags.get('config')?.value) ?? sources.env['SYNOD_CONFIG'];
-  const file = configFile === undefined ? [] : readFile(configFile, table);
+  const file = configFile === undefined ? [] : readFile(configFile, service, table);
   const given = new Map<string, Given>();
   for (const names of table) {
     const found = flags.get(names.setting) ?? fromEnvironment(names, sources.env) ?? fromFile(names, file);
@@ -163,8 +163,12 @@ function twice(first: string, second: string, verb: 'given' | 'set'): string {
   return `${first} and ${second} are one setting and both ${verb}; keep one`;
 }
 
-function readFile(path: string, table: readonly SettingNames[]): FileEntry[] {
-  const entries = readConfigFile(path);
+/** Reads a configuration file. `FILE#SERVICE` names the service's section in a file of `synod host`. */
+function readFile(path: string, service: string, table: readonly SettingNames[]): readonly FileEntry[] {
+  const suffix = `#${service}`;
+  const entries = path.endsWith(suffix)
+    ? (readConfigFile(path.slice(0, -suffix.length)).find(({ key }) => key === service)?.section ?? [])
+    : readConfigFile(path);
   const known = table.flatMap(({ keys }) => keys);
   const unknown = entries.find(({ key }) => !known.includes(key));
   if (unknown === undefined) return entries;

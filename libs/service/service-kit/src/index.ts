@@ -1,8 +1,8 @@
 // Settings from flags, environment and file.
 export { givenText, loadConfig, readSettings, type ConfigSources, type ReadSettings } from './config';
-export { readConfigFile } from './config-file';
+export { readConfigFile, type FileEntry } from './config-file';
 export { defaultHttpAddress, hostSetting } from './host-setting';
-export { flagsOf, unknownVariables, type Alias, type AliasedSetting, type Settings } from './setting-names';
+export { flagOf, flagsOf, unknownVariables, type Alias, type AliasedSetting, type Settings } from './setting-names';
 export {
   addressesSetting,
   addressSetting,

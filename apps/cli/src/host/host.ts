@@ -1,0 +1,92 @@
+import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Command } from 'commander';
+import { CertsFolder } from '@synod/certificates';
+import { isReady, type ProcessPlan, Supervisor, type SupervisorEvent } from '@synod/launcher';
+import { formatAddress } from '@synod/rpc';
+import { type FolderLock, lockFolder } from '@synod/runtime';
+import { UsageError } from '@synod/service-kit';
+import { PROGRAMS, reportEvent, serviceLock, stopRequested } from '../foreground';
+import { readHostOptions, withHostOptions } from './host-options';
+import { type HostPlan, planHost } from './host-plan';
+
+const READY_POLL_MS = 500;
+/** Exit code of a service whose settings are wrong. */
+const WRONG_SETTING = 2;
+
+export function hostCommand(): Command {
+  return withHostOptions(new Command('host'))
+    .description('Run all five services of this machine in a cluster of several machines, until Ctrl-C.')
+    .action((_: unknown, command: Command) => runHost(planHost(readHostOptions(command), hostname())));
+}
+
+async function runHost(plan: HostPlan): Promise<void> {
+  checkCertificates(plan);
+  const locks: FolderLock[] = [];
+  try {
+    for (const { service } of plan.processes) locks.push(await lockFolder(plan.folder, serviceLock(service)));
+    await supervise(plan);
+  } finally {
+    await Promise.all(locks.map((lock) => lock.release()));
+  }
+}
+
+/**
+ * Runs the processes until a signal arrives. A process that fails is restarted, and the others go on: a full disk of the worker must not
+ * cost the cluster a consensus member.
+ * @throws {UsageError} if a process rejects its settings at its first start
+ */
+async function supervise(plan: HostPlan): Promise<void> {
+  const restarted = new Set<string>();
+  const ended = new AbortController();
+  let refuse: (error: UsageError) => void = () => undefined;
+  const refused = new Promise<never>((_, reject) => (refuse = reject));
+  const report = (event: SupervisorEvent): void => {
+    if (event.kind === 'died' && event.code === WRONG_SETTING && !restarted.has(event.id))
+      return refuse(new UsageError(`${event.id} does not start: ${event.error ?? event.cause}`));
+    if (event.kind === 'restarted') restarted.add(event.id);
+    reportEvent(event);
+  };
+  const supervisor = new Supervisor({
+    plan,
+    folder: plan.folder,
+    programs: PROGRAMS,
+    restart: true,
+    restartStopped: true,
+    output: (line) => void process.stderr.write(`${line}\n`),
+    report,
+  });
+  const stop = stopRequested();
+  try {
+    await supervisor.start();
+    for (const { id, pid } of supervisor.running()) process.stdout.write(`${id} is starting (pid ${pid})\n`);
+    for (const each of plan.processes) void announceWhenReady(plan, each, ended.signal);
+    await Promise.race([stop, refused]);
+  } finally {
+    ended.abort();
+    await supervisor.stop();
+  }
+}
+
+/** Prints a line when a process is ready. There is no time limit, because the machines start in any order and wait for one another. */
+async function announceWhenReady(plan: HostPlan, node: ProcessPlan, ended: AbortSignal): Promise<void> {
+  while (!(await isReady(plan, node).catch(() => false))) {
+    await pause(READY_POLL_MS);
+    if (ended.aborted) return;
+  }
+  process.stdout.write(`${node.id} is ready at ${formatAddress({ host: plan.host.name, port: node.ports.client })}\n`);
+}
+
+/** Refuses a folder that lacks a file of this machine. The folder of another machine, or another order of `--hosts`, has that effect. */
+function checkCertificates({ security, processes, host }: HostPlan): void {
+  if (security === undefined) return;
+  const folder = new CertsFolder(security.certsDir);
+  const own = processes.map(({ id }) => folder.filesOf({ kind: 'node', name: id }));
+  const files = [folder.authorityFiles.cert, ...own.flatMap(({ cert, key }) => [cert, key])];
+  const missing = files.find((file) => !existsSync(file));
+  if (missing === undefined) return;
+  throw new UsageError(
+    `${missing} does not exist; copy the folder hosts/${host.name} of "synod certs" here, and give both commands the same --hosts`,
+  );
+}
