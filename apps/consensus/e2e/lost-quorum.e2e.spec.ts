@@ -4,7 +4,7 @@ import path from 'node:path';
 import { serviceDefinition } from '@synod/messages';
 import { GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
-import { type Finished, synod } from '@synod/harness';
+import { eventually, type Finished, synod } from '@synod/harness';
 import { snapshotOfFolder } from '../src/snapshot/snapshot-of-folder';
 import { restoreSnapshot } from '../src/snapshot/snapshot-restore';
 import { snapshotStatus } from '../src/snapshot/snapshot-status';
@@ -61,6 +61,20 @@ describe('after the loss of two members out of three, with authentication enable
       (error: Error) => error.message.replaceAll(folder, 'FOLDER'),
     );
 
+  /** Returns the compacted revision in the store of the running member; undefined if a flush or a merge disturbed the copy. */
+  async function compactedInStore(): Promise<string | undefined> {
+    const [folder, file] = [fileOf('live-copy'), fileOf('live-store')];
+    try {
+      cpSync(survivor.folder, folder, { recursive: true, filter: (from) => path.basename(from) !== 'LOCK' });
+      await snapshotOfFolder({ folder, file, withoutLog: true });
+      return (await snapshotStatus(file)).compacted;
+    } catch {
+      return undefined;
+    } finally {
+      for (const each of [folder, file]) rmSync(each, { recursive: true, force: true });
+    }
+  }
+
   beforeAll(async () => {
     secured = await TlsCluster.start();
     clusters.push(secured.cluster);
@@ -101,6 +115,9 @@ describe('after the loss of two members out of three, with authentication enable
   });
 
   it('a snapshot of the third member’s folder has everything that it applied, and leaves the folder unchanged', async () => {
+    // A member flushes its store some seconds after a write. The next test needs a store that has the compaction.
+    const { compacted } = await snapshotStatus(served);
+    await eventually('a flush of the store', async () => (await compactedInStore()) === compacted);
     await survivor.kill('SIGKILL');
     rmSync(path.join(survivor.folder, 'LOCK'));
     const before = digests(survivor.folder);

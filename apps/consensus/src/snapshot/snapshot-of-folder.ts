@@ -112,7 +112,7 @@ async function readGroup(store: Store, disk: Disk | undefined): Promise<OfflineG
     if (!(error instanceof SynodError) || error.kind !== 'corrupt') throw error;
     throw new SynodError(
       'corrupt',
-      `${error.message} (--without-log saves the store alone, without the last second before the member ended)`,
+      `${error.message} (--without-log saves the store alone, without the last five seconds before the member ended)`,
       { cause: error },
     );
   }
