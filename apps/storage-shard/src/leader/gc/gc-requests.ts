@@ -60,7 +60,8 @@ export class GcRequests {
     const leaseMs = Math.min(Math.max(retentionMs, LEASE_MIN_MS), LEASE_MAX_MS);
     const hold = { readTs, untilTs: ((nowTs + spanOf(leaseMs)) / LEASE_STEP + 1n) * LEASE_STEP };
     const { limits } = this.state;
-    if (readTs >= limits.safePoint && !isProtected(limits, hold)) await this.leadership.propose({ kind: 'hold', ...hold });
+    if (readTs >= limits.safePoint && !isProtected(limits, hold))
+      await this.leadership.propose({ kind: 'hold', ...hold });
     if (readTs < this.state.limits.safePoint) throw snapshotExpired(readTs);
     return { kind: 'held', leaseMs };
   }

@@ -131,7 +131,13 @@ it('a read fails if the safe point passes it while it waits', async () => {
   const reads = Promise.allSettled(
     [readOf(0, ['0/a', '0/b'], bench.now()), scanOf(0, '0/', '', bench.now())].map((read) => bench.send(read)),
   );
-  await bench.ask({ kind: 'raise-floor', shard: 0, safePoint: await write({ '0/a': 'new' }), horizon: 0n, clockTs: 0n });
+  await bench.ask({
+    kind: 'raise-floor',
+    shard: 0,
+    safePoint: await write({ '0/a': 'new' }),
+    horizon: 0n,
+    clockTs: 0n,
+  });
   await bench.ask(resolveOf(0, handleOf(txn, 1), aborted()));
   expect(await bench.time.until(reads)).toMatchObject([{ reason: EXPIRED }, { reason: EXPIRED }]);
 });

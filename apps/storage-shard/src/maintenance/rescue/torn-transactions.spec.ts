@@ -25,7 +25,12 @@ function workOf(txn: TxnHandle, writes: Writes): Work<Value> {
 
 const prepare = (txn: TxnHandle, writes: Writes): ShardCommand => ({ kind: 'prepare', work: workOf(txn, writes) });
 const resolve = (txn: TxnHandle, ts: bigint): ShardCommand => ({ kind: 'resolve', txn, outcome: committed(ts) });
-const raise = (safePoint: bigint, horizon: bigint): ShardCommand => ({ kind: 'raise-floor', safePoint, horizon, clockTs: 0n });
+const raise = (safePoint: bigint, horizon: bigint): ShardCommand => ({
+  kind: 'raise-floor',
+  safePoint,
+  horizon,
+  clockTs: 0n,
+});
 
 function commit(txn: TxnHandle, commitTs: bigint, writes: Writes, otherShards?: ShardId[]): ShardCommand {
   return { kind: 'commit-one-phase', work: workOf(txn, writes), commitTs, ...(otherShards && { otherShards }) };

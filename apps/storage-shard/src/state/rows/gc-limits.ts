@@ -37,7 +37,12 @@ export function raised(state: GcLimits, target: GcTarget): GcLimits {
   const allowed = protections.map(({ readTs }) => readTs).reduce(earlier, target.safePoint);
   // The cutover never lies below an earlier safe point. So every safe point above the cutover reaches a shard together with the cutover.
   const cutoverTs = state.cutoverTs ?? (target.cutoverTs && later(target.cutoverTs, state.safePoint));
-  return { safePoint: later(state.safePoint, allowed), horizon: later(state.horizon, target.horizon), cutoverTs, protections };
+  return {
+    safePoint: later(state.safePoint, allowed),
+    horizon: later(state.horizon, target.horizon),
+    cutoverTs,
+    protections,
+  };
 }
 
 /**
