@@ -42,8 +42,12 @@ export class ReadIndex {
   private readsMissedRound = false;
   /** Last completed read-index round, used to find the members that answer fastest. Undefined if a tick occurred during that round. */
   private lastConfirmed: Round | undefined;
+  /** Member that the host wants a thrifty round to ask first. */
+  private preferred: ReplicaId | undefined;
   /** Whether a follower may wait to catch up with a read that is in progress. */
   servesFollowers = true;
+  /** Member that completed the latest round; undefined unless that round asked all members. */
+  winner: ReplicaId | undefined;
 
   constructor(
     private readonly ballot: Ballot,
@@ -61,7 +65,8 @@ export class ReadIndex {
   }
 
   /** Notes the wishes of a new read. */
-  arrived({ local }: { readonly local?: boolean }): void {
+  arrived({ prefer, local }: { readonly prefer?: ReplicaId | undefined; readonly local?: boolean }): void {
+    this.preferred = prefer;
     if (local !== true) this.servesFollowers = true;
   }
 
@@ -121,7 +126,10 @@ export class ReadIndex {
 
   /** Returns the quorum that a thrifty round asks first; undefined to ask all members. */
   private firstAsked(members: Members): Answers | undefined {
-    return this.lastConfirmed?.members === members ? this.lastConfirmed.confirmations : undefined;
+    const { lastConfirmed, preferred = members.self } = this;
+    if (lastConfirmed?.members !== members) return undefined;
+    const pair = members.with(members.with(NO_ANSWERS, members.self), preferred);
+    return members.isQuorum(pair) ? pair : lastConfirmed.confirmations;
   }
 
   /**
@@ -136,6 +144,7 @@ export class ReadIndex {
     round.confirmations = round.members.with(round.confirmations, from);
     if (!round.members.isQuorum(round.confirmations)) return false;
     this.round = undefined;
+    this.winner = round.asked === undefined ? from : undefined;
     // After a tick, the members were not asked at the same time. The next round asks all members again.
     this.lastConfirmed = round.ticks === 0 ? round : undefined;
     for (const token of round.tokens) this.outbox.settle({ token, outcome: 'read-ready', instance: round.instance });

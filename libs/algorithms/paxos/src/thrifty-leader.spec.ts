@@ -48,6 +48,24 @@ describe('a thrifty leader', () => {
     expect(effects.sendNow).toMatchObject([{ to: 3, message: { kind: 'confirm' } }]);
   });
 
+  it('asks the member that its host prefers, and the others after a tick', () => {
+    const group = afterOneValue();
+    group.read(1);
+    expect(group.runAmong(1, 3).replica(1).quickestMember).toBe(3);
+    const { sendNow } = group.step(1, { kind: 'read', token: 100, prefer: 2 });
+    expect(sendNow).toMatchObject([{ to: 2, message: { kind: 'confirm' } }]);
+    expect(group.runAmong(1, 3).outcome(100)).toBeUndefined();
+    group.tick(1);
+    expect(group.runAmong(1, 3).outcome(100)?.outcome).toBe('read-ready');
+  });
+
+  it('ignores a preferred member with which it has no quorum', () => {
+    const group = new Group(5, { messaging: 'thrifty' }).elect(1);
+    group.read(1);
+    const { sendNow } = group.runAmong(1, 4, 5).step(1, { kind: 'read', token: 100, prefer: 2 });
+    expect(sendNow.map(({ to }) => to)).toEqual([4, 5]);
+  });
+
   it('transfers leadership without waiting for a tick', () => {
     const group = afterOneValue();
     group.transfer(1, 2);

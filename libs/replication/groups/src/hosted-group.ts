@@ -30,6 +30,7 @@ import { HostedGroupStatus } from './group-status';
 import { otherSlot, slotPrefix, stateKey, type GroupState } from './disk/group-states';
 import type { ReplicationObserver } from './options';
 import type { ReplicationSpans } from './replication-spans';
+import type { QuickestPeer } from './links/quickest-peer';
 import { SuspendDetector } from './links/suspend-detector';
 
 /** Size limit for the proposal queue, in bytes. Further proposals fail with `overloaded`, so that a slow leader does not run out of memory. */
@@ -95,6 +96,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     private readonly wake: () => void,
     private readonly clock: Clock,
     private readonly spans: ReplicationSpans | undefined,
+    private readonly quickestPeer: QuickestPeer,
   ) {
     this.stateKey = stateKey(options.bootstrap.group);
     this.durability = new ConfigurationDurability(self.replicaId, replica);
@@ -292,7 +294,8 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     this.closeBatch();
     if (this.readers.length > 0) {
       this.reads.set(this.nextToken, this.readers);
-      this.inputs.push({ kind: 'read', token: this.nextToken++, local: this.readsAreLocal });
+      const prefer = this.quickestPeer.replicaIn(this.configuration);
+      this.inputs.push({ kind: 'read', token: this.nextToken++, prefer, local: this.readsAreLocal });
       this.readers = [];
       this.readsAreLocal = true;
     }
@@ -368,6 +371,9 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
           this.wake();
           continue;
         }
+        const { quickestMember } = this.replica;
+        if (quickestMember !== undefined && quickestMember !== this.self.replicaId)
+          this.quickestPeer.won(this.nodeOf(quickestMember), this.configuration);
         const result = this.barrierResult(settlement);
         for (const resolve of readers) resolve(result);
       }

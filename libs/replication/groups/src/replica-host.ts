@@ -40,6 +40,7 @@ import {
   type ReplicationTimes,
 } from './options';
 import { Peers } from './peers/peers';
+import { QuickestPeer } from './links/quickest-peer';
 import { RecoveredGroups } from './disk/recovered-groups';
 import { ReplicationSpans } from './replication-spans';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';
@@ -64,6 +65,7 @@ export class ReplicaHost {
   private readonly heldRequests = new Map<HostedGroup<unknown>, Envelope>();
   private readonly recovered = new RecoveredGroups();
   private readonly peers: Peers;
+  private readonly quickestPeer = new QuickestPeer();
   private readonly times: ReplicationTimes;
   private readonly logLimits: LogLimits;
   private readonly snapshotServer: SnapshotServer;
@@ -245,7 +247,7 @@ export class ReplicaHost {
     if (truncatedThrough > appliedThrough) throw lostStoreError(group, rebuilt);
     replica.restored(appliedThrough, snapshotThrough, term);
     const wake = (): void => this.wake(hosted as HostedGroup<unknown>);
-    const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports.clock, this.spans);
+    const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports.clock, this.spans, this.quickestPeer);
     this.groups_.set(group, hosted as HostedGroup<unknown>);
     options.stateMachine.load(slotPrefix(options.prefix, state.slot), this.options.store);
     void this.snapshotInstalls.clearIdleSlot(hosted as HostedGroup<unknown>);
@@ -269,6 +271,7 @@ export class ReplicaHost {
   /** Stops connecting to a node. Call this method when the two nodes no longer share a group. */
   forgetPeer(nodeId: NodeId): void {
     this.peers.forget(nodeId);
+    this.quickestPeer.forget(nodeId);
   }
 
   start(): void {
