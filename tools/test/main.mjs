@@ -63,7 +63,8 @@ async function nx(args) {
   const flags = [`--parallel=${Math.min(availableParallelism(), 8)}`, '--outputStyle=static'];
   const whole = await run('nx', [NX, ...args, ...flags], {
     minutesMax: MINUTES_MAX,
-    env: { SYNOD_TASK_RESULTS: file },
+    // The mutants need no control run of a seed that `simulate-many` runs anyway.
+    env: { SYNOD_TASK_RESULTS: file, SYNOD_RUNS_MANY_SEEDS: targets.includes('simulate-many') ? 'yes' : 'no' },
   });
   /** @type {unknown} */
   const written = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : [];

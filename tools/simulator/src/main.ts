@@ -63,7 +63,7 @@ async function main(): Promise<void> {
       '--sound-through <area=seed...>',
       'with --mutants: seeds of an area up to this one are known to pass without a bug',
       withPair,
-      {},
+      process.env['SYNOD_RUNS_MANY_SEEDS'] === 'yes' ? Object.fromEntries(seedsOfSize('many')) : {},
     )
     .option('--counts', 'print "N passed, N failed" as the last line')
     // The library Commander exits with 1 if a flag is invalid. Here, 1 means that a run failed, so exit with 2.
@@ -160,7 +160,10 @@ async function mutants(options: Options): Promise<{ passed: number; failed: numb
 /** Returns the number of seeds to run in each area. */
 function planOf(options: Options): [AreaName, number][] {
   const { size, areas = { [areaOf(options)]: options.seeds } } = options;
-  if (size === undefined) return Object.entries(areas) as [AreaName, number][];
+  return size === undefined ? (Object.entries(areas) as [AreaName, number][]) : seedsOfSize(size);
+}
+
+function seedsOfSize(size: Size): [AreaName, number][] {
   return Object.entries(SEEDS).map(([area, seeds]) => [area as AreaName, seeds[size]]);
 }
 

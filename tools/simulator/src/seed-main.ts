@@ -1,5 +1,8 @@
 import { AREAS, type AreaName } from './areas';
 
+// Simulated faults create many errors, whose stacks cost a twentieth of a run. The replay of a failed seed has the stacks.
+Error.stackTraceLimit = 0;
+
 /** Child process of a campaign: simulates a run for each seed that it receives, and sends back the result. */
 process.on('message', ({ area, seed }: { readonly area: AreaName; readonly seed: number }) => {
   void AREAS[area].runSeed({ seed }).then((result) => process.send?.(result));

@@ -36,7 +36,7 @@ export class SeedProcess {
   async run(area: AreaName, seed: number): Promise<SeedResult> {
     this.child ??= fork(this.program, {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      execArgv: ['--enable-source-maps', ONE_COLLECTOR, ...this.flags],
+      execArgv: [ONE_COLLECTOR, ...this.flags],
     });
     const result = await ask(this.child, area, seed);
     // A failed run may leave the process in an invalid state, so the next run gets a new process.
