@@ -20,7 +20,7 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     find: 'proposal?.members.isQuorum(proposal.votes)',
     replace: 'proposal?.members.before.hasMajority(proposal.votes)',
     killedBy: ['chosen-by-a-majority'],
-    seed: 2,
+    seed: 5,
   },
   {
     name: 'joint-left-too-early',

@@ -81,7 +81,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'host.reads.range(start, bounds.end, afterTs)',
     replace: 'host.reads.range(start, bounds.end, 1n << 62n)',
     killedBy: COPIES,
-    seed: 2,
+    seed: 7,
   },
   {
     name: 'watch-stays-unsubscribed',
