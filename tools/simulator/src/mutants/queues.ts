@@ -37,7 +37,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     replace:
       '  if (row.lapsed === true) await erase(tx, keys, key, row);\n  else await putRow(tx, keys, keys.deadAt(nowMs, row.name), failed);',
     killedBy: ['no-message-is-lost'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'group-does-not-wait',
