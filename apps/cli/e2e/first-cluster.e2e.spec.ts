@@ -53,6 +53,8 @@ afterAll(async () => {
   // Ctrl-C on a terminal sends the signal to all processes of the group.
   process.kill(-(nx.pid ?? 0), 'SIGINT');
   await msUntilGone(all);
+  // A process that began after the list was made, such as a worker's executor, may end a moment after its parent.
+  await eventually('the end of all processes of the cluster', () => place.processes().length === 0);
   await place.remove();
 });
 
