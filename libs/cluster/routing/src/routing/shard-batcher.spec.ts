@@ -16,7 +16,8 @@ async function batcherWith(send: SendBatch<string, string>) {
     await new Promise<void>((resolve) => time.after(100_000, resolve));
     return send(batch);
   });
-  const run = (key: string, size = 1) => batcher.run(Buffer.from(key), key, size, callWithin(time, TIMEOUT_US));
+  const run = (key: string, size = 1, timeoutUs = TIMEOUT_US) =>
+    batcher.run(Buffer.from(key), key, size, callWithin(time, timeoutUs));
   return { time, sent, run, lists: () => sent.map(({ operations }) => operations.join('')) };
 }
 
@@ -37,6 +38,16 @@ it('operations that the shard did not run are sent again', async () => {
   const { time, run, lists } = await batcherWith(({ operations }) => Promise.resolve(operations.slice(0, 2)));
   expect(await time.until(Promise.all([run('a'), run('b'), run('c')]))).toEqual(['a', 'b', 'c']);
   expect(lists()).toEqual(['abc', 'c']);
+});
+
+it.each([
+  { timeoutUs: 1_000_000, sizes: [1, 8] },
+  { timeoutUs: 300_000, sizes: [1, 4, 4] },
+])('after a batch has taken 100 ms of $timeoutUs µs, batches have $sizes calls', async ({ timeoutUs, sizes }) => {
+  const { time, run, sent } = await batcherWith(echo);
+  await time.until(run('a', 1, timeoutUs));
+  await time.until(Promise.all(Array.from({ length: 8 }, () => run('a', 64 << 10, 100 * TIMEOUT_US))));
+  expect(sent.map(({ operations }) => operations.length)).toEqual(sizes);
 });
 
 it('a locked key waits alone, until its time limit', async () => {

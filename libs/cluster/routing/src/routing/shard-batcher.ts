@@ -55,8 +55,10 @@ type QueueName = ShardId | string;
 
 /** Size at which a batch is closed, in bytes. */
 const BATCH_BYTES = 512 << 10;
-/** Size to which batches shrink while nodes refuse them. A refused batch must travel again. */
+/** Size to which batches shrink while nodes refuse them or are slow. A refused batch must travel again, and a late one was in vain. */
 const BATCH_BYTES_MIN = 16 << 10;
+/** Share of its calls' time limit above which a batch was slow. */
+const SLOW_SHARE = 1 / 4;
 /** Maximum memory for unanswered calls, in bytes. Further calls fail with `overloaded`. */
 const PENDING_BYTES_MAX = 256 << 20;
 /** Estimated memory overhead per call in bytes, excluding its key and values. */
@@ -187,10 +189,11 @@ export class ShardBatcher<Op, Result> {
         return !isWithdrawn;
       },
     };
-    let deadlineUs = 0;
+    let [deadlineUs, timeoutUs] = [0, 0];
     for (const entry of entries) {
       entry.delivery = delivery;
       deadlineUs = Math.max(deadlineUs, entry.call.deadlineUs);
+      timeoutUs = Math.max(timeoutUs, entry.call.timeoutUs);
     }
     try {
       const call = { deadlineUs, timeoutUs: deadlineUs - nowUs, signal: undefined };
@@ -214,8 +217,9 @@ export class ShardBatcher<Op, Result> {
       return entries.filter(mayPass);
     } finally {
       for (const entry of entries) entry.delivery = undefined;
-      const wanted =
-        delivery.failure?.kind === 'overloaded' ? this.batchBytes / 2 : this.batchBytes + BATCH_BYTES_MIN / 8;
+      const isSlow = !wait && this.ports.clock.monotonicUs() - nowUs > SLOW_SHARE * timeoutUs;
+      const isCongested = isSlow || delivery.failure?.kind === 'overloaded';
+      const wanted = isCongested ? this.batchBytes / 2 : this.batchBytes + BATCH_BYTES_MIN / 8;
       this.batchBytes = Math.max(BATCH_BYTES_MIN, Math.min(BATCH_BYTES, wanted));
     }
   }
