@@ -30,6 +30,8 @@ export const FORMATS = {
   firstSnapshot: 1,
   /** Manifest and parts of a backup. 2: with a snapshot of the coordination service. */
   backup: 2,
+  /** Segment with the store's changes, in the folder of `synod backup follow`. */
+  backupChanges: 1,
   /** File `_manifest.json` of a job's output in S3. */
   jobOutput: 1,
   /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. 3: joint configurations, forwarded batches. */

@@ -1,4 +1,5 @@
 import { runBackupSeed } from './backup/backup-area';
+import { FOLLOW_STATES, runFollowSeed } from './backup/follow-area';
 import { RESCUE_STATES } from './backup/rescue-run';
 import { runClusterSeed } from './cluster-area';
 import { runConsensusSeed } from './consensus/consensus-area';
@@ -33,6 +34,7 @@ export type AreaName =
   | 'overload'
   | 'users'
   | 'backup'
+  | 'follow'
   | 'jobs'
   | 'queues'
   | 'sdk';
@@ -53,6 +55,7 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   idle: { few: 2, many: 80, campaign: 1_000 },
   overload: { few: 7, many: 42, campaign: 700 },
   backup: { few: 3, many: 120, campaign: 1_000 },
+  follow: { few: 3, many: 24, campaign: 500 },
   consensus: { few: 20, many: 800, campaign: 1_000 },
   users: { few: 20, many: 800, campaign: 1_000 },
   sdk: { few: 2, many: 80, campaign: 1_000 },
@@ -90,6 +93,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStates: ['expiry-met-lock', 'restore-skipped-parts', ...RESCUE_STATES],
     rareStatesFromSeeds: 100,
   },
+  follow: { runSeed: runFollowSeed, rareStates: FOLLOW_STATES, rareStatesFromSeeds: 20 },
   forgetting: {
     runSeed: (options) => runClusterSeed(sometimesUpgraded(forgettingScenario(options.seed), options.seed), options),
     rareStates: [...FORGETTING_STATES, ...UPGRADE_STATES],

@@ -1,29 +1,26 @@
-import { mkdir } from 'node:fs/promises';
-import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { isShardCount } from '@synod/consistent-hashing';
 import {
-  type BackupFolder,
-  BucketFolder,
   checkEmpty,
+  isFollowed,
   type RestoredCoordination,
   type Manifest,
-  type OnProgress,
   restoreBackup,
+  restoreMoment,
   saveBackup,
-  totalsOf,
   verifyBackup,
+  verifyFollowed,
 } from '@synod/backup';
-import { filesOf, isS3, LASTING, resolvePlace } from '@synod/files';
-import { LOGICAL_BITS } from '@synod/metadata';
 import { type ErrorKind, openDisk, SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
+import { createBackupFolder, openFolder, summaryOf, timeText, withBar } from './backup-folder';
+import { addFollowCommands } from './backup-follow';
+import { chooseMoment, parseMoment, windowsText } from './backup-moments';
 import { inPrivateFolder, prepareCoordination, reportCoordination, takeSnapshot } from './backup-of-coordination';
 import type { FolderOptions } from '../backup-of-folders';
 import { repeated } from '../security/repeated';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
-import { progressBar } from '../terminal';
-import { countText, durationText, sizeText } from '../units';
+import { countText } from '../units';
 
 /** Kinds of error that only interrupt a restore. Running the same command again resumes the restore. */
 const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown', 'no-space'];
@@ -50,6 +47,7 @@ export function backupCommand(): Command {
     .option('--shards <count>', 'number of shards of the lost cluster, if the keys do not show it', shardCount)
     .option('--json', 'print the report as one JSON object')
     .action(save);
+  addFollowCommands(backup);
   backup
     .command('verify')
     .description('Check that a backup is complete and undamaged. Needs no cluster.')
@@ -58,6 +56,11 @@ export function backupCommand(): Command {
   withEndpoints(backup.command('restore'))
     .description('Write a backup into an empty cluster of any size, or continue an interrupted restore.')
     .argument('<folder>')
+    .option(
+      '--at <time>',
+      'moment of a followed folder, such as 2027-01-31T14:05:00Z; by default the latest',
+      parseMoment,
+    )
     .option('--store-only', 'leave out the coordination keys and the users')
     .action(restore);
   return backup;
@@ -98,41 +101,43 @@ async function saveStopped(folder: string, options: SaveOptions & FolderOptions)
   else process.stdout.write(`${reportText(saved.rescued)}Saved ${summaryOf(saved.manifest)}.\n`);
 }
 
-/** @throws {SynodError} `invalid-argument` for a URL other than `s3://` */
-function openFolder(folder: string): BackupFolder {
-  const place = resolvePlace(folder);
-  return isS3(place) ? new BucketFolder(filesOf(process.env, LASTING).s3, place) : openDisk(folder);
-}
-
-async function createBackupFolder(folder: string): Promise<BackupFolder> {
-  if (isS3(folder)) return openFolder(folder);
-  // The backup contains the data of all users, without encryption.
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  await openDisk(path.dirname(path.resolve(folder))).syncDirectory('');
-  return openDisk(folder);
-}
-
 function shardCount(given: string): number {
   if (/^\d+$/.test(given) && isShardCount(Number(given))) return Number(given);
   throw new InvalidArgumentError('expected a power of two up to 16384');
 }
 
-async function verify(folder: string): Promise<void> {
-  const manifest = await withBar((onProgress) => verifyBackup(openFolder(folder), onProgress));
+async function verify(place: string): Promise<void> {
+  const folder = openFolder(place);
+  if (await isFollowed(folder)) {
+    const catalog = await withBar((onProgress) => verifyFollowed(folder, onProgress));
+    if (catalog.fulls.length === 0) throw new SynodError('failed-precondition', windowsText(catalog));
+    process.stdout.write(`The files are intact. ${windowsText(catalog)}\n`);
+    return;
+  }
+  const manifest = await withBar((onProgress) => verifyBackup(folder, onProgress));
   process.stdout.write(`The backup is intact: ${summaryOf(manifest)}.\n`);
 }
 
-async function restore(place: string, options: RestoreOptions): Promise<void> {
+async function restore(place: string, options: RestoreOptions & { readonly at?: bigint }): Promise<void> {
   const folder = openFolder(place);
+  const moment = await chooseMoment(folder, options.at);
+  if (moment !== undefined) {
+    const [time, fullTime] = [moment.ts, moment.full.manifest.timestamp].map(timeText);
+    process.stdout.write(`Restoring the store as of ${time}, from the full backup of ${fullTime} and later changes.\n`);
+  }
   let others: RestoredCoordination | undefined;
   const { written, earlier, expired, conflicting } = await withClient(options, ({ store, etcd }) =>
     inPrivateFolder((scratch) => {
       const rest = async ({ coordination }: Manifest) => {
         if (coordination === undefined || options.storeOnly === true) return undefined;
-        const write = await prepareCoordination(etcd, folder, coordination, scratch);
+        const write = await prepareCoordination(etcd, moment?.full.folder ?? folder, coordination, scratch);
         return async () => void (others = await write());
       };
-      return withBar((onProgress) => restoreBackup(store, folder, onProgress, rest)).catch(explainInterruption);
+      return withBar((onProgress) =>
+        moment === undefined
+          ? restoreBackup(store, folder, onProgress, rest)
+          : restoreMoment(store, folder, moment, { scratch: openDisk(scratch), onProgress, rest }),
+      ).catch(explainInterruption);
     }),
   );
   if (earlier > 0) process.stdout.write(`Continued an interrupted restore after ${countText(earlier, 'key')}.\n`);
@@ -152,30 +157,4 @@ function explainInterruption(error: unknown): never {
   throw new SynodError(error.kind, `the restore was interrupted (${error.message}); run the same command to continue`, {
     cause: error,
   });
-}
-
-function summaryOf(manifest: Manifest): string {
-  const { keyCount, bytes } = totalsOf(manifest);
-  const time = new Date(Number(manifest.timestamp >> LOGICAL_BITS)).toISOString();
-  const missingCount = manifest.fromFolders?.missingShards.length ?? 0;
-  const others = manifest.coordination === undefined ? '' : ', with its coordination keys and users';
-  const without = missingCount === 0 ? '' : `, without ${countText(missingCount, 'shard')}`;
-  return `${countText(keyCount, 'key')} (${sizeText(bytes)}) of cluster ${manifest.clusterId} as of ${time}${without}${others}`;
-}
-
-/** Shows the progress of `work` and the time left, if stderr is a terminal. */
-async function withBar<T>(work: (onProgress: OnProgress) => Promise<T>): Promise<T> {
-  const bar = progressBar(process.stderr, 'starting');
-  let start = { phase: 'starting', fraction: 0, atMs: 0 };
-  try {
-    return await work(({ phase, fraction }) => {
-      const atMs = performance.now();
-      if (phase !== start.phase) start = { phase, fraction, atMs };
-      const leftMs = ((atMs - start.atMs) * (1 - fraction)) / (fraction - start.fraction);
-      const left = fraction > start.fraction ? `, about ${durationText(Math.ceil(leftMs / 1_000) * 1_000)} left` : '';
-      bar.update(fraction, `${phase} ${Math.floor(fraction * 100)}%${left}`);
-    });
-  } finally {
-    bar.stop();
-  }
 }

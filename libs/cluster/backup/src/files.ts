@@ -8,6 +8,18 @@ export interface BackupFolder extends Pick<Disk, 'list' | 'remove' | 'rename' | 
 
 export type BackupFile = Pick<DiskFile, 'size' | 'read' | 'write' | 'sync' | 'close'>;
 
+/** Returns the files whose names have a prefix, as a folder of their own. */
+export function withPrefix(folder: BackupFolder, prefix: string): BackupFolder {
+  return {
+    open: (name, options) => folder.open(prefix + name, options),
+    list: async () =>
+      (await folder.list('')).filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length)),
+    remove: (name) => folder.remove(prefix + name),
+    rename: (from, to) => folder.rename(prefix + from, prefix + to),
+    syncDirectory: (name) => folder.syncDirectory(name),
+  };
+}
+
 /** Creates a file and makes its contents durable. */
 export async function writeFile(folder: BackupFolder, name: string, bytes: Buffer): Promise<void> {
   const file = await folder.open(name, { create: true });

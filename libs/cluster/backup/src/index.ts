@@ -1,6 +1,9 @@
 export { checkEmpty, saveBackup, saveRows } from './save';
-export { verifyBackup } from './verify';
-export { restoreBackup, type Restored } from './restore';
+export { verifyBackup, verifyFollowed } from './verify';
+export { restoreBackup, restoreMoment, type Restored } from './restore';
+export { followBackup, type FollowEvent } from './follow/follower';
+export { Catalog, isFollowed, type Moment, type Window } from './follow/catalog';
+export { openMoment } from './follow/moment-rows';
 export { type Manifest, totalsOf } from './manifest';
 export type { OnProgress, Progress } from './progress';
 export { readSnapshot } from './snapshot-file';

@@ -16,7 +16,7 @@ export interface Manifest {
   readonly coordination?: SavedSnapshot | undefined;
 }
 
-const FILE = 'manifest.json';
+export const MANIFEST_FILE = 'manifest.json';
 const FORMAT = FORMATS.backup;
 
 const envelopeSchema = z.object({ format: z.int(), sha256: z.string(), backup: z.looseObject({}) });
@@ -37,27 +37,29 @@ export async function writeManifest(folder: BackupFolder, manifest: Manifest): P
   // Earlier releases can read a backup of the store alone. They must refuse one that they would restore only in part.
   const format = manifest.coordination === undefined ? OLDEST_FORMATS.backup : FORMAT;
   const envelope = { format, sha256: sha256(JSON.stringify(backup)), backup };
-  await writeFile(folder, `${FILE}.tmp`, Buffer.from(`${JSON.stringify(envelope, undefined, 2)}\n`));
+  await writeFile(folder, `${MANIFEST_FILE}.tmp`, Buffer.from(`${JSON.stringify(envelope, undefined, 2)}\n`));
   await folder.syncDirectory('');
-  await folder.rename(`${FILE}.tmp`, FILE);
+  await folder.rename(`${MANIFEST_FILE}.tmp`, MANIFEST_FILE);
   await folder.syncDirectory('');
 }
 
 /** @throws {SynodError} `corrupt` if the manifest is missing or damaged; `failed-precondition` if its format is unknown */
 export async function readManifest(folder: BackupFolder): Promise<Manifest> {
-  const bytes = await readFile(folder, FILE);
-  if (bytes === undefined) throw damaged(`${FILE} is missing, so the backup was cut short or the folder is wrong`);
+  const bytes = await readFile(folder, MANIFEST_FILE);
+  if (bytes === undefined)
+    throw damaged(`${MANIFEST_FILE} is missing, so the backup was cut short or the folder is wrong`);
   const envelope = envelopeSchema.safeParse(parseJson(bytes)).data;
-  if (envelope === undefined) throw damaged(`${FILE} is malformed`);
+  if (envelope === undefined) throw damaged(`${MANIFEST_FILE} is malformed`);
   if (envelope.format < OLDEST_FORMATS.backup || envelope.format > FORMAT) {
     throw new SynodError(
       'failed-precondition',
       `the backup has format ${envelope.format}, and this release reads formats up to ${FORMAT}; use the release that saved the backup`,
     );
   }
-  if (sha256(JSON.stringify(envelope.backup)) !== envelope.sha256) throw damaged(`${FILE} has a wrong checksum`);
+  if (sha256(JSON.stringify(envelope.backup)) !== envelope.sha256)
+    throw damaged(`${MANIFEST_FILE} has a wrong checksum`);
   const manifest = manifestSchema.safeParse(envelope.backup).data;
-  if (manifest === undefined) throw damaged(`${FILE} is malformed`);
+  if (manifest === undefined) throw damaged(`${MANIFEST_FILE} is malformed`);
   return manifest;
 }
 

@@ -18,10 +18,13 @@ export class RestoreMarker {
   constructor(
     private readonly store: StoreClient,
     { clusterId, timestamp, fromFolders, parts }: Manifest,
+    /** Moment to restore, if changes are added to the backup. */
+    atTs?: bigint,
   ) {
     // Different sets of folders can give different backups with the same timestamp.
     const contents = fromFolders === undefined ? '' : `contents ${sha256(JSON.stringify(parts)).slice(0, 16)}, `;
-    this.label = `cluster ${clusterId}, timestamp ${timestamp}, ${contents}part `;
+    const changes = atTs === undefined ? '' : `--at ${atTs}, `;
+    this.label = `cluster ${clusterId}, timestamp ${timestamp}, ${contents}${changes}part `;
   }
 
   /**

@@ -3,6 +3,8 @@ import { TTL_MS_MAX } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BackupFolder } from './files';
+import type { Moment } from './follow/catalog';
+import { type MomentOptions, openMoment } from './follow/moment-rows';
 import type { Manifest } from './manifest';
 import { readPart, type SavedRow } from './part';
 import type { OnProgress } from './progress';
@@ -24,6 +26,22 @@ export interface Restored {
 /** Prepares the restore of what a backup has besides the store, without writing. Returns the function that writes. */
 type RestoreRest = (manifest: Manifest) => Promise<(() => Promise<void>) | undefined>;
 
+/** Rows after which a restore records its progress. */
+interface SourcePart {
+  readonly keyCount: number;
+  /** Share of the work that lies before this part. */
+  readonly fraction: number;
+  readonly read: () => Promise<IterableIterator<SavedRow>>;
+}
+
+/** Checked contents that a restore writes. */
+interface Source {
+  readonly timestamp: Timestamp;
+  readonly marker: RestoreMarker;
+  readonly parts: Iterable<SourcePart> | AsyncIterable<SourcePart>;
+  readonly restoreRest: (() => Promise<void>) | undefined;
+}
+
 /** Number of inserts in flight. The client combines them into batches. */
 const PARALLEL_INSERTS = 4_096;
 
@@ -40,17 +58,46 @@ export async function restoreBackup(
 ): Promise<Restored> {
   const manifest = await verifyBackup(folder, onProgress);
   const restoreRest = await rest?.(manifest);
-  const marker = new RestoreMarker(client, manifest);
+  const parts = manifest.parts.map((part, index) => ({
+    keyCount: part.keyCount,
+    fraction: index / manifest.parts.length,
+    read: () => readPart(folder, part),
+  }));
+  const source = { timestamp: manifest.timestamp, marker: new RestoreMarker(client, manifest), parts, restoreRest };
+  return writeParts(client, source, onProgress);
+}
+
+/** Restores one moment of a followed folder, as `restoreBackup` restores a backup. `rest` gets the manifest of the moment's full backup. */
+export async function restoreMoment(
+  client: StoreClient,
+  folder: BackupFolder,
+  moment: Moment,
+  options: MomentOptions & { readonly rest?: RestoreRest },
+): Promise<Restored> {
+  const { ts: timestamp, full } = moment;
+  const pages = await openMoment(folder, moment, options);
+  const restoreRest = await options.rest?.(full.manifest);
+  async function* parts(): AsyncGenerator<SourcePart> {
+    for await (const { rows, fraction } of pages())
+      yield { keyCount: rows.length, fraction, read: () => Promise.resolve(rows.values()) };
+  }
+  const marker = new RestoreMarker(client, full.manifest, timestamp);
+  return writeParts(client, { timestamp, marker, parts: parts(), restoreRest }, options.onProgress);
+}
+
+async function writeParts(client: StoreClient, source: Source, onProgress: OnProgress | undefined): Promise<Restored> {
+  const { timestamp, marker, parts, restoreRest } = source;
   const finishedParts = await marker.claim();
   const counts: Restored = { written: 0, earlier: 0, expired: 0, conflicting: 0 };
-  for (const [index, part] of manifest.parts.entries()) {
-    if (index < finishedParts) {
-      counts.earlier += part.keyCount;
+  let index = -1;
+  for await (const { keyCount, fraction, read } of parts) {
+    if (++index < finishedParts) {
+      counts.earlier += keyCount;
       continue;
     }
-    onProgress?.({ phase: 'restoring', fraction: index / manifest.parts.length });
-    await inWorkers(await readPart(folder, part), Math.min(PARALLEL_INSERTS, part.keyCount), async (row) => {
-      const outcome = await restoreRow(client, manifest, row);
+    onProgress?.({ phase: 'restoring', fraction });
+    await inWorkers(await read(), Math.min(PARALLEL_INSERTS, keyCount), async (row) => {
+      const outcome = await restoreRow(client, timestamp, row);
       counts[outcome]++;
     });
     await marker.advance(index + 1);
@@ -62,7 +109,7 @@ export async function restoreBackup(
 }
 
 /** Returns the milliseconds left until a key expires, rounded up. Concurrent calls share one request to the timestamp oracle. */
-async function remainingMs({ timestamps }: StoreClient, { timestamp }: Manifest, deadline: Timestamp): Promise<number> {
+async function remainingMs({ timestamps }: StoreClient, timestamp: Timestamp, deadline: Timestamp): Promise<number> {
   const now = await timestamps.next();
   // A slow clock in the new cluster must not lengthen a time to live.
   const present = now > timestamp ? now : timestamp;
@@ -75,10 +122,10 @@ async function remainingMs({ timestamps }: StoreClient, { timestamp }: Manifest,
  */
 async function restoreRow(
   client: StoreClient,
-  manifest: Manifest,
+  timestamp: Timestamp,
   { key, value, deadline }: SavedRow,
 ): Promise<keyof Restored> {
-  const ttlMs = deadline === undefined ? undefined : await remainingMs(client, manifest, deadline);
+  const ttlMs = deadline === undefined ? undefined : await remainingMs(client, timestamp, deadline);
   if (ttlMs !== undefined && ttlMs <= 0) return 'expired';
   const { outcome } = await client.direct.mutate({ kind: 'compare-and-set', key, expected: undefined, value, ttlMs });
   if (outcome === 'written') return outcome;

@@ -43,6 +43,8 @@ export interface OpenWatch {
   /** Promise that resolves when the watch has fixed its starting point. `batches` reports the same errors. */
   readonly ready: Promise<void>;
   readonly batches: AsyncGenerator<WatchBatch, void>;
+  /** Makes the watch read up to the present. With `progress`, it then yields a batch even if nothing has changed. */
+  readonly askForProgress: () => void;
 }
 
 interface Parts {
@@ -83,7 +85,7 @@ export class StoreWatches {
     const started = watch.start();
     const ready = started.then(() => undefined);
     ready.catch(() => undefined);
-    return { ready, batches: watch.batches(started) };
+    return { ready, batches: watch.batches(started), askForProgress: () => watch.wake(undefined) };
   }
 }
 
@@ -225,7 +227,8 @@ class Watch {
     }
   }
 
-  private wake(ts: Timestamp | undefined): void {
+  /** @param ts timestamp up to which to read; undefined for the present */
+  wake(ts: Timestamp | undefined): void {
     if (ts === undefined) this.wantsPresent = true;
     else if (ts > this.noticedTs) this.noticedTs = ts;
     this.woken?.();

@@ -1,0 +1,118 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { builtProgram, eventually, finished, S3Server, whereInstalled, WORKSPACE } from '@synod/harness';
+import { connect, type Synod } from '@synod/sdk';
+import { Place } from './test-cluster';
+
+const places: Place[] = [];
+const followers: ChildProcess[] = [];
+const clients: Synod[] = [];
+afterEach(async () => {
+  for (const follower of followers.splice(0)) follower.kill('SIGKILL');
+  await Promise.all(clients.splice(0).map((client) => client.close()));
+  await Promise.all(places.splice(0).map((place) => place.remove()));
+});
+
+async function aCluster(env: Record<string, string> = {}) {
+  const place = await Place.find();
+  places.push(place);
+  await place.start(['--single']);
+  const synod = await connect({ endpoints: [place.endpoint] });
+  clients.push(synod);
+  const run = (args: string) => place.synod(args.split(' '), { cwd: place.folder, env });
+  const succeed = async (args: string): Promise<string> => {
+    const { code, output } = await run(args);
+    expect({ code, output }).toMatchObject({ code: 0 });
+    return output;
+  };
+  const follow = async (folder: string) => {
+    const args = ['backup', 'follow', folder, '--interval', '100ms', '--endpoints', place.endpoint];
+    const child = spawn(process.execPath, [builtProgram('cli'), ...args], { env: { ...process.env, ...env } });
+    followers.push(child);
+    let output = '';
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (output += String(chunk)));
+    await eventually('the backup to be current', () => output.includes('is current') || child.exitCode !== null);
+    expect(output).toContain('is current');
+    return async (signal: NodeJS.Signals): Promise<unknown> => {
+      child.kill(signal);
+      return (await once(child, 'exit'))[0];
+    };
+  };
+  /** Writes a key, and waits until the folder has it. */
+  const reach = async (folder: string): Promise<void> => {
+    await synod.kv.put('mark', '');
+    const version = (await synod.kv.getEntry('mark'))!.version;
+    await eventually('the follower to save the change', async () => {
+      const { windows } = JSON.parse(await succeed(`backup status ${folder} --json`));
+      return BigInt(windows.at(-1).throughTimestamp) >= version;
+    });
+  };
+  const contents = async (prefix: string) =>
+    Object.fromEntries((await synod.kv.entries(prefix).toArray()).map(({ key, value }) => [key, value]));
+  return { folder: place.folder, synod, run, succeed, follow, reach, contents };
+}
+type Cluster = Awaited<ReturnType<typeof aCluster>>;
+
+/** Deletes all orders by mistake, around a crash of the follower. Then restores the moment before. */
+async function undoDeletion(old: Cluster, fresh: Cluster, folder: string): Promise<void> {
+  const { kv, coordination, snapshot } = old.synod;
+  await Promise.all([kv.put('orders/1', 'in the full backup'), coordination.put('config', 'on')]);
+  const killFirst = await old.follow(folder);
+  await kv.put('orders/2', 'before the crash');
+  await killFirst('SIGKILL');
+  await kv.put('orders/3', 'while nobody followed', { ttlMs: 3_600_000 });
+  const stopSecond = await old.follow(folder);
+  const [beforeTs, orders] = [await snapshot(async ({ timestamp }) => timestamp), await old.contents('orders/')];
+  await kv.deleteRange('orders/');
+  await old.reach(folder);
+  expect(await stopSecond('SIGTERM')).toBe(0);
+
+  expect(await old.succeed(`backup verify ${folder}`)).toMatch(
+    /^The files are intact\. It has the store from \S+ to \S+\n$/,
+  );
+  expect(await fresh.succeed(`backup restore ${folder} --at ${beforeTs}`)).toContain('Restored 3 keys');
+  expect(await fresh.contents('')).toEqual(orders);
+  expect((await fresh.synod.kv.getEntry('orders/3'))?.expiresAt).toBeInstanceOf(Date);
+  expect(await fresh.synod.coordination.get('config')).toBe('on');
+}
+
+it('a followed folder undoes a deletion, and never restores across a gap', async () => {
+  const [old, fresh] = await Promise.all([aCluster(), aCluster()]);
+  const folder = path.join(old.folder, 'followed');
+  await undoDeletion(old, fresh, folder);
+  expect(await old.run(`backup status ${folder} --max-lag 1ms`)).toMatchObject({ code: 1 });
+  expect((await fresh.run(`backup follow ${folder}`)).output).toContain('name a new folder');
+
+  const stop = await old.follow(folder);
+  await old.reach(folder);
+  await stop('SIGTERM');
+  const segments = readdirSync(folder).filter((file) => /^changes-[\d-]+$/.test(file));
+  rmSync(path.join(folder, segments.toSorted().at(1)!));
+  expect(await old.succeed(`backup status ${folder}`)).toContain('GAP');
+  expect(await fresh.run(`backup restore ${folder}`)).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('GAP'),
+  });
+});
+
+it('a followed folder of format 1 is restored', async () => {
+  const { folder, succeed, contents } = await aCluster();
+  await finished('tar', ['xzf', path.join(WORKSPACE, 'libs/cluster/backup/testdata/followed-1.tar.gz')], {
+    cwd: folder,
+  });
+  await succeed('backup restore followed');
+  expect(await contents('')).toEqual({ changed: 'new', empty: '', kept: 'old', 'pair/a': '1', 'pair/b': '1' });
+});
+
+whereInstalled('weed', 'a followed folder in S3', () => {
+  let server: S3Server;
+  beforeAll(async () => void (server = await S3Server.start(['vault'])));
+  afterAll(() => server.remove());
+
+  it('undoes a deletion', async () => {
+    const [old, fresh] = await Promise.all([aCluster(server.env), aCluster(server.env)]);
+    await undoDeletion(old, fresh, 's3://vault/main');
+  });
+});

@@ -1,0 +1,57 @@
+// Parts that the commands of `synod backup` share.
+import { mkdir } from 'node:fs/promises';
+import path from 'node:path';
+import { type BackupFolder, BucketFolder, type Manifest, type OnProgress, totalsOf } from '@synod/backup';
+import { filesOf, isS3, LASTING, resolvePlace } from '@synod/files';
+import { LOGICAL_BITS } from '@synod/metadata';
+import { openDisk } from '@synod/runtime';
+import { progressBar } from '../terminal';
+import { countText, durationText, sizeText } from '../units';
+
+/** @throws {SynodError} `invalid-argument` for a URL other than `s3://` */
+export function openFolder(folder: string): BackupFolder {
+  const place = resolvePlace(folder);
+  return isS3(place) ? new BucketFolder(filesOf(process.env, LASTING).s3, place) : openDisk(folder);
+}
+
+export async function createBackupFolder(folder: string): Promise<BackupFolder> {
+  if (isS3(folder)) return openFolder(folder);
+  // The backup contains the data of all users, without encryption.
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await openDisk(path.dirname(path.resolve(folder))).syncDirectory('');
+  return openDisk(folder);
+}
+
+export function summaryOf(manifest: Manifest): string {
+  const { keyCount, bytes } = totalsOf(manifest);
+  const time = timeText(manifest.timestamp);
+  const missingCount = manifest.fromFolders?.missingShards.length ?? 0;
+  const others = manifest.coordination === undefined ? '' : ', with its coordination keys and users';
+  const without = missingCount === 0 ? '' : `, without ${countText(missingCount, 'shard')}`;
+  return `${countText(keyCount, 'key')} (${sizeText(bytes)}) of cluster ${manifest.clusterId} as of ${time}${without}${others}`;
+}
+
+/** Shows the progress of `work` and the time left, if stderr is a terminal. */
+export async function withBar<T>(work: (onProgress: OnProgress) => Promise<T>): Promise<T> {
+  const bar = progressBar(process.stderr, 'starting');
+  let start = { phase: 'starting', fraction: 0, atMs: 0 };
+  try {
+    return await work(({ phase, fraction }) => {
+      const atMs = performance.now();
+      if (phase !== start.phase) start = { phase, fraction, atMs };
+      const leftMs = ((atMs - start.atMs) * (1 - fraction)) / (fraction - start.fraction);
+      const left = fraction > start.fraction ? `, about ${durationText(Math.ceil(leftMs / 1_000) * 1_000)} left` : '';
+      bar.update(fraction, `${phase} ${Math.floor(fraction * 100)}%${left}`);
+    });
+  } finally {
+    bar.stop();
+  }
+}
+
+export function millisecondsOf(timestamp: bigint): number {
+  return Number(timestamp >> LOGICAL_BITS);
+}
+
+export function timeText(timestamp: bigint): string {
+  return new Date(millisecondsOf(timestamp)).toISOString();
+}

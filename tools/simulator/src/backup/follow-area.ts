@@ -1,0 +1,195 @@
+import { type Catalog, followBackup, type FollowEvent, openMoment, verifyFollowed } from '@synod/backup';
+import { StoreAdmin } from '@synod/metadata';
+import type { Disk } from '@synod/runtime';
+import { drawFaultPlan, Draws, Nemesis, type SimNode, World } from '@synod/simulation';
+import { Broken, textOf } from '../broken';
+import { DATAGRAM_PROTOCOLS } from '../cluster-area';
+import { drawLogLimits } from '../log-limits';
+import type { SeedFault, SeedResult } from '../seed-result';
+import { runSeed, SeedRun, type SeedOptions } from '../seed-run';
+import { SimulatedCluster } from '../simulated-cluster';
+import { Bank } from '../workload/bank';
+import type { ClientHost, Tally } from '../workload/workload';
+import { ExpiringKeys } from './expiring-keys';
+import { type Sample, StoreSamples, textsOf } from './store-samples';
+
+export const FOLLOW_STATES = ['follower-met-gap', 'moment-in-gap-refused', 'moment-after-resume-restored'];
+
+const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
+const WORK_US = 3_000_000;
+/** Absence of the follower that outlasts a retention time of one second, and the lease that protects its position. */
+const LONG_ABSENCE_US = 6_000_000;
+const ACKNOWLEDGED_MIN = 100;
+const RESTORED_MIN = 5;
+
+/**
+ * Follows the store into a folder while the cluster has faults and the follower's machine loses its power. Then rebuilds the moments at
+ * which a client has read the whole store. Every third seed has an absence that is too long. Never rejects.
+ */
+export function runFollowSeed(options: SeedOptions): Promise<SeedResult> {
+  return runSeed(() => new FollowArea(options));
+}
+
+class FollowArea {
+  private readonly world: World;
+  private readonly draws: Draws;
+  private readonly cluster: SimulatedCluster;
+  private readonly nemesis: Nemesis;
+  private readonly run: SeedRun<ClientHost>;
+  private readonly tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
+  private readonly samples: StoreSamples;
+  /** Machine that runs the follower, and has the folder on its disk. */
+  private readonly operator: SimNode<ClientHost>;
+  /** Spans that the followers have not promised: the time before the first full backup, and the gaps that they reported. */
+  private readonly excused: { readonly afterTs: bigint; beforeTs?: bigint }[] = [{ afterTs: 0n }];
+  private currentTs = 0n;
+  private resumedTs: bigint | undefined;
+
+  constructor(options: SeedOptions) {
+    const { seed } = options;
+    const plan = drawFaultPlan(seed, { servers: SERVERS, horizonUs: WORK_US, datagramProtocols: DATAGRAM_PROTOCOLS });
+    this.world = new World({ ...options, shape: plan.shape });
+    this.draws = new Draws(seed, 'plan', 'follow');
+    this.cluster = new SimulatedCluster(this.world, {
+      consensus: 1,
+      storage: 3,
+      coordinators: 2,
+      clients: 3,
+      shards: this.draws.pick([2, 4]),
+      logLimits: drawLogLimits(seed),
+      sessionRetentionMs: 600_000,
+    });
+    this.operator = this.cluster.clients[0] as SimNode<ClientHost>;
+    this.nemesis = new Nemesis(this.world, plan, { leader: () => this.cluster.leader() });
+    const context = { world: this.world, tally: this.tally };
+    this.samples = new StoreSamples(context);
+    this.run = new SeedRun({
+      ...context,
+      nemesis: this.nemesis,
+      workloads: [this.samples, new ExpiringKeys(context), new Bank(context)],
+      thinkUsMax: 200_000,
+      patienceUs: 60_000_000,
+      acknowledgedMin: ACKNOWLEDGED_MIN,
+      excuse: () => undefined,
+    });
+  }
+
+  async go(): Promise<void> {
+    const { world, cluster, run, nemesis, draws } = this;
+    const hasGap = world.seed % 3 === 0;
+    cluster.start();
+    await run.until('cluster-bootstrapped', () => cluster.healthy);
+    await run.prepare(this.host);
+    if (hasGap) await run.finished('retention-set', () => this.shortenRetention());
+    run.startClients(cluster.clients.slice(1).map(({ host }) => host));
+    this.follow();
+    await run.until('backup-becomes-current', () => this.currentTs > 0n);
+    nemesis.start();
+    cluster.turbulent = draws.chance(1, 2);
+    for (const endUs = world.now + WORK_US; world.now < endUs;) {
+      await world.run(world.now + draws.below(WORK_US / 2));
+      await this.cutPower(draws.below(200_000));
+    }
+    nemesis.heal();
+    cluster.turbulent = false;
+    await run.until('cluster-heals', () => cluster.healthy);
+    if (hasGap) await this.cutPower(LONG_ABSENCE_US);
+    const sampleCount = this.samples.taken.length;
+    await run.until('seed-floor', () => this.samples.taken.length >= sampleCount + 2 * RESTORED_MIN);
+    await run.endClients();
+    // One more change makes the follower write the time since the last.
+    await run.finished('last-change', () => this.markEnd());
+    await run.finished('followed-folder-is-intact', () => this.checkMoments());
+    run.checkFloor();
+    run.checkHistories();
+  }
+
+  result(fault: SeedFault | undefined, cpuSeconds: number): SeedResult {
+    const states = Object.fromEntries(this.world.probes.counts());
+    return this.run.result(fault, { cpuSeconds, leaderChanges: this.cluster.watcher.leaderChanges, states });
+  }
+
+  private get host(): ClientHost {
+    return this.operator.host as ClientHost;
+  }
+
+  private get folder(): Disk {
+    const { disk, incarnation } = this.operator;
+    if (incarnation === undefined) throw new Broken('crash', 'client-started', 'the operator has no process');
+    return disk.port(incarnation);
+  }
+
+  private async shortenRetention(): Promise<void> {
+    const member = this.cluster.consensus[0]?.host;
+    if (member === undefined) throw new Error('the consensus member is not running');
+    await new StoreAdmin(member.coordination).changeSettings({ retentionMs: 1_000 });
+  }
+
+  private follow(): void {
+    const { host, draws, world } = this;
+    followBackup(host.client.store, host, this.folder, {
+      intervalMs: draws.pick([30, 300]),
+      fullEveryMs: draws.pick([1_500, 3_600_000]),
+      signal: new AbortController().signal,
+      report: (event) => this.note(event),
+    }).catch((error: unknown) => world.fail(new Broken('crash', 'followed-folder-is-intact', textOf(error))));
+  }
+
+  private note(event: FollowEvent): void {
+    if (event.kind === 'gap') {
+      this.world.probes.sometimes('follower-met-gap');
+      this.excused.push({ afterTs: event.afterTs });
+    }
+    if (event.kind !== 'current') return;
+    this.currentTs = event.ts;
+    for (const span of this.excused) span.beforeTs ??= event.ts;
+  }
+
+  private async cutPower(absenceUs: number): Promise<void> {
+    const { operator, world } = this;
+    operator.kill('power');
+    this.resumedTs ??= this.currentTs;
+    await world.run(world.now + absenceUs);
+    operator.start();
+    await this.run.until('client-started', () => operator.host !== undefined);
+    this.follow();
+  }
+
+  private async markEnd(): Promise<void> {
+    const { client, timers } = this.host;
+    const { ts } = await client.store.direct.mutate({ kind: 'put', key: Buffer.from('end'), value: Buffer.alloc(0) });
+    while (this.currentTs < ts) await new Promise<void>((resolve) => void timers.after(50_000, resolve));
+  }
+
+  private async checkMoments(): Promise<void> {
+    const catalog = await verifyFollowed(this.folder);
+    let restoredCount = 0;
+    for (const sample of this.samples.taken) if (await this.checkMoment(catalog, sample)) restoredCount++;
+    if (restoredCount < RESTORED_MIN) throw new Broken('floor', 'seed-floor', `only ${restoredCount} moments`);
+  }
+
+  /** Compares one moment of the folder with the store. Returns false if the folder may lack the moment, and does. */
+  private async checkMoment(catalog: Catalog, { ts, rows }: Sample): Promise<boolean> {
+    const { probes } = this.world;
+    const moment = catalog.moment(ts);
+    if (moment === undefined) {
+      const span = this.excused.findLast(({ afterTs, beforeTs = ts + 1n }) => afterTs < ts && ts < beforeTs);
+      if (span === undefined) throw new Broken('history', 'gaps-are-reported', `the folder lacks the moment ${ts}`);
+      if (span.afterTs > 0n) probes.sometimes('moment-in-gap-refused');
+      return false;
+    }
+    const restored: string[] = [];
+    for await (const page of (await openMoment(this.folder, moment, { scratch: this.folder }))())
+      restored.push(...textsOf(page.rows));
+    const [missing, extra] = [without(rows, restored), without(restored, rows)];
+    if (missing.length + extra.length > 0 || restored.length !== rows.length)
+      throw new Broken('history', 'moment-equals-store', `at ${ts}: missing ${missing.join()}; extra ${extra.join()}`);
+    if (ts > (this.resumedTs ?? ts)) probes.sometimes('moment-after-resume-restored');
+    return true;
+  }
+}
+
+function without(all: readonly string[], others: readonly string[]): string[] {
+  const known = new Set(others);
+  return all.filter((row) => !known.has(row));
+}
