@@ -1,7 +1,9 @@
+import { LOGICAL_BITS } from '@synod/metadata';
 import { type Call, SynodError, UNLIMITED } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
 import type { StoreClient } from './store-client';
 import type { DirectClient } from './key-value/direct-client';
-import type { ScanRange } from './key-value/scan-range';
+import { rangeAfter, type ScanRange } from './key-value/scan-range';
 
 export interface RangeDeletion {
   /** Number of keys to list and delete at a time. */
@@ -17,39 +19,56 @@ export function coversAllKeys({ start, end }: ScanRange): boolean {
 }
 
 /**
- * Deletes the keys that a range has at the start of the call, page by page.
+ * Deletes the keys that a range has at the start of the call, page by page. A snapshot that is older than the retention time would hold
+ * up the garbage collection of the whole store, and so the space that the deletion is to free. The deletion then goes on in a new
+ * snapshot, and leaves the keys that were written since its start.
  * @returns the number of keys
  * @throws {SynodError} `outcome-unknown` if some keys may be gone; any other kind means that all keys are left
  */
 export async function deleteRange(
-  store: Pick<StoreClient, 'pages' | 'direct'>,
+  store: Pick<StoreClient, 'pages' | 'direct' | 'routing'>,
   range: ScanRange,
   { limit, nextCall = () => UNLIMITED, onProgress }: RangeDeletion,
 ): Promise<number> {
   let deleted = 0;
-  try {
-    for await (const { rows } of store.pages(range, { limit, keysOnly: true, nextCall })) {
-      await deleteKeys(store.direct, rows, nextCall());
-      deleted += rows.length;
-      if (rows.length > 0) onProgress?.(deleted);
+  let startTs: Timestamp | undefined;
+  /** Deletes from one snapshot, and returns the part of the range that is left. */
+  const deleteSome = async (rest: ScanRange): Promise<ScanRange | undefined> => {
+    for await (const { rows, more, readTs } of store.pages(rest, { limit, keysOnly: true, nextCall })) {
+      const throughTs = (startTs ??= readTs);
+      const old = rows.filter(({ version }) => version <= throughTs);
+      const nowTs = await deleteKeys(store.direct, old, nextCall());
+      deleted += old.length;
+      if (old.length > 0) onProgress?.(deleted);
+      const last = rows.at(-1);
+      const ageMs = Number((nowTs - readTs) >> LOGICAL_BITS);
+      if (more && last !== undefined && ageMs >= store.routing.store.settings.retentionMs)
+        return rangeAfter(rest, last.key, { reverse: false });
     }
+    return undefined;
+  };
+  try {
+    for (let rest: ScanRange | undefined = range; rest !== undefined;) rest = await deleteSome(rest);
     return deleted;
   } catch (error) {
     throw deleted === 0 ? error : partlyDone(error);
   }
 }
 
-/** Deletes keys concurrently. Waits for all answers even after a failure, so that no deletion is sent after the call has ended. */
+/**
+ * Deletes keys concurrently. Waits for all answers even after a failure, so that no deletion is sent after the call has ended.
+ * @returns the timestamp of the first key's deletion; 0 without keys
+ */
 export async function deleteKeys(
   direct: DirectClient,
   rows: readonly { readonly key: Buffer }[],
   call: Call,
-): Promise<void> {
+): Promise<Timestamp> {
   const ends = await Promise.allSettled(
     rows.map(({ key }) => direct.mutate({ kind: 'put', key, value: undefined }, call)),
   );
   const errors = ends.flatMap((end): unknown[] => (end.status === 'rejected' ? [end.reason] : []));
-  if (errors.length === 0) return;
+  if (errors.length === 0) return ends[0]?.status === 'fulfilled' ? ends[0].value.ts : 0n;
   const error = errors.find(isUnknown) ?? errors[0];
   throw errors.length < rows.length ? partlyDone(error) : error;
 }

@@ -136,7 +136,7 @@ export interface KeyValues {
   delete(key: Bytes, options?: CallOptions): Promise<void>;
   /**
    * Deletes the keys that a range has at the start of the call, page by page. Others may see a part of the keys deleted. `timeoutMs` limits
-   * each page, not the whole call.
+   * each page, not the whole call. A call that outlasts the retention time leaves the keys that were written again since its start.
    * @returns the number of deleted keys
    * @throws {SynodError} `invalid-argument` for an empty prefix without `all`; `outcome-unknown` if a part of the keys may be gone. It is
    * safe to call it again.
