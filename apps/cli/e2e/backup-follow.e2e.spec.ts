@@ -75,7 +75,7 @@ async function undoDeletion(old: Cluster, fresh: Cluster, folder: string): Promi
   expect(await fresh.succeed(`backup restore ${folder} --at ${beforeTs}`)).toContain('Restored 3 keys');
   expect(await fresh.contents('')).toEqual(orders);
   expect((await fresh.synod.kv.getEntry('orders/3'))?.expiresAt).toBeInstanceOf(Date);
-  expect(await fresh.synod.coordination.get('config')).toBe('on');
+  expect(await fresh.synod.coordination.get('config')).toMatchObject({ value: 'on' });
 }
 
 it('a followed folder undoes a deletion, and never restores across a gap', async () => {
