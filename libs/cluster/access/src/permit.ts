@@ -5,6 +5,9 @@ import { ownedTxnId } from './ownership';
 import { nameOf, type Principal, type User } from './principal';
 import { type KeyUse, Rights } from './rights';
 
+/** Length of a key that an error shows. It covers the longest name of a queue. */
+const SHOWN_KEY_BYTES = 320;
+
 /**
  * Access rights of one admitted request. The handler must check the request's keys against these rights before it looks up any data. Only
  * users are restricted; an admitted node may access all keys.
@@ -31,8 +34,11 @@ export class Permit {
     if (this.user === undefined) return;
     if (use === 'write' && isJobRowKey(key) && !this.jobRights().allows(use, key))
       this.deny('write a key that is reserved for the progress of a job', 'choose another prefix');
-    if (!this.user.rights.allows(use, key) && !this.jobRights().allows(use, key))
-      this.deny(`${use} a key of this request`, grantHint(`--${use} PREFIX`));
+    if (this.user.rights.allows(use, key) || this.jobRights().allows(use, key)) return;
+    // Only the caller learns which key it was. The log must not have it.
+    this.refused(this.denial(`${use} a key of this request`, grantHint(`--${use} PREFIX`)));
+    const text = Buffer.from(key.subarray(0, SHOWN_KEY_BYTES)).toString() + (key.length > SHOWN_KEY_BYTES ? '…' : '');
+    throw this.denial(`${use} the key ${JSON.stringify(text)}`, grantHint(`--${use} PREFIX`));
   }
 
   /**
@@ -82,10 +88,14 @@ export class Permit {
    * @param action text that completes the message "… may not …". The text is logged, so it must contain no keys, values or secrets.
    */
   deny(action: string, remedy?: string): never {
-    const message = `${nameOf(this.principal)} may not ${action}`;
-    const error = new SynodError('permission-denied', remedy === undefined ? message : `${message}; ${remedy}`);
+    const error = this.denial(action, remedy);
     this.refused(error);
     throw error;
+  }
+
+  private denial(action: string, remedy: string | undefined): SynodError {
+    const message = `${nameOf(this.principal)} may not ${action}`;
+    return new SynodError('permission-denied', remedy === undefined ? message : `${message}; ${remedy}`);
   }
 
   /** Returns the extra rights of a job, in addition to its owner's rights. A job may read and write the rows that store its progress. */
