@@ -45,8 +45,9 @@ async function aCluster(env: Record<string, string> = {}) {
     await synod.kv.put('mark', '');
     const version = (await synod.kv.getEntry('mark'))!.version;
     await eventually('the follower to save the change', async () => {
-      const { windows } = JSON.parse(await succeed(`backup status ${folder} --json`));
-      return BigInt(windows.at(-1).throughTimestamp) >= version;
+      const status = await succeed(`backup status ${folder} --json`);
+      const { windows } = JSON.parse(status) as { windows: { throughTimestamp: string }[] };
+      return BigInt(windows.at(-1)!.throughTimestamp) >= version;
     });
   };
   const contents = async (prefix: string) =>
@@ -91,10 +92,8 @@ it('a followed folder undoes a deletion, and never restores across a gap', async
   const segments = readdirSync(folder).filter((file) => /^changes-[\d-]+$/.test(file));
   rmSync(path.join(folder, segments.toSorted().at(1)!));
   expect(await old.succeed(`backup status ${folder}`)).toContain('GAP');
-  expect(await fresh.run(`backup restore ${folder}`)).toMatchObject({
-    code: 1,
-    output: expect.stringContaining('GAP'),
-  });
+  const { code, output } = await fresh.run(`backup restore ${folder} --at ${segments.toSorted().at(1)!.slice(-19)}`);
+  expect([code, output]).toEqual([1, expect.stringContaining('GAP')]);
 });
 
 it('a followed folder of format 1 is restored', async () => {
