@@ -1,9 +1,11 @@
 export { checkEmpty, saveBackup, saveRows } from './save';
-export { verifyBackup, verifyFollowed } from './verify';
-export { restoreBackup, restoreMoment, type Restored } from './restore';
+export { verifyBackup } from './verify';
+export { restoreBackup, type Restored } from './restore';
 export { followBackup, type FollowEvent } from './follow/follower';
 export { Catalog, isFollowed, type Moment, type Window } from './follow/catalog';
 export { openMoment } from './follow/moment-rows';
+export { restoreMoment } from './follow/restore';
+export { verifyFollowed } from './follow/verify';
 export { type Manifest, totalsOf } from './manifest';
 export type { OnProgress, Progress } from './progress';
 export { readSnapshot } from './snapshot-file';

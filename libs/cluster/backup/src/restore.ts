@@ -3,8 +3,6 @@ import { TTL_MS_MAX } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BackupFolder } from './files';
-import type { Moment } from './follow/catalog';
-import { type MomentOptions, openMoment } from './follow/moment-rows';
 import type { Manifest } from './manifest';
 import { readPart, type SavedRow } from './part';
 import type { OnProgress } from './progress';
@@ -24,10 +22,10 @@ export interface Restored {
 }
 
 /** Prepares the restore of what a backup has besides the store, without writing. Returns the function that writes. */
-type RestoreRest = (manifest: Manifest) => Promise<(() => Promise<void>) | undefined>;
+export type RestoreRest = (manifest: Manifest) => Promise<(() => Promise<void>) | undefined>;
 
 /** Rows after which a restore records its progress. */
-interface SourcePart {
+export interface SourcePart {
   readonly keyCount: number;
   /** Share of the work that lies before this part. */
   readonly fraction: number;
@@ -67,25 +65,12 @@ export async function restoreBackup(
   return writeParts(client, source, onProgress);
 }
 
-/** Restores one moment of a followed folder, as `restoreBackup` restores a backup. `rest` gets the manifest of the moment's full backup. */
-export async function restoreMoment(
+/** Writes parts into an empty store, or those that an interrupted restore has left. */
+export async function writeParts(
   client: StoreClient,
-  folder: BackupFolder,
-  moment: Moment,
-  options: MomentOptions & { readonly rest?: RestoreRest },
+  source: Source,
+  onProgress: OnProgress | undefined,
 ): Promise<Restored> {
-  const { ts: timestamp, full } = moment;
-  const pages = await openMoment(folder, moment, options);
-  const restoreRest = await options.rest?.(full.manifest);
-  async function* parts(): AsyncGenerator<SourcePart> {
-    for await (const { rows, fraction } of pages())
-      yield { keyCount: rows.length, fraction, read: () => Promise.resolve(rows.values()) };
-  }
-  const marker = new RestoreMarker(client, full.manifest, timestamp);
-  return writeParts(client, { timestamp, marker, parts: parts(), restoreRest }, options.onProgress);
-}
-
-async function writeParts(client: StoreClient, source: Source, onProgress: OnProgress | undefined): Promise<Restored> {
   const { timestamp, marker, parts, restoreRest } = source;
   const finishedParts = await marker.claim();
   const counts: Restored = { written: 0, earlier: 0, expired: 0, conflicting: 0 };

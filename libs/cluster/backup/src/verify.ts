@@ -1,7 +1,4 @@
-import { SynodError } from '@synod/runtime';
 import type { BackupFolder } from './files';
-import { Catalog, inFull, type Full } from './follow/catalog';
-import { readSegment } from './follow/segment';
 import { type Manifest, readManifest } from './manifest';
 import { readPart } from './part';
 import type { OnProgress } from './progress';
@@ -22,27 +19,4 @@ export async function verifyBackup(folder: BackupFolder, onProgress?: OnProgress
     while ((await pieces.next()).done !== true);
   }
   return manifest;
-}
-
-/** Verifies one full backup of a followed folder. */
-export async function verifyFull({ prefix, folder }: Full, onProgress?: OnProgress): Promise<void> {
-  await verifyBackup(folder, onProgress).catch((error: unknown) => {
-    throw error instanceof SynodError ? inFull(prefix, error) : error;
-  });
-}
-
-/**
- * Reads all files of a followed folder, and checks their checksums. A missing segment is no error; it shows as a gap between windows.
- * @throws {SynodError} `corrupt` if a file is damaged
- */
-export async function verifyFollowed(folder: BackupFolder, onProgress?: OnProgress): Promise<Catalog> {
-  const catalog = await Catalog.read(folder);
-  const { damage, fulls, segments } = catalog;
-  if (damage[0] !== undefined) throw damage[0];
-  for (const full of fulls) await verifyFull(full, onProgress);
-  for (const [index, segment] of segments.entries()) {
-    onProgress?.({ phase: 'reading', fraction: index / segments.length });
-    await readSegment(folder, segment);
-  }
-  return catalog;
 }

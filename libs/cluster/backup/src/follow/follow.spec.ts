@@ -3,14 +3,14 @@ import { MemoryCluster } from '@synod/routing/testing';
 import { withPrefix } from '../files';
 import { writeManifest } from '../manifest';
 import { PartWriter } from '../part';
-import { restoreMoment } from '../restore';
 import { MemoryFolder } from '../testing/memory-folder';
-import { verifyFollowed } from '../verify';
 import { Catalog, fullPrefix } from './catalog';
 import { followBackup } from './follower';
 import { openMoment } from './moment-rows';
 import { prune } from './prune';
+import { restoreMoment } from './restore';
 import { encodeChanges, fileOf, writeSegment } from './segment';
+import { verifyFollowed } from './verify';
 
 type Writes = Record<string, string | undefined>;
 

@@ -4,9 +4,9 @@ import { type BackupFolder, damaged, readFile } from '../files';
 import { readPart, type SavedRow } from '../part';
 import type { OnProgress } from '../progress';
 import { MARKER_KEY } from '../restore-marker';
-import { verifyFull } from '../verify';
 import type { Moment } from './catalog';
 import { decodeChanges, encodeChanges, fileOf, readSegment } from './segment';
+import { verifyFull } from './verify';
 
 /** Rows that a restore writes together. The same moment always gives the same pages, so a restore can continue after one. */
 export interface RowPage {
