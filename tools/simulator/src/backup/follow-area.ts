@@ -94,6 +94,8 @@ class FollowArea {
     cluster.turbulent = false;
     await run.until('cluster-heals', () => cluster.healthy);
     if (hasGap) await this.cutPower(LONG_ABSENCE_US);
+    const { currentTs } = this;
+    await run.until('backup-becomes-current', () => this.currentTs > currentTs);
     const sampleCount = this.samples.taken.length;
     await run.until('seed-floor', () => this.samples.taken.length >= sampleCount + 2 * RESTORED_MIN);
     await run.endClients();
