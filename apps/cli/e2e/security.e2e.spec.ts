@@ -186,7 +186,8 @@ describe('a secure cluster', () => {
   it('refuses an existing and a missing key or user in the same words', async () => {
     const get = (key: string) =>
       cluster.ask('ann', 'storage-shard', STORAGE.Get, { key: Buffer.from(key) }).catch(String);
-    expect(await get(SECRET_KEY)).toBe(await get('vault/none'));
+    // The refusal repeats the key that the caller has sent, and nothing else differs.
+    expect(await get(SECRET_KEY)).toBe(((await get('vault/none')) as string).replace('vault/none', SECRET_KEY));
     const logIn = (name: string) =>
       cluster.ask('stranger', 'consensus', AUTH.Authenticate, { name, password: `${PASSWORD}?` }).catch(String);
     expect(await logIn('ann')).toBe(await logIn('absent'));
