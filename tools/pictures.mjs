@@ -16,6 +16,10 @@ if (executablePath === '') {
   process.stderr.write('error: the pictures need Chromium; install it so that the command "chromium" exists\n');
   process.exit(1);
 }
+if (spawnSync('fc-list', [':lang=zh'], { encoding: 'utf8' }).stdout === '') {
+  process.stderr.write('error: the pictures need a Chinese font (Debian: fonts-noto-cjk)\n');
+  process.exit(1);
+}
 
 const browser = await chromium.launch({ executablePath });
 try {

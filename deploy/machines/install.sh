@@ -1,7 +1,8 @@
 #!/bin/sh
-# Sets up and starts all five services and the console on each of the given machines, over SSH as root. See docs/deployment.md.
-#   SYNOD_CERTS_DIR=FOLDER deploy/machines/install.sh m1,m2,m3
+# Sets up and starts "synod host" and the console on each of the given machines, over SSH as root. See docs/deployment.md.
+#   SYNOD_CERTS_DIR=FOLDER deploy/machines/install.sh m1,m2,m3 [--join]
 # A second run copies the certificates and the unit again. It keeps the settings, and restarts nothing.
+# With --join, a new machine takes the place of a lost one that had another name.
 set -eu
 
 fail() {
@@ -9,58 +10,67 @@ fail() {
   exit 1
 }
 
-[ $# = 1 ] || fail 'name the machines as for "synod certs create --hosts", for example: install.sh m1,m2,m3'
+case $#:${2-} in
+  1:) join=false ;;
+  2:--join) join=true ;;
+  *) fail 'name the machines as for "synod certs create --hosts", for example: install.sh m1,m2,m3' ;;
+esac
 certs=${SYNOD_CERTS_DIR:?set it to the folder of "synod certs create"}
-hosts=$(echo "$1" | tr , ' ')
-services='consensus storage-shard txn-coordinator mapreduce-master mapreduce-worker'
+list=$1
+hosts=$(echo "$list" | tr , ' ')
+members=3
 here=$(dirname "$0")
+stage=$(mktemp -d)
+trap 'rm -r "$stage"' EXIT
 
-# Check all machines before the first one changes.
-count=0 members='' endpoints=''
-for host in $hosts; do
-  count=$((count + 1))
-  case $host in *:*) address="[$host]" ;; *) address=$host ;; esac
-  members=${members:+$members,}consensus-$count=$address:2380
-  endpoints=${endpoints:+$endpoints,}$address:2379
-  for service in $services; do
-    [ -r "$certs/nodes/$service-$count.key" ] ||
-      fail "$certs has no key for $service-$count; run: synod certs create --hosts $1"
+# Copies the certificates of one unit of the current machine: keys UNIT NODE…
+keys() {
+  folder=$stage/$number/$1
+  shift
+  mkdir -p "$folder/nodes"
+  for node in "$@"; do
+    [ -r "$certs/nodes/$node.key" ] || fail "$certs has no key for $node; see: synod certs --help"
+    cp "$certs/ca.pem" "$folder"
+    cp "$certs/nodes/$node.pem" "$certs/nodes/$node.key" "$folder/nodes"
   done
-  ssh "root@$host" 'command -v synod-consensus' >/dev/null ||
+}
+
+# Writes the settings of one unit of the current machine: settings UNIT SERVICES
+settings() {
+  cat >"$stage/$number/$1/config.yaml" <<END
+# All settings: synod host --help. After a change: systemctl restart synod@$1
+hosts: '$list'
+host: '$host'
+join: $join
+services: [$2]
+dataDir: /var/lib/synod/$1
+certsDir: /etc/synod/$1
+END
+}
+
+# Prepare and check all machines before the first one changes.
+number=0 endpoints=''
+for host in $hosts; do
+  number=$((number + 1))
+  services='storage-shard, txn-coordinator, mapreduce-master'
+  if [ $number -le $members ]; then
+    services="consensus, $services"
+    case $host in *:*) address="[$host]" ;; *) address=$host ;; esac
+    endpoints=${endpoints:+$endpoints,}$address:2379
+  fi
+  keys host consensus-$number storage-shard-$number txn-coordinator-$number mapreduce-master-$number
+  settings host "$services"
+  keys worker mapreduce-worker-$number
+  settings worker mapreduce-worker
+  keys console console
+  ssh "root@$host" 'command -v synod' >/dev/null ||
     fail "root@$host does not answer, or lacks the package synod; no machine was changed"
 done
 
-[ -r "$certs/nodes/console.key" ] || fail "$certs has no key for the console; run: synod certs add console --host HOST"
-
-stage=$(mktemp -d)
-trap 'rm -r "$stage"' EXIT
 number=0
 for host in $hosts; do
   number=$((number + 1))
-  for service in $services; do
-    folder=$stage/$number/$service
-    mkdir -p "$folder/nodes"
-    cp "$certs/ca.pem" "$folder"
-    cp "$certs/nodes/$service-$number.pem" "$certs/nodes/$service-$number.key" "$folder/nodes"
-    {
-      echo "# All settings: synod-$service --help. After a change: systemctl restart synod@$service"
-      echo "nodeId: $service-$number"
-      echo "host: '$host'"
-      echo "dataDir: /var/lib/synod/$service"
-      echo "certsDir: /etc/synod/$service"
-      if [ "$service" = consensus ]; then
-        echo "initialCluster: $members"
-        echo "foundingStorageNodes: $count"
-      else
-        echo "consensus: '$endpoints'"
-      fi
-    } >"$folder/config.yaml"
-  done
-  folder=$stage/$number/console
-  mkdir -p "$folder/nodes"
-  cp "$certs/ca.pem" "$folder"
-  cp "$certs/nodes/console.pem" "$certs/nodes/console.key" "$folder/nodes"
-  echo "SYNOD_ENDPOINTS=$endpoints" >"$folder/config.env"
+  echo "SYNOD_ENDPOINTS=$endpoints" >"$stage/$number/console/config.env"
   cp "$here"/../systemd/* "$here/set-up.sh" "$stage/$number"
   tar -C "$stage/$number" -cf - . |
     ssh "root@$host" 'files=$(mktemp -d) && trap "rm -r $files" EXIT && mkdir $files/new && cd $files/new && tar -xof - && sh set-up.sh'

@@ -12,7 +12,7 @@ import { importNames, projectsBelow } from './projects.mjs';
 export { WORKSPACE };
 
 /** Packages that stay outside the bundle, because they look for native code or data next to their own files. */
-const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'fs-native-extensions', 'lmdb', 'playwright-core'];
+const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'fs-native-extensions', 'lmdb', 'mongodb', 'playwright-core'];
 
 /** Module with the OpenTelemetry SDK. It is a bundle of its own, so that a program without tracing neither reads nor compiles it. */
 const TRACING = { source: 'libs/service/tracing/src/opentelemetry.ts', required: './opentelemetry' };

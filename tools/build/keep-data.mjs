@@ -23,6 +23,7 @@ const { values: flags } = parseArgs({
     // Seconds to wait halfway through the writes. After 30 s, a cluster has logged its first round of garbage collection.
     pause: { type: 'string', default: '0' },
     backup: { type: 'boolean', default: false },
+    split: { type: 'boolean', default: false },
   },
 });
 const TESTDATA = path.join(WORKSPACE, 'apps/storage-shard/testdata');
@@ -31,6 +32,7 @@ const NODES = ['s1', 's2', 's3'];
 const KEYS = 150;
 /** Keys to write after the last restart. More reads would make LevelDB merge all tables into one. */
 const LATE_KEYS = 15;
+const COLLECTION = '\0synod/c/kept/';
 const TEN_YEARS_MS = 10 * 365 * 86_400_000;
 const checkout = path.resolve(flags.checkout);
 const sample = path.join(TESTDATA, flags.name ?? assert.fail('--name is missing'));
@@ -49,7 +51,15 @@ const sha256 = (data) => createHash('sha256').update(data).digest('hex');
 async function load(file) {
   const outfile = path.join(folder, `${sha256(file)}.cjs`);
   const tsconfig = inCheckout('tsconfig.base.json', 'tsconfig.json');
-  await build({ entryPoints: [file], outfile, tsconfig, bundle: true, platform: 'node', packages: 'external' });
+  await build({
+    entryPoints: [file],
+    outfile,
+    tsconfig,
+    bundle: true,
+    platform: 'node',
+    target: 'node20',
+    packages: 'external',
+  });
   return createRequire(outfile)(outfile);
 }
 
@@ -98,6 +108,43 @@ async function write(client, round, keys = KEYS) {
   const accounts = Array.from({ length: 12 }, (_, index) => `account/${index}`);
   await client.transaction(async (transaction) => accounts.forEach((key) => transaction.put(key, `${round}`)));
   for (const key of accounts) model.set(key, `${round}`);
+  if (client.spans !== undefined) await writeOrdered(client, round);
+}
+
+/** Changes the definition of a collection, and adds an expiring row with one dependent. */
+async function writeOrdered({ spans, direct, transactions }, round) {
+  const [key, record, entry] = ['', `record/${round}`, `entry/${round}`].map((name) => `${COLLECTION}${name}`);
+  await spans.found(bytes(key));
+  const values = { [key]: `${round}`, [record]: `\x01\x07entry/${round}`, [entry]: '' };
+  const writes = Object.entries(values).map(([name, value]) => ({
+    key: bytes(name),
+    value: bytes(value),
+    ttlMs: name === record ? TEN_YEARS_MS : undefined,
+  }));
+  const checks = [{ key: bytes(key), version: (await direct.get(bytes(key))).version }];
+  const write = { kind: 'conditional', key: bytes(key), checks, writes };
+  if (direct.isSpread?.(write)) await transactions.run((tx) => tx.get(write.key).then(() => tx.writeAll(writes)));
+  else await direct.mutate(write);
+  for (const [name, value] of Object.entries(values)) model.set(name, value);
+}
+
+function synod(...args) {
+  execFileSync(process.execPath, [inCheckout('dist/apps/cli/main.js'), ...args, '--endpoints', address(0)], {
+    stdio: 'inherit',
+  });
+}
+
+/** Splits the last hashed shard, and the ordered one between the entries and the records. */
+async function split({ transactions, routing }) {
+  synod('shards', 'split', '--yes', `${SHARDS - 1}`);
+  const keys = ['filler/1', 'filler/2'].map((name) => `${COLLECTION}${name}`);
+  for (const key of keys) model.set(key, 'x'.repeat(2_000));
+  await transactions.run(async (tx) => {
+    await tx.get(bytes(COLLECTION));
+    for (const key of keys) tx.put(bytes(key), bytes(model.get(key)));
+  });
+  synod('settings', '--split-size', '3kB');
+  while (routing.map.heirsOf(SHARDS).length < 2) await sleep(100);
 }
 
 /** Returns one line for each row, after it has compared the rows with the acknowledged writes. */
@@ -105,6 +152,8 @@ async function read(client) {
   const readTs = await client.timestamps.next();
   const rows = [];
   for await (const row of client.kv.rows({ readTs })) rows.push(row);
+  if (client.spans !== undefined)
+    for await (const row of client.kv.rows({ readTs, prefix: COLLECTION })) rows.push(row);
   assert.deepEqual(new Map(rows.map(({ key, value }) => [key.toString('latin1'), value.toString('latin1')])), model);
   const line = ({ key, value, version, deadline }) =>
     `${escape(key.toString('latin1'))} ${value.length} ${sha256(value).slice(0, 8)} ${version} ${deadline ?? '-'}`;
@@ -195,6 +244,7 @@ try {
   for (let round = 0; round < restarts; round++) {
     await write(client, round);
     if (round === restarts >> 1) await sleep(Number(flags.pause) * 1_000);
+    if (round === restarts >> 1 && flags.split) await split(client);
     earlier = await read(client);
     // A restart moves the rows from the engine's journal into a table.
     await stop(NODES, 'SIGTERM');
@@ -207,8 +257,7 @@ try {
   await write(client, restarts + 1, LATE_KEYS);
   const { rows } = await read(client);
   if (flags.backup) {
-    const save = ['backup', 'save', path.join(folder, 'backup'), '--endpoints', address(0)];
-    execFileSync(process.execPath, [inCheckout('dist/apps/cli/main.js'), ...save], { stdio: 'inherit' });
+    synod('backup', 'save', path.join(folder, 'backup'));
     pack(`${sample}-backup.tar.gz`, ['backup']);
   }
   const inDoubt = {

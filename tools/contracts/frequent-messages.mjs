@@ -23,6 +23,7 @@ const work = {
   attempt: field({ of: message({ txn, attempt: plain, priority: plain }) }),
   reads: field({ of: message({ key: plain, version: plain }) }),
   ranges: constant([]),
+  epochs: rare,
   writes: field({ of: message({ key: plain, value: nullable, by: rare, ttlMs: rare, deadline: rare }) }),
 };
 const vote = { shard: plain, alone: plain, ...work };
@@ -38,6 +39,13 @@ const versions = [
   message({ value: plain, version: plain, deadline: field({ absent: 'omitted' }), claimed: rare }),
 ];
 const lead = field({ of: message({ round: count, replica: plain, attesters: plain }), absent: 'undefined' });
+
+// Timestamps.
+const clusterId = field({ as: 'name' });
+const oracleLead = field({
+  of: message({ round: count, replica: plain, attesters: plain, clusterId }),
+  absent: 'undefined',
+});
 
 // Phase 2 of Paxos, and the confirmation of reads.
 const ballot = field({ of: message({ round: count, replica: field({ from: 'replicaId' }) }) });
@@ -112,11 +120,23 @@ export const FREQUENT_MESSAGES = {
   },
   'timestamp-requests': {
     batch: 'synod.consensus.v1.ExchangeRequest',
-    shape: message({ id: plain, body: inline(kind('timestamps', { count: plain })), traceparent: rare }),
+    shape: message({
+      id: plain,
+      body: inline(
+        variants(
+          message({ kind: constant('attest') }, { attest: true }),
+          kind('timestamps', { count: plain, attested: nullable }),
+        ),
+      ),
+      traceparent: rare,
+    }),
   },
   timestamps: {
     batch: 'synod.consensus.v1.ExchangeResponse',
-    shape: response({ timestamps: kind('timestamps', { first: plain, count: plain }) }),
+    shape: response({
+      timestamps: kind('timestamps', { first: plain, count: plain, lead: oracleLead }),
+      attestation: kind('attestation', { attester: plain, round: count, replica: plain, clusterId }),
+    }),
   },
   'peer-message': {
     single: 'synod.peer.v1.PeerMessage',

@@ -1,9 +1,15 @@
 // Fast checks that the files in deploy/ fit the programs. `npm run campaign -- deploy` really starts them.
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { Command } from 'commander';
 import { parse, parseAllDocuments } from 'yaml';
 import { WORKSPACE } from '@synod/harness';
+import { flagsOf } from '@synod/launcher';
 import { type Service, SERVICES } from '@synod/metadata';
+import { readHostOptions, withHostOptions } from '../../apps/cli/src/host/host-options';
+import { planHost } from '../../apps/cli/src/host/host-plan';
 import { nodesAt } from '../../apps/cli/src/security/node-hosts';
 import { readConfig as consensus } from '../../apps/consensus/src/config/config';
 import { readConfig as master } from '../../apps/mapreduce-master/src/config';
@@ -12,6 +18,7 @@ import { EXECUTORS_PER_SLOT } from '../../apps/mapreduce-worker/src/pool/executo
 import { limitsOf } from '../../apps/mapreduce-worker/src/pool/limits';
 import { readConfig as storage } from '../../apps/storage-shard/src/node/config';
 import { readConfig as coordinator } from '../../apps/txn-coordinator/src/config';
+import { block } from './e2e/guide';
 
 type Environment = Record<string, string>;
 
@@ -68,19 +75,74 @@ function expectedNodes(hosts: string) {
   );
 }
 
-it.each(expectedNodes('{node}'))(
-  'Compose starts $name with valid settings and its own disk',
-  ({ service, name, settings }) => {
-    const { services } = parse(read('compose/compose.yaml'), { merge: true }) as {
-      services: Record<string, { command: string; environment: Environment; volumes: string[] }>;
-    };
+/** Returns the settings of the nodes that a command line of `synod host` starts. */
+function startHost(line: string, hostname: string, variables: Environment = {}) {
+  expect(line).toMatch(/^synod host /);
+  const plan = planHost(readHostOptions(withHostOptions(new Command()).parse(line.split(' '))), hostname);
+  return plan.processes.map((node) => start(node.service, flagsOf(plan, node, plan.folder), variables));
+}
+
+describe('Compose', () => {
+  const { services } = parse(read('compose/compose.yaml'), { merge: true }) as {
+    services: Record<string, { command: string; hostname: string; environment: Environment; volumes: string[] }>;
+  };
+
+  it.each([1, 2, 3])('starts host and worker %i with valid settings, their own disks and their own keys', (number) => {
+    const expected = expectedNodes('m1,m2,m3').flatMap(({ name, settings }) =>
+      name.endsWith(`-${number}`) ? settings : [],
+    );
+    const host = services[`m${number}`]!;
+    expect(startHost(host.command, host.hostname, host.environment)).toMatchObject(expected.slice(0, -1));
+    expect(host.volumes.slice(0, 2)).toEqual([`m${number}:/var/lib/synod`, `m${number}-certs:/etc/synod:ro`]);
+
+    const name = `mapreduce-worker-${number}`;
     const { command, environment, volumes } = services[name]!;
     const [program, ...argv] = command.split(' ');
-    expect(program).toBe(`synod-${service}`);
-    expect(start(service, argv, environment)).toMatchObject(settings);
-    expect(volumes.slice(0, 2)).toEqual([`${name}:${path.dirname(dataDir)}`, `${service}-certs:/etc/synod:ro`]);
-  },
-);
+    expect(program).toBe('synod-mapreduce-worker');
+    expect(start('mapreduce-worker', argv, environment)).toMatchObject({
+      ...expected.at(-1),
+      advertise: `${name}:2900`,
+    });
+    expect(volumes.slice(0, 2)).toEqual([`${name}:${path.dirname(dataDir)}`, 'mapreduce-worker-certs:/etc/synod:ro']);
+  });
+});
+
+describe('install.sh', () => {
+  let folder: string;
+  beforeEach(() => void (folder = mkdtempSync(path.join(tmpdir(), 'synod-install-'))));
+  afterEach(() => rmSync(folder, { recursive: true }));
+
+  /** Runs the script with an `ssh` that unpacks the files of each machine into a folder with the machine's name. */
+  function install(hosts: string): void {
+    mkdirSync(path.join(folder, 'nodes'));
+    const files = nodesAt(hosts).flatMap(({ name }) => [`nodes/${name}.pem`, `nodes/${name}.key`]);
+    for (const file of ['ca.pem', ...files]) writeFileSync(path.join(folder, file), '');
+    const ssh = '#!/bin/sh\ncase $2 in *set-up.sh) mkdir ${1#root@} && tar -C ${1#root@} -xf - ;; esac\n';
+    writeFileSync(path.join(folder, 'ssh'), ssh, { mode: 0o755 });
+    const env = { PATH: `${folder}:${process.env['PATH']}`, SYNOD_CERTS_DIR: folder };
+    execFileSync(path.join(WORKSPACE, 'deploy/machines/install.sh'), [hosts], { cwd: folder, env });
+  }
+
+  function nodesOf(machine: string, unit: string): string[] {
+    const [, line = ''] = /^ExecStart=(.*)/m.exec(read('systemd/synod@.service')) ?? [];
+    return startHost(line.replace('/etc/synod/%i', path.join(folder, machine, unit)), '').map(({ nodeId }) => nodeId);
+  }
+
+  it('gives the units the settings of the manual, and the worker only its own key', () => {
+    install('m1,m2,m3');
+    expect(readFileSync(path.join(folder, 'm1/host/config.yaml'), 'utf8')).toContain(block('Three machines', 1));
+    expect([...nodesOf('m2', 'host'), ...nodesOf('m2', 'worker')]).toEqual(SERVICES.map((service) => `${service}-2`));
+    expect(readdirSync(path.join(folder, 'm2/worker/nodes'))).toEqual([
+      'mapreduce-worker-2.key',
+      'mapreduce-worker-2.pem',
+    ]);
+  });
+
+  it('gives a fourth machine no consensus member', () => {
+    install('m1,m2,m3,m4');
+    expect(nodesOf('m4', 'host')).toEqual(['storage-shard-4', 'txn-coordinator-4', 'mapreduce-master-4']);
+  });
+});
 
 function podIn(file: string): Pod {
   const set = parseAllDocuments(read(`kubernetes/${file}`))[0]?.toJS() as { spec: { template: { spec: Pod } } };

@@ -2,10 +2,10 @@
 // Makes the npm package `synod`: the SDK with its types, the command line, all services, the playground, the manual and the deployment files.
 //   npm run package [-- FOLDER]      writes dist/package/, and synod-VERSION.tgz in the folder (default: this one)
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
-import { addTracing, bundleOptions, WORKSPACE } from '../build/build.mjs';
+import { addTracing, BANNER, bundleOptions, WORKSPACE } from '../build/build.mjs';
 import { declarations } from './declarations.mjs';
 import { EMBEDDABLE } from './embeddable.mjs';
 
@@ -22,10 +22,21 @@ const ENTRIES = {
   index: {
     file: 'index.cjs',
     source: 'libs/cluster/client/src/sdk.ts',
-    names: ['connect', 'SynodError', 'LockBusyError', 'PermanentError', 'RetryLaterError', 'timeOf'],
+    names: [
+      'connect',
+      'SynodError',
+      'LockBusyError',
+      'PermanentError',
+      'RetryLaterError',
+      'timeOf',
+      'recordType',
+      'sortableId',
+    ],
     types: [
       'libs/runtime/src/errors.ts',
       'libs/cluster/client/src/api',
+      'libs/cluster/client/src/collections/record-type.ts',
+      'libs/cluster/client/src/collections/sortable-id.ts',
       'libs/cluster/client/src/connect.ts',
       'libs/cluster/client/src/coordination/lock-busy-error.ts',
       'libs/cluster/client/src/queues/handler-errors.ts',
@@ -53,7 +64,8 @@ addPrograms();
 cpSync(path.join(WORKSPACE, 'dist/playground'), path.join(TARGET, 'playground'), { recursive: true });
 for (const [name, entry] of Object.entries(ENTRIES)) await addEntry(name, entry);
 await addTracing(TARGET, EMBEDDABLE);
-for (const file of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'LICENSE', 'protos', 'docs', 'deploy']) copy(file);
+for (const file of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'LICENSE', 'protos', 'docs', 'deploy', 'examples'])
+  copy(file);
 writeFileSync(path.join(TARGET, 'package.json'), `${JSON.stringify(manifest(), undefined, 2)}\n`);
 pack();
 
@@ -68,7 +80,13 @@ async function addEntry(name, { file, source, names, types }) {
       inject: name === 'jobs' ? [] : [path.join(WORKSPACE, 'tools/package/real-timers.mjs')],
     }),
   );
-  writeFileSync(path.join(TARGET, `${name}.mjs`), `export { ${names.join(', ')} } from './${file}';\n`);
+  // Node scans an imported CommonJS file for its exports, which takes longer than loading the bundle. So the ES module imports a short file.
+  const list = `{ ${names.join(', ')} }`;
+  writeFileSync(
+    path.join(TARGET, `${name}-names.cjs`),
+    `const ${list} = require('./${file}');\nmodule.exports = ${list};\n`,
+  );
+  writeFileSync(path.join(TARGET, `${name}.mjs`), `export ${list} from './${name}-names.cjs';\n`);
   const text = declarations(types.flatMap(sourcesIn), names);
   for (const extension of ['d.cts', 'd.mts']) writeFileSync(path.join(TARGET, `${name}.${extension}`), text);
 }
@@ -78,12 +96,22 @@ function addPrograms() {
   const apps = path.join(WORKSPACE, 'dist/apps');
   const filter = (source) => !/\.(map|cache)$/.test(source) && path.basename(source) !== 'protos';
   cpSync(apps, path.join(TARGET, 'programs'), { recursive: true, filter });
+  const stamped = `${BANNER} var PACKAGED_COMMIT = ${JSON.stringify(commit())};`;
   mkdirSync(path.join(TARGET, 'bin'));
   for (const [name, file] of Object.entries(bin)) {
     const app = name === 'synod' ? 'cli' : name.slice('synod-'.length);
     const command = `#!/usr/bin/env node\nrequire('../programs/${app}/main.js');\n`;
     writeFileSync(path.join(TARGET, file), command, { mode: 0o755 });
+    const bundle = path.join(TARGET, 'programs', app, 'main.bundle.js');
+    writeFileSync(bundle, readFileSync(bundle, 'utf8').replace(BANNER, stamped));
   }
+}
+
+/** Returns the commit of the sources. Without a repository, as in the build of the image, SYNOD_COMMIT may name it. */
+function commit() {
+  if (!existsSync(path.join(WORKSPACE, '.git'))) return process.env.SYNOD_COMMIT ?? '';
+  const describe = ['describe', '--always', '--dirty', '--abbrev=8', '--exclude=*'];
+  return spawnSync('git', describe, { cwd: WORKSPACE, encoding: 'utf8' }).stdout?.trim() ?? '';
 }
 
 function manifest() {
@@ -113,8 +141,9 @@ function manifest() {
 }
 
 function copy(file) {
-  // The Kubernetes guide creates a cluster's private keys below deploy/.
-  const filter = (source) => !/^certs$|\.(key|pem)$/.test(path.basename(source));
+  // The Kubernetes guide creates a cluster's private keys below deploy/, and a run of an example leaves its data.
+  const filter = (source) =>
+    !/^(certs|node_modules|\.synod|project\.json|tsconfig\.json)$|\.(key|pem)$/.test(path.basename(source));
   try {
     cpSync(path.join(WORKSPACE, file), path.join(TARGET, file), { recursive: true, filter });
   } catch (error) {

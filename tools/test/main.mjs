@@ -64,7 +64,7 @@ async function nx(args) {
   const whole = await run('nx', [NX, ...args, ...flags], {
     minutesMax: MINUTES_MAX,
     // The mutants need no control run of a seed that `simulate-many` runs anyway.
-    env: { SYNOD_TASK_RESULTS: file, SYNOD_RUNS_MANY_SEEDS: targets.includes('simulate-many') ? 'yes' : 'no' },
+    env: { SYNOD_TASK_RESULTS: file, ...(targets.includes('simulate-many') && { SYNOD_RUNS_MANY_SEEDS: 'yes' }) },
   });
   /** @type {unknown} */
   const written = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : [];

@@ -30,7 +30,13 @@ async function secureCluster(env: Record<string, string> = {}) {
     expect({ code, output }).toMatchObject({ code: 0 });
     return output;
   };
-  return { folder: place.folder, run, succeed, connect: () => connect({ endpoints: [place.endpoint], certsDir }) };
+  return {
+    folder: place.folder,
+    run,
+    succeed,
+    connect: (login: { user?: string; password?: string } = {}) =>
+      connect({ endpoints: [place.endpoint], certsDir, ...login }),
+  };
 }
 type Cluster = Awaited<ReturnType<typeof secureCluster>>;
 
@@ -68,6 +74,34 @@ it('a backup of format 2 is restored with its store, its coordination keys and i
     cwd: cluster.folder,
   });
   await expectRestored(cluster, 'backup');
+});
+
+it('collections come back with their indexes, and with the rights of their users', async () => {
+  const [old, fresh] = await Promise.all([secureCluster(), secureCluster()]);
+  await old.succeed('role add shop --collection teas --read-collection prices');
+  await old.succeed('user add alice --role shop');
+  const login = { user: 'alice', password: 'her secret' };
+  const declaration = { key: ['id'], indexes: { byName: { fields: ['name'], unique: true } } } as const;
+  const green = { id: 1, name: 'green' };
+  {
+    await using alice = await old.connect(login);
+    await using root = await old.connect();
+    await (await alice.collection('teas', declaration)).insert(green, { ttlMs: 3_600_000 });
+    await (await root.collection('prices', declaration)).insert(green);
+  }
+  expect(await old.succeed('shards')).toMatch(/^\d+ +collections /m);
+  await old.succeed('backup save backup');
+  expect(JSON.parse(readFileSync(path.join(old.folder, 'backup/manifest.json'), 'utf8'))).toMatchObject({ format: 3 });
+  await fresh.succeed(`backup restore ${old.folder}/backup`);
+
+  await using alice = await fresh.connect(login);
+  const teas = await alice.collection('teas', declaration);
+  expect((await teas.find('byName', { name: 'green' }).page()).records).toEqual([green]);
+  await expect(teas.insert({ ...green, id: 2 })).rejects.toMatchObject({ kind: 'already-exists' });
+  const prices = await alice.collection('prices', declaration);
+  expect(await prices.get({ id: 1 })).toEqual(green);
+  await expect(prices.delete({ id: 1 })).rejects.toThrow('may not write the collection "prices"');
+  await expect(alice.collection('teas2', declaration)).rejects.toThrow('may not read the collection "teas2"');
 });
 
 it('a backup in a folder needs the role root for more than the store, and never mixes users', async () => {

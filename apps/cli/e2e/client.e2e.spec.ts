@@ -399,6 +399,7 @@ describe('synod status and ring', () => {
     expect(status.shards).toEqual({
       count: 16,
       led: 16,
+      splitting: 0,
       unanswered: 0,
       underReplicated: 0,
       disputed: 0,
@@ -429,7 +430,7 @@ describe('synod status and ring', () => {
     }
     expect(ring.balance.map(({ replicas }) => replicas)).toEqual([16, 16, 16]);
     expect((await printed(['shards'])).toString()).toMatch(
-      /^shard +slots +replicas +leader +size\n0 +0–1023 +storage-shard-/m,
+      /^shard +slots +replicas +leader +size +load\n0 +0–1023 +storage-shard-/m,
     );
   });
 });

@@ -112,6 +112,25 @@ it('the command line enqueues, replaces, shows and cancels a message by its id',
   expect(await cli('queue cancel remind a')).toMatchObject({ code: 1 });
 });
 
+it('the command line limits and pauses a queue, and awaits a result', async () => {
+  expect((await cli('queue configure sums --concurrency 1 --key-rate 5/1m --dead-letter-ttl 7d')).output).toMatch(
+    /^key-rate +5\/1m$/m,
+  );
+  expect(JSON.parse((await cli('queue configure sums --key-rate none --json')).output)).toEqual({
+    paused: false,
+    concurrency: 1,
+    deadLetterTtlMs: 604_800_000,
+  });
+  await cli('queue pause sums');
+  const ran: unknown[] = [];
+  synod.queues.work('sums', ({ data }) => ({ place: ran.push(data) }));
+  await synod.queues.enqueue('sums', 1);
+  await cli('queue enqueue sums 2 --id a --priority -1 --limit-key ann --result-ttl 1h');
+  expect((await cli('queue list sums')).output).toMatch(/^sums +2 .*\(paused\)$/m);
+  await cli('queue resume sums');
+  expect((await cli('queue result sums a')).output).toBe('{"place":1}\n');
+});
+
 it('the command line triggers and removes a schedule', async () => {
   await synod.queues.schedule('yearly', { cron: '@yearly', queue: 'audits' });
   const { output } = await cli('queue trigger yearly');

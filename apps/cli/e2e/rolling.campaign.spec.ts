@@ -36,7 +36,7 @@ it.each([
       await expect(cluster.synod('upgrade', 'finalize')).rejects.toThrow(`still runs on ${steppingBack.join(', ')}`);
       await roll(steppingBack, 'present');
 
-      expect(await cluster.synod('upgrade', 'finalize')).toContain('store version 4');
+      expect(await cluster.synod('upgrade', 'finalize')).toContain('store version 5');
       await cluster.addStorage();
       await cluster.synod('moves', '--wait');
       expect(await cluster.synod('status')).toMatch(/storage-shard-4 .* 12 replicas/);
@@ -68,4 +68,10 @@ it('a rolling upgrade from version-4 fails no request, moves replicas between th
     await roll(cluster.ids(), 'present');
     await roll(['consensus-1', 'consensus-2', 'storage-shard-1', 'storage-shard-2'], 'version-4');
     for (const key of ballast) expect((await client.kv.get(key))?.trim()).toBe(key);
+
+    await roll(['consensus-1', 'consensus-2', 'storage-shard-1', 'storage-shard-2'], 'present');
+    expect(await cluster.synod('upgrade', 'finalize')).toContain('store version 5');
+    await load.progress();
+    await expect(roll(['storage-shard-1'], 'version-4')).rejects.toThrow(/does not start: .*format/);
+    await roll(['storage-shard-1'], 'present');
   }));

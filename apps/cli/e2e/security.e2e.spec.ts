@@ -105,7 +105,7 @@ describe('every method of a secure cluster', () => {
       .map((symbol) => symbol.slice(prefix.length).replaceAll('_', ''));
     const probes = table[name]?.methods['Exchange'] as Probe<{ requests: object[] }>[];
     const probed = probes.flatMap(({ request }) => request.requests.flatMap(Object.keys));
-    const kinds = fields.filter((field) => !['traceparent', 'timeoutms'].includes(field));
+    const kinds = fields.filter((field) => !['traceparent', 'timeoutms', 'epochs'].includes(field));
     expect(new Set(['body', ...probed.map((field) => field.toLowerCase())])).toEqual(new Set(kinds));
   });
 

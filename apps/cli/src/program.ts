@@ -4,6 +4,7 @@ import { Command, CommanderError, Help, type Option } from 'commander';
 import { exitCodeOf, lineOf } from './failure';
 import { CONNECTION_OPTIONS } from './session';
 import { colorsOf, SYNOD, type TextStream } from './terminal';
+import { collectionCommand } from './collections/collection';
 import { backupCommand } from './commands/backup';
 import { completionCommand } from './commands/completion';
 import { consoleCommand } from './commands/console';
@@ -50,7 +51,7 @@ export const COMMANDS = {
     settingsCommand(),
     upgradeCommand(),
   ],
-  'Use the sharded store': () => [kvCommand(), txnCommand(), queueCommand(), backupCommand()],
+  'Use the sharded store': () => [kvCommand(), collectionCommand(), txnCommand(), queueCommand(), backupCommand()],
   'Run jobs': () => [mrCommand()],
   'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],
   'Operate the coordination service': () => [memberCommand()],

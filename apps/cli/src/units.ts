@@ -16,6 +16,12 @@ export function parseSize(text: string): number {
   return parse(text, [...BINARY_SIZES, ...DECIMAL_SIZES], 'expected a size such as 500kB, 32MiB or 1GB');
 }
 
+/** Converts an argument of decimal digits to a number. */
+export function parseCount(text: string): number {
+  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('expected a whole number');
+  return Number(text);
+}
+
 /** Formats whole milliseconds exactly, for example as `1m30s`. */
 export function durationText(ms: number): string {
   let [text, rest] = ['', ms];

@@ -88,6 +88,8 @@ export interface CoordinationHostOptions {
   readonly members: Pick<Membership, 'numberOf' | 'includes' | 'progressOf' | 'change' | 'allSpeak'>;
   /** Link for forwarding requests to the leader. Used only while another member is the leader. */
   readonly link: LeaderLink;
+  /** Returns the measured round trip to the other members; 0 if absent. */
+  readonly roundTripUs?: () => number;
   /** Provider that issues and checks login tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
   readonly tokens?: TokenProvider | undefined;
   /** Whether to identify a client by its certificate name when it sends no token. */
@@ -188,7 +190,12 @@ export class CoordinationHost {
 
     // A write passes through these parts on its way into the log.
     this.access = new LeaderAccess(ports, nodeId, group, this.leaderOperations, options.link, timeoutUs);
-    this.gate = new ReadGate(ports.timers, () => this.catchUpWithLeader(), ports.tracer);
+    this.gate = new ReadGate(
+      ports.timers,
+      () => this.catchUpWithLeader(),
+      options.roundTripUs ?? (() => 0),
+      ports.tracer,
+    );
     const tokens = options.tokens ?? new SimpleTokens(ports);
     const identification = security ? 'secure' : options.certificatesName ? 'certificates' : 'tokens';
     this.gatekeeper = new Gatekeeper(authorities, store, tokens, readBarrier, identification);

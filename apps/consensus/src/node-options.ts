@@ -40,6 +40,7 @@ export interface ConsensusNodeOptions {
   readonly peerScheme?: 'http' | 'https';
   /** Addresses at which clients and monitoring can reach this node. */
   readonly advertised: {
+    readonly zone?: string | undefined;
     readonly address: string;
     readonly clientUrls?: readonly string[];
     readonly httpAddress?: string;
@@ -77,6 +78,8 @@ export interface ConsensusNodeOptions {
   readonly logLimits?: LogLimits;
   /** Options for the leader lease. The lease lets the leader answer linearizable reads without contacting a majority. */
   readonly leases?: LeaseOptions;
+  /** Whether the leader lease also confirms timestamps. Has an effect only with `leases`. */
+  readonly oracleLease?: boolean;
   readonly limits?: RequestLimits;
   /** Interval between the progress notifications of a quiet watch. The default is 10 minutes. */
   readonly watchProgressUs?: number | undefined;

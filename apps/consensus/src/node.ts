@@ -12,6 +12,7 @@ import { TimestampGuard } from './cluster/timestamp-guard';
 import { BackgroundTasks } from './background-task';
 import { CoordinationHost } from './coordination-host';
 import { STORE_PREFIX, WAL_FOLDER } from './data-format';
+import { LeaderZone } from './leader/leader-zone';
 import { Admission } from './membership/admission';
 import { Bootstrap } from './membership/bootstrap';
 import { CONSENSUS_GROUP } from './membership/bootstrap-protocol';
@@ -96,6 +97,7 @@ export class ConsensusNode {
       tasks,
       members: membership,
       link: this.links,
+      roundTripUs: () => replicas.roundTripUs,
     });
     this.coordination = new LocalCoordination(this.host);
     const { coordination } = this;
@@ -103,6 +105,8 @@ export class ConsensusNode {
       ports,
       coordination,
       group,
+      clusterId,
+      isLeased: options.oracleLease === true,
       clientTransport,
       peerTransport,
       guard: security && new TimestampGuard(ports.clock, this.host, security),
@@ -118,7 +122,12 @@ export class ConsensusNode {
     this.rejoin = new Rejoin(ports, incarnation, membership, (action, operation) =>
       this.changeMembers(action, operation),
     );
-    tasks.add(this.timestamps, this.rejoin);
+    const isResponsive = (member: NodeId): boolean => replicas.isResponsive(member);
+    const leaderZone = new LeaderZone(
+      { ...ports, coordination },
+      { nodeId, group, directory: this.directory, isResponsive },
+    );
+    tasks.add(this.timestamps, this.rejoin, leaderZone);
   }
 
   /**

@@ -1,11 +1,13 @@
 import type { FunctionComponent } from 'preact';
 import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
 import { type PageProps, useWords, WordsContext } from './context';
+import { Collections } from './pages/collections';
 import { Coordination } from './pages/coordination';
 import { Jobs } from './pages/jobs';
 import { Nodes } from './pages/nodes';
 import { Overview } from './pages/overview';
 import { Queues } from './pages/queues';
+import { Shards } from './pages/shards';
 import { SignIn } from './pages/sign-in';
 import { Store } from './pages/store';
 import { Notice } from './parts/panel';
@@ -20,8 +22,10 @@ const VIEWS: Readonly<Record<PageName, FunctionComponent<PageProps>>> = {
   overview: Overview,
   coordination: Coordination,
   store: Store,
+  collections: Collections,
   queues: Queues,
   jobs: Jobs,
+  shards: Shards,
   nodes: Nodes,
 };
 
@@ -124,7 +128,7 @@ function Guarded({ news, children }: { news: unknown; children: preact.Component
   return error ? <Notice failure={{ kind: 'internal', message: String(error) }} /> : <>{children}</>;
 }
 
-/** Handles keyboard shortcuts: `1` to `6` open a page, and `/` focuses the search field. */
+/** Handles keyboard shortcuts: `1` to `7` open a page, and `/` focuses the search field. */
 function followShortcut(event: KeyboardEvent): void {
   const isTyping = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement;
   if (isTyping || event.altKey || event.ctrlKey || event.metaKey) return;

@@ -54,6 +54,7 @@ whereInstalled('chromium', 'the console', () => {
           queues: 'queues?queue=mail&state=dead',
           jobs: 'jobs',
           job: `jobs?job=${job}`,
+          shards: 'shards',
           nodes: 'nodes',
         };
         const flaws: unknown[] = [];

@@ -1,11 +1,12 @@
 import { permissionOf, type Right } from '@synod/access';
 import { eventually, installedChromium, processesNaming, succeeds, whereInstalled } from '@synod/harness';
-import { serviceDefinition } from '@synod/messages';
+import { collectionPrefix, serviceDefinition } from '@synod/messages';
 import { type Browser, chromium } from 'playwright-core';
 import { ODD_KEY, persistently, ShownCluster } from './shown-cluster';
 import { Visitor } from './visitor';
 
 const AUTH = serviceDefinition('etcdserverpb.Auth');
+const ADMIN = serviceDefinition('synod.consensus.v1.StoreAdmin');
 const PASSWORD = 'correct horse';
 const SMALL = ['--storage', '1', '--coordinators', '1', '--masters', '1', '--workers', '1'];
 
@@ -205,6 +206,46 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     expect(await kv.get('seats/8')).toBeUndefined();
   });
 
+  it('shows a collection as a table, queries an index, and follows one record', async () => {
+    const issues = await cluster.client.collection('issues', { key: ['id'], indexes: { byStatus: ['status', 'at'] } });
+    await cluster.client.transaction(async (tx) => {
+      for (let id = 1; id <= 30; id++) {
+        const [status, at] = [id % 2 === 0 ? 'open' : 'closed', new Date(Date.UTC(2030, 0, id))];
+        await issues.in(tx).insert({ title: `a <img src=x> ${'long '.repeat(99)}`, id, status, at, views: 2n ** 64n });
+      }
+    });
+    const link = (name: string) => visitor.page.getByRole('link', { name, exact: true });
+    await visitor.open('collections');
+    await visitor.sees('.found', '30 records');
+    await link('Next page →').click();
+    await visitor.sees('tbody tr:first-child', /^26"a <img src=x>.*…open2030-01-26T.*18446744073709551616n$/);
+    await link('byStatus').click();
+    await visitor.page.getByLabel('at', { exact: true }).fill('>= 2030-01-26');
+    await visitor.button('Show').click();
+    await visitor.sees('.collection .invalid-argument', 'status');
+    await visitor.page.getByLabel('status').fill('open');
+    await visitor.button('Show').click();
+    await visitor.sees('.found', /^3 records/);
+    await link('Descending').click();
+    await visitor.sees('tbody tr:first-child', /^30/);
+    expect(await visitor.page.locator('tbody a').allTextContents()).toEqual(['30', '28', '26']);
+    await link('28').click();
+    await visitor.sees('.value pre', '"$date": "2030-01-28T');
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    await issues.delete({ id: 28 });
+    await visitor.sees('.value', 'This record does not exist.');
+  });
+
+  it('a user who may read one collection opens it by its name', async () => {
+    await addUser('ida', { kind: 'store', prefix: collectionPrefix('issues'), use: 'read' });
+    await switchTo('ida');
+    await visitor.open('collections');
+    await visitor.page.getByLabel('Name of a collection').fill('issues');
+    await visitor.page.keyboard.press('Enter');
+    await visitor.sees('.found', '29 records');
+    await switchTo('admin');
+  });
+
   it('shows queues and schedules, and retries and deletes dead letters', async () => {
     const { queues } = cluster.client;
     const name = 'mail\n<b>&';
@@ -220,6 +261,33 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     for (const label of ['Delete all', 'Yes, delete all dead letters']) await visitor.button(label).click();
     await visitor.sees('.messages', 'No message is in this state.');
     expect(await queues.peek(name)).toMatchObject([{ state: 'waiting', data: { to: 'ada' } }, { state: 'delayed' }]);
+  });
+
+  it('pauses and limits a queue, adds, finds and deletes messages, and runs and removes a schedule', async () => {
+    const { queues } = cluster.client;
+    const { page } = visitor;
+    const press = async (...labels: string[]): Promise<void> => {
+      for (const name of labels) await page.getByRole('button', { name, exact: true }).click();
+    };
+    await visitor.open('queues?queue=reports');
+    await press('Pause', 'Run now', 'Yes, run');
+    await visitor.sees('.queue-list', /reports\s*paused/);
+    await visitor.sees('.messages .record', 'nightly@');
+    await press('Delete', 'Yes, delete the message', 'Remove', 'Yes, remove');
+    await visitor.sees('.schedules', 'There is no schedule.');
+    await visitor.sees('.messages', 'No message is in this state.');
+    for (const summary of await page.locator('.folded-form summary').all()) await summary.click();
+    const fields = { 'key-max': '5', json: '20', id: 'a', priority: '-1', resultTtlMs: '60000' };
+    for (const [name, value] of Object.entries(fields)) await page.fill(`.queue-controls [name=${name}]`, value);
+    await page.getByLabel('Message id').fill('a');
+    await press('Save', 'Enqueue', 'Find');
+    await visitor.sees('.found', /Waiting.*priority -1/s);
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    const worker = queues.work<number>('reports', ({ data }) => data + 1);
+    await press('Resume');
+    await visitor.sees('.found', /Done.*21/s);
+    await worker.close();
+    expect(await queues.settings('reports')).toEqual({ paused: false, perKey: { rate: { max: 5, perMs: 1_000 } } });
   });
 
   it("shows a job's tasks, its logs, and a failed record with the source line", async () => {
@@ -248,7 +316,19 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     expect(await visitor.inaccessible()).toEqual([]);
   });
 
+  it('shows the spans of the shards, and a split until it has ended', async () => {
+    const { etcd } = cluster.client;
+    await persistently(() => etcd.write(ADMIN.ChangeSettings, { paused: true }));
+    await persistently(() => etcd.write(ADMIN.SplitShard, { shard: 0, slot: 100 }));
+    await visitor.open('shards');
+    await visitor.sees('.shard-list tbody tr:first-child', 'slots 100–1023 splitting from shard 0');
+    expect(await visitor.inaccessible()).toEqual([]);
+    await persistently(() => etcd.write(ADMIN.ChangeSettings, { paused: false }));
+    await visitor.sees('.shard-list tbody tr:first-child', 'slots 0–99');
+  });
+
   it('shows an operator measurements and buttons, but no logs and no keys', async () => {
+    await visitor.open('nodes?node=mapreduce-worker/mapreduce-worker-1');
     await switchTo('olga');
     await visitor.sees('.log .notice', 'You lack the right');
     await visitor.button(`Start ${killed}`).click();
@@ -268,8 +348,10 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
       nodeLog: { node },
       rates: { rangeMs: 60_000 },
       watches: {},
+      records: { collection: 'issues', index: 'key', where: [], reverse: false, from: '' },
       queues: {},
       messages: { queue: 'mail', state: 'dead' },
+      pauseQueue: { queue: 'mail', paused: true },
       deadLetters: { queue: 'mail', action: 'purge' },
     };
     for (const [name, request] of Object.entries(forbidden))

@@ -25,12 +25,28 @@ export interface Calls {
   /** Writes a new key. `done` is false if the key exists. */
   addRow: [{ key: string; text: string }, { done: boolean }];
   deleteRow: [{ key: string; version: string }, { done: boolean }];
+  collections: [object, string[]];
+  collection: [{ collection: string }, CollectionShape];
+  records: [RecordQuery & { reverse: boolean; from: string }, RecordTable];
+  recordCount: [RecordQuery, { count: number }];
+  record: [{ collection: string; key: string }, { record?: ChosenRecord }];
+  shards: [{ order: ShardOrder; skip: number }, { count: number; shards: ListedShard[] }];
   activity: [object, { hotKeys: HotKey[]; inDoubt: InDoubt[]; inDoubtCount: number } & Partly];
   queues: [object, QueueCounts[]];
   schedules: [object, Schedule[]];
   messages: [{ queue: string; state: MessageState }, Message[]];
   /** Enqueues the dead letters of a queue again, or deletes them; with `id`, only that one. */
   deadLetters: [{ queue: string; action: 'retry' | 'purge'; id?: string | undefined }, { count: number }];
+  /** Latest message with an id, or its result if it is done. */
+  message: [{ queue: string; id: string }, { message?: Message | undefined; result?: Shown | undefined }];
+  /** Adds a message, which replaces a waiting one with its id. */
+  enqueue: [NewMessage, object];
+  cancelMessage: [{ queue: string; id: string }, object];
+  queueSettings: [{ queue: string }, QueueSettings & { paused: boolean }];
+  /** Replaces all settings of a queue but its pause. */
+  configureQueue: [{ queue: string } & QueueSettings, object];
+  pauseQueue: [{ queue: string; paused: boolean }, object];
+  scheduleAction: [{ name: string; action: 'trigger' | 'unschedule' }, object];
   jobs: [{ filter: JobFilter; skip: number }, { count: number; jobs: Job[] }];
   job: [{ id: string }, JobDetails];
   jobLogs: [{ id: string }, { logs: { attempt: string; node: string; text: string }[]; cut: boolean }];
@@ -103,6 +119,21 @@ export interface ShardView {
   voters: string[];
   learners: string[];
   bytes: number;
+}
+
+export const SHARD_ORDERS = ['span', 'size', 'load'] as const;
+export type ShardOrder = (typeof SHARD_ORDERS)[number];
+
+export interface ListedShard {
+  shard: number;
+  span: string;
+  hashed: boolean;
+  leader: string;
+  bytes: number;
+  /** Operations a second; absent if there are few. */
+  load?: number | undefined;
+  /** Parent of the shard, while their split is unfinished. `bytes` is then the size copied so far. */
+  splitsFrom?: number | undefined;
 }
 
 export interface Move {
@@ -225,6 +256,46 @@ export interface ChosenRow extends StoreRow {
   draft?: Draft | undefined;
 }
 
+export interface CollectionShape {
+  key: readonly string[];
+  indexes: readonly { name: string; fields: readonly string[]; unique: boolean; state: string }[];
+}
+
+export interface RecordQuery {
+  collection: string;
+  index: string;
+  /** Conditions as the visitor has typed them; see condition-text.ts. */
+  where: [field: string, condition: string][];
+}
+
+/** Number of records at which a count stops. */
+export const COUNTED_RECORDS_MAX = 10_000;
+
+export interface RecordTable extends Page<RecordRow> {
+  /** Query in the words of the SDK. It shows the visitor which type each condition was given. */
+  call: string;
+  /** Fields of the key, and then the other fields of this page's records. */
+  columns: string[];
+  hiddenColumns: number;
+}
+
+export interface RecordRow {
+  /** Key fields as JSON, for the call `record`. */
+  key: string;
+  cells: Cell[];
+}
+
+export interface Cell {
+  kind: 'text' | 'number' | 'other';
+  text: string;
+}
+
+export interface ChosenRecord {
+  value: Shown;
+  writtenMs: number;
+  expiresAtMs?: number | undefined;
+}
+
 /** Value as the editor shows it. */
 export interface Draft {
   text: string;
@@ -240,6 +311,28 @@ export interface QueueCounts extends Record<MessageState, number> {
   /** Whether the numbers are lower bounds. */
   capped: boolean;
   lagMs: number;
+  paused: boolean;
+}
+
+export interface QueueLimits {
+  concurrency?: number | undefined;
+  rate?: { max: number; perMs: number } | undefined;
+}
+
+export interface QueueSettings extends QueueLimits {
+  perKey?: QueueLimits | undefined;
+  deadLetterTtlMs?: number | undefined;
+}
+
+export interface NewMessage {
+  queue: string;
+  json: string;
+  id?: string | undefined;
+  group?: string | undefined;
+  limitKey?: string | undefined;
+  priority?: number | undefined;
+  delayMs?: number | undefined;
+  resultTtlMs?: number | undefined;
 }
 
 export interface Schedule {
@@ -253,6 +346,9 @@ export interface Schedule {
 export interface Message {
   id: string;
   group?: string | undefined;
+  limitKey?: string | undefined;
+  priority?: number | undefined;
+  state: MessageState;
   data: Shown;
   attempts: number;
   enqueuedAtMs: number;

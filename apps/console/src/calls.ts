@@ -1,26 +1,51 @@
 import { channelTls, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog, SynodError, systemClock } from '@synod/runtime';
 import * as z from 'zod';
-import { type CallName, JOB_FILTERS, MESSAGE_STATES, NODE_ACTIONS, type RequestOf, type ResultOf } from './api';
+import {
+  type CallName,
+  JOB_FILTERS,
+  MESSAGE_STATES,
+  NODE_ACTIONS,
+  type RequestOf,
+  type ResultOf,
+  SHARD_ORDERS,
+} from './api';
 import { HOUR_MS, SLOT_MS } from './cluster/history';
 import { Observer } from './cluster/observer';
 import type { Target } from './connection';
 import { isKind } from './failure';
 import type { LocalCluster } from './local-cluster';
 import { Sessions } from './sessions';
+import { countRecords, listRecords, readRecord } from './views/collections';
 import { keyHistory, listKeys, listLeases, listLocks, listWatches } from './views/coordination';
 import { listJobs, readJob, readJobLogs } from './views/jobs';
 import { listPrefixes } from './views/prefixes';
-import { handleDeadLetters, listMessages, listQueues, listSchedules } from './views/queues';
+import {
+  actOnSchedule,
+  cancelMessage,
+  configureQueue,
+  enqueue,
+  handleDeadLetters,
+  listMessages,
+  listQueues,
+  listSchedules,
+  pauseQueue,
+  readMessage,
+  readQueueSettings,
+} from './views/queues';
+import { listShards } from './views/shards';
 import { addRow, deleteRow, listRows, readActivity, readRow, saveRow } from './views/store';
 
 const SWEEP_MS = 10_000;
 const LOG_LINES = 200;
 
 const text = z.string();
+const amount = z.number().optional();
+const limits = z.object({ concurrency: amount, rate: z.object({ max: z.number(), perMs: z.number() }).optional() });
 const nothing = z.object({});
 const listing = z.object({ prefix: text, from: text });
 const versioned = z.object({ key: text, version: text.regex(/^\d{1,19}$/) });
+const recordQuery = z.object({ collection: text, index: text, where: z.array(z.tuple([text, text])) });
 const rangeMs = z.number().min(SLOT_MS).max(HOUR_MS);
 
 const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
@@ -43,11 +68,33 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   row: z.object({ key: text }),
   saveRow: versioned.extend({ text, escaped: z.boolean() }),
   deleteRow: versioned,
+  collections: nothing,
+  collection: z.object({ collection: text }),
+  records: recordQuery.extend({ reverse: z.boolean(), from: text }),
+  recordCount: recordQuery,
+  record: z.object({ collection: text, key: text }),
+  shards: z.object({ order: z.enum(SHARD_ORDERS), skip: z.number().int().min(0) }),
   activity: nothing,
   queues: nothing,
   schedules: nothing,
   messages: z.object({ queue: text, state: z.enum(MESSAGE_STATES) }),
   deadLetters: z.object({ queue: text, action: z.enum(['retry', 'purge']), id: text.min(1).optional() }),
+  message: z.object({ queue: text, id: text }),
+  enqueue: z.object({
+    queue: text,
+    json: text,
+    id: text.optional(),
+    group: text.optional(),
+    limitKey: text.optional(),
+    priority: amount,
+    delayMs: amount,
+    resultTtlMs: amount,
+  }),
+  cancelMessage: z.object({ queue: text, id: text }),
+  queueSettings: z.object({ queue: text }),
+  configureQueue: limits.extend({ queue: text, perKey: limits.optional(), deadLetterTtlMs: amount }),
+  pauseQueue: z.object({ queue: text, paused: z.boolean() }),
+  scheduleAction: z.object({ name: text, action: z.enum(['trigger', 'unschedule']) }),
   jobs: z.object({ filter: z.enum(JOB_FILTERS), skip: z.number().int().min(0) }),
   job: z.object({ id: text }),
   jobLogs: z.object({ id: text }),
@@ -145,17 +192,30 @@ export class Calls {
       leases: async (_, token) => listLeases(await etcd(token)),
       locks: async ({ prefix }, token) => listLocks(await etcd(token), prefix),
       watches: (_, token) => listWatches(this.observer(token)),
+      shards: async (request, token) => listShards(await client(token), request),
       rows: async (request, token) => listRows(await client(token), request),
       prefixes: async (request, token) => listPrefixes((await client(token)).store, request),
       addRow: async (request, token) => addRow(await client(token), request),
       row: async ({ key }, token) => readRow(await client(token), key),
       saveRow: async (request, token) => saveRow(await client(token), request),
       deleteRow: async (request, token) => deleteRow(await client(token), request),
+      collections: async (_, token) => (await (await client(token)).collections()).map(({ name }) => name),
+      collection: async ({ collection }, token) => (await (await client(token)).collection(collection)).describe(),
+      records: async (request, token) => listRecords(await client(token), request),
+      recordCount: async (request, token) => countRecords(await client(token), request),
+      record: async (request, token) => readRecord(await client(token), request),
       activity: (_, token) => readActivity(this.observer(token)),
       queues: async (_, token) => listQueues(await queues(token)),
       schedules: async (_, token) => listSchedules(await queues(token)),
       messages: async (request, token) => listMessages(await queues(token), request),
       deadLetters: async (request, token) => handleDeadLetters(await queues(token), request),
+      message: async (request, token) => readMessage(await client(token), request),
+      enqueue: async (request, token) => enqueue(await queues(token), request),
+      cancelMessage: async (request, token) => cancelMessage(await queues(token), request),
+      queueSettings: async (request, token) => readQueueSettings(await queues(token), request),
+      configureQueue: async (request, token) => configureQueue(await queues(token), request),
+      pauseQueue: async (request, token) => pauseQueue(await queues(token), request),
+      scheduleAction: async (request, token) => actOnSchedule(await queues(token), request),
       jobs: async (request, token) => listJobs(await jobs(token), request),
       job: async ({ id }, token) => readJob(await jobs(token), id),
       jobLogs: async ({ id }, token) => readJobLogs(await jobs(token), id),

@@ -15,7 +15,7 @@ import {
   TlsMaterial,
 } from '@synod/rpc';
 import { type Log, silentLog, SynodError } from '@synod/runtime';
-import { readStaticFiles, type StaticFiles } from '@synod/service-kit';
+import { HTTP_IDLE_MS, readStaticFiles, type StaticFiles } from '@synod/service-kit';
 import { Calls } from './calls';
 import type { Target } from './connection';
 import { isKind } from './failure';
@@ -91,6 +91,7 @@ function httpServer(listener: RequestListener, material: TlsMaterial | undefined
     maxConnections: CONNECTIONS_MAX,
     requestTimeout: REQUEST_MS,
     headersTimeout: REQUEST_MS,
+    keepAliveTimeout: HTTP_IDLE_MS,
   });
 }
 

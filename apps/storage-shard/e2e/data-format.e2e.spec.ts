@@ -4,6 +4,7 @@ import path from 'node:path';
 import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess, synod } from '@synod/harness';
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts } from '@synod/launcher';
+import { collectionPrefix, ORDERED_PREFIX } from '@synod/messages';
 import { STORE_VERSION } from '@synod/runtime';
 import { rangeOf } from '@synod/routing';
 import { type KeptSample, keptSamples, sha256, unpack } from '../src/testing/kept-samples';
@@ -16,7 +17,7 @@ const NODES = [
   ['txn-coordinator', 't1'],
 ] as const;
 /** Samples that the releases wrote. The campaign opens the others too. */
-const RELEASED = ['storage-1', 'storage-4'];
+const RELEASED = ['storage-1', 'storage-4', 'storage-6-split'];
 
 let root = '';
 let processes: LoggedProcess[] = [];
@@ -56,11 +57,13 @@ async function rowsOf({ store }: Client, readTs?: string): Promise<string[]> {
   const lines: string[] = [];
   // The public client rounds a deadline to milliseconds.
   const options = { limit: 1_000, ...(readTs !== undefined && { readTs: BigInt(readTs) }) };
-  for await (const { rows } of store.pages(rangeOf({}), options)) {
-    for (const { key, value, version, deadline } of rows) {
-      const name = key.toString('latin1');
-      if (!name.startsWith('~'))
-        lines.push(`${escape(name)} ${value.length} ${sha256(value).slice(0, 8)} ${version} ${deadline ?? '-'}`);
+  for (const prefix of (await store.spans.exists()) ? ['', ORDERED_PREFIX] : ['']) {
+    for await (const { rows } of store.pages(rangeOf({ prefix }), options)) {
+      for (const { key, value, version, deadline } of rows) {
+        const name = key.toString('latin1');
+        if (!name.startsWith('~'))
+          lines.push(`${escape(name)} ${value.length} ${sha256(value).slice(0, 8)} ${version} ${deadline ?? '-'}`);
+      }
     }
   }
   return lines;
@@ -80,7 +83,7 @@ async function expectRows(opened: Client, { rows, inDoubt: { committed, undecide
 const run = (...args: string[]) => synod(args, { env: { SYNOD_ENDPOINTS: endpoints.join() } });
 
 it.each(keptSamples().filter(({ name }) => IN_CAMPAIGN || RELEASED.includes(name)))(
-  'the killed cluster $name opens with every row and its history, and keeps them through an upgrade',
+  'the killed cluster $name opens with every row and its history, and keeps them through an upgrade and splits',
   async (sample) => {
     unpack(sample.name, root);
     const opened = await start(sample);
@@ -95,6 +98,9 @@ it.each(keptSamples().filter(({ name }) => IN_CAMPAIGN || RELEASED.includes(name
     await opened.transaction((transaction) =>
       Promise.resolve(['~a', '~b'].forEach((key) => transaction.put(key, 'new'))),
     );
+    await opened.store.spans.found(collectionPrefix('new'));
+    const hashed = Array.from({ length: sample.shards }, (_, shard) => String(shard));
+    expect(await run('shards', 'split', '--yes', ...hashed)).toMatchObject({ code: 0 });
     await kill();
     const reopened = await start(sample);
     await expectRows(reopened, sample);
@@ -102,9 +108,19 @@ it.each(keptSamples().filter(({ name }) => IN_CAMPAIGN || RELEASED.includes(name
   },
 );
 
-it('a backup of store version 3 is restored with every key and value, and its keys still expire', async () => {
-  const sample = keptSamples().find(({ name }) => name === 'storage-4') as KeptSample;
-  unpack('storage-4-backup', root);
+it.each([
+  ['storage-4', 'backup'],
+  ['storage-6', 'backup'],
+  ['storage-6', 'folders'],
+])('%s is restored from its %s with every key and value, and its keys still expire', async (kept, source) => {
+  const sample = keptSamples().find(({ name }) => name === kept) as KeptSample;
+  if (source === 'backup') unpack(`${kept}-backup`, root);
+  else {
+    const lost = mkdtempSync(path.join(root, 'lost-'));
+    unpack(kept, lost);
+    const folders = ['s1', 's2', 's3'].flatMap((node) => ['--data-dir', path.join(lost, node)]);
+    expect(await synod(['backup', 'save', path.join(root, 'backup'), ...folders])).toMatchObject({ code: 0 });
+  }
   const opened = await start(sample);
   expect(await run('backup', 'restore', path.join(root, 'backup'))).toMatchObject({ code: 0 });
   // A restore gives every row a new version, and computes its deadline anew.

@@ -12,6 +12,7 @@ import { readinessChecks } from './node/readiness-checks';
 import { StorageNode } from './node/storage-node';
 import { exposeNode } from './node/node-metrics';
 import { OutageLog } from './maintenance/disk/outage-log';
+import { COLLECTIONS_SERVICE, collectionsService } from './node/collections-service';
 import { storageService } from './node/service';
 
 export { revertFolder } from './maintenance/older-formats/revert-folder';
@@ -55,7 +56,8 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       clusterId: data.version.clusterId,
       returnsTo: data.version.returnsTo,
       join: (clusterId) => data.join(clusterId),
-      recordStoreVersion: (storeVersion) => data.recordStoreVersion(storeVersion),
+      recordStoreVersion: (storeVersion) => storage.recordStoreVersion(storeVersion),
+      recordOrderedShard: (shard) => data.recordOrderedShard(shard),
       advertised,
       ports,
       store,
@@ -92,6 +94,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
 
     const handlers = { ...storageService(shards, guard), ...activityService(shards.replicas.hosts, hotKeys, guard) };
     clients.addService(SERVICE, handlers, { identify: identifyWith(guard, SERVICE) });
+    clients.addService(COLLECTIONS_SERVICE, collectionsService(shards, guard));
     cluster.serveNode(clients);
     await node.listenForPeers(peers);
     await node.listenForClients(clients);

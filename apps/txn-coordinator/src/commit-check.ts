@@ -1,4 +1,3 @@
-import { checkRangeTags } from '@synod/routing';
 import { checkAttemptNumber, checkHandle, checkTransaction, type Footprint } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
@@ -9,7 +8,6 @@ import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
  */
 export function checkCommit(transaction: Footprint & { readonly attempt: TxnAttempt }, shardCount: number): void {
   checkTransaction(transaction);
-  checkRangeTags(transaction.ranges);
   checkAnchor(transaction.attempt.txn, shardCount);
   if (transaction.attempt.priority === 0n) {
     throw invalid('attempt.priority is 0: it is the first read timestamp of the transaction');

@@ -1,12 +1,5 @@
-import { type AttemptOutcome, noSpace, type Routing } from '@synod/routing';
-import {
-  addsData,
-  type Footprint,
-  type ReadRange,
-  type ReadVersion,
-  type StorageRequest,
-  type Write,
-} from '@synod/messages';
+import { type AttemptOutcome, divide, noSpace, type Routing } from '@synod/routing';
+import { addsData, type Footprint, type StorageRequest, type Write } from '@synod/messages';
 import { type Probes, SynodError, type Timers } from '@synod/runtime';
 import {
   type DecisionRecord,
@@ -47,8 +40,9 @@ export class Commits {
    * @throws {SynodError} `outcome-unknown` if the attempt may have committed; any other error if the attempt had no effect
    */
   async commit(attempt: TxnAttempt, footprint: Footprint): Promise<AttemptOutcome> {
-    const { shardCount } = this.ports.routing;
-    checkCommit({ attempt, ...footprint }, shardCount);
+    const { routing } = this.ports;
+    if (routing.mayBeNew(attempt.txn.anchor)) await routing.readMap();
+    checkCommit({ attempt, ...footprint }, routing.shardCount);
     const driver = this.drivers.get(nameOf(attempt.txn, attempt.attempt)) ?? this.drive(attempt, footprint);
     const told = this.told(attempt, await driver.answer);
     if (told.outcome.state === 'aborted' && driver.rejection !== undefined) throw driver.rejection;
@@ -61,7 +55,9 @@ export class Commits {
    * @throws {SynodError} `outcome-unknown`, `unavailable` or `overloaded` if the anchor shard did not answer; call again
    */
   async outcome(txn: TxnHandle, attempt: number): Promise<AttemptOutcome> {
-    checkOutcomeRequest(txn, attempt, this.ports.routing.shardCount);
+    const { routing } = this.ports;
+    if (routing.mayBeNew(txn.anchor)) await routing.readMap();
+    checkOutcomeRequest(txn, attempt, routing.shardCount);
     // If this coordinator is still committing the attempt, wait for the result. Otherwise, this query would abort a healthy commit.
     const reply = await this.drivers.get(nameOf(txn, attempt))?.answer;
     if (reply?.kind === 'outcome') return reply;
@@ -102,7 +98,7 @@ export class Commits {
     if (this.draining !== undefined)
       throw new SynodError('unavailable', 'this coordinator is stopping; ask another one');
     const name = nameOf(attempt.txn, attempt.attempt);
-    const work = this.byShard(footprint);
+    const work = divide(this.ports.routing.map, footprint);
     for (const [shard, { writes }] of work) this.checkSpace(shard, writes);
     const driver = new CommitDriver(this.ports, attempt, work, this.options, () => this.ended(name));
     this.drivers.set(name, driver);
@@ -122,21 +118,6 @@ export class Commits {
   private ended(name: string): void {
     this.drivers.delete(name);
     this.draining?.();
-  }
-
-  private byShard({ reads, ranges, writes }: Footprint): Map<ShardId, Footprint> {
-    type Part = { reads: ReadVersion[]; ranges: ReadRange[]; writes: Write[] };
-    const work = new Map<ShardId, Part>();
-    const at = (key: Buffer): Part => {
-      const shard = this.ports.routing.shardOf(key);
-      const known = work.get(shard) ?? { reads: [], ranges: [], writes: [] };
-      work.set(shard, known);
-      return known;
-    };
-    for (const read of reads) at(read.key).reads.push(read);
-    for (const range of ranges) at(range.start).ranges.push(range);
-    for (const write of writes) at(write.key).writes.push(write);
-    return work;
   }
 
   private told({ txn }: TxnAttempt, reply: Reply): AttemptOutcome {

@@ -1,4 +1,4 @@
-import { credentialsSetting } from '@synod/metadata';
+import { credentialsSetting, zoneSetting } from '@synod/metadata';
 import {
   addressesSetting,
   commonSettings,
@@ -16,6 +16,7 @@ const settings = {
   consensus: addressesSetting('members of the coordination service, host:port,…'),
   consensusCredentials: credentialsSetting(),
   ...consensusTlsSettings(),
+  zone: zoneSetting('zone of this machine; clients prefer a coordinator near the leader of a shard'),
   grpcEngine: grpcEngineSetting(),
   inflightMax: countSetting('requests being handled at once, before RESOURCE_EXHAUSTED', {
     min: 1,

@@ -2,9 +2,9 @@ import { ManualTime } from '@synod/metadata/testing';
 import { Lockstep } from './lockstep';
 
 /** Sends requests with the given latencies, all in one event-loop turn. Returns the delivery time of each answer. */
-function deliveryTimes(latenciesUs: readonly number[]): Promise<number[]> {
+function deliveryTimes(latenciesUs: readonly number[], roundTripUs = 0): Promise<number[]> {
   const time = new ManualTime();
-  const lockstep = new Lockstep({ clock: time, timers: time });
+  const lockstep = new Lockstep({ clock: time, timers: time }, () => roundTripUs);
   const startUs = time.monotonicUs();
   const send = async (latencyUs: number): Promise<number> => {
     await lockstep.join(new Promise<void>((resolve) => time.after(latencyUs, resolve)));
@@ -21,5 +21,9 @@ describe('Lockstep', () => {
     ['no answer is held for more than 20 ms', [100_000, 900_000], [120_000, 900_000]],
   ])('%s', async (_, latenciesUs, expected) => {
     expect(await deliveryTimes(latenciesUs)).toEqual(expected);
+  });
+
+  it('holds nothing back far from the shards', async () => {
+    expect(await deliveryTimes([35_000, 70_000], 35_000)).toEqual([35_000, 70_000]);
   });
 });

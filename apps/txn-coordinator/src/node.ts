@@ -50,6 +50,7 @@ export interface CoordinatorParts {
     readonly log: Log;
     readonly probes: Probes;
     readonly scheduler: Scheduler;
+    readonly zone?: string | undefined;
     readonly tracer?: Tracer | undefined;
     readonly requests?: RequestObserver | undefined;
   };
@@ -86,9 +87,9 @@ export class CoordinatorNode {
     this.options = { ...COORDINATOR_DEFAULTS, ...parts.options };
     this.routing = new Routing(ports);
     this.router = new ShardRouter(ports, this.routing);
-    this.timestamps = new TimestampClient(ports, () => oracle);
+    this.timestamps = new TimestampClient(ports, () => oracle, this.routing);
     this.commits = new Commits(
-      { ...ports, shards: this.router, routing: this.routing, lockstep: new Lockstep(ports) },
+      { ...ports, shards: this.router, routing: this.routing, lockstep: new Lockstep(ports, this.router.roundTripUs) },
       this.options,
     );
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
@@ -108,7 +109,11 @@ export class CoordinatorNode {
       { ...ports, routing, router, reader, timestamps, commits: this.undated, holds },
       this.options,
     );
-    this.registration = new Registration(ports, { service: 'txn-coordinator', ...identity }, parts.readinessChanged);
+    this.registration = new Registration(
+      ports,
+      { service: 'txn-coordinator', ...identity, zone: ports.zone },
+      parts.readinessChanged,
+    );
   }
 
   /** Starts serving requests. Registers this node once the cluster has been bootstrapped. */

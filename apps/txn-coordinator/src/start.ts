@@ -28,7 +28,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
 
     const coordinator = new CoordinatorNode({
       identity: cluster.self,
-      ports: { ...node.ports, transport: node.transport(channels, server), coordination },
+      ports: { ...node.ports, transport: node.transport(channels, server), coordination, zone: config.zone },
       guard,
       oracle: config.consensus,
       options: { inflightMax: config.inflightMax, sessionsMax: config.sessionsMax },

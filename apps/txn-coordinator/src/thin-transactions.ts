@@ -30,6 +30,7 @@ export interface ThinCommit {
 }
 
 interface Session {
+  anchor?: number;
   readonly id: string;
   /** User who began the transaction; undefined in a cluster without users. */
   readonly owner: string | undefined;
@@ -171,7 +172,9 @@ export class ThinTransactions {
       hold.release();
       return { commitTs: transaction.readTs, txn: undefined };
     }
-    const txn = { id, anchor: this.parts.routing.shardOf(anchorKeyOf(footprint.writes)) };
+    // A repeat of the commit must find the same record, even if the anchor has split since.
+    session.anchor ??= this.parts.routing.shardOf(anchorKeyOf(footprint.writes));
+    const txn = { id, anchor: session.anchor };
     const attempt = { txn, attempt: 1, priority: hold.ts };
     const commit = async (): Promise<AttemptOutcome> => {
       // The user may have lost a right since the write was buffered.

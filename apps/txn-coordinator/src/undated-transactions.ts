@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Footprint } from '@synod/messages';
+import { checkHandle, type Footprint } from '@synod/messages';
 import type { StoreView } from '@synod/metadata';
 import type { AttemptOutcome } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
@@ -54,8 +54,9 @@ export class UndatedTransactions implements Pick<Commits, 'commit' | 'outcome'> 
   /** @throws {SynodError} `outcome-unknown` also if an undated id has no record, because the store may have forgotten it */
   async outcome(txn: TxnHandle, attempt: number): Promise<AttemptOutcome> {
     const { commits, routing } = this.parts;
-    checkOutcomeRequest(txn, attempt, routing.shardCount);
+    checkHandle(txn);
     if (beginTsOf(txn) !== undefined) return commits.outcome(txn, attempt);
+    checkOutcomeRequest(txn, attempt, routing.shardCount);
     if (!routing.store.supports('transaction-aliases')) {
       const told = await commits.outcome(txn, attempt).catch(unlessExpired);
       // An abort is final if no alias was in use when it was logged, because `commitUnderAlias` looks for it.

@@ -51,8 +51,16 @@ export class SynodError extends Error {
   constructor(
     readonly kind: ErrorKind,
     message: string,
-    /** Details of the error. For `not-leader` and `wrong-shard`, `hint` is the address or node to try instead. */
-    readonly details: { readonly hint?: string; readonly reason?: ErrorReason; readonly cause?: unknown } = {},
+    /**
+     * Details of the error. For `not-leader` and `wrong-shard`, `hint` is the address or node to try instead. For `already-exists` in a
+     * collection, `index` is the name of the unique index, or `key`.
+     */
+    readonly details: {
+      readonly hint?: string;
+      readonly reason?: ErrorReason;
+      readonly index?: string;
+      readonly cause?: unknown;
+    } = {},
   ) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.name = 'SynodError';

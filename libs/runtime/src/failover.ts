@@ -82,7 +82,11 @@ export class Failover {
   private readonly closing = new AbortController();
   private readonly ports: FailoverPorts & { readonly closed: AbortSignal };
 
-  constructor({ clock, timers, random, tokens }: FailoverPorts) {
+  /** @param doubted called when a request passes over its probable leader, because that node was down a moment ago */
+  constructor(
+    { clock, timers, random, tokens }: FailoverPorts,
+    private readonly doubted?: (address: string) => void,
+  ) {
     this.ports = { clock, timers, random, tokens, closed: this.closing.signal };
   }
 
@@ -149,6 +153,8 @@ export class Failover {
         if (!(error instanceof SynodError)) throw error;
         if (error.kind === 'outcome-unknown' && effect !== 'read') lost = error;
         if (delivery !== undefined) [delivery.inDoubt, delivery.failure] = [lost !== undefined, error];
+        // A shard looks for an earlier copy before it refuses a key, and never gets the key back. So no copy has run, and none will.
+        if (error.kind === 'wrong-shard') throw error;
         if (isAborted(call)) continue;
         // A try that the deadline has cut short says less about the cause than the try before.
         if (last === undefined || clock.monotonicUs() < call.deadlineUs - CUT_SHORT_US) last = error;
@@ -206,7 +212,10 @@ export class Failover {
   /** Returns the address to try next; undefined if every usable node was tried in this round. */
   private choose(target: Target, tried: readonly string[]): string | undefined {
     const { leader } = target;
-    if (leader !== undefined && !tried.includes(leader) && this.downForUs(leader) > DOUBT_US) return leader;
+    if (leader !== undefined && !tried.includes(leader)) {
+      if (this.downForUs(leader) > DOUBT_US) return leader;
+      this.doubted?.(leader);
+    }
     const candidates = target.candidates();
     const usable = candidates.filter((address) => this.downForUs(address) > AVOID_US);
     return (usable.length > 0 ? usable : candidates).find((address) => !tried.includes(address));

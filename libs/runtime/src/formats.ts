@@ -8,8 +8,9 @@ export const FORMATS = {
   /**
    * Data folder of a storage node. A node converts the store of an older folder at its first start.
    * 1: LMDB. 2: LevelDB. 3: may hold the commands and rows of store version 2. 4: likewise for store version 3. 5: checksummed tables.
+   * 6: may hold the commands and rows of store version 5. A folder keeps format 5 until its cluster has that version.
    */
-  storageFolder: 5,
+  storageFolder: 6,
   /** Data folder of a consensus member, which converts an older one at its first start. 1: LMDB. 2: checksummed tables. */
   consensusFolder: 2,
   coordinatorFolder: 1,
@@ -22,14 +23,18 @@ export const FORMATS = {
   bootstrapRecord: 1,
   /** Rows of a shard that hold a dispute and its evidence. */
   disputeRows: 1,
+  /** Rows of a shard that hold its span and the journal of its split. */
+  spanRows: 1,
   /** Values of the keys of queues and schedules, which clients write. */
   queueRows: 1,
+  /** Keys and values of a collection, which clients write. Its definition carries the number for all its rows. */
+  collectionRows: 1,
   /** Segment of a write-ahead log. */
   logSegment: 1,
   /** Snapshot file of release 0.1, which is only read. Later snapshots have etcd's format, and carry etcd's numbers. */
   firstSnapshot: 1,
-  /** Manifest and parts of a backup. 2: with a snapshot of the coordination service. */
-  backup: 2,
+  /** Manifest and parts of a backup. 2: with a snapshot of the coordination service. 3: with rows of collections. */
+  backup: 3,
   /** Segment with the store's changes, in the folder of `synod backup follow`. */
   backupChanges: 1,
   /** File `_manifest.json` of a job's output in S3. */
@@ -74,6 +79,7 @@ export const STORE_VERSIONS = [
       'key-deadlines',
     ],
   },
+  { version: 5, peerProtocol: 7, features: ['ordered-span', 'ranges-across-shards', 'dispatchers', 'splits'] },
 ] as const;
 
 export type StoreFeature = (typeof STORE_VERSIONS)[number]['features'][number];

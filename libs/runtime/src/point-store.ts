@@ -32,6 +32,7 @@ export interface Deletions {
 
 /** Read access to single keys. The caller may keep and change the returned buffers. */
 export interface PointReader {
+  /** Returns a copy of a key's value, which the caller may change. */
   get(key: Uint8Array): Buffer | undefined;
 }
 

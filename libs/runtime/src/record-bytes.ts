@@ -165,6 +165,10 @@ export class ByteReader {
     return this.bytes.readUInt16BE(this.advance(2));
   }
 
+  uint48(): number {
+    return this.uint16() * 2 ** 32 + this.uint32();
+  }
+
   uint32(): number {
     return this.bytes.readUInt32BE(this.advance(4));
   }

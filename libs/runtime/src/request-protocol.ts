@@ -20,6 +20,8 @@ export interface Numbered<T> {
 export interface RequestProtocol<Req, Res> extends Protocol<Numbered<Req>, Numbered<Res | ErrorResponse>> {
   /** Placeholder for the body of a cancellation. Only a protocol that has one carries time limits and cancellations. */
   readonly cancellation?: Req;
+  /** Time within which the server answers a long poll. With it, the server sends no heartbeats, and only a later answer counts as silence. */
+  readonly longPollUs?: number;
 }
 
 /** `SynodError` in the form in which the server sends it to a client. */

@@ -64,6 +64,7 @@ interface Server<Req, Res> extends ServerOptions<Req> {
   readonly ports: ServerPorts;
   readonly name: string;
   readonly handle: Handler<Req, Res>;
+  readonly sendsHeartbeats: boolean;
   inflight: number;
 }
 
@@ -74,7 +75,8 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
   handle: Handler<Req, Res>,
   options: ServerOptions<Req>,
 ): void {
-  const server: Server<Req, Res> = { ...options, ports, name: protocol.name, handle, inflight: 0 };
+  const sendsHeartbeats = protocol.longPollUs === undefined;
+  const server: Server<Req, Res> = { ...options, ports, name: protocol.name, handle, sendsHeartbeats, inflight: 0 };
   ports.transport.serve(protocol, (connection) => new ServedConnection(server, connection), options.identify);
 }
 
@@ -103,7 +105,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     server.inflight++;
     this.inflight++;
     if (isRefused) return this.fail(request, arrivedUs, SHED);
-    if (!this.isSigning) this.signLater();
+    if (!this.isSigning && server.sendsHeartbeats) this.signLater();
     const task = schedule && demand && new RequestTask(this, schedule, request, demand, arrivedUs);
     this.open.set(request.id, task);
     if (task === undefined) void this.run(request, arrivedUs, undefined);

@@ -98,7 +98,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
      * Whether pending requests fail when the server stops responding. The check can mistake a busy server for a dead one. Callers with
      * their own failure detector should pass false.
      */
-    private readonly endsAtSilence = true,
+    private readonly endsAtSilence = protocol.longPollUs === undefined,
   ) {
     this.token = ports.tokens?.token;
   }
@@ -191,6 +191,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       if (id >= oldestId)
         waiting.deadlineUs = Math.max(waiting.deadlineUs, Math.min(waiting.patientUntilUs, atUs + PROGRESS_US));
       const { sentUs, deadlineUs } = waiting;
+      if (deadlineUs <= nowUs && deadlineUs - sentUs > (this.protocol.longPollUs ?? Infinity))
+        return this.leaveSilent();
       if (deadlineUs <= nowUs) this.giveUp(id, `in ${(deadlineUs - sentUs) / 1000} ms`);
       else nextUs = Math.min(nextUs, deadlineUs);
     }
@@ -221,12 +223,15 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       if (this.waiting.size === 0 && !this.unanswered) {
         this.cancelCheck = undefined;
         this.clearAlarm();
-      } else if (++this.silentChecks > SILENT_CHECKS_MAX) {
-        this.connection?.close();
-        this.disconnect('the other end fell silent');
-      } else this.cancelCheck = this.ports.timers.after(CHECK_US, check);
+      } else if (++this.silentChecks > SILENT_CHECKS_MAX) this.leaveSilent();
+      else this.cancelCheck = this.ports.timers.after(CHECK_US, check);
     };
     return this.ports.timers.after(CHECK_US, check);
+  }
+
+  private leaveSilent(): void {
+    this.connection?.close();
+    this.disconnect('the other end fell silent');
   }
 
   private settle(response: Numbered<Res | ErrorResponse>): void {

@@ -1,3 +1,5 @@
+import { cpus } from 'node:os';
+import { collectionsArea } from './collections/area';
 import { consensusArea } from './consensus/area';
 import { jobsArea } from './jobs/area';
 import { overloadArea } from './overload/area';
@@ -8,12 +10,16 @@ import { rpcArea } from './rpc/area';
 import { sizeArea } from './size/area';
 import { elasticArea } from './store/elastic-area';
 import { engineArea } from './store/engine-area';
+import { idleReplicasRow } from './store/idle-replicas-row';
 import { IDLE_ROW, idleRow } from './store/idle-row';
 import { secureArea } from './store/secure-area';
+import { splitRows } from './store/split-rows';
 import { storeArea } from './store/store-area';
+import { stolenUs } from './store/system';
 import { txnArea } from './store/txn-area';
 import { watchArea } from './store/watch-area';
 import { tracingArea } from './tracing/area';
+import { zonesArea } from './zones/area';
 
 /** Benchmarks by name. Each function runs one benchmark and returns a table of results. */
 const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: string) => Promise<string>>> = {
@@ -29,13 +35,19 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
   txn: (say, rows) => txnArea(say, new RegExp(rows), keyCount()),
   queue: (say, rows) => queueArea(say, new RegExp(rows), keyCount()),
+  collections: (say, rows) => collectionsArea(say, new RegExp(rows), keyCount()),
   watch: watchArea,
-  elastic: (say, megabytes) => elasticArea(say, megabytes === '' ? 1_000 : Number(megabytes)),
+  elastic: (say, argument) => {
+    if (argument === 'idle') return idleReplicasRow(say);
+    if (argument === 'splits') return splitRows(say, Number(process.argv[4] ?? 5_000));
+    return elasticArea(say, argument === '' ? 1_000 : Number(argument));
+  },
   jobs: (say) => jobsArea(say, process.argv.slice(3)),
   overload: (say, rows) => overloadArea(say, new RegExp(rows)),
   planner: (say, shapes) => plannerArea(say, new RegExp(shapes)),
   playground: playgroundArea,
   tracing: tracingArea,
+  zones: () => zonesArea(process.argv.slice(3)),
 };
 
 /** Returns the number of keys that follows the pattern of rows on the command line; undefined for the benchmark's default. */
@@ -53,8 +65,11 @@ async function main(): Promise<void> {
     process.stderr.write(`error: npm run bench -- AREA, with one of: ${Object.keys(AREAS).join(', ')}\n`);
     process.exit(2);
   }
+  const stolenBeforeUs = stolenUs();
   const table = await area((text) => process.stderr.write(`${text}\n`), argument);
   process.stdout.write(`${table}\n`);
+  const stolen = (stolenUs() - stolenBeforeUs) / (process.uptime() * 1e6 * cpus().length);
+  process.stderr.write(`other guests of the host took ${Math.round(100 * stolen)}% of the processor time\n`);
   process.exit(0);
 }
 

@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
 /** One of the systems or methods that a benchmark compares. */
 export interface Contender {
   readonly name: string;
@@ -100,6 +102,21 @@ export async function closedLoop(
   };
   await Promise.all(Array.from({ length: inflight }, worker));
   return { operations: latenciesMs.length, seconds: (performance.now() - startedAt) / 1000, latenciesMs };
+}
+
+/** Starts `operation` at random moments, as the requests of a web server arrive. Rejects if any has failed. */
+export async function openLoop(perSecond: number, seconds: number, operation: () => Promise<unknown>): Promise<Sample> {
+  const timed = async (afterMs: number): Promise<number> => {
+    await sleep(afterMs);
+    const startMs = performance.now();
+    await operation();
+    return performance.now() - startMs;
+  };
+  const operations = Math.round(perSecond * seconds);
+  const latenciesMs = await Promise.all(
+    Array.from({ length: operations }, () => timed(Math.random() * seconds * 1000)),
+  );
+  return { operations, seconds, latenciesMs };
 }
 
 /** Formats a number as an integer with thousands separators. */

@@ -23,7 +23,9 @@ export function reference(documents: Iterable<Document>): Reference {
       /[\t\n,%]/g,
       (c) => `%${c.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`,
     );
-    for (const word of bytes.toString('latin1').split(/[\t\n\v\f\r ]+/)) {
+    // A byte order mark is no part of the first word.
+    const text = bytes.toString('latin1').replace(/^\xEF\xBB\xBF/, '');
+    for (const word of text.split(/[\t\n\v\f\r ]+/)) {
       if (word === '') continue;
       counts.set(word, (counts.get(word) ?? 0) + 1);
       const known = holders.get(word);

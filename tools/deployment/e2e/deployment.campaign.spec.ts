@@ -8,7 +8,6 @@ jest.setTimeout(HANG_MS);
 
 /** Time limit for a cluster to notice a change. It is generous, because it only has to catch a hang. */
 const NOTICE_MS = 10 * 60_000;
-const SERVICES = ['consensus', 'storage-shard', 'txn-coordinator', 'mapreduce-master', 'mapreduce-worker'];
 const LAB = 'tools/deployment/e2e/lab';
 
 interface Report {
@@ -83,7 +82,7 @@ async function renews(heading: string): Promise<void> {
 }
 
 function threeMachines(): void {
-  const unit = 'synod@storage-shard.service';
+  const unit = 'synod@host.service';
 
   beforeAll(async () => {
     terminal = lab.terminal();
@@ -97,9 +96,7 @@ function threeMachines(): void {
     await becomesHealthy();
     await writesTransactsAndRunsAJob();
     expect((await terminal.attempt('SYNOD_CERTS_DIR= synod status')).err).toContain('requires TLS');
-    expect(await terminal.run('ssh m1 grep -v ^# /etc/synod/storage-shard/config.yaml')).toBe(
-      block('Three machines', 1),
-    );
+    expect(await terminal.run('ssh m1 grep -v ^# /etc/synod/host/config.yaml')).toBe(block('Three machines', 1));
   });
 
   it('the console shows the cluster', () => showsTheConsole('https://m2:3380'));
@@ -110,19 +107,18 @@ function threeMachines(): void {
   });
 
   it('a worker sees a read-only system, and no key but its own', async () => {
-    const worker = '$(systemctl show --value --property MainPID synod@mapreduce-worker)';
-    const keys =
-      'runuser -u synod-mapreduce-worker -- find /etc/synod /var/lib/synod /root /tmp -name "*.key" -readable';
+    const worker = '$(systemctl show --value --property MainPID synod@worker)';
+    const keys = 'runuser -u synod-worker -- find /etc/synod /var/lib/synod /root /tmp -name "*.key" -readable';
     expect((await terminal.attempt(`ssh m1 '${keys}'`)).out.toString()).toBe(
-      '/etc/synod/mapreduce-worker/nodes/mapreduce-worker-1.key\n',
+      '/etc/synod/worker/nodes/mapreduce-worker-1.key\n',
     );
     expect(await terminal.run(`ssh m1 'findmnt --noheadings --output OPTIONS --task ${worker} /'`)).toMatch(/^ro,/);
   });
 
-  it('a wrong line stops its node with the file and the line, and changes no data', async () => {
-    const config = '/etc/synod/storage-shard/config.yaml';
-    const checksums = 'ssh m1 "find /var/lib/synod/storage-shard -type f | sort | xargs sha256sum"';
-    await terminal.run(`ssh m1 'systemctl stop ${unit} && echo weight: heavy >>${config}'`);
+  it('a wrong line stops its unit with the file and the line, and changes no data', async () => {
+    const config = '/etc/synod/host/config.yaml';
+    const checksums = 'ssh m1 "find /var/lib/synod/host -type f | sort | xargs sha256sum"';
+    await terminal.run(`ssh m1 'systemctl stop ${unit} && echo members: many >>${config}'`);
     const before = await terminal.run(checksums);
     await terminal.attempt(`ssh m1 systemctl start ${unit}`);
     await eventually(
@@ -133,7 +129,7 @@ function threeMachines(): void {
       block('Three machines', 2),
     );
     expect(await terminal.run(checksums)).toBe(before);
-    await terminal.run(`ssh m1 'sed -i /heavy/d ${config} && systemctl start ${unit}'`);
+    await terminal.run(`ssh m1 'sed -i /many/d ${config} && systemctl start ${unit}'`);
   });
 
   it('the nodes take renewed certificates', () => renews('Renew the certificates of the machines'));
@@ -190,8 +186,7 @@ function compose(): void {
   it('the nodes take renewed certificates', () => renews('Renew the certificates of Compose'));
 
   it('the cluster works without one node of each service, and heals when they return', async () => {
-    const nodes = SERVICES.map((service) => `${service}-1`).join(' ');
-    await terminal.run(`docker compose stop --timeout 0 ${nodes}`);
+    await terminal.run('docker compose stop --timeout 0 m1 mapreduce-worker-1');
     await missesOneNodeOfEachService();
     await writesTransactsAndRunsAJob();
     await terminal.run('docker compose up --detach');

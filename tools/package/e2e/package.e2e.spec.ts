@@ -1,6 +1,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import {
   BrowserTab,
   eventually,
@@ -11,6 +12,7 @@ import {
   installedChromium,
   LoggedProcess,
   type RunOptions,
+  where,
   whereInstalled,
   WORKSPACE,
 } from '@synod/harness';
@@ -18,6 +20,7 @@ import { DEFAULT_SHAPE, fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/lau
 import { OtlpReceiver, pathsBelow } from '@synod/tracing/testing';
 import { type Browser, chromium } from 'playwright-core';
 import { frozen } from '../surface/frozen';
+import { GuideReader } from './guide-reader';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
 const SIZE_MAX_MB = 80;
@@ -74,7 +77,15 @@ async function runProgram(file: string, node: string = process.execPath): Promis
   return run(node, [await compiled(file)], { env: { SYNOD_ENDPOINTS: endpoints } });
 }
 
+/** Returns a free `--port-base` for one node of each service. */
+function freeSingleBase(): Promise<number> {
+  return freePortBase((base) =>
+    planCluster(SINGLE_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
+  );
+}
+
 const [first = ''] = codeIn(readFileSync(path.join(WORKSPACE, 'README.md'), 'utf8'));
+const FIRST_OUTPUT = "[ { id: 1, title: 'Try Synod', status: 'done' } ]\n";
 let cluster: LoggedProcess;
 let receiver: OtlpReceiver;
 
@@ -83,9 +94,7 @@ beforeAll(async () => {
   tarball = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
   writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }\n');
   await install(`./${tarball}`);
-  const portBase = await freePortBase((base) =>
-    planCluster(SINGLE_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
-  );
+  const portBase = await freeSingleBase();
   receiver = await OtlpReceiver.listen();
   cluster = new LoggedProcess('synod', {
     program: path.join(folder, 'node_modules/synod/bin/synod.cjs'),
@@ -119,7 +128,7 @@ it.each(['docs', 'deploy'])('has the files of %s/, to which the README points, b
 it('the first program of the README compiles strictly and runs', async () => {
   const file = program('first.ts', first);
   await typeCheck(file);
-  expect(await runProgram(file)).toBe('2\n');
+  expect(await runProgram(file)).toBe(FIRST_OUTPUT);
 });
 
 it('the examples in "The SDK" compile strictly and run', async () => {
@@ -129,6 +138,13 @@ it('the examples in "The SDK" compile strictly and run', async () => {
   await typeCheck(file, job);
   expect(await runProgram(file)).toMatch(/^put config\/theme dark\n(.*\n)*100\n$/);
   expect(read('longest/part-00000')).toContain('and a somewhat longer one');
+});
+
+it('the examples in "Modelling data" compile strictly, and print what their comments say', async () => {
+  const source = codeIn(read('node_modules/synod/docs/modelling.md')).join('');
+  const file = program('modelling.ts', `${source}await synod.close();\n`);
+  await typeCheck(file);
+  expect((await runProgram(file)).trim().split('\n')).toEqual(source.match(/(?<=^console\.log.*; \/\/ ).*/gm));
 });
 
 it('the jobs in "Writing a job" compile strictly and run', async () => {
@@ -170,6 +186,14 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
 it('synod-consensus accepts the flags of etcd', async () => {
   const output = await run(path.join(folder, 'node_modules/.bin/synod-consensus'), ['--help']);
   expect(output).toContain('--initial-advertise-peer-urls');
+});
+
+it('synod status shows the release and the commit of each node', async () => {
+  const { version } = JSON.parse(read('node_modules/synod/package.json')) as { version: string };
+  const head = await finished('git', ['rev-parse', '--short=8', 'HEAD'], { cwd: WORKSPACE });
+  const release = head.code === 0 ? `${version} (${head.output.trim()}` : version;
+  const status = await run(path.join(folder, 'node_modules/.bin/synod'), ['status', '--endpoints', endpoints]);
+  expect(status.split('\n').filter((line) => line.includes(` ${release}`))).toHaveLength(5);
 });
 
 it('synod up serves the console', async () => {
@@ -419,15 +443,17 @@ it('every exported name is documented, and the examples in the documentation com
 });
 
 describe('the examples', () => {
-  const source = path.join(WORKSPACE, 'examples');
+  const source = path.join(folder, 'node_modules/synod/examples');
   const started: LoggedProcess[] = [];
   beforeAll(async () => {
     cpSync(source, path.join(folder, 'examples'), { recursive: true });
-    const shop = readdirSync(path.join(source, 'ticket-shop'))
-      .filter((name) => name.endsWith('.ts'))
-      .map((name) => `examples/ticket-shop/${name}`);
-    await typeCheck(...shop, 'examples/scheduled-task/task.ts');
-    await run(path.join(folder, 'node_modules/.bin/esbuild'), [...shop, '--outdir=examples/ticket-shop']);
+    mkdirSync(path.join(folder, 'examples/node_modules'));
+    symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'examples/node_modules/zod'));
+    const files = ['ticket-shop', 'issue-tracker', 'scheduled-task']
+      .flatMap((example) => readdirSync(path.join(source, example)).map((name) => `examples/${example}/${name}`))
+      .filter((name) => name.endsWith('.ts'));
+    await typeCheck(...files);
+    await run(path.join(folder, 'node_modules/.bin/esbuild'), [...files, '--outdir=examples']);
   });
   afterAll(() => Promise.all(started.map((each) => each.end('SIGTERM'))));
 
@@ -456,6 +482,47 @@ describe('the examples', () => {
       'mapreduce-worker: the output is missing',
       '',
     ]);
+  });
+
+  it('issue-tracker passes its own tests', async () => {
+    const output = await run(process.execPath, [
+      '--test',
+      '--test-reporter=tap',
+      'examples/issue-tracker/tracker.test.js',
+    ]);
+    expect(output).toMatch(/^# pass 7\n# fail 0$/m);
+  });
+
+  whereInstalled('chromium', 'issue-tracker in a browser', () => {
+    let browser: Browser;
+    afterAll(() => browser?.close());
+
+    it('an invited colleague sees a new issue without a reload, and closes it', async () => {
+      const [port = 0] = await freePorts(1);
+      const url = `http://127.0.0.1:${port}/`;
+      const server = await start('examples/issue-tracker/server.ts', { PORT: String(port) });
+      await server.logged('listening');
+      browser = await chromium.launch(installedChromium());
+      const [ada, bob] = [new BrowserTab(await browser.newPage(), url), new BrowserTab(await browser.newPage(), url)];
+      const submit = async (button: string, fields: Record<string, string>): Promise<void> => {
+        for (const [label, text] of Object.entries(fields)) await ada.page.getByLabel(label).fill(text);
+        await ada.button(button).click();
+      };
+      await ada.page.goto(url);
+      await submit('Sign up', { Team: 'acme', 'E-mail': 'ada@example.org' });
+      await submit('Invite', { Colleague: 'bob@example.org' });
+      await bob.page.goto(`${url}${/#[\w-]+/.exec(await server.logged('mail to bob'))?.[0]}`);
+      await bob.page.getByText('0 open, 0 closed').waitFor();
+      await submit('Add', { Title: '<b>Slow', Labels: 'web bug' });
+      await bob.page.getByText('#1 <b>Slow').waitFor();
+      expect([ada.complaints, bob.complaints, await bob.inaccessible()]).toEqual([[], [], []]);
+      await bob.button('Close #1').click();
+      await ada.page.getByText('0 open, 1 closed').waitFor();
+      await server.logged('mail to ada@example.org: "bob@example.org changed #1');
+      await submit('Add', { Title: '<b>Slow' });
+      await ada.page.getByText('Another issue has this title.').waitFor();
+      expect(await server.end('SIGTERM')).toBe(0);
+    });
   });
 
   it('ticket-shop passes its own tests', async () => {
@@ -545,11 +612,63 @@ describe('the examples', () => {
   });
 });
 
+whereInstalled('curl', 'the guide "Build an application"', () => {
+  const project = path.join(folder, 'rooms');
+  let reader: GuideReader;
+
+  beforeAll(async () => {
+    cpSync(path.join(folder, tarball), path.join(project, tarball));
+    const [web = 0] = await freePorts(1);
+    reader = new GuideReader(project, { base: await freeSingleBase(), web });
+  });
+  afterEach(() => reader.stop());
+
+  it('leads from an empty folder to a tested service', async () => {
+    await reader.follow('Install', 'Describe the data', 'Keep a rule', 'Serve it', 'Test it');
+    await reader.process('server.ts').logged('mail: ada, the room blue is yours.');
+  });
+
+  where(process.platform === 'linux', 'several loopback addresses', 'on three machines', () => {
+    it('the service survives the loss of a machine, and a mistaken deletion', async () => {
+      await reader.follow('Start three machines', 'Give the application a user');
+      await reader.process('on m3').end('SIGKILL');
+      await reader.follow('Lose a machine', 'Keep a backup');
+      // The guide notes the time in whole seconds, and that time must be after the start of the backup.
+      await pause(1_000);
+      await reader.follow('Make a mistake');
+      const noted = Date.parse(await reader.run('printf $BEFORE'));
+      await eventually('the backup to have that time', async () => {
+        const status = await reader.run('sleep 1; synod backup status vault --json');
+        return Date.parse(/"through":"(.+?)"/.exec(status)?.[1] ?? '') > noted;
+      });
+      await reader.follow('Undo it');
+      expect([...reader.unread.keys()]).toEqual([]);
+      await typeCheck(...reader.files);
+    });
+  });
+});
+
 if (IN_CAMPAIGN) {
+  it.each([
+    ['bun', '1.5.0', []],
+    ['deno', '2.9.6', ['--allow-all']],
+  ])('the first program of the README runs on %s %s', async (name, version, flags) => {
+    await install('--prefix', path.join(folder, name), `${name}@${version}`);
+    const env = {
+      SYNOD_ENDPOINTS: endpoints,
+      DO_NOT_TRACK: '1',
+      DENO_NO_UPDATE_CHECK: '1',
+      HOME: folder,
+      NO_COLOR: '1',
+    };
+    const runtime = path.join(folder, name, 'node_modules/.bin', name);
+    expect(await run(runtime, ['run', ...flags, program('first.ts', first)], { env })).toBe(FIRST_OUTPUT);
+  });
+
   it('the first program of the README runs on Node 24', async () => {
     await install('--prefix', path.join(folder, 'node24'), 'node@24');
     const node = path.join(folder, 'node24/node_modules/node/bin/node');
     expect(await run(node, ['--version'])).toMatch(/^v24\./);
-    expect((await runProgram(program('first.ts', first), node)).trim().split('\n').at(-1)).toBe('2');
+    expect(await runProgram(program('first.ts', first), node)).toContain(FIRST_OUTPUT);
   });
 }

@@ -1,6 +1,6 @@
-import path from 'node:path';
-import { finished, WORKSPACE } from '@synod/harness';
 import type { Counts } from '../src/counts/counts-main';
+import { LAYOUTS, type RoundTripCounts } from '../src/counts/round-trips';
+import { expectToScale, printed } from './printed-counts';
 
 type Limits = readonly [number, number, number, number, number, number, number];
 
@@ -13,22 +13,22 @@ const KINDS = ['wakeUps', 'turns', 'batches', 'messages', 'syncs', 'promises', '
 const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], Limits>> & Counts['code']>> = {
   'put, 1 in flight': {
     client: [1.2, 2.2, 1.1, 1.1, 0, 24, 4.5],
-    storage: [9.1, 13, 5.8, 9.7, 2.6, 82, 63],
-    consensus: [3.7, 8.1, 3.6, 3.6, 0.046, 17, 11],
+    storage: [10, 14, 6.8, 11, 2.6, 94, 63],
+    consensus: [2.5, 2.5, 2.4, 2.4, 0.046, 7.3, 11],
     calls: 4900,
     closures: 190,
   },
   'put, 16 in flight': {
     client: [0.23, 0.3, 0.22, 0.72, 0, 19, 2.7],
-    storage: [1.5, 2.3, 0.97, 4.1, 0.43, 21, 33],
-    consensus: [0.61, 1.4, 0.61, 0.61, 0.033, 2.9, 1.4],
+    storage: [1.7, 2.3, 1.2, 4.1, 0.43, 21, 33],
+    consensus: [0.47, 0.46, 0.46, 0.46, 0.033, 1.3, 1.4],
     calls: 1900,
     closures: 63,
   },
   'put, 16 in flight, 8 processes': {
     client: [1.1, 2.2, 1.1, 1.1, 0, 23, 4.4],
-    storage: [3.3, 4.7, 2.4, 5.5, 0.76, 34, 45],
-    consensus: [1.3, 2.9, 1.3, 1.3, 0.037, 5.8, 3.6],
+    storage: [3.7, 5, 2.7, 5.5, 0.76, 38, 45],
+    consensus: [0.88, 0.9, 0.87, 0.87, 0.037, 2.8, 3.6],
     calls: 2500,
     closures: 94,
   },
@@ -47,25 +47,25 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
     closures: 19,
   },
   'transfer, 1 in flight': {
-    client: [4.9, 5.2, 4.1, 5.9, 0, 120, 29],
+    client: [6.3, 6.6, 5.5, 7.3, 0, 130, 29],
     storage: [24, 30, 15, 27, 5.8, 230, 310],
-    consensus: [8.4, 18, 8.3, 8.4, 0.2, 39, 39],
+    consensus: [5.9, 6.4, 5.8, 5.9, 0.2, 20, 39],
     coordinator: [3.7, 6.4, 4.3, 4.3, 0, 45, 15],
     calls: 13000,
     closures: 550,
   },
   'transfer, 32 in flight': {
-    client: [0.31, 0.42, 0.26, 3.4, 0, 110, 11],
+    client: [0.34, 0.46, 0.29, 3.4, 0, 110, 11],
     storage: [2.1, 2.8, 1.4, 11, 0.54, 99, 230],
-    consensus: [0.72, 1.6, 0.72, 0.72, 0.036, 3.3, 2],
+    consensus: [0.52, 0.54, 0.52, 0.52, 0.036, 1.6, 2],
     coordinator: [0.31, 0.49, 0.41, 4.2, 0, 42, 6.9],
     calls: 7100,
     closures: 240,
   },
   'transfer among 10 accounts, 32 in flight': {
-    client: [5.7, 6.8, 4.5, 10, 0, 250, 43],
+    client: [6.5, 7.3, 5.2, 11, 0, 250, 43],
     storage: [21, 28, 15, 30, 5.5, 290, 410],
-    consensus: [5.1, 12, 5.1, 5.1, 0.11, 24, 17],
+    consensus: [3.6, 3.9, 3.6, 3.6, 0.11, 12, 17],
     coordinator: [3.3, 4.1, 3.2, 5.4, 0, 54, 16],
     calls: 18000,
     closures: 640,
@@ -78,14 +78,62 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
   },
 };
 
+/** Round trips that a call may take across three zones. */
+const ROUND_TRIPS = {
+  put: 3.2,
+  'put, 200 a second': 3.3,
+  get: 1.1,
+  'get, 200 a second': 1.1,
+  page: 2.2,
+  transfer: 7.3,
+  'transfer, 40 a second': 7.5,
+  'record insert': 3.2,
+  'record get': 1.1,
+  'page of an index': 2.2,
+  // The client may have chosen a follower. In etcd, a get under load then takes four.
+  'coordination.put': 3.2,
+  'coordination.put, 200 a second': 3.2,
+  'coordination.get': 3.2,
+  'coordination.get, 200 a second': 3.6,
+};
+const WITH_LEASE = {
+  ...ROUND_TRIPS,
+  put: 2.2,
+  'record insert': 2.2,
+  'put, 200 a second': 2.3,
+  transfer: 5.3,
+  'transfer, 40 a second': 5.5,
+};
+
+it('an operation on a collection costs about the same with 36 shards on 9 nodes', () =>
+  expectToScale('36 shards on 9 nodes'));
+
+describe('the round trips of one operation', () => {
+  let counts: Record<string, RoundTripCounts>;
+
+  beforeAll(async () => {
+    counts = await printed('round trips');
+  });
+
+  it.each(Object.entries(LAYOUTS))('stay within their limits: %s', (name, { roundTripUs, isLeased }) => {
+    const counted = counts[name]!;
+    const all = Object.entries(isLeased ? WITH_LEASE : ROUND_TRIPS).map(([load, limit]) => ({
+      load,
+      limit,
+      count: counted[load]!,
+    }));
+    expect(all.filter(({ count, limit }) => !(count >= 1 && count <= limit))).toEqual([]);
+    expect(counted['transfers among 10 accounts in a second']).toBeGreaterThanOrEqual((11 * 35_000) / roundTripUs);
+    // At 300 ms, the queue of 32 transfers among ten accounts takes about as long as a transaction may.
+    if (roundTripUs < 300_000) expect(counted['failed operations']).toBe(0);
+  });
+});
+
 describe('the work for one operation', () => {
   let counts: Record<string, Counts>;
 
   beforeAll(async () => {
-    const program = path.join(WORKSPACE, 'dist/tools/simulator/counts-main.js');
-    const { code, out, err } = await finished(process.execPath, [program]);
-    expect({ code, err }).toEqual({ code: 0, err: '' });
-    counts = JSON.parse(out.toString()) as typeof counts;
+    counts = await printed('in flight');
   });
 
   it.each(Object.entries(LIMITS))('stays within its limits: %s', (load, { calls, closures, ...services }) => {
@@ -104,7 +152,7 @@ describe('the work for one operation', () => {
 
   it('includes all that the protocol needs for a lone put', () => {
     const { services, code } = counts['put, 1 in flight'] as Counts;
-    const least = { client: [1, 1, 0], storage: [6, 4, 2], consensus: [3, 3, 0] };
+    const least = { client: [1, 1, 0], storage: [7, 5, 2], consensus: [2, 2, 0] };
     for (const [service, [wakeUps = 0, batches = 0, syncs = 0]] of Object.entries(least)) {
       const work = services[service as keyof typeof least];
       expect(work.wakeUps).toBeGreaterThanOrEqual(wakeUps);

@@ -2,12 +2,13 @@ import { runBackupSeed } from './backup/backup-area';
 import { FOLLOW_STATES, runFollowSeed } from './backup/follow-area';
 import { RESCUE_STATES } from './backup/rescue-run';
 import { runClusterSeed } from './cluster-area';
+import { COLLECTION_STATES, runCollectionsSeed } from './collections/collections-area';
 import { runConsensusSeed } from './consensus/consensus-area';
 import { CONTENTION_STATES, contentionScenario } from './contention/contention-scenario';
 import { FORGETTING_STATES, forgettingScenario } from './forgetting/forgetting-scenario';
 import { elasticScenario } from './elastic/elastic-scenario';
 import { CLUSTER_STATES, CONSENSUS_STATES, ELASTIC_STATES, STORE_STATES } from './rare-states';
-import { clusterScenario, storeScenario } from './scenarios';
+import { clusterScenario, type Scenario, sometimesDistant, storeScenario } from './scenarios';
 import type { SeedResult } from './seed-result';
 import type { SeedOptions } from './seed-run';
 import { sometimesUpgraded, UPGRADE_STATES } from './upgrade';
@@ -19,6 +20,9 @@ import { IDLE_STATES, runIdleSeed } from './idle/idle-area';
 import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
 import { runOverloadSeed } from './overload/overload-area';
 import { WATCHES_STATES, watchesScenario } from './watches/watches-scenario';
+import { ZONES_STATES, zonesScenario } from './zones/zones-scenario';
+import { SPANS_STATES, spansScenario } from './spans/spans-scenario';
+import { runSplitsSeed, SPLITS_STATES } from './splits/splits-area';
 
 /** Part of the system that a simulation tests. The simulator's README describes each area. */
 export type AreaName =
@@ -26,6 +30,9 @@ export type AreaName =
   | 'store'
   | 'contention'
   | 'watches'
+  | 'zones'
+  | 'spans'
+  | 'splits'
   | 'elastic'
   | 'forgetting'
   | 'consensus'
@@ -36,6 +43,7 @@ export type AreaName =
   | 'backup'
   | 'follow'
   | 'jobs'
+  | 'collections'
   | 'queues'
   | 'sdk';
 
@@ -49,6 +57,9 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   store: { few: 10, many: 400, campaign: 1_000 },
   contention: { few: 4, many: 120, campaign: 500 },
   watches: { few: 4, many: 120, campaign: 500 },
+  zones: { few: 3, many: 32, campaign: 500 },
+  spans: { few: 3, many: 16, campaign: 500 },
+  splits: { few: 2, many: 32, campaign: 1_000 },
   elastic: { few: 3, many: 120, campaign: 1_000 },
   forgetting: { few: 2, many: 80, campaign: 1_000 },
   healing: { few: 5, many: 200, campaign: 1_000 },
@@ -59,6 +70,7 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   consensus: { few: 20, many: 800, campaign: 1_000 },
   users: { few: 20, many: 800, campaign: 1_000 },
   sdk: { few: 2, many: 80, campaign: 1_000 },
+  collections: { few: 1, many: 6, campaign: 500 },
   queues: { few: 2, many: 80, campaign: 500 },
   jobs: { few: 1_000, many: 40_000, campaign: 100_000 },
 };
@@ -72,9 +84,14 @@ interface Area {
   readonly rareStatesFromSeeds: number;
 }
 
+function runVaried(scenarioOf: (seed: number) => Scenario, options: SeedOptions): Promise<SeedResult> {
+  const { seed } = options;
+  return runClusterSeed(sometimesDistant(sometimesUpgraded(scenarioOf(seed), seed), seed), options);
+}
+
 export const AREAS: Readonly<Record<AreaName, Area>> = {
   store: {
-    runSeed: (options) => runClusterSeed(sometimesUpgraded(storeScenario(options.seed), options.seed), options),
+    runSeed: (options) => runVaried(storeScenario, options),
     rareStates: [...STORE_STATES, ...UPGRADE_STATES],
     rareStatesFromSeeds: 200,
   },
@@ -88,6 +105,17 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStates: WATCHES_STATES,
     rareStatesFromSeeds: 50,
   },
+  zones: {
+    runSeed: (options) => runClusterSeed(zonesScenario(options.seed), options),
+    rareStates: ZONES_STATES,
+    rareStatesFromSeeds: 20,
+  },
+  spans: {
+    runSeed: (options) => runClusterSeed(spansScenario(options.seed), options),
+    rareStates: SPANS_STATES,
+    rareStatesFromSeeds: 50,
+  },
+  splits: { runSeed: runSplitsSeed, rareStates: SPLITS_STATES, rareStatesFromSeeds: 300 },
   backup: {
     runSeed: runBackupSeed,
     rareStates: ['expiry-met-lock', 'restore-skipped-parts', ...RESCUE_STATES],
@@ -105,7 +133,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStatesFromSeeds: 200,
   },
   cluster: {
-    runSeed: (options) => runClusterSeed(sometimesUpgraded(clusterScenario(options.seed), options.seed), options),
+    runSeed: (options) => runVaried(clusterScenario, options),
     rareStates: [...CLUSTER_STATES, ...UPGRADE_STATES],
     rareStatesFromSeeds: 200,
   },
@@ -126,6 +154,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
   idle: { runSeed: runIdleSeed, rareStates: IDLE_STATES, rareStatesFromSeeds: 50 },
   overload: { runSeed: runOverloadSeed, rareStates: ['paxos.disk-stuck'], rareStatesFromSeeds: 7 },
   jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 1000 },
+  collections: { runSeed: runCollectionsSeed, rareStates: COLLECTION_STATES, rareStatesFromSeeds: 20 },
   queues: { runSeed: runQueuesSeed, rareStates: QUEUE_STATES, rareStatesFromSeeds: 20 },
   sdk: { runSeed: runSdkSeed, rareStates: SDK_STATES, rareStatesFromSeeds: 200 },
   users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },

@@ -1,9 +1,11 @@
 import { drawFaultPlan, Nemesis, World } from '@synod/simulation';
 import { Broken } from './broken';
+import { withDistance } from './distance';
 import { withGroupCuts } from './group-cuts';
 import type { Scenario } from './scenarios';
 import type { SeedFault, SeedResult } from './seed-result';
 import { runSeed, SeedRun, type SeedOptions } from './seed-run';
+import { splitsOf } from './splits/splits';
 import { checkShardDigests, checkStates } from './state-check';
 import { SimulatedCluster, type ClusterShape } from './simulated-cluster';
 import type { ClientHost, Tally } from './workload/workload';
@@ -50,7 +52,7 @@ class ClusterArea {
     const plan = drawn.kinds.length === 0 ? drawn : withGroupCuts(drawn, services, PLAN_US);
     this.world = new World({
       seed,
-      shape: plan.shape,
+      shape: withDistance(plan.shape, shape.roundTripUs ?? 0),
       ...(options.onTraceLine === undefined ? {} : { onTraceLine: options.onTraceLine }),
     });
     this.cluster = new SimulatedCluster(this.world, shape);
@@ -60,7 +62,10 @@ class ClusterArea {
       world: this.world,
       nemesis: this.nemesis,
       tally,
-      workloads: scenario.workloads({ world: this.world, tally }, this.cluster),
+      workloads: [
+        ...scenario.workloads({ world: this.world, tally }, this.cluster),
+        ...splitsOf(this.cluster, options.splits),
+      ],
       thinkUsMax: scenario.thinkUsMax,
       patienceUs: scenario.patienceUs ?? HEAL_US,
       acknowledgedMin: ACKNOWLEDGED_MIN,
@@ -77,7 +82,9 @@ class ClusterArea {
     this.nemesis.start();
     cluster.turbulent = scenario.turbulent;
     cluster.lagging = scenario.lagging === true;
-    run.startClients(cluster.clients.map(({ host }) => host));
+    run.startClients(
+      cluster.clients.slice(0, scenario.shape.clients - (scenario.idleMachines ?? 0)).map(({ host }) => host),
+    );
     await this.world.run(this.world.now + scenario.workUs);
     this.nemesis.heal();
     cluster.turbulent = false;

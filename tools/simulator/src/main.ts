@@ -138,7 +138,7 @@ async function mutants(options: Options): Promise<{ passed: number; failed: numb
       (area === undefined || mutant.area === area) && (typeof names !== 'object' || names.includes(mutant.name)),
   );
   let [passed, byHistory, moved] = [0, 0, 0];
-  await huntAll(wanted, { program: SEED_PROGRAM, searches: !recorded, soundThrough }, (mutant, verdict) => {
+  await huntAll(wanted, { searches: !recorded, soundThrough }, (mutant, verdict) => {
     process.stdout.write(`${verdict.caught ? 'caught' : 'FAILED'}  ${mutant.name.padEnd(36)} ${verdict.how}\n`);
     if (!verdict.caught) return;
     passed++;

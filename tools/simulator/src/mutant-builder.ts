@@ -1,29 +1,24 @@
-import { type ChildProcess, fork } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import type { Mutant } from './mutants';
 
 /** Root of the workspace. The path is relative to the bundle, `dist/tools/simulator/main.js`. */
 export const WORKSPACE = path.resolve(__dirname, '../../..');
 
-/** Child process that builds simulator bundles, one at a time. Each bundle contains one planted bug. */
-export class MutantBuilder {
-  private readonly child: ChildProcess = fork(path.join(WORKSPACE, 'tools/build/mutant-builder.mjs'), {
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  });
-
-  /** Builds the simulator with the planted bug, and writes the bundle to `outfile`. Returns an error message if the build fails. */
-  async plant({ name, file, find, replace }: Mutant, outfile: string): Promise<string | undefined> {
-    const answer = new Promise<string>((resolve) => {
-      this.child.once('message', (message) => resolve(message as string));
-      this.child.once('exit', (code) => resolve(`the builder ended with ${code}`));
+/** Bundles `seed-main.ts` with a switch for each mutant, and keeps the bundle until `use` has ended. Rejects if a patch does not apply. */
+export async function withMutants(mutants: readonly Mutant[], use: (program: string) => Promise<void>): Promise<void> {
+  // The folder lies inside the workspace, so that the bundle finds its npm packages.
+  const folder = mkdtempSync(path.join(WORKSPACE, 'dist/mutants-'));
+  try {
+    const program = path.join(folder, 'seed-main.js');
+    const builder = path.join(WORKSPACE, 'tools/build/mutant-builder.mjs');
+    execFileSync(process.execPath, [builder, program], {
+      input: JSON.stringify(mutants),
+      stdio: ['pipe', 'inherit', 'inherit'],
     });
-    this.child.send({ name, file, find, replace, outfile });
-    const complaint = await answer;
-    this.child.removeAllListeners();
-    return complaint === '' ? undefined : complaint;
-  }
-
-  close(): void {
-    this.child.kill();
+    await use(program);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
   }
 }

@@ -1,12 +1,13 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { type AreaName, SEEDS } from './areas';
-import { MutantBuilder, WORKSPACE } from './mutant-builder';
+import { withMutants, WORKSPACE } from './mutant-builder';
 import type { Mutant } from './mutants';
-import { type PoolOptions, runSeeds, SeedProcess } from './seed-pool';
-import type { SeedFault } from './seed-result';
-import { type RunSeed, SoundSeeds } from './sound-seeds';
+import { runSeeds, SeedProcess } from './seed-pool';
+import type { SeedFault, SeedResult } from './seed-result';
+
+const KINDS = 8;
 
 /** Result of a hunt. `how` explains how the planted bug was found, or why the hunt failed. */
 export type Verdict =
@@ -14,8 +15,6 @@ export type Verdict =
   | { readonly caught: false; readonly how: string };
 
 export interface HuntOptions {
-  /** Path of the bundled `seed-main.ts` without a planted bug. */
-  readonly program: string;
   /** Whether a mutant that its recorded seed misses gets the seeds of a campaign. */
   readonly searches: boolean;
   /** Highest seed of each area that is known to pass without a bug. Seeds up to this one need no control run. */
@@ -28,25 +27,34 @@ export async function huntAll(
   options: HuntOptions,
   report: (mutant: Mutant, verdict: Verdict) => void,
 ): Promise<void> {
-  const sound = new SoundSeeds();
-  const queue = mutants.values();
-  const missed: Mutant[] = [];
-  const tryRecorded = async (hunter: Hunter): Promise<void> => {
-    for (const mutant of queue) {
-      // V8's optimizing compiler takes longer than it saves in a single run.
-      const verdict = await hunter.hunt(mutant, [mutant.seed], { processes: 1, flags: ['--no-opt'] });
-      if (verdict.caught || !options.searches) report(mutant, verdict);
-      else missed.push(mutant);
-    }
-  };
-  const first = new Hunter(sound, options);
-  const hunters = [first, ...Array.from({ length: availableParallelism() - 1 }, () => new Hunter(sound, options))];
-  await Promise.all(hunters.map(tryRecorded));
-  for (const mutant of missed) {
-    const seeds = Array.from({ length: SEEDS[mutant.area].campaign }, (_, index) => index + 1);
-    report(mutant, await first.hunt(mutant, seeds, { processes: availableParallelism() }));
-  }
-  for (const hunter of hunters) hunter.close();
+  await withMutants(mutants, async (program) => {
+    const queue = mutants.values();
+    const escaped: Mutant[] = [];
+    const tryRecorded = async (hunter: Hunter): Promise<void> => {
+      for (const mutant of queue) {
+        const verdict = await hunter.tryRecorded(mutant);
+        if (verdict.caught || !options.searches) report(mutant, verdict);
+        else escaped.push(mutant);
+      }
+    };
+    const first = new Hunter(program, options);
+    const hunters = [first, ...Array.from({ length: availableParallelism() - 1 }, () => new Hunter(program, options))];
+    await Promise.all(hunters.map(tryRecorded));
+    for (const mutant of escaped) report(mutant, await first.search(mutant, searchOrder(mutant)));
+    for (const hunter of hunters) hunter.close();
+  });
+}
+
+/**
+ * Returns the other seeds of a campaign. Most areas choose the kind of a run by its seed's remainder, so the seeds with the same remainder
+ * as the recorded one get two thirds of the first tries.
+ */
+function searchOrder({ area, seed: recorded }: Mutant): number[] {
+  const seeds = Array.from({ length: SEEDS[area].campaign }, (_, index) => index + 1).filter(
+    (seed) => seed !== recorded,
+  );
+  const rank = (seed: number): number => (seed % KINDS === recorded % KINDS ? seed : 2 * KINDS * seed);
+  return seeds.sort((a, b) => rank(a) - rank(b));
 }
 
 /** Replaces the recorded seed of a mutant in its source file. */
@@ -60,58 +68,51 @@ export function recordSeed({ name }: Mutant, seed: number): void {
   throw new Error(`no file in ${folder} gives the seed of ${name}`);
 }
 
-/** Hunts one mutant at a time. Keeps one process for its control runs, because a process is faster after its first run. */
+/** Hunts one mutant at a time. Keeps one process for all of them, because a process is several times faster after its first runs. */
 class Hunter {
-  private readonly builder = new MutantBuilder();
-  private readonly unpatched: SeedProcess;
-  private readonly control: RunSeed;
+  private readonly warm: SeedProcess;
 
   constructor(
-    sound: SoundSeeds,
+    private readonly program: string,
     private readonly options: HuntOptions,
   ) {
-    this.unpatched = new SeedProcess(options.program);
-    this.control = sound.runOn(this.unpatched);
+    this.warm = new SeedProcess(program);
   }
 
-  /** Plants a bug, and looks for a seed with which one of the expected checks detects it. The same seed must pass without the bug. */
-  async hunt(mutant: Mutant, seeds: readonly number[], pool: PoolOptions): Promise<Verdict> {
-    // Create the folder inside the workspace, so that the bundle finds its npm packages.
-    const folder = mkdtempSync(path.join(WORKSPACE, 'dist/mutant-'));
-    try {
-      const program = path.join(folder, 'seed-main.js');
-      const wrong = await this.builder.plant(mutant, program);
-      if (wrong !== undefined) return missed(wrong);
-      let tried = 0;
-      const runs = seeds.map((seed) => ({ area: mutant.area, seed }));
-      for await (const { seed, fault } of runSeeds(program, runs, pool)) {
-        tried++;
-        if (fault === undefined) continue;
-        if (!mutant.killedBy.includes(fault.name)) {
-          // Many planted bugs also stall or crash a run. That proves nothing about the expected checks.
-          if (fault.by !== 'invariant' && fault.by !== 'history') continue;
-          return missed(`seed ${seed}: caught by ${fault.name}, which is not an expected check: ${fault.message}`);
-        }
-        const known = seed <= (this.options.soundThrough[mutant.area] ?? 0);
-        const clean = known ? undefined : await this.control(mutant.area, seed);
-        if (clean?.fault !== undefined)
-          return missed(`seed ${seed} fails without the mutant, too: ${clean.fault.message}`);
-        return {
-          caught: true,
-          by: fault.by,
-          seed,
-          how: `by ${fault.name} (${fault.by}), seed ${seed}, ${tried} tried`,
-        };
-      }
-      return missed(`not caught in ${tried} seeds`);
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
-    }
+  async tryRecorded(mutant: Mutant): Promise<Verdict> {
+    const verdict = await this.judge(mutant, [await this.warm.run(mutant.area, mutant.seed, mutant.name)]);
+    // A bug in code that runs when its module loads needs a new process.
+    return verdict.caught ? verdict : this.search(mutant, [mutant.seed]);
+  }
+
+  /** Runs seeds in new processes, which have the bug from their start. */
+  search(mutant: Mutant, seeds: readonly number[]): Promise<Verdict> {
+    const runs = seeds.map((seed) => ({ area: mutant.area, seed }));
+    return this.judge(mutant, runSeeds(this.program, runs, { processes: availableParallelism(), mutant: mutant.name }));
   }
 
   close(): void {
-    this.unpatched.kill();
-    this.builder.close();
+    this.warm.kill();
+  }
+
+  /** Looks for a run in which one of the expected checks has detected the bug. The same seed must pass without the bug. */
+  private async judge(mutant: Mutant, results: AsyncIterable<SeedResult> | SeedResult[]): Promise<Verdict> {
+    let tried = 0;
+    for await (const { seed, fault } of results) {
+      tried++;
+      if (fault === undefined) continue;
+      if (!mutant.killedBy.includes(fault.name)) {
+        // Many planted bugs also stall or crash a run. That proves nothing about the expected checks.
+        if (fault.by !== 'invariant' && fault.by !== 'history') continue;
+        return missed(`seed ${seed}: caught by ${fault.name}, which is not an expected check: ${fault.message}`);
+      }
+      const known = seed <= (this.options.soundThrough[mutant.area] ?? 0);
+      const clean = known ? undefined : await this.warm.run(mutant.area, seed);
+      if (clean?.fault !== undefined)
+        return missed(`seed ${seed} fails without the mutant, too: ${clean.fault.message}`);
+      return { caught: true, by: fault.by, seed, how: `by ${fault.name} (${fault.by}), seed ${seed}, ${tried} tried` };
+    }
+    return missed(`not caught in ${tried} seeds`);
   }
 }
 

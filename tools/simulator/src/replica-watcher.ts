@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import { invariant } from '@synod/invariant';
 import {
   type Ballot,
@@ -41,7 +41,7 @@ export interface LogListener {
  * - `tolerance-never-drops`: see `ToleranceCheck`.
  */
 export class ReplicaWatcher implements ReplicationObserver {
-  private readonly canonical = new Map<string, string>();
+  private readonly canonical = new Map<string, number>();
   private readonly sent = new Map<string, Vouched>();
   private readonly leaders = new Map<string, string>();
   /** Highest ballot of any applied value, by group. */
@@ -79,9 +79,8 @@ export class ReplicaWatcher implements ReplicationObserver {
 
   applied(group: string, by: Member, delivery: Delivery): void {
     const { instance, value, commands } = delivery;
-    const hash = createHash('sha1').update(`${commands.length} take effect `);
-    for (const command of value) hash.update(`${command.length}:`).update(command);
-    const digest = hash.digest('base64');
+    let digest = commands.length;
+    for (const command of value) digest = crc32(command, (digest + command.length + 1) >>> 0);
     const place = `${group}/${instance}`;
     const known = this.canonical.get(place);
     if (known === undefined) {

@@ -18,7 +18,10 @@ const TIMED_OUT = { kind: 'error', error: { kind: 'outcome-unknown', message: 's
  * shard receives the request twice.
  * @param active reports whether faults are currently enabled
  */
-export function withRequestFaults({ transport, random, timers, probes }: NodePorts, active: () => boolean): Transport {
+export function withRequestFaults(
+  { transport, random, timers, probes }: Pick<NodePorts, 'transport' | 'random' | 'timers' | 'probes'>,
+  active: () => boolean,
+): Transport {
   const { name } = storageProtocol();
   const strikes = (): boolean => active() && random.below(FAULT_ONE_IN) === 0;
   const delayUs = (): number => random.below(DELAYS_US[random.below(DELAYS_US.length)] ?? 1);

@@ -25,7 +25,17 @@ export interface Scenario {
   readonly turbulent: boolean;
   /** Whether one storage node lags in replication while clients can still reach it. */
   readonly lagging?: boolean;
+  /** Number of client machines, from the last, that get no clients. A workload can use them at moments of its own choice. */
+  readonly idleMachines?: number;
   workloads(context: WorkloadContext, cluster: SimulatedCluster): Workload[];
+}
+
+/** Spreads every fifth seed over zones that are 1 to 120 ms apart. Operations take longer there, so a short run becomes longer. */
+export function sometimesDistant(scenario: Scenario, seed: number): Scenario {
+  if (seed % 5 !== 3) return scenario;
+  const roundTripUs = new Draws(seed, 'plan', 'distance').between(1_000, 120_000);
+  const workUs = Math.max(scenario.workUs, 100 * roundTripUs);
+  return { ...scenario, workUs, shape: { ...scenario.shape, roundTripUs } };
 }
 
 /** Returns a long run under light load. Such runs find bugs in failover and recovery. */
@@ -81,12 +91,13 @@ function laggingScenario(seed: number): Scenario {
     ...racingScenario(seed),
     turbulent: false,
     lagging: true,
-    workloads: (context) => [new RecentCounters(context, 4)],
+    // Across zones, four clients would wait most of the time.
+    workloads: (context, { shape }) => [new RecentCounters(context, shape.roundTripUs === undefined ? 4 : 12)],
   };
 }
 
 /** Returns a short run with heavy load on two shards. Such runs find races between reads, writes and transactions. */
-function racingScenario(seed: number): Scenario {
+export function racingScenario(seed: number): Scenario {
   const draws = new Draws(seed, 'plan', 'store');
   return {
     shape: {

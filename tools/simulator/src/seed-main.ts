@@ -1,10 +1,13 @@
-import { AREAS, type AreaName } from './areas';
+import { AREAS } from './areas';
+import type { Run } from './seed-pool';
 
 // Simulated faults create many errors, whose stacks cost a twentieth of a run. The replay of a failed seed has the stacks.
 Error.stackTraceLimit = 0;
 
 /** Child process of a campaign: simulates a run for each seed that it receives, and sends back the result. */
-process.on('message', ({ area, seed }: { readonly area: AreaName; readonly seed: number }) => {
+process.on('message', ({ area, seed, mutant }: Run) => {
+  // Only a bundle with mutants reads this switch.
+  Object.assign(globalThis, { plantedMutant: mutant });
   void AREAS[area].runSeed({ seed }).then((result) => process.send?.(result));
 });
 // The parent process has ended.

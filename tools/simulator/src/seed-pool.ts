@@ -1,23 +1,33 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import type { AreaName } from './areas';
+import { limitHang, runQueueMs } from './hang-limit';
 import type { SeedResult } from './seed-result';
 
-/** Wall-clock time limit for a run: ten times the longest expected duration. */
+/** Time limit for a run: ten times the longest expected duration. */
 const SEED_TIMEOUT_MS = 120_000;
 
-/** Limits garbage collection to one thread. There is already one process per CPU core, so more threads would only compete for the cores. */
-const ONE_COLLECTOR = '--single-threaded-gc';
+const NODE_FLAGS = [
+  // There is already one process for each core, so more threads would only compete for the cores.
+  '--single-threaded-gc',
+  // Most of a run's objects then die before a collection has to copy them.
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+];
+
+/** Node executable that runs the seeds. A newer one is faster. */
+const NODE = process.env['SYNOD_SIMULATOR_NODE'] ?? process.execPath;
 
 /** One simulation. */
 export interface Run {
   readonly area: AreaName;
   readonly seed: number;
+  readonly mutant?: string | undefined;
 }
 
 export interface PoolOptions {
   readonly processes: number;
-  /** Command-line flags for Node. */
-  readonly flags?: readonly string[];
+  /** Name of the bug to turn on. */
+  readonly mutant?: string;
 }
 
 /** Child process that simulates one run at a time. The process starts when `run` is called. */
@@ -26,21 +36,23 @@ export class SeedProcess {
 
   /**
    * @param program path of the bundled `seed-main.ts`, which may contain a planted bug
-   * @param flags command-line flags for Node
+   * @param mutant name of a bug to turn on from the start
    */
   constructor(
     private readonly program: string,
-    private readonly flags: readonly string[] = [],
+    private readonly mutant?: string,
   ) {}
 
-  async run(area: AreaName, seed: number): Promise<SeedResult> {
-    this.child ??= fork(this.program, {
+  /** @param mutant name of a bug to turn on for this run */
+  async run(area: AreaName, seed: number, mutant = this.mutant): Promise<SeedResult> {
+    this.child ??= fork(this.program, this.mutant === undefined ? [] : [this.mutant], {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      execArgv: [ONE_COLLECTOR, ...this.flags],
+      execPath: NODE,
+      execArgv: NODE_FLAGS,
     });
-    const result = await ask(this.child, area, seed);
-    // A failed run may leave the process in an invalid state, so the next run gets a new process.
-    if (result.fault !== undefined) this.kill();
+    const result = await ask(this.child, { area, seed, mutant });
+    // A check ends only the simulated world, but a crash may leave the process in an invalid state.
+    if (result.fault?.by === 'crash') this.kill();
     return result;
   }
 
@@ -58,12 +70,12 @@ export class SeedProcess {
 export async function* runSeeds(
   program: string,
   runs: Iterable<Run>,
-  { processes: count, flags }: PoolOptions,
+  { processes: count, mutant }: PoolOptions,
 ): AsyncGenerator<Run & SeedResult> {
   const queue = runs[Symbol.iterator]();
   const finished: (Run & SeedResult)[] = [];
   let wake: () => void = () => undefined;
-  const processes = Array.from({ length: count }, () => new SeedProcess(program, flags));
+  const processes = Array.from({ length: count }, () => new SeedProcess(program, mutant));
   let running = count;
   let over = false;
 
@@ -94,22 +106,26 @@ export async function* runSeeds(
   }
 }
 
-function ask(child: ChildProcess, area: AreaName, seed: number): Promise<SeedResult> {
+function ask(child: ChildProcess, run: Run): Promise<SeedResult> {
   return new Promise((resolve) => {
     const settle = (result: SeedResult): void => {
-      clearTimeout(timer);
+      cancelLimit();
       for (const event of ['message', 'exit', 'error']) child.removeAllListeners(event);
       resolve(result);
     };
     const broken = (message: string): void => {
       child.kill('SIGKILL');
-      settle(crashed(seed, message));
+      settle(crashed(run.seed, message));
     };
-    const timer = setTimeout(() => broken(`timed out after ${SEED_TIMEOUT_MS / 1000} s`), SEED_TIMEOUT_MS);
+    const cancelLimit = limitHang(
+      SEED_TIMEOUT_MS,
+      () => runQueueMs(child.pid),
+      () => broken(`timed out after ${SEED_TIMEOUT_MS / 1000} s`),
+    );
     child.once('message', (result) => settle(result as SeedResult));
     child.once('exit', (code, signal) => broken(`the process ended during the seed: ${signal ?? `exit code ${code}`}`));
     child.once('error', (error) => broken(error.message));
-    child.send({ area, seed });
+    child.send(run);
   });
 }
 

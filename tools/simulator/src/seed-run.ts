@@ -2,12 +2,15 @@ import type { Random, Timers } from '@synod/runtime';
 import { type Nemesis, verdictLines, type World } from '@synod/simulation';
 import { Broken, faultOf, textOf } from './broken';
 import type { SeedFault, SeedResult } from './seed-result';
+import type { SplitPlan } from './splits/splits';
 import type { Tally, Workload } from './workload/workload';
 
 const SECOND_US = 1_000_000;
 
 export interface SeedOptions {
   readonly seed: number;
+  /** Present if shards split during the run. */
+  readonly splits?: SplitPlan;
   readonly onTraceLine?: (line: string) => void;
 }
 

@@ -14,6 +14,7 @@ import { StorageNode } from '../../../apps/storage-shard/src/node/storage-node';
 import type { StorageNodeOptions } from '../../../apps/storage-shard/src/maintenance/node-options';
 import { prefixOf, shardOfGroup } from '../../../apps/storage-shard/src/state/shard-groups';
 import { CoordinatorNode } from '../../../apps/txn-coordinator/src/node';
+import { zoneOf } from './distance';
 import { withLag } from './lagging-node';
 import { ReplicaWatcher } from './replica-watcher';
 import { withLateTimestamps, withRequestFaults, withSecondCoordinator } from './request-faults';
@@ -42,6 +43,10 @@ export interface ClusterShape {
   readonly secure?: boolean;
   /** Whether the nodes run only the timers of a real cluster. Rules out `turbulent`, and frequent digests of the consensus members. */
   readonly undisturbed?: boolean;
+  /** Round trip between zones. If it is present, nodes and clients know their zones. */
+  readonly roundTripUs?: number;
+  /** Whether the oracle rests on the consensus leader's lease. */
+  readonly oracleLease?: boolean;
   /** Store version in which the cluster begins. By default, the newest. */
   readonly initialStoreVersion?: number;
 }
@@ -113,7 +118,7 @@ export class SimulatedCluster {
       world.addNode(name, (ports) => this.startCoordinator(name, ports)),
     );
     this.clients = named('client', shape.clients).map((name) =>
-      world.addNode(name, (ports) => this.startClient(ports), { role: 'client' }),
+      world.addNode(name, (ports) => this.startClient(name, ports), { role: 'client' }),
     );
   }
 
@@ -151,6 +156,10 @@ export class SimulatedCluster {
   /** Returns the id of a storage machine's present data folder. */
   incarnationOf(name: string): string {
     return `${name}-disk${this.disksLost.get(name) ?? ''}`;
+  }
+
+  private zoneOf(machine: string): string | undefined {
+    return this.shape.roundTripUs === undefined ? undefined : zoneOf(machine);
   }
 
   private newWatcher(): ReplicaWatcher {
@@ -223,7 +232,8 @@ export class SimulatedCluster {
       incarnation: `${name}-disk`,
       joined: this.joined.has(name),
       initialMembers: this.consensus.map((member) => ({ nodeId: member.name, address: addressOf(member.name) })),
-      advertised: { address: addressOf(name) },
+      advertised: { address: addressOf(name), zone: this.zoneOf(name) },
+      ...(this.shape.oracleLease === true && { oracleLease: true, leases: { maxClockDriftPpm: 100_000 } }),
       ports,
       store: tables,
       peerTransport: ports.transport,
@@ -255,7 +265,7 @@ export class SimulatedCluster {
       incarnation: this.incarnationOf(name),
       clusterId: this.joined.get(name),
       join: (clusterId) => Promise.resolve(void this.joined.set(name, clusterId)),
-      advertised: { address: addressOf(name), peerAddress: addressOf(name) },
+      advertised: { address: addressOf(name), peerAddress: addressOf(name), zone: this.zoneOf(name) },
       ports,
       peerTransport: transport,
       clientTransport: withLateTimestamps({ ...ports, transport }, () => this.turbulent),
@@ -288,7 +298,7 @@ export class SimulatedCluster {
   private transferLater(node: StorageNode, ports: NodePorts): void {
     const { random, timers } = ports;
     timers.after(random.below(TRANSFER_US_MAX), () => {
-      const group = node.groups.get(random.below(this.shape.shards));
+      const group = node.groups.get(random.below(node.routing.cluster ? node.routing.shardCount : this.shape.shards));
       if (this.turbulent) void group?.transferLeadership(`storage-${1 + random.below(this.storage.length)}`);
       this.transferLater(node, ports);
     });
@@ -300,7 +310,7 @@ export class SimulatedCluster {
     const transport = withSecondCoordinator(ports, other, () => this.turbulent && node.obstacle() === undefined);
     const node: CoordinatorNode = new CoordinatorNode({
       identity: { nodeId: name, incarnation: `${name}-disk`, address: addressOf(name) },
-      ports: { ...ports, transport, coordination: this.coordination(ports, 'service') },
+      ports: { ...ports, transport, coordination: this.coordination(ports, 'service'), zone: this.zoneOf(name) },
       guard: this.users?.guard(ports) ?? openGuard,
       oracle: this.consensusAddresses,
       fault: (error) => this.world.fail(error),
@@ -309,7 +319,7 @@ export class SimulatedCluster {
     return node;
   }
 
-  private startClient(ports: NodePorts): ClientHost {
+  private startClient(name: string, ports: NodePorts): ClientHost {
     const coordination = this.coordination(ports, 'client');
     const transport = withRequestFaults(ports, () => this.turbulent);
     this.admin ??= new StoreAdmin(this.coordination(ports, 'service'));
@@ -322,6 +332,7 @@ export class SimulatedCluster {
           transport: over,
           tokens: users?.tokens(user, ports),
           process: PROCESS,
+          zone: this.zoneOf(name),
         },
         { endpoints: this.consensusAddresses, etcd: coordination, pageRows: PAGE_ROWS },
       );

@@ -2,15 +2,19 @@ import { randomInt } from 'node:crypto';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 
-export const USAGE = `usage: npm run campaign -- storm [--minutes N] [--seed N] [--folder DIR] [--sabotage]
+export const USAGE = `usage: npm run campaign -- storm [--minutes N] [--seed N] [--distance MS] [--splits] [--folder DIR] [--sabotage]
   --minutes N   duration; 10 by default. The last round is finished.
   --seed N      seed of the faults; random by default
+  --distance MS round trip between all machines; none by default
+  --splits      split shards during the faults
   --folder DIR  new folder for the report and the logs; storms/TIME by default
   --sabotage    lose acknowledged writes on purpose, to see the checkers fail`;
 
 export interface Options {
   readonly minutes: number;
   readonly seed: number;
+  readonly roundTripMs: number;
+  readonly splits: boolean;
   readonly folder: string;
   readonly sabotage: boolean;
 }
@@ -20,17 +24,40 @@ export function optionsOf(args: readonly string[]): Options {
   const text = { type: 'string' } as const;
   const { values } = parseArgs({
     args: [...args],
-    options: { minutes: text, seed: text, folder: text, sabotage: { type: 'boolean' } },
+    options: {
+      minutes: text,
+      seed: text,
+      distance: text,
+      splits: { type: 'boolean' },
+      folder: text,
+      sabotage: { type: 'boolean' },
+    },
   });
-  const { minutes = '10', seed = String(randomInt(2 ** 31)), sabotage = false } = values;
+  const {
+    minutes = '10',
+    seed = String(randomInt(2 ** 31)),
+    distance = '0',
+    splits = false,
+    sabotage = false,
+  } = values;
   if (!(Number(minutes) > 0)) throw new RangeError(`--minutes is "${minutes}"; give a number above 0`);
   if (!/^\d{1,15}$/.test(seed)) throw new RangeError(`--seed is "${seed}"; give a whole number of up to 15 digits`);
+  if (!/^\d{1,3}$/.test(distance)) throw new RangeError(`--distance is "${distance}"; give 0 to 999 milliseconds`);
   const time = new Date().toISOString().slice(0, 19).replaceAll(':', '-');
   const folder = path.resolve(values.folder ?? path.join('storms', time));
-  return { minutes: Number(minutes), seed: Number(seed), folder, sabotage };
+  return { minutes: Number(minutes), seed: Number(seed), roundTripMs: Number(distance), splits, folder, sabotage };
 }
 
 /** Returns the arguments that repeat a storm. */
-export function argumentsOf({ minutes, seed, sabotage }: Options): string[] {
-  return ['--minutes', String(minutes), '--seed', String(seed), ...(sabotage ? ['--sabotage'] : [])];
+export function argumentsOf({ minutes, seed, roundTripMs, splits, sabotage }: Options): string[] {
+  const distance = roundTripMs > 0 ? ['--distance', String(roundTripMs)] : [];
+  return [
+    '--minutes',
+    String(minutes),
+    '--seed',
+    String(seed),
+    ...distance,
+    ...(splits ? ['--splits'] : []),
+    ...(sabotage ? ['--sabotage'] : []),
+  ];
 }

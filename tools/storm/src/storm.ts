@@ -2,11 +2,12 @@ import { spawnSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { historyLines, verdictLines } from '@synod/simulation';
 import { drawSchedule } from './faults/schedule';
 import { Cluster } from './machines/cluster';
 import { MACHINES, NODES } from './machines/layout';
-import { connectUsers } from './machines/users';
+import { connectUsers, loginOf } from './machines/users';
 import { argumentsOf, type Options } from './options';
 import { Report, seconds } from './report';
 import { type FaultRecord, patiently, Round, type RoundResult, untilReady } from './round';
@@ -16,6 +17,7 @@ import { Load } from './workloads/load';
 
 /** Length of a round's schedule of faults. */
 const ROUND_MS = 90_000;
+const SPLITS_PER_ROUND = 3;
 
 /** Runs rounds until the time is over or a check fails, and keeps the evidence in a folder. */
 export class Storm {
@@ -44,7 +46,7 @@ export class Storm {
     const { cluster, report } = this;
     const { seed, minutes, sabotage, folder } = this.options;
     this.say(`seed ${seed}, ${minutes} minutes; the report and the logs go to ${folder}`);
-    await cluster.create();
+    await cluster.create(this.options.roundTripMs);
     cluster.start();
     await untilReady(cluster);
     const connections = await patiently('the users', connectUsers(cluster));
@@ -57,10 +59,11 @@ export class Storm {
     this.say(`${NODES.length} nodes are ready on ${MACHINES.length} machines, with mutual TLS and users`);
     this.beganMs = performance.now();
     for (let number = 1; this.elapsedMs < minutes * 60_000; number++) {
-      const load = new Load(connections, seed, number);
+      const load = new Load(connections, loginOf(cluster), seed, number);
       const schedule = sabotage ? 'sabotage' : drawSchedule(seed, number, ROUND_MS);
       this.open = { load, schedule };
-      const result = await new Round(cluster, load, (fault) => this.noteFault(fault)).run(schedule);
+      const round = new Round(cluster, load, (fault) => this.noteFault(fault));
+      const [result] = await Promise.all([round.run(schedule), this.options.splits && this.orderSplits()]);
       this.open.result = result;
       report.addRound(result, new Map(load.workloads.map(({ name, context }) => [name, context.tally])));
       if (report.violations.length > 0) return;
@@ -89,6 +92,14 @@ export class Storm {
       : 'The report, the logs, and the histories and disks of the last round';
     process.stdout.write(`\n${markdown}\n${kept} are in ${folder}\n${good} passed, ${bad} failed\n`);
     return clean ? 0 : 1;
+  }
+
+  private async orderSplits(): Promise<void> {
+    for (let count = 0; count < SPLITS_PER_ROUND; count++) {
+      await sleep(ROUND_MS / (SPLITS_PER_ROUND + 2));
+      const ordered = await patiently('the order to split', this.cluster.operator.split());
+      if (ordered !== undefined) this.say(`  ${ordered}`);
+    }
   }
 
   private get elapsedMs(): number {

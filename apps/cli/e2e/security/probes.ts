@@ -175,6 +175,7 @@ function administrationProbes() {
         UndrainNode: only(['operator', 'root'], { nodeId: absent }),
         RemoveNode: only(['operator', 'root'], { nodeId: absent }),
         ChangeSettings: only(['operator', 'root'], {}),
+        SplitShard: only(['operator', 'root'], { shard: 9_999, slot: 1 }),
         FinalizeUpgrade: only(['operator', 'root'], {}),
       },
     },
@@ -229,6 +230,15 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
   });
   const aborted = { state: 'STATE_ABORTED', attempt: 1 } as const;
   return {
+    'synod.storage.v1.Dispatch': {
+      at: 'storage-shard',
+      methods: {
+        Poll: [
+          ...root(batch({ queue: 'mail', count: {} })),
+          ...root(batch({ queue: 'mail', take: { worker: 'w', holdMs: 1 } })),
+        ],
+      },
+    },
     'synod.storage.v1.Storage': {
       at: 'storage-shard',
       methods: {
@@ -246,14 +256,14 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
         Exchange: [
           ...only(['storage', 'root'], batch({ get: { shard, keys } })),
           ...only(['storage', 'root'], batch({ getRecent: { shard, keys, maxAgeUs: 1_000_000 } })),
-          ...only(['coordinator', 'root'], batch({ read: { shard, keys, readTs } })),
+          ...only(['storage', 'coordinator', 'root'], batch({ read: { shard, keys, readTs } })),
           ...only(
             ['storage', 'root'],
             batch({ scan: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1, readTs } }),
           ),
           ...only(['storage', 'root'], batch({ mutate: { shard, session: readTs, sequence: 1, mutations } })),
-          ...only(['coordinator', 'root'], batch({ commitOnePhase: commitAs('root') })),
-          ...only(['coordinator'], batch({ commitOnePhase: commitAs('ann') })),
+          ...only(['storage', 'coordinator', 'root'], batch({ commitOnePhase: commitAs('root') })),
+          ...only(['storage', 'coordinator'], batch({ commitOnePhase: commitAs('ann') })),
           ...only(['storage', 'coordinator', 'root'], batch({ decide: { shard, txn, proposal: aborted } })),
           ...only([...USERS, 'userPosingAsNode', 'jobOfAnn'], batch({ identify: {} })),
           ...only(['coordinator'], batch({ prepare: commitAs('root') })),
@@ -262,10 +272,13 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
           ...only(['storage'], batch({ readIndex: {} })),
           ...only([...USERS, 'userPosingAsNode', 'jobOfAnn', 'coordinator', 'storage'], batch({ attest: {} })),
           ...only(
-            [...STORE_USERS, 'coordinator'],
+            [...STORE_USERS, 'coordinator', 'storage'],
             batch({ claim: { shard, priority: readTs, attempt: 1, leaseMs: 1 } }),
           ),
-          ...only([...STORE_USERS, 'coordinator'], batch({ release: { shard, priority: readTs, attempt: 1 } })),
+          ...only(
+            [...STORE_USERS, 'coordinator', 'storage'],
+            batch({ release: { shard, priority: readTs, attempt: 1 } }),
+          ),
           ...only(
             ['storage', 'root'],
             batch({ list: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1, readTs } }),
@@ -273,7 +286,9 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
           ...only(['root'], batch({ survey: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1 } })),
           ...only(['storage', 'root'], batch({ changes: { shard, key } })),
           ...only(['storage', 'root'], batch({ changes: { shard, key: Buffer.from('ann'), isPrefix: true } })),
+          ...only(['root'], batch({ foundSpan: { key } })),
           ...only(['storage'], batch({ raiseFloor: {} })),
+          ...only(['storage'], batch({ inherit: { shard } })),
           ...only(['storage'], batch({ digest: {} })),
           ...only(['storage'], batch({ expel: {} })),
           ...only(['root'], batch({ showDispute: { shard } })),
@@ -282,6 +297,10 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
           ...only([...STORE_USERS, 'coordinator', 'storage', 'master'], batch({ hold: { readTs } })),
         ],
       },
+    },
+    'synod.collections.v1.Collections': {
+      at: 'storage-shard',
+      methods: { List: root({}), Get: root({ collection: absent, key: '{}' }), Find: root({ collection: absent }) },
     },
     'synod.txn.v1.TransactionCoordinator': {
       at: 'txn-coordinator',
@@ -300,12 +319,12 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
         Increment: root({ transaction, key, by: 1 }),
         Commit: only([...USERS, 'userPosingAsNode', 'jobOfAnn'], { transaction: absent }),
         Rollback: only(STORE_USERS, { transaction: absent }),
-        Outcome: only(['operator', 'root'], { handle: `${txn.id}@${shard}`, attempt: 1 }),
+        Outcome: only(['storage', 'operator', 'root'], { handle: `${txn.id}@${shard}`, attempt: 1 }),
         Exchange: [
           ...only(STORE_USERS, batch({ begin: {} })),
-          ...root(batch({ commit: commitAs('root') })),
-          ...only([], batch({ commit: commitAs('ann') })),
-          ...only(['operator', 'root'], batch({ outcome: { txn, attempt: 1 } })),
+          ...only(['storage', 'root'], batch({ commit: commitAs('root') })),
+          ...only(['storage'], batch({ commit: commitAs('ann') })),
+          ...only(['storage', 'operator', 'root'], batch({ outcome: { txn, attempt: 1 } })),
         ],
       },
     },

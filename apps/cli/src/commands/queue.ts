@@ -4,6 +4,8 @@ import type { MessageOptions, MessageState, QueueCounts, Schedule, StoredMessage
 import { UsageError } from '@synod/service-kit';
 import { escapeBytes, table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { parseDuration } from '../units';
+import { addSettingsCommands, countOf } from './queue-settings';
 
 interface PrintOptions extends EndpointOptions {
   readonly json?: boolean;
@@ -26,7 +28,9 @@ const STATES = ['waiting', 'delayed', 'running', 'dead'] as const;
 const CELL_LENGTH_MAX = 60;
 
 export function queueCommand(): Command {
-  const queue = new Command('queue').description('Look at queues and schedules, and retry or delete messages.');
+  const queue = new Command('queue').description(
+    'Look at queues and schedules, limit or pause queues, and add, retry or delete messages.',
+  );
   const onQueue = (name: string, description: string): Command =>
     withEndpoints(queue.command(name))
       .description(description)
@@ -37,7 +41,7 @@ export function queueCommand(): Command {
   withEndpoints(queue.command('list'))
     .description('Print the number of messages of each queue, or of the named queues.')
     .argument('[queues...]')
-    .option('--exact', 'count beyond 10,000 messages')
+    .option('--exact', 'read the messages of a queue whose counts would be lower bounds')
     .option('--json', 'one JSON object for each queue')
     .addOption(new Option('--prometheus', "as metrics in Prometheus's text format").conflicts('json'))
     .action(list);
@@ -67,7 +71,14 @@ export function queueCommand(): Command {
     .option('--run-at <time>', 'earliest start, such as 2030-01-31T08:00:00Z', dateOf)
     .option('--attempts-max <count>', "number of attempts (default: the worker's)", countOf)
     .option('--backoff-ms <ms>', "pause before the second attempt (default: the worker's)", countOf)
+    .option('--priority <number>', 'the lowest number starts first (default: 0)', priorityOf)
+    .option('--limit-key <key>', "key for the queue's limits on each key, such as a tenant")
+    .option('--result-ttl <duration>', "time for which the handler's result is kept, such as 1h", parseDuration)
     .action(enqueue);
+  onMessage('result', 'Wait until a message is done, and print its result as JSON.')
+    .option('--wait <duration>', 'longest wait (default: no limit)', parseDuration)
+    .action(result);
+  addSettingsCommands(queue);
   withEndpoints(queue.command('schedules'))
     .description('Print the schedules with their next due times.')
     .option('--json', 'one JSON object for each schedule')
@@ -91,7 +102,7 @@ async function list(names: readonly string[], options: ListOptions): Promise<voi
   print(all, options, 'There are no queues.', ['queue', ...STATES, 'lag'], (counts) => [
     text(counts.name),
     ...STATES.map((state) => `${counts[state]}${counts.capped ? '+' : ''}`),
-    `${(counts.lagMs / 1_000).toFixed(1)} s`,
+    `${(counts.lagMs / 1_000).toFixed(1)} s${counts.paused ? ' (paused)' : ''}`,
   ]);
 }
 
@@ -112,9 +123,20 @@ async function cancel(name: string, id: string, options: EndpointOptions): Promi
   process.stdout.write('Cancelled the message.\n');
 }
 
-async function enqueue(name: string, data: unknown, options: EndpointOptions & MessageOptions): Promise<void> {
-  const { id, replace, group, runAt, attemptsMax, backoffMs } = options;
-  const given = { id, replace, group, runAt, attemptsMax, backoffMs };
+async function result(name: string, id: string, options: EndpointOptions & { readonly wait?: number }): Promise<void> {
+  const value = await withClient(options, ({ queues }) =>
+    queues.result(name, id, { timeoutMs: options.wait ?? Infinity }),
+  );
+  process.stdout.write(`${JSON.stringify(value)}\n`);
+}
+
+async function enqueue(
+  name: string,
+  data: unknown,
+  options: EndpointOptions & MessageOptions & { readonly resultTtl?: number },
+): Promise<void> {
+  const { id, replace, group, runAt, attemptsMax, backoffMs, priority, limitKey, resultTtl: resultTtlMs } = options;
+  const given = { id, replace, group, runAt, attemptsMax, backoffMs, priority, limitKey, resultTtlMs };
   const enqueued = await withClient(options, ({ queues }) => queues.enqueue(name, data, given));
   if (enqueued.duplicate) throw new SynodError('already-exists', `the queue remembers the id ${id}; pass --replace`);
   process.stdout.write(`${text(enqueued.id)}\n`);
@@ -192,6 +214,9 @@ export function metricsText(all: readonly QueueCounts[]): string {
     ...gauge('synod_queue_lag_seconds', 'Time for which the oldest waiting message has been due.', (counts) => [
       `{${label(counts)}} ${counts.lagMs / 1_000}`,
     ]),
+    ...gauge('synod_queue_paused', 'Whether a queue is paused.', (counts) => [
+      `{${label(counts)}} ${Number(counts.paused)}`,
+    ]),
     ...gauge(
       'synod_queue_capped',
       'Whether counting stopped early, so that the numbers are lower bounds.',
@@ -241,7 +266,7 @@ function dateOf(given: string): Date {
   throw new InvalidArgumentError('expected a time with its zone, such as 2030-01-31T08:00:00Z');
 }
 
-function countOf(given: string): number {
-  if (/^[1-9]\d{0,8}$/.test(given)) return Number(given);
-  throw new InvalidArgumentError('expected a whole number, at least 1');
+function priorityOf(given: string): number {
+  if (/^-?\d{1,10}$/.test(given)) return Number(given);
+  throw new InvalidArgumentError('expected a whole number');
 }

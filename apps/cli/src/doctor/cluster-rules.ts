@@ -4,6 +4,7 @@ import {
   Roster,
   uncomparedShards,
   type Service,
+  type SpannedState,
   STORE_VERSION,
   type StoreState,
   underReplicated,
@@ -14,6 +15,7 @@ import { SYNOD } from '../terminal';
 import { countText, durationText } from '../units';
 import { type Facts, type Finding, problem, warning } from './facts';
 import { totalOf } from './samples';
+import { dueSplits, heldSplits } from './split-rules';
 
 const DAY_MS = 86_400_000;
 /** Thresholds for a certificate's remaining lifetime, in days. Below them, the doctor reports a warning or a problem. */
@@ -40,13 +42,15 @@ export const CLUSTER_RULES: readonly ((facts: Facts) => Finding[])[] = [
   ofStore(comparisons),
   ofStore(missingServices),
   ofStore(haltedMoves),
+  ofStore(heldSplits),
+  ofStore(dueSplits),
   certificates,
   releases,
   clocks,
   clusterTime,
 ];
 
-function ofStore(rule: (store: StoreState, facts: Facts) => Finding[]): (facts: Facts) => Finding[] {
+function ofStore(rule: (store: SpannedState, facts: Facts) => Finding[]): (facts: Facts) => Finding[] {
   return (facts) => (facts.coordination.state === 'available' ? rule(facts.coordination.store, facts) : []);
 }
 

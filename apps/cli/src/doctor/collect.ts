@@ -1,6 +1,6 @@
 import { CertsFolder } from '@synod/certificates';
 import { type Client, NodeClient, openClient, tlsMismatch } from '@synod/client';
-import { serviceDefinition } from '@synod/messages';
+import { ORDERED_SPAN, serviceDefinition, slotsOf } from '@synod/messages';
 import {
   LOGICAL_BITS,
   nodeCodec,
@@ -9,6 +9,7 @@ import {
   prefixRange,
   readStoreState,
   SERVICES,
+  type SpanPlacement,
   type StoreState,
 } from '@synod/metadata';
 import type { Channels } from '@synod/runtime';
@@ -132,18 +133,23 @@ async function timestampOffsetMs(member: string, channels: Channels, token: stri
 
 async function readState({ etcd: coordination }: Client): Promise<Coordination> {
   try {
-    const [{ settings, nodes, running, shards }, alarms] = await Promise.all([
+    const [{ settings, nodes, running, shards, descriptors }, alarms] = await Promise.all([
       readStoreState(coordination),
       readAlarms(coordination),
     ]);
     return {
       state: 'available',
-      store: { settings, nodes, running, shards },
+      store: { settings, nodes, running, shards, descriptors: descriptors.map(withoutKeys) },
       alarms,
     };
   } catch (error) {
     return { state: 'failed', reason: (error as Error).message };
   }
+}
+
+/** The ends of an ordered span are users' data, which must stay out of a report. */
+function withoutKeys(descriptor: SpanPlacement): SpanPlacement {
+  return slotsOf(descriptor) === undefined ? { ...descriptor, ...ORDERED_SPAN } : descriptor;
 }
 
 function storageNodesOf({ nodes }: StoreState): KnownNode[] {

@@ -1,4 +1,4 @@
-import { DEFAULT_SETTINGS, SERVICES, STORE_VERSION, type StoreState } from '@synod/metadata';
+import { DEFAULT_SETTINGS, SERVICES, STORE_VERSION, type SpannedState } from '@synod/metadata';
 import { diagnose, diagnosisOf, diagnosisText } from './diagnosis';
 import type { Facts, NodeFacts } from './facts';
 import { parseSamples } from './samples';
@@ -9,7 +9,7 @@ const DAY_MS = 86_400_000;
 const GIB = 2 ** 30;
 
 /** Returns a store with two shards on the nodes 1, 2 and 3, of which `running` are registered. */
-function aStore(running = [1, 2, 3], registration: object = {}): StoreState {
+function aStore(running = [1, 2, 3], registration: object = {}): SpannedState {
   const folder = (number: number) => ({ nodeId: `storage-shard-${number}`, incarnation: 'a' });
   const members = [1, 2, 3].map((replicaId) => ({ ...folder(replicaId), replicaId, learner: false }));
   return {
@@ -21,6 +21,7 @@ function aStore(running = [1, 2, 3], registration: object = {}): StoreState {
       address: 'm:2500',
       ...(number === 1 && registration),
     })),
+    descriptors: [],
     shards: [0, 1].map((shard) => ({
       report: { shard, version: 0, members, highestId: 3, leader: 'storage-shard-1', bytes: 0 },
       target: undefined,
@@ -41,7 +42,7 @@ function aCluster(changed = /^$/, change: Partial<NodeFacts> = {}, store = aStor
   return { nowMs: NOW_MS, coordination: { state: 'available', store, alarms: [] }, nodes, certificates: [], gaps: [] };
 }
 
-const withStore = (store: StoreState): Facts => aCluster(undefined, {}, store);
+const withStore = (store: SpannedState): Facts => aCluster(undefined, {}, store);
 const withMetrics = (page: string): Facts => aCluster(/storage-shard-1/, { metrics: parseSamples(page) });
 const withExpiry = (days: number): Facts =>
   withMetrics(`synod_certificate_expiry_timestamp_seconds{node="a"} ${(NOW_MS + days * DAY_MS) / 1_000}`);

@@ -1,6 +1,6 @@
 import type { ListedCertificate } from '@synod/certificates';
 import type { LogLine } from '@synod/client';
-import type { Service, StoreState } from '@synod/metadata';
+import type { Service, SpannedState } from '@synod/metadata';
 import type { RaisedAlarm } from '../store/alarms';
 import type { Sample } from './samples';
 
@@ -33,7 +33,7 @@ export interface NodeFacts extends KnownNode {
 export type Coordination =
   | {
       readonly state: 'available';
-      readonly store: StoreState;
+      readonly store: SpannedState;
       readonly alarms: readonly RaisedAlarm[];
     }
   /** No member answers. */

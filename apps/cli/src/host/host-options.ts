@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import path from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { DEFAULT_PORT_BASE } from '@synod/launcher';
-import { type Service, SERVICES } from '@synod/metadata';
+import { type Service, SERVICES, ZONE_NAME, ZONE_WANTED } from '@synod/metadata';
 import { bareHost } from '@synod/rpc';
 import { type FileEntry, readConfigFile, UsageError } from '@synod/service-kit';
 import { portBase } from '../foreground';
@@ -15,6 +15,7 @@ export interface HostOptions {
   readonly config?: string;
   readonly hosts?: readonly string[];
   readonly host?: string;
+  readonly zone?: string;
   readonly dataDir?: string;
   readonly certsDir?: string;
   readonly insecureListen?: boolean;
@@ -31,6 +32,7 @@ export function withHostOptions(command: Command): Command {
   return command
     .option('--hosts <hosts>', 'all machines, in the same order on each, such as m1,m2,m3', machinesOf)
     .option('--host <host>', 'this machine, as --hosts names it (default: its host name)', machineOf)
+    .option('--zone <zone>', 'failure domain of this machine, such as a rack or a data centre', zone)
     .option('--data-dir <folder>', 'folder for the data of all services', folder)
     .option('--certs-dir <folder>', 'copy of the folder hosts/HOST that "synod certs" has written', folder)
     .option('--insecure-listen', 'run without TLS and users')
@@ -81,6 +83,11 @@ function textOf(value: unknown): string {
   if (Array.isArray(value)) return value.map(textOf).join();
   if (typeof value === 'string' || typeof value === 'number') return String(value);
   throw new InvalidArgumentError('expected a text, a number or a list');
+}
+
+function zone(text: string): string {
+  if (ZONE_NAME.test(text)) return text;
+  throw new InvalidArgumentError(`expected ${ZONE_WANTED}`);
 }
 
 function folder(text: string): string {

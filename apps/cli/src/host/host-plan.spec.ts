@@ -59,7 +59,7 @@ it.each([
   [`${FILE}services: [storage]`, /host.yaml:4: .*expected some of consensus/],
   [`${FILE}join: maybe`, /host.yaml:4: .*expected true or false/],
   [`${FILE}bind:`, /host.yaml:4: .*expected a text/],
-  [`${FILE}zone: a`, /host.yaml:4: unknown key "zone"/],
+  [`${FILE}weight: 2`, /host.yaml:4: unknown key "weight"/],
   [`${FILE}consensus: m1:2379`, /host.yaml:4: consensus is a section/],
   [`${FILE}storage-shard:\n  dataDir: /big`, /host.yaml:5: "synod host" sets dataDir itself/],
 ])('the file %j is refused', (file, message) => expect(() => plan(file)).toThrow(message));

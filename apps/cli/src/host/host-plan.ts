@@ -55,10 +55,11 @@ export function planHost(options: HostOptions, hostname: string): HostPlan {
   return plan;
 }
 
-function moreFlags({ config, insecureListen, join }: HostOptions, service: Service): string[] {
+function moreFlags({ config, insecureListen, join, zone }: HostOptions, service: Service): string[] {
   return [
     ...(config === undefined ? [] : ['--config', `${path.resolve(config)}#${service}`]),
     ...(insecureListen === true ? ['--insecure-listen'] : []),
+    ...(zone === undefined || service.startsWith('mapreduce') ? [] : ['--zone', zone]),
     ...(join === true && service === 'consensus' ? ['--initial-cluster-state', 'existing'] : []),
   ];
 }

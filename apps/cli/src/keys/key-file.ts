@@ -11,28 +11,32 @@ const [LF, CR] = [0x0a, 0x0d];
  * @throws {SynodError} `invalid-argument` with the number of a wrong line; after the last line if the whole file may be base64
  */
 export async function* readKeyFile(chunks: AsyncIterable<Buffer>, encoding?: Encoding): AsyncGenerator<KeyLine> {
-  let number = 1;
   let isAmbiguous: boolean | undefined;
+  for await (const line of parseLines(chunks, (text) => parseKeyLine(text, encoding))) {
+    isAmbiguous = line.isAmbiguous && isAmbiguous !== false;
+    yield line;
+  }
+  if (isAmbiguous === true)
+    throw invalid(
+      'all keys and values look like base64, as "kv scan --json" prints them; pass --encoding base64 or --encoding utf8',
+    );
+}
+
+/** Yields the result of `parse` for each line that is not blank. Adds the number of the line to its errors. */
+export async function* parseLines<T>(chunks: AsyncIterable<Buffer>, parse: (text: string) => T): AsyncGenerator<T> {
+  let number = 1;
   try {
     for await (const bytes of linesOf(asUtf8(chunks))) {
       if (!isUtf8(bytes) || bytes.includes(0))
         throw invalid('this is not UTF-8 text; save the file as UTF-8, uncompressed');
       // Trimming also removes a byte order mark.
       const text = bytes.toString().trim();
-      if (text !== '') {
-        const line = parseKeyLine(text, encoding);
-        isAmbiguous = line.isAmbiguous && isAmbiguous !== false;
-        yield line;
-      }
+      if (text !== '') yield parse(text);
       number++;
     }
   } catch (error) {
     throw error instanceof SynodError ? invalid(`line ${number}: ${error.message}`) : error;
   }
-  if (isAmbiguous === true)
-    throw invalid(
-      'all keys and values look like base64, as "kv scan --json" prints them; pass --encoding base64 or --encoding utf8',
-    );
 }
 
 /** Converts UTF-16, which Windows PowerShell writes for `>`. */
@@ -70,7 +74,7 @@ async function* linesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     parts.push(chunk.subarray(start));
     partBytes += chunk.length - start;
     if (partBytes > LINE_BYTES_MAX)
-      throw invalid(`the line has more than ${LINE_BYTES_MAX} bytes; write one key on each line`);
+      throw invalid(`the line has more than ${LINE_BYTES_MAX} bytes; write one object on each line`);
   }
   yield Buffer.concat(parts);
 }

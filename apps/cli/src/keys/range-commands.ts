@@ -100,13 +100,13 @@ async function importFile(file: string, options: ImportOptions): Promise<void> {
   }
 }
 
-function summaryOf({ written, expired, kept }: Imported): string {
+export function summaryOf({ written, expired, kept }: Imported, unit = 'key'): string {
   const skipped = [expired > 0 && `${expired} skipped as expired`, kept > 0 && `${kept} kept as they were`];
-  return [`${countText(written, 'key')} written`, ...skipped.filter(Boolean)].join(', ');
+  return [`${countText(written, unit)} written`, ...skipped.filter(Boolean)].join(', ');
 }
 
 /** Opens a file. Copies standard input or a pipe into a temporary file, which has no name and so disappears with the process. */
-async function openForTwoReads(file: string): Promise<FileHandle> {
+export async function openForTwoReads(file: string): Promise<FileHandle> {
   if (file === '-' && process.stdin.isTTY) throw new UsageError('name a file, or pipe the lines into this command');
   try {
     if (file !== '-' && (await stat(file)).isFile()) return await open(file);
@@ -123,7 +123,7 @@ async function openForTwoReads(file: string): Promise<FileHandle> {
   }
 }
 
-async function* chunksOf(handle: FileHandle): AsyncGenerator<Buffer> {
+export async function* chunksOf(handle: FileHandle): AsyncGenerator<Buffer> {
   for (let position = 0; ;) {
     const { buffer, bytesRead } = await handle.read({ buffer: Buffer.allocUnsafe(CHUNK_BYTES), position });
     if (bytesRead === 0) return;

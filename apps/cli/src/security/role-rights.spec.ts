@@ -17,6 +17,14 @@ describe('the rights of a role', () => {
     ]);
   });
 
+  it('a collection is granted and listed by its name', () => {
+    expect(permissionsIn({ collection: ['issues'], readCollection: ['users'] }).map(describePermission)).toEqual([
+      'read and write collection "issues"',
+      'read collection "users"',
+    ]);
+    expect(() => permissionsIn({ collection: [''] })).toThrow('must not be empty');
+  });
+
   it('a queue gives both rights on its own prefix, and on no other queue', () => {
     expect(permissionsIn({ queue: ['mail', 'a/b'], read: ['synod/queues/mail/'] }).map(describePermission)).toEqual([
       'read and write store prefix "synod/queues/mail/"',

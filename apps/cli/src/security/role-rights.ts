@@ -1,5 +1,6 @@
 import { type EtcdPermission, type KeyUse, permissionOf, rightOf } from '@synod/access';
 import { queueKeys } from '@synod/client';
+import { collectionPrefix, isDefinitionKey, ORDERED_PREFIX } from '@synod/messages';
 import { prefixEnd, SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { escapeBytes } from '../format';
@@ -11,6 +12,9 @@ export interface RightOptions {
   readonly write?: readonly string[];
   /** Names of queues whose keys may be read and written. */
   readonly queue?: readonly string[];
+  /** Names of collections that may be read and written. */
+  readonly collection?: readonly string[];
+  readonly readCollection?: readonly string[];
   /** Whether the prefixes refer to the coordination store instead of the sharded store. */
   readonly coordination?: boolean;
   readonly jobs?: boolean;
@@ -26,14 +30,17 @@ const ALL = Buffer.alloc(1);
 
 /** Converts the command-line options to permissions, one for each key range. */
 export function permissionsIn(options: RightOptions): EtcdPermission[] {
-  const { queue = [], coordination, jobs, operate } = options;
+  const { queue = [], collection = [], readCollection = [], coordination, jobs, operate } = options;
   if (coordination === true && queue.length > 0)
     throw new UsageError(
       'queues are not among the coordination keys; give --queue and --coordination in separate commands',
     );
+  if (coordination === true && collection.length + readCollection.length > 0)
+    throw new UsageError('collections are not among the coordination keys; give --coordination in a separate command');
+  const prefixOf = (name: string): string => collectionPrefix(name).toString();
   const queues = queue.map((name) => queueKeys(name).prefix);
-  const read = [...(options.read ?? []), ...queues];
-  const write = [...(options.write ?? []), ...queues];
+  const read = [...(options.read ?? []), ...queues, ...[...collection, ...readCollection].map(prefixOf)];
+  const write = [...(options.write ?? []), ...queues, ...collection.map(prefixOf)];
   const permissions = [...new Set([...read, ...write])].map((prefix) => {
     const onlyUse: KeyUse = read.includes(prefix) ? 'read' : 'write';
     const use = read.includes(prefix) && write.includes(prefix) ? 'read-write' : onlyUse;
@@ -74,9 +81,14 @@ export function describePermission(permission: EtcdPermission): string {
   const right = rightOf(permission);
   if (right?.kind === 'jobs') return 'run jobs';
   if (right?.kind === 'operate') return 'operate the cluster';
-  const keys =
-    right === undefined ? `coordination ${describeRange(permission)}` : `store prefix ${quoted(right.prefix)}`;
+  const keys = right === undefined ? `coordination ${describeRange(permission)}` : describePrefix(right.prefix);
   return `${USES[permission.permType]} ${keys}`;
+}
+
+function describePrefix(prefix: Buffer): string {
+  return isDefinitionKey(prefix)
+    ? `collection ${quoted(prefix.subarray(ORDERED_PREFIX.length, -1))}`
+    : `store prefix ${quoted(prefix)}`;
 }
 
 function describeRange({ key, rangeEnd }: EtcdPermission): string {

@@ -44,6 +44,8 @@ function withRights(command: Command): Command {
     )
     .option('--write <prefix>', 'write the keys of the store with a prefix; may be repeated', repeated)
     .option('--queue <name>', 'enqueue, work on and inspect the messages of a queue; may be repeated', repeated)
+    .option('--collection <name>', 'declare, read and write a collection; may be repeated', repeated)
+    .option('--read-collection <name>', 'only read a collection; may be repeated', repeated)
     .option('--coordination', 'apply --read and --write to coordination keys and lock names instead')
     .option('--jobs', "run jobs, and so any code, on the workers; see and cancel one's own jobs")
     .option('--operate', "call the Status methods of nodes; see and cancel everybody's jobs");
@@ -64,7 +66,8 @@ async function remove(role: string, options: EndpointOptions): Promise<void> {
 /** Grants or revokes rights. Validates all changes before applying any, so that a mistyped prefix causes no partial update. */
 async function change(role: string, options: RoleOptions, changeOf: typeof granting): Promise<void> {
   const named = permissionsIn(options);
-  if (named.length === 0) throw new UsageError('name a right: --read, --write, --queue, --jobs or --operate');
+  if (named.length === 0)
+    throw new UsageError('name a right: --read, --write, --collection, --queue, --jobs or --operate');
   if (role === ROOT) throw new UsageError('the role root always has all rights; use another role');
   await administer(options, async (auth) => {
     const { perm: held } = await auth.read(AUTH.RoleGet, { role });

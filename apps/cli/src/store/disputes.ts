@@ -105,7 +105,7 @@ async function findDisputes(
   { store: { routing, router } }: Client,
   only: number | undefined,
 ): Promise<{ pages: Map<number, DisputePage>; failures: Error[] }> {
-  const { shardCount } = await routing.ready();
+  const shardCount = (await router.readMap()).shards.length;
   if (only !== undefined && only >= shardCount)
     throw new UsageError(`--shard is ${only}: the shards are 0 to ${shardCount - 1}`);
   // Nodes of an earlier release do not know the request.

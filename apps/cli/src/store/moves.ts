@@ -1,16 +1,12 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
-import { type Coordination, readStoreState, remainingMoves, type StoreState } from '@synod/metadata';
+import { type Coordination, remainingMoves, type StoreState } from '@synod/metadata';
 import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
-import { progressBar, SYNOD } from '../terminal';
+import { SYNOD } from '../terminal';
 import { sizeText } from '../units';
 import { ADMIN, fetchStore, order, show, viewCommand, type ViewOptions } from './admin-api';
+import { followStore } from './follow';
 import { haltOf, MoveProgress, summarizeMoves } from './move-progress';
-
-const POLL_MS = 250;
-/** Time between two lines of progress if the output is not a terminal. */
-const LINE_MS = 10_000;
 
 export function movesCommand(): Command {
   const list = viewCommand('list', 'Show the unfinished moves, or follow them with --wait. This is the default.')
@@ -39,29 +35,12 @@ export function movesCommand(): Command {
  * Shows the progress of the replica moves until `isDone` returns true. By default, waits for all moves. Returns the last state of the
  * store.
  */
-export async function followMoves(
+export function followMoves(
   coordination: Coordination,
   isDone = (store: StoreState): boolean => remainingMoves(store).length === 0,
 ): Promise<StoreState> {
   const progress = new MoveProgress();
-  const bar = progressBar(process.stdout, '');
-  let printedAtMs = -Infinity;
-  try {
-    for (;;) {
-      const store = await readStoreState(coordination);
-      if (isDone(store)) return store;
-      const nowMs = performance.now();
-      const { share, text } = progress.observe(store, nowMs);
-      bar.update(share, text);
-      if (!process.stdout.isTTY && nowMs - printedAtMs >= LINE_MS) {
-        process.stdout.write(`${text}\n`);
-        printedAtMs = nowMs;
-      }
-      await pause(POLL_MS);
-    }
-  } finally {
-    bar.stop();
-  }
+  return followStore(coordination, (store, nowMs) => (isDone(store) ? undefined : progress.observe(store, nowMs)));
 }
 
 async function wait(options: EndpointOptions): Promise<void> {

@@ -1,8 +1,9 @@
 import { type Command, Option } from 'commander';
-import { readStoreState, type StoreSettings } from '@synod/metadata';
+import { readStoreState, splitLimitsOf, type StoreSettings } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
 import { table } from '../format';
 import { withClient } from '../session';
-import { durationText, parseDuration, parseSize, sizeText } from '../units';
+import { durationText, parseCount, parseDuration, parseSize, sizeText } from '../units';
 import { ADMIN, order, show, viewCommand, type ViewOptions } from './admin-api';
 
 interface SettingsOptions extends ViewOptions {
@@ -10,6 +11,9 @@ interface SettingsOptions extends ViewOptions {
   readonly grace?: number;
   readonly retention?: number;
   readonly moveRate?: number;
+  readonly leaderZone?: string | false;
+  readonly splitSize?: number;
+  readonly splitLoad?: number;
 }
 
 const MEANINGS = {
@@ -17,6 +21,9 @@ const MEANINGS = {
   grace: 'time before the replicas of a stopped node are rebuilt',
   retention: 'time for which overwritten values stay readable',
   moveRate: 'bytes per second that one node receives for its new replicas',
+  leaderZone: 'zone whose nodes lead while they run',
+  splitSize: 'size above which a shard of collections splits',
+  splitLoad: 'operations a second above which a shard of collections splits',
 };
 
 export function settingsCommand(): Command {
@@ -25,29 +32,60 @@ export function settingsCommand(): Command {
     .option('--grace <duration>', `${MEANINGS.grace}, such as 10m`, parseDuration)
     .option('--retention <duration>', `${MEANINGS.retention}, such as 90s`, parseDuration)
     .option('--move-rate <size>', `${MEANINGS.moveRate}, such as 32MiB`, parseSize)
+    .option('--leader-zone <zone>', MEANINGS.leaderZone)
+    .option('--no-leader-zone', 'spread the leaders over all zones')
+    .option('--split-size <size>', `${MEANINGS.splitSize}, such as 512MiB`, parseSize)
+    .option('--split-load <count>', `${MEANINGS.splitLoad}, such as 10000`, parseCount)
     .action((options: SettingsOptions) => settings(options));
 }
 
 async function settings(options: SettingsOptions): Promise<void> {
-  const { replicas, grace, retention, moveRate } = options;
+  const { replicas, grace, retention, moveRate, leaderZone, splitSize, splitLoad } = options;
   const changes = {
     ...(replicas !== undefined && { replicas: Number(replicas) }),
     ...(grace !== undefined && { graceMs: grace }),
     ...(retention !== undefined && { retentionMs: retention }),
     ...(moveRate !== undefined && { moveBytesPerSecond: moveRate }),
+    ...(leaderZone !== undefined && { leaderZone: leaderZone || '' }),
+    ...(splitSize !== undefined && { splitBytes: splitSize }),
+    ...(splitLoad !== undefined && { splitLoad }),
   };
   const store = await withClient(options, async ({ etcd: coordination }) => {
     if (Object.keys(changes).length > 0) await order(coordination, ADMIN.ChangeSettings, changes);
     return readStoreState(coordination);
   });
-  show(options, store.settings, settingsText(store.settings));
+  if (leaderZone) checkLeaderZone(store, leaderZone);
+  const limits = splitLimitsOf(store.settings);
+  if ((splitSize ?? limits.splitBytes) !== limits.splitBytes || (splitLoad ?? limits.splitLoad) !== limits.splitLoad)
+    throw new SynodError('failed-precondition', 'a consensus member has ignored the limit; upgrade all members first');
+  show(options, { ...store.settings, ...limits }, settingsText(store.settings));
 }
 
-function settingsText({ replicas, graceMs, retentionMs, moveBytesPerSecond }: StoreSettings): string {
+function checkLeaderZone(
+  { settings: stored, registrations }: Awaited<ReturnType<typeof readStoreState>>,
+  wanted: string,
+): void {
+  if (stored.leaderZone !== wanted)
+    throw new SynodError(
+      'failed-precondition',
+      'a consensus member has ignored --leader-zone; upgrade all members first',
+    );
+  if (!registrations.some(({ service, zone }) => service === 'consensus' && zone === wanted))
+    process.stderr.write(
+      `warning: no consensus member runs with --zone ${wanted}, so timestamps may come from another zone\n`,
+    );
+}
+
+function settingsText(stored: StoreSettings): string {
+  const { replicas, graceMs, retentionMs, moveBytesPerSecond, leaderZone = '-' } = stored;
+  const { splitBytes, splitLoad } = splitLimitsOf(stored);
   return table([
     ['--replicas', String(replicas), MEANINGS.replicas],
     ['--grace', durationText(graceMs), MEANINGS.grace],
     ['--retention', durationText(retentionMs), MEANINGS.retention],
     ['--move-rate', sizeText(moveBytesPerSecond), MEANINGS.moveRate],
+    ['--leader-zone', leaderZone, MEANINGS.leaderZone],
+    ['--split-size', sizeText(splitBytes), MEANINGS.splitSize],
+    ['--split-load', String(splitLoad), MEANINGS.splitLoad],
   ]);
 }

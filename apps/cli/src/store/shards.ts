@@ -1,37 +1,58 @@
 import type { Command } from 'commander';
 import type { ClusterStatus } from '@synod/client';
 import { SLOT_COUNT } from '@synod/consistent-hashing';
-import { Roster, type ShardMember, underReplicated } from '@synod/metadata';
+import { bySpan, outlineShards, Roster, type ShardMember, underReplicated } from '@synod/metadata';
+import { boundAt, type Definition, spanText } from '@synod/records';
+import { definitionsAt } from '@synod/routing';
+import { systemClock } from '@synod/runtime';
+import { readableText } from '@synod/service-kit';
 import { table } from '../format';
 import { withClient } from '../session';
 import { sizeText } from '../units';
 import { show, viewCommand, type ViewOptions } from './admin-api';
 import { summarizeNodes } from './node-summary';
+import { splitCommand } from './splits/split';
+import { splitsOf, splitText } from './splits/split-progress';
+
+type Definitions = ReadonlyMap<string, Definition>;
 
 export function shardsCommand(): Command {
-  return viewCommand('shards', 'Show the replicas, the leader and the size of each shard.')
+  return viewCommand('shards', 'Show the span, replicas, leader, size and load of each shard.')
     .alias('ring')
-    .action(async (options: ViewOptions) => {
-      const status = await withClient(options, (client) => client.store.status());
-      show(options, ringOf(status), shardsText(status));
-    });
+    .addCommand(splitCommand())
+    .action((options: ViewOptions) =>
+      withClient(options, async ({ store }) => {
+        const status = await store.status();
+        const definitions = await definitionsAt(store, status.store.descriptors, systemClock);
+        show(options, ringOf(status, definitions), shardsText(status, definitions));
+      }),
+    );
 }
 
-export function shardsText(status: ClusterStatus): string {
-  const { hash, shards, balance } = ringOf(status);
+export function shardsText(status: ClusterStatus, definitions?: Definitions): string {
+  const { hash, balance, splits } = ringOf(status);
   const roster = new Roster(status.store);
-  const rows = shards.map(({ shard, slots, leader, unanswered, bytes }) => [
-    String(shard),
-    `${slots.first}–${slots.end - 1}`,
-    status.store.shards[shard]?.report.members.map((member) => replicaText(member, roster)).join(' ') ?? '',
-    leader ?? (unanswered ? '(no answer)' : '(none)'),
-    sizeText(bytes),
+  const outlines = outlineShards(status.store).sort(bySpan);
+  const rows = outlines.map(({ shard, span, splitsFrom, report }) => [
+    splitsFrom === undefined ? String(shard) : `${shard}(new)`,
+    readableText(Buffer.from(spanText(span, definitions)), '\\'),
+    report.members.map((member) => replicaText(member, roster)).join(' '),
+    status.shards[shard]?.leader ?? (status.shards[shard]?.unanswered ? '(no answer)' : '(none)'),
+    sizeText(report.bytes),
+    report.load === undefined ? '' : `${report.load}/s`,
   ]);
+  const hashedCount = outlines.filter(({ slots }) => slots !== undefined).length;
+  const division =
+    hashedCount === status.cluster.shardCount ? `${SLOT_COUNT / hashedCount} to a shard` : `in ${hashedCount} shards`;
+  const tableOf = (heading: string, part: string[][]): string[] =>
+    part.length === 0 ? [] : [table([['shard', heading, 'replicas', 'leader', 'size', 'load'], ...part])];
   const spread = balance.map(({ node, replicas, leaders }) => [node, String(replicas), String(leaders)]);
   return [
-    `${SLOT_COUNT} slots by ${hash}, ${SLOT_COUNT / shards.length} to a shard\n`,
-    table([['shard', 'slots', 'replicas', 'leader', 'size'], ...rows]),
+    `${SLOT_COUNT} slots by ${hash}, ${division}\n`,
+    ...tableOf('slots', rows.slice(0, hashedCount)),
+    ...tableOf('span', rows.slice(hashedCount)),
     table([['node', 'replicas', 'leads'], ...spread]),
+    ...(splits.length === 0 ? [] : [splits.map((split) => `${splitText(split)}\n`).join('')]),
   ].join('\n');
 }
 
@@ -40,22 +61,31 @@ function replicaText(member: ShardMember, roster: Roster): string {
   return member.learner ? `${member.nodeId}(learner)` : member.nodeId;
 }
 
-/** Returns the shards with their hash slots, and the number of replicas and leaders on each node. */
-function ringOf({ cluster, shards, store }: ClusterStatus) {
-  const width = SLOT_COUNT / cluster.shardCount;
+/** Returns the shards with their spans, the unfinished splits, and the number of replicas and leaders on each node. */
+function ringOf({ cluster, shards, store }: ClusterStatus, definitions?: Definitions) {
   const lacking = new Set(underReplicated(store));
   return {
     hash: cluster.hash,
     slots: SLOT_COUNT,
-    shards: shards.map(({ shard, replicas, leader, unanswered = false }) => ({
+    shards: outlineShards(store).map(({ shard, span, slots, splitsFrom, report }) => ({
       shard,
-      slots: { first: shard * width, end: (shard + 1) * width },
-      replicas,
-      leader: leader ?? null,
-      unanswered,
-      bytes: store.shards[shard]?.report.bytes ?? 0,
+      // An ordered shard owns no slot, and neither does the child of an unfinished split.
+      slots:
+        slots === undefined || splitsFrom !== undefined
+          ? { first: SLOT_COUNT, end: SLOT_COUNT }
+          : { first: slots[0], end: slots[1] },
+      ordered: slots === undefined,
+      span:
+        slots === undefined ? { start: boundAt(span.start, definitions), end: boundAt(span.end, definitions) } : null,
+      pending: splitsFrom !== undefined,
+      replicas: shards[shard]?.replicas ?? [],
+      leader: shards[shard]?.leader ?? null,
+      unanswered: shards[shard]?.unanswered ?? false,
+      bytes: report.bytes,
+      load: report.load ?? 0,
       underReplicated: lacking.has(shard),
     })),
+    splits: splitsOf(store),
     balance: summarizeNodes(store).map(({ node, replicas }) => ({
       node,
       replicas,

@@ -1,4 +1,4 @@
-import { DEFAULT_SETTINGS, STORE_VERSION, type StoreState } from '@synod/metadata';
+import { DEFAULT_SETTINGS, STORE_VERSION, type SpannedState } from '@synod/metadata';
 import { MoveProgress } from './move-progress';
 import { movesText } from './moves';
 import { summarizeNodes } from './node-summary';
@@ -11,13 +11,14 @@ const MIB = 1 << 20;
 const folder = (name: string) => ({ nodeId: name.slice(0, 1), incarnation: name });
 
 /** Returns a store state with two shards of 99 MiB each. Both shards have a replica on each of the `members`. */
-function aStore(members: string[], running = members): StoreState {
+function aStore(members: string[], running = members): SpannedState {
   const current = new Map([...members, ...running].map(folder).map((each) => [each.nodeId, each]));
   const voters = members.map((name, index) => ({ ...folder(name), replicaId: index + 1, learner: false }));
   return {
     settings: { ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION, moveBytesPerSecond: 10 * MIB },
     nodes: [...current.values()].map((each) => ({ ...each, weight: 1, state: 'active' })),
     running: running.map((name) => ({ ...folder(name), service: 'storage-shard', address: `${name}:2500` })),
+    descriptors: [],
     shards: [0, 1].map((shard) => ({
       report: { shard, version: 0, members: voters, highestId: voters.length, leader: 'a', bytes: 99 * MIB },
       target: undefined,
@@ -26,7 +27,7 @@ function aStore(members: string[], running = members): StoreState {
 }
 
 /** Returns a store in which node c has a new disk, and is receiving shard 0. */
-function repairing(sentBytes: number): StoreState {
+function repairing(sentBytes: number): SpannedState {
   const store = aStore(['a', 'b', 'c'], ['a', 'b', 'c2']);
   const learner = { ...folder('c2'), replicaId: 4, learner: true };
   const copying = store.shards.slice(0, 1).map(({ report }) => ({
@@ -36,10 +37,13 @@ function repairing(sentBytes: number): StoreState {
   return { ...store, shards: [...copying, ...store.shards.slice(1)] };
 }
 
-function statusOf(store: StoreState, leaders: (string | undefined)[] = ['a', 'a']): Status {
+function statusOf(store: SpannedState, leaders: (string | undefined)[] = ['a', 'a']): Status {
   return {
     cluster: { clusterId: 'c1', shardCount: 2, hash: 'murmur3' },
-    nodes: [...store.running, { ...folder('m'), service: 'consensus', address: 'm:2379' }],
+    nodes: [
+      ...store.running,
+      { ...folder('m'), service: 'consensus', address: 'm:2379', release: '0.3.0', commit: 'abcd' },
+    ],
     shards: leaders.map((leader, shard) => ({ shard, replicas: [], leader })),
     store,
     alarms: [],
@@ -61,11 +65,11 @@ describe('synod status', () => {
     expect(statusText(statusOf(aStore(['a', 'b', 'c'], ['a', 'b']), ['a', undefined]), {}).split('\n')).toEqual([
       'cluster c1: 1 of 2 shards have no leader; 2 of 2 shards are under-replicated',
       '',
-      'service        node  address',
-      'consensus      m     m:2379',
-      'storage-shard  a     a:2500       2 replicas, leads 1',
-      'storage-shard  b     b:2500       2 replicas, leads 0',
-      'storage-shard  c     not running  2 replicas, leads 0',
+      'service        node  address      release',
+      'consensus      m     m:2379       0.3.0 (abcd)',
+      'storage-shard  a     a:2500                     2 replicas, leads 1',
+      'storage-shard  b     b:2500                     2 replicas, leads 0',
+      'storage-shard  c     not running                2 replicas, leads 0',
       '',
     ]);
   });

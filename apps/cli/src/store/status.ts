@@ -8,7 +8,7 @@ import {
   underReplicated,
   wantedReplicas,
 } from '@synod/metadata';
-import { table } from '../format';
+import { escapeBytes, table } from '../format';
 import { withClient } from '../session';
 import { colorsOf, SYNOD, type TextStream } from '../terminal';
 import { countText } from '../units';
@@ -16,9 +16,12 @@ import { show, viewCommand, type ViewOptions } from './admin-api';
 import { alarmText, type RaisedAlarm, readAlarms } from './alarms';
 import { haltOf, MoveProgress } from './move-progress';
 import { type NodeSummary, summarizeNodes } from './node-summary';
+import { type Release, withReleases } from './releases';
+import { splitsOf } from './splits/split-progress';
 
 /** State of the store and of the coordination service. */
 export interface Status extends ClusterStatus {
+  readonly nodes: readonly (ClusterStatus['nodes'][number] & Release)[];
   readonly alarms: readonly RaisedAlarm[];
 }
 
@@ -32,10 +35,17 @@ export function statusCommand(): Command {
 }
 
 async function status(options: ViewOptions & { readonly check?: boolean }): Promise<void> {
-  const found = await withClient(options, async (client) => ({
-    ...(await client.store.status()),
-    alarms: await readAlarms(client.etcd),
-  }));
+  const found = await withClient(options, async (client, target) => {
+    const state = await client.store.status();
+    const [nodes, alarms] = await Promise.all([
+      withReleases(state.nodes, target, client.etcd.token),
+      readAlarms(client.etcd),
+    ]);
+    // The child of an unfinished split has no keys yet, so its first election is no problem.
+    const children = new Set(splitsOf(state.store).map(({ child }) => child));
+    const serving = state.shards.filter(({ shard, leader }) => leader !== undefined || !children.has(shard));
+    return { ...state, shards: serving, nodes, alarms };
+  });
   const { cluster, nodes, store, alarms } = found;
   const problems = problemsOf(found);
   const shards = {
@@ -45,6 +55,7 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
     underReplicated: underReplicated(store).length,
     disputed: disputedShards(store).length,
     uncompared: uncomparedShards(store).length,
+    splitting: splitsOf(store).length,
   };
   const moves = remainingMoves(store).length;
   show(options, { cluster, nodes, shards, moves, alarms, problems }, statusText(found, process.stdout));
@@ -81,24 +92,32 @@ export function statusText(found: Status, stream: TextStream): string {
   if (remainingMoves(store).length > 0) summary.push(yellow(new MoveProgress().observe(store, 0).text));
   else if (halt !== undefined) summary.push(yellow(`moves and repairs are ${halt}`));
   if (disputedShards(store).length > 0) summary.push(red(`name the right copy of the rows; see "${SYNOD} disputes"`));
+  const splitting = splitsOf(store).length;
+  if (splitting > 0) summary.push(yellow(`${countText(splitting, 'split')} in progress; see "${SYNOD} shards"`));
   const uncompared = uncomparedShards(store).length;
   if (uncompared > 0)
     summary.push(
       yellow(`${uncompared} of ${shards.length} shards have yet to compare their replicas after the upgrade`),
     );
 
+  const releaseOf = (service: string, id: string): string => {
+    const { release = '', commit } = nodes.find((node) => node.service === service && node.nodeId === id) ?? {};
+    return escapeBytes(Buffer.from(commit === undefined ? release : `${release} (${commit})`));
+  };
   const storageRow = ({ node, address, state, replicas }: NodeSummary): string[] => {
     const leads = shards.filter(({ leader }) => leader === node).length;
     const notes = [countText(replicas, 'replica'), `leads ${leads}`, ...(state === 'active' ? [] : [state])];
-    return ['storage-shard', node, address ?? red('not running'), notes.join(', ')];
+    return ['storage-shard', node, address ?? red('not running'), releaseOf('storage-shard', node), notes.join(', ')];
   };
   const sorted = nodes.toSorted((a, b) => a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true }));
   const rows = SERVICES.flatMap((service) =>
     service === 'storage-shard'
       ? summarizeNodes(store).map(storageRow)
-      : sorted.filter((node) => node.service === service).map(({ nodeId, address }) => [service, nodeId, address]),
+      : sorted
+          .filter((node) => node.service === service)
+          .map(({ nodeId, address }) => [service, nodeId, address, releaseOf(service, nodeId)]),
   );
-  return [...summary, '', table([['service', 'node', 'address', ''].map(bold), ...rows])].join('\n');
+  return [...summary, '', table([['service', 'node', 'address', 'release', ''].map(bold), ...rows])].join('\n');
 }
 
 function unansweredCount({ shards }: ClusterStatus): number {

@@ -1,5 +1,5 @@
 import { type Confirmation, type CoordinationEntry, oracleKey, TimestampOracle } from '@synod/metadata';
-import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
+import { type IssuedTimestamps, oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
 import type { NodeId, ReconfigurableGroup } from '@synod/groups';
 import {
   type Caller,
@@ -30,7 +30,10 @@ export interface TimestampServiceOptions {
     readonly tracer?: Tracer | undefined;
   };
   readonly coordination: LocalCoordination;
-  readonly group: Pick<ReconfigurableGroup<unknown>, 'quorumBarrier'>;
+  readonly group: Pick<ReconfigurableGroup<unknown>, 'quorumBarrier' | 'readBarrier' | 'lead' | 'status'>;
+  readonly clusterId: string;
+  /** Whether the leader's lease confirms the oracle, in place of a majority. Timestamps then depend on the members' clocks. */
+  readonly isLeased: boolean;
   readonly clientTransport: Transport;
   readonly peerTransport: Transport;
   /** Access check and rate limit for callers that request timestamps. Present only in a secure cluster. */
@@ -72,7 +75,9 @@ export class TimestampService implements BackgroundTask {
   serve(): void {
     const { clientTransport, peerTransport, ports, guard } = this.options;
     const handle = (request: TimestampRequest, caller: Caller | undefined): Promise<TimestampResponse> =>
-      guard === undefined ? this.answer(request) : guard.admit(caller, request.count).then(() => this.answer(request));
+      guard === undefined
+        ? this.answer(request)
+        : guard.admit(caller, request.kind === 'attest' ? 0 : request.count).then(() => this.answer(request));
     // Members use the peer port, because they may have no certificate for the client port.
     for (const transport of new Set([clientTransport, peerTransport])) {
       serveRequests({ ...ports, transport }, this.protocol, handle, {
@@ -90,13 +95,15 @@ export class TimestampService implements BackgroundTask {
   async next(): Promise<bigint> {
     const request = { kind: 'timestamps', count: 1 } as const;
     try {
-      return (await this.answer(request)).first;
+      return (await this.confirmed(1)).first;
     } catch (error) {
       if (!(error instanceof SynodError) || error.kind !== 'not-leader') throw error;
       const leader = this.options.otherLeader();
       const address = leader === undefined ? undefined : this.options.peerAddresses.get(leader);
       if (address === undefined) throw error;
-      return (await this.streamTo(address).request(request, { timeoutUs: FORWARDED_TIMEOUT_US })).first;
+      const answer = await this.streamTo(address).request(request, { timeoutUs: FORWARDED_TIMEOUT_US });
+      if (answer.kind === 'timestamps') return answer.first;
+      throw new SynodError('corrupt', `the oracle answered with ${answer.kind}`);
     }
   }
 
@@ -112,7 +119,30 @@ export class TimestampService implements BackgroundTask {
     this.forwarding?.close();
   }
 
-  private async answer({ count }: TimestampRequest): Promise<TimestampResponse & { readonly kind: 'timestamps' }> {
+  private answer(request: TimestampRequest): Promise<TimestampResponse> {
+    const { group, clusterId, isLeased } = this.options;
+    if (request.kind === 'attest') {
+      // A promise in memory only makes the answer stricter, and a promise that a crash has lost was never sent.
+      const { replicaId: attester, promised } = group.status();
+      return Promise.resolve({ kind: 'attestation', attester, ...promised, clusterId });
+    }
+    const { count, attested } = request;
+    if (isLeased) return this.leased(count);
+    // The oracle stops when this member stops leading, so it has taken over in the ballot of `lead`.
+    const lead = attested && group.lead?.();
+    const first = lead && this.oracle.unconfirmed(count);
+    if (lead === undefined || first === undefined) return this.confirmed(count);
+    return Promise.resolve({ kind: 'timestamps', first, count, lead: { ...lead, clusterId } });
+  }
+
+  /** Invariant `oracle-lease-follows-the-request`: the lease is checked after the request has arrived. Without one, a majority is asked. */
+  private async leased(count: number): Promise<IssuedTimestamps> {
+    const barrier = await this.options.group.readBarrier('local');
+    const first = barrier.kind === 'ready' ? this.oracle.unconfirmed(count) : undefined;
+    return first === undefined ? this.confirmed(count) : { kind: 'timestamps', first, count };
+  }
+
+  private async confirmed(count: number): Promise<IssuedTimestamps> {
     try {
       const { first } = await this.oracle.timestamps(count);
       return { kind: 'timestamps', first, count };

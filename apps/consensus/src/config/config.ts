@@ -42,6 +42,7 @@ export function readConfig(given: ConfigSources) {
     ...unknownVariables(SETTINGS, sources.env, 'ETCD_').map((name) => `${name} is not a setting of consensus; ignored`),
     ...withoutEffect(read),
   ];
+  if (values.oracleLease && !values.leaseReads) throw new UsageError('--oracle-lease needs --lease-reads');
   if (!isShardCount(values.shards)) throw new UsageError(`--shards ${values.shards}: must be a power of two`);
   const dataDir = values.dataDir ?? `${values.nodeId}.etcd`;
   const addresses = addressesOf(read, dataDir, warnings);
@@ -75,6 +76,8 @@ export function readConfig(given: ConfigSources) {
      * Options for the leader lease. If undefined, the lease is disabled, and a majority of the members must confirm each linearizable read.
      */
     leases: values.leaseReads ? { maxClockDriftPpm: values.maxClockDriftPpm } : undefined,
+    oracleLease: values.oracleLease,
+    zone: values.zone,
     quotaBytes: quotaOf(values.quotaBackendBytes),
     diskReserveBytes: values.diskReserveBytes,
     ...corruptionChecksOf(read),

@@ -16,9 +16,11 @@ export function nodeSettings(config: ConsensusConfig) {
     peerScheme: peers.advertised[0]?.scheme ?? 'http',
     advertised: {
       address: clients.advertised[0]?.address ?? '',
+      zone: config.zone,
       clientUrls: clients.advertised.map(formatUrl),
       ...(http[0] === undefined ? {} : { httpAddress: http[0].address }),
     },
+    oracleLease: config.oracleLease,
     times: config.times,
     limits: config.limits,
     watchProgressUs: config.watchProgressUs,

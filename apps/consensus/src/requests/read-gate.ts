@@ -1,5 +1,5 @@
 import { invariant } from '@synod/invariant';
-import type { Timers, Traced, Tracer } from '@synod/runtime';
+import { pipelineDepth, type Timers, type Traced, type Tracer } from '@synod/runtime';
 
 interface Waiter extends Traced {
   /**
@@ -17,7 +17,8 @@ interface Waiter extends Traced {
  */
 export class ReadGate {
   private waiting: Waiter[] = [];
-  private running = false;
+  private isScheduled = false;
+  private inflight = 0;
   private rounds = 0;
 
   constructor(
@@ -27,6 +28,8 @@ export class ReadGate {
      * call.
      */
     private readonly round: () => Promise<void>,
+    /** Returns the round trip to the other members. Far from them, several barriers are in flight. */
+    private readonly roundTripUs: () => number,
     private readonly tracer?: Tracer,
   ) {}
 
@@ -39,14 +42,16 @@ export class ReadGate {
   }
 
   private runLater(): void {
-    if (this.running) return;
-    this.running = true;
+    if (this.isScheduled || this.inflight >= pipelineDepth(this.roundTripUs())) return;
+    this.isScheduled = true;
     this.timers.after(0, () => void this.run());
   }
 
   private async run(): Promise<void> {
     const group = this.waiting;
     this.waiting = [];
+    this.isScheduled = false;
+    this.inflight++;
     const round = ++this.rounds;
     try {
       await (this.tracer?.shared(group, this.round) ?? this.round());
@@ -59,7 +64,7 @@ export class ReadGate {
     } catch (error) {
       for (const { reject } of group) reject(error);
     }
-    this.running = false;
+    this.inflight--;
     if (this.waiting.length > 0) this.runLater();
   }
 }

@@ -12,6 +12,7 @@ export function storeAdminService({ node }: ServedMember): Handlers {
     UndrainNode: ({ nodeId }) => admin.undrain(nodeId).then(() => ({})),
     RemoveNode: ({ nodeId }) => admin.remove(nodeId).then(() => ({})),
     ChangeSettings: (request) => admin.changeSettings(settingsChangeOf(request)).then(() => ({})),
+    SplitShard: ({ shard, slot }) => admin.split(shard, slot).then((child) => ({ child })),
     FinalizeUpgrade: async () => {
       await admin.finalizeUpgrade(node.members.flatMap(({ nodeId }) => nodeId ?? []));
       return { storeVersion: STORE_VERSION };
@@ -21,12 +22,15 @@ export function storeAdminService({ node }: ServedMember): Handlers {
 
 /** Converts a `ChangeSettings` request to a settings change. Includes only the fields that the request sets. */
 export function settingsChangeOf(request: Parameters<Handlers['ChangeSettings']>[0]): SettingsChange {
-  const { paused, replicas, moveBytesPerSecond, graceMs, retentionMs } = request;
+  const { paused, replicas, moveBytesPerSecond, graceMs, retentionMs, leaderZone, splitBytes, splitLoad } = request;
   return {
     ...(paused !== undefined && { paused }),
     ...(replicas !== undefined && { replicas }),
     ...(moveBytesPerSecond !== undefined && { moveBytesPerSecond: Number(moveBytesPerSecond) }),
     ...(graceMs !== undefined && { graceMs: Number(graceMs) }),
     ...(retentionMs !== undefined && { retentionMs: Number(retentionMs) }),
+    ...(leaderZone !== undefined && { leaderZone: leaderZone || undefined }),
+    ...(splitBytes !== undefined && { splitBytes: Number(splitBytes) }),
+    ...(splitLoad !== undefined && { splitLoad: Number(splitLoad) }),
   };
 }

@@ -1,3 +1,4 @@
+import { Fragment } from 'preact';
 import { useState } from 'preact/hooks';
 import {
   type Failure,
@@ -16,12 +17,12 @@ import { Loaded, Notice, Panel } from '../parts/panel';
 import { type Column, Table, Value } from '../parts/table';
 import { linkTo, type Place } from '../place';
 import { call, useLive } from '../server';
-
-const EVERY_MS = 2_000;
+import { EVERY_MS, Form, QueueControls, type QueueProps, useChange } from './queue-forms';
 
 export function Queues({ query }: PageProps) {
   const words = useWords().queues;
   const [writes, setWrites] = useState(0);
+  const written = (): void => setWrites((old) => old + 1);
   const { queue } = query;
   const countOf = (state: MessageState): Column<QueueCounts> => [
     words.states[state],
@@ -48,7 +49,16 @@ export function Queues({ query }: PageProps) {
                 chosen={queue}
                 empty={words.none}
                 columns={[
-                  [words.queue, ({ name }) => <QueueLink name={name} />, 'fill'],
+                  [
+                    words.queue,
+                    ({ name, paused }) => (
+                      <>
+                        <QueueLink name={name} />
+                        {paused && <span class="faint">{words.paused}</span>}
+                      </>
+                    ),
+                    'fill',
+                  ],
                   ...MESSAGE_STATES.map(countOf),
                   [words.lag, ({ lagMs }) => (lagMs > 0 ? durationText(lagMs) : '–'), 'number wide'],
                 ]}
@@ -56,11 +66,14 @@ export function Queues({ query }: PageProps) {
             )}
           </Loaded>
         </Panel>
-        <Schedules />
+        <Schedules {...{ writes, written }} />
       </div>
       <div>
         {queue !== undefined && (
-          <Messages key={queue} {...{ queue, query, writes }} written={() => setWrites((old) => old + 1)} />
+          <Fragment key={queue}>
+            <QueueControls {...{ queue, writes, written }} />
+            <Messages {...{ queue, query, writes, written }} />
+          </Fragment>
         )}
       </div>
     </div>
@@ -75,18 +88,40 @@ function QueueLink({ name }: { name: string }) {
   );
 }
 
-function Schedules() {
+function Schedules({ writes, written }: Omit<QueueProps, 'queue'>) {
+  const [change, notice] = useChange(written);
   const words = useWords().queues;
   return (
     <Panel name="schedules" title={words.schedules}>
-      <Loaded live={useLive('schedules', {}, { everyMs: EVERY_MS })}>
+      {notice}
+      <Loaded live={useLive('schedules', {}, { everyMs: EVERY_MS, version: writes })}>
         {(schedules) => (
           <Table
             rows={schedules}
             nameOf={({ name }) => name}
             empty={words.noSchedules}
             columns={[
-              [words.name, ({ name }) => <code class="line">{name}</code>, 'half'],
+              [
+                words.name,
+                ({ name }) => (
+                  <>
+                    <code class="line">{name}</code>
+                    <p class="buttons">
+                      <Confirmed
+                        label={words.trigger}
+                        confirmation={words.reallyTrigger}
+                        action={() => change(call('scheduleAction', { name, action: 'trigger' }))}
+                      />
+                      <Confirmed
+                        label={words.unschedule}
+                        confirmation={words.reallyUnschedule}
+                        action={() => change(call('scheduleAction', { name, action: 'unschedule' }))}
+                      />
+                    </p>
+                  </>
+                ),
+                'half',
+              ],
               [
                 words.times,
                 ({ cron, timeZone }) => (
@@ -107,19 +142,12 @@ function Schedules() {
   );
 }
 
-interface MessagesProps {
-  readonly queue: string;
-  readonly query: Place['query'];
-  /** Number whose change reads the messages again at once. */
-  readonly writes: number;
-  readonly written: () => void;
-}
-
-function Messages({ queue, query, writes, written }: MessagesProps) {
+function Messages({ queue, query, writes, written }: QueueProps & { readonly query: Place['query'] }) {
   const all = useWords();
   const words = all.queues;
   const state = MESSAGE_STATES.find((each) => each === query['state']) ?? 'waiting';
   const [failure, setFailure] = useState<Failure>();
+  const [id, setId] = useState<string>();
   const act = async (action: RequestOf<'deadLetters'>['action'], id?: string): Promise<void> => {
     const answer = await call('deadLetters', { queue, action, id });
     setFailure('failure' in answer ? answer.failure : undefined);
@@ -128,6 +156,13 @@ function Messages({ queue, query, writes, written }: MessagesProps) {
   return (
     <Panel name="messages" title={words.messages} chosen={queue} aside={<a href={linkTo('queues')}>{all.close}</a>}>
       <code class="subject">{queue}</code>
+      <Form title={words.byId} label={words.find} submit={({ text }) => setId(text('id'))}>
+        <label>
+          {words.id}
+          <input name="id" autocapitalize="off" spellcheck={false} />
+        </label>
+      </Form>
+      {id !== undefined && <ById key={id} {...{ queue, id, writes, written }} />}
       <Choices page="queues" query={query} name="state" choices={words.states} />
       {failure && (
         <Notice failure={failure} sentence={failure.kind === 'unavailable' ? words.interrupted : undefined} />
@@ -145,7 +180,7 @@ function Messages({ queue, query, writes, written }: MessagesProps) {
             )}
             {messages.map((message) => (
               <div key={`${message.id} ${message.enqueuedAtMs}`} class="record">
-                <Details message={message} state={state} />
+                <Details {...{ queue, message, written }} />
                 {state === 'dead' && (
                   <p class="buttons">
                     <button onClick={() => void act('retry', message.id)}>{words.retry}</button>
@@ -165,16 +200,34 @@ function Messages({ queue, query, writes, written }: MessagesProps) {
   );
 }
 
-function Details({ message, state }: { message: Message; state: MessageState }) {
+function ById({ queue, id, writes, written }: QueueProps & { readonly id: string }) {
+  const words = useWords().queues;
+  return (
+    <Loaded live={useLive('message', { queue, id }, { everyMs: EVERY_MS, version: writes })}>
+      {({ message, result }) => (
+        <div class="record found">
+          <p class="hint">{message ? words.states[message.state] : result ? words.result : words.noSuchId}</p>
+          {message && <Details {...{ queue, message, written }} />}
+          {result && <Value of={result} />}
+        </div>
+      )}
+    </Loaded>
+  );
+}
+
+function Details({ queue, message, written }: Omit<QueueProps, 'writes'> & { readonly message: Message }) {
+  const [change, notice] = useChange(written);
   const all = useWords();
   const words = all.queues;
-  const { id, group, data, attempts, enqueuedAtMs, dueAtMs, error } = message;
+  const { id, state, group, limitKey, priority, data, attempts, enqueuedAtMs, dueAtMs, error } = message;
   const facts = [
     words.enqueued(timeText(enqueuedAtMs)),
     state === 'delayed' && words.due(timeText(dueAtMs)),
     state === 'dead' && words.failed(timeText(dueAtMs)),
     attempts > 0 && all.job.attempts(attempts),
     group !== undefined && words.group(group),
+    limitKey !== undefined && words.limitKey(limitKey),
+    priority !== undefined && words.priority(priority),
   ];
   return (
     <>
@@ -186,6 +239,16 @@ function Details({ message, state }: { message: Message; state: MessageState }) 
           {error}
         </pre>
       )}
+      {(state === 'waiting' || state === 'delayed') && (
+        <p class="buttons">
+          <Confirmed
+            label={words.delete}
+            confirmation={words.reallyDelete}
+            action={() => change(call('cancelMessage', { queue, id }))}
+          />
+        </p>
+      )}
+      {notice}
     </>
   );
 }

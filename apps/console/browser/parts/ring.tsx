@@ -7,6 +7,8 @@ import { silentStorage } from './verdict';
 /** Radii between which the tracks lie. The picture reaches from -100 to 100. */
 const RADIUS = { outer: 88, inner: 38 };
 const TRACK_WIDTH_MAX = 15;
+/** Gap between two cells. It shrinks with the cells, which it would otherwise cover. */
+const GAP_MAX = 1.2;
 /** Share of the circle that stays open at the top, for the numbers of the tracks. */
 const OPENING = 0.05;
 /** Number of shards up to which each shard has its number on the rim. */
@@ -22,6 +24,7 @@ export function Ring({ cluster }: { cluster: ClusterView }) {
   const silent = silentStorage(cluster);
   const ids = cluster.nodes.filter(({ role }) => role === 'storage-shard').map(({ id }) => id);
   const width = Math.min(TRACK_WIDTH_MAX, (RADIUS.outer - RADIUS.inner) / ids.length);
+  const gap = Math.min(GAP_MAX, width / 5, (GAP_MAX * NUMBERED_MAX) / shards.length);
   const turnOf = (shard: number): number => OPENING / 2 + ((1 - OPENING) * shard) / shards.length;
   const cells = (id: string, track: number, kind: string | undefined): string => {
     const outer = RADIUS.outer - track * width;
@@ -31,7 +34,7 @@ export function Ring({ cluster }: { cluster: ClusterView }) {
   const held = (id: string): ShardView[] => shards.filter((shard) => kindOf(shard, id) !== undefined);
   return (
     <>
-      <svg class="ring" viewBox="-100 -100 200 200" role="img" aria-label={words.picture}>
+      <svg class="ring" stroke-width={gap} viewBox="-100 -100 200 200" role="img" aria-label={words.picture}>
         {ids.map((id, track) => (
           <g key={id} class={silent.has(id) ? 'silent' : undefined}>
             <title>{id}</title>

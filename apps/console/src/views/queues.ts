@@ -1,6 +1,8 @@
-import type { Client } from '@synod/client';
+import { type Client, queueKeys } from '@synod/client';
+import { SynodError } from '@synod/runtime';
+import type { LimitChanges, StoredMessage } from '@synod/sdk';
 import { readableText } from '@synod/service-kit';
-import { PAGE_ROWS, type RequestOf, type ResultOf } from '../api';
+import { type Message, PAGE_ROWS, type QueueLimits, type RequestOf, type ResultOf, type Shown } from '../api';
 import { bytesOf, shownValue } from '../byte-text';
 import { indentedJson } from '../json-text';
 
@@ -26,20 +28,54 @@ export async function listMessages(
   queues: Queues,
   { queue, state }: RequestOf<'messages'>,
 ): Promise<ResultOf<'messages'>> {
-  const messages = await queues.peek(nameOf(queue), { state, limit: PAGE_ROWS });
-  return messages.map(({ id, group, data = null, attempts, enqueuedAtMs, dueAtMs, error }) => {
-    const json = Buffer.from(JSON.stringify(data));
-    const shown = shownValue(json, DATA_SHOWN_BYTES);
-    return {
-      id: shownName(id),
-      group: group && shownName(group),
-      data: { ...shown, text: (shown.cut ? undefined : indentedJson(json)) ?? shown.text },
-      attempts,
-      enqueuedAtMs,
-      dueAtMs,
-      error: error && shownValue(Buffer.from(error), Infinity).text,
-    };
+  return (await queues.peek(nameOf(queue), { state, limit: PAGE_ROWS })).map(shownMessage);
+}
+
+export async function readMessage({ queues, kv }: Client, request: RequestOf<'message'>): Promise<ResultOf<'message'>> {
+  const [queue, id] = [nameOf(request.queue), nameOf(request.id)];
+  const message = await queues.get(queue, id);
+  if (message !== undefined) return { message: shownMessage(message) };
+  const result = await kv.get(queueKeys(queue).result(id));
+  return { result: result === undefined ? undefined : shownJson(result) };
+}
+
+export function enqueue(
+  queues: Queues,
+  { queue, json, id, group, limitKey, ...numbers }: RequestOf<'enqueue'>,
+): Promise<object> {
+  const names = { id: id && nameOf(id), group: group && nameOf(group), limitKey: limitKey && nameOf(limitKey) };
+  return queues.enqueue(nameOf(queue), parsed(json), { ...names, ...numbers, replace: id !== undefined });
+}
+
+export async function cancelMessage(queues: Queues, { queue, id }: RequestOf<'cancelMessage'>): Promise<object> {
+  if (await queues.cancel(nameOf(queue), nameOf(id))) return {};
+  throw new SynodError('not-found', 'the message has started or is gone');
+}
+
+export function readQueueSettings(
+  queues: Queues,
+  { queue }: RequestOf<'queueSettings'>,
+): Promise<ResultOf<'queueSettings'>> {
+  return queues.settings(nameOf(queue));
+}
+
+export function configureQueue(queues: Queues, request: RequestOf<'configureQueue'>): Promise<object> {
+  const { queue, perKey = {}, deadLetterTtlMs = null } = request;
+  const replacing = ({ concurrency, rate }: QueueLimits): LimitChanges => ({
+    concurrency: concurrency ?? null,
+    rate: rate ?? null,
   });
+  return queues.configure(nameOf(queue), { ...replacing(request), perKey: replacing(perKey), deadLetterTtlMs });
+}
+
+export async function pauseQueue(queues: Queues, { queue, paused }: RequestOf<'pauseQueue'>): Promise<object> {
+  await queues[paused ? 'pause' : 'resume'](nameOf(queue));
+  return {};
+}
+
+export async function actOnSchedule(queues: Queues, { name, action }: RequestOf<'scheduleAction'>): Promise<object> {
+  await queues[action](nameOf(name));
+  return {};
 }
 
 export async function handleDeadLetters(
@@ -50,6 +86,31 @@ export async function handleDeadLetters(
   return {
     count: await (action === 'retry' ? queues.retry(name, chosen) : queues.purge(name, { ...chosen, state: 'dead' })),
   };
+}
+
+function shownMessage({ id, group, limitKey, data = null, error, ...rest }: StoredMessage): Message {
+  return {
+    ...rest,
+    id: shownName(id),
+    group: group && shownName(group),
+    limitKey: limitKey && shownName(limitKey),
+    data: shownJson(JSON.stringify(data)),
+    error: error && shownValue(Buffer.from(error), Infinity).text,
+  };
+}
+
+function shownJson(text: string): Shown {
+  const json = Buffer.from(text);
+  const shown = shownValue(json, DATA_SHOWN_BYTES);
+  return { ...shown, text: (shown.cut ? undefined : indentedJson(json)) ?? shown.text };
+}
+
+function parsed(json: string): unknown {
+  try {
+    return JSON.parse(json);
+  } catch {
+    throw new SynodError('invalid-argument', 'the data is no JSON; text needs double quotes');
+  }
 }
 
 function shownName(name: string): string {

@@ -1,5 +1,5 @@
-import { rangeOf, type Routing, type ScanRange, type ShardRouter } from '@synod/routing';
-import { type Row, SCAN_ROWS_MAX } from '@synod/messages';
+import { rangeOf, type Routing, scanRoot, type ScanRange, type ShardRouter } from '@synod/routing';
+import { collectionOf, type Row, SCAN_ROWS_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { SizedSplit } from '../job';
 import type { InputRows } from './job-store';
@@ -16,7 +16,7 @@ const ASSUMED_BYTES = 1 << 20;
 const PARALLEL_MAX = 16;
 const SAMPLE = { places: 64, rowsPerPlace: 16, bytesPerRow: 128 } as const;
 
-/** Range of keys in one shard, with its estimated size. */
+/** Range of keys of one root, with its estimated size. */
 interface Piece extends ScanRange {
   readonly shard: number;
   readonly bytes: number;
@@ -62,11 +62,17 @@ export class InputSurvey {
   /** Returns one key range for each shard, with the estimated size of the input in that shard. */
   private async wholeShards(limit: number): Promise<Piece[]> {
     const range = rangeOf({ prefix: this.rows.prefix });
-    const waiting = Array.from({ length: this.routing.shardCount }, (_, shard) => ({
-      ...range,
-      shard,
-      bytes: ASSUMED_BYTES,
-    }));
+    const { map } = this.routing;
+    const waiting = map.rootsOf(range).flatMap((shard) => {
+      const later = shard < map.hashedCount ? [] : map.heirsOf(shard, range).slice(1);
+      const edges = later.map((heir) => Buffer.from(map.spanOf(heir)?.start ?? '', 'latin1'));
+      return [range.start, ...edges].map((start, at) => ({
+        start,
+        end: edges[at] ?? range.end,
+        shard,
+        bytes: ASSUMED_BYTES,
+      }));
+    });
     const pieces: Piece[] = [];
     while (waiting.length > 0) {
       const round = waiting.splice(0, PARALLEL_MAX).map((shard) => this.divide(shard, limit, Number.MAX_SAFE_INTEGER));
@@ -77,21 +83,39 @@ export class InputSurvey {
 
   private async divide(whole: Piece, limit: number, pieceBytes: number): Promise<Piece[]> {
     if (!this.routing.store.supports('jobs-on-the-store')) return [whole]; // Storage nodes of an earlier release do not know the request.
-    const { shard, start, end } = whole;
-    const answer = await this.router.request(shard, { kind: 'survey', shard, start, end, limit, pieceBytes });
+    const { start, end } = whole;
+    // The heirs of a hashed root have similar keys, so the first stands for all.
+    const heirs = this.routing.map.heirsOf(whole.shard, whole);
+    const [shard = whole.shard] = heirs;
+    const answer = await this.router.request(shard, {
+      kind: 'survey',
+      shard,
+      start,
+      end,
+      limit,
+      pieceBytes: Math.ceil(pieceBytes / heirs.length),
+    });
     if (answer.kind !== 'surveyed')
       throw new SynodError('corrupt', `shard ${shard} answered a survey with ${answer.kind}`);
-    return answer.pieces.map((piece, at) => ({ ...piece, shard, end: answer.pieces[at + 1]?.start ?? end }));
+    return answer.pieces.map((piece, at) => ({
+      ...piece,
+      shard: whole.shard,
+      bytes: piece.bytes * heirs.length,
+      end: answer.pieces[at + 1]?.start ?? end,
+    }));
   }
 
   private async checkNotEmpty(shards: readonly Piece[]): Promise<void> {
     for (const shard of shards.toSorted((a, b) => b.bytes - a.bytes))
       if ((await this.firstRows(shard, 1)).length > 0) return;
+    const collection = collectionOf(this.rows.prefix);
+    if (collection !== undefined)
+      throw new SynodError('not-found', `the collection ${collection} is empty, or does not exist`);
     throw new SynodError('not-found', `no key of the store begins with ${JSON.stringify(this.rows.prefix.toString())}`);
   }
 
   private async firstRows({ shard, start, end }: Piece, limit: number): Promise<readonly Row[]> {
-    const answer = await this.router.request(shard, {
+    const answer = await scanRoot(this.router, {
       kind: 'scan',
       shard,
       start,

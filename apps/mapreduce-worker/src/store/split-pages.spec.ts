@@ -22,7 +22,7 @@ it.each(['packed', 'scan'] as const)(
     };
     const ranges = SHARDS.map((_, shard) => ({ shard, start: Buffer.alloc(0), end: Buffer.alloc(0) }));
     const fields: string[] = [];
-    for await (const { bytes, bounds } of splitPages({ request }, systemTimers, {
+    for await (const { bytes, bounds } of splitPages({ request, routing: {} } as ShardRouter, systemTimers, {
       kind: 'store',
       readTs: 1n,
       ranges,

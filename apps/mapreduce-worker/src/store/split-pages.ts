@@ -1,4 +1,4 @@
-import type { ShardRouter } from '@synod/routing';
+import { scanRoot, type ShardRouter } from '@synod/routing';
 import type { RowPage, ShardRange, SplitOrder } from '@synod/engine';
 import { packRows, rowBounds, type StorageResponse } from '@synod/messages';
 import { successor, SynodError, type Timers } from '@synod/runtime';
@@ -28,7 +28,7 @@ interface Page extends RowPage {
  * page.
  */
 export async function* splitPages(
-  router: Pick<ShardRouter, 'request'>,
+  router: ShardRouter,
   timers: Timers,
   { ranges, readTs }: SplitOrder & { kind: 'store' },
 ): AsyncGenerator<RowPage> {
@@ -43,7 +43,7 @@ export async function* splitPages(
 
 /** Returns the first page of the first range; undefined if there is no range. */
 async function firstPage(
-  router: Pick<ShardRouter, 'request'>,
+  router: ShardRouter,
   { ranges: [range, ...others], limit }: Rest,
   readTs: bigint,
 ): Promise<Page | undefined> {
@@ -51,14 +51,14 @@ async function firstPage(
   const { shard } = range;
   const [start, end] = [Buffer.from(range.start), Buffer.from(range.end)];
   const request = { kind: 'scan', shard, start, end, limit, readTs, packed: true } as const;
-  const { rows, resume } = packed(shard, await router.request(shard, request, { timeoutUs: PAGE_US }));
+  const { rows, resume } = packed(shard, await scanRoot(router, request, { timeoutUs: PAGE_US }));
   const ranges = resume === undefined ? others : [{ shard, start: Buffer.from(resume), end }, ...others];
   const bounds = rowBounds(rows);
   const fitting = rows.length === 0 ? limit : Math.ceil((PAGE_BYTES / rows.length) * (bounds.length / 4));
   return { bytes: rows, bounds, rest: { ranges, limit: Math.min(fitting, PAGE_ROWS.max) } };
 }
 
-/** Converts a scan response to the packed format. Storage nodes of an earlier release return unpacked rows. */
+/** Converts a scan response to the packed format. Rows come unpacked from storage nodes of an earlier release, and after a split. */
 function packed(shard: number, answer: StorageResponse): StorageResponse & { kind: 'packed' } {
   if (answer.kind === 'packed') return answer;
   if (answer.kind !== 'scan') throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);

@@ -17,8 +17,10 @@ export interface ShardHostOptions {
   readonly expireAfterUs: number;
   /** Retention period for idle sessions. Must be much longer than a client's total retry time. */
   readonly sessionRetentionMs: number;
-  /** Number of rows that garbage collection reads at a time. */
+  /** Number of rows that garbage collection or a split reads at a time. */
   readonly collectRows: number;
+  /** Time over which the load of a shard is averaged. */
+  readonly loadPeriodUs: number;
   /** Maximum number of writes in progress. Further writes fail with `overloaded`. */
   readonly writesInflightMax: number;
   /** Maximum number of requests that wait for keys. Further requests fail with `overloaded`. */
@@ -36,6 +38,7 @@ export const DEFAULT_SHARD_OPTIONS: ShardHostOptions = {
   expireAfterUs: 5_000_000,
   sessionRetentionMs: 600_000,
   collectRows: 4_096,
+  loadPeriodUs: 10_000_000,
   writesInflightMax: 1_024,
   waitersMax: 2_048,
   sweepMax: 128,

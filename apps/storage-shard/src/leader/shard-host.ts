@@ -1,5 +1,6 @@
 import type { NodeId } from '@synod/groups';
-import type { Clock, Log, Probes, Timers, Tracer } from '@synod/runtime';
+import type { ScanRange } from '@synod/routing';
+import { type Clock, type Log, type Probes, SynodError, type Timers, type Tracer } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { Gate } from './gate/gate';
 import { DisputeKeeper } from './dispute-keeper';
@@ -10,6 +11,7 @@ import { ShardCollector } from './gc/shard-collector';
 import { ShardStateMachine, type LockEvent } from '../state/shard-state-machine';
 import { ShardChanges, type WatchHooks } from './reads/shard-changes';
 import { LazyResolves } from './recovery/lazy-resolves';
+import { ShardLoad } from './shard-load';
 import { Leadership } from './leadership';
 import { ShardMutations } from './writes/mutations';
 import { DEFAULT_SHARD_OPTIONS, type ShardHostOptions } from './options';
@@ -24,7 +26,13 @@ import type { GroupCommit } from './pipeline/group-commit';
 
 export interface ShardHostParts {
   readonly shard: ShardId;
-  readonly shardCount: number;
+  readonly shardCount: () => number;
+  /** Whether the shard was founded in a running cluster. It then began below the horizon of the other shards. */
+  readonly isFoundedLate: boolean;
+  /** Whether a split has made the shard. */
+  readonly isChild: boolean;
+  /** Deletes expired records whose index entries lie on other shards. */
+  readonly expireSpread: (keys: readonly Buffer[]) => Promise<void>;
   /** Store version in which the cluster was created. */
   readonly initialStoreVersion: number;
   readonly ports: {
@@ -38,14 +46,19 @@ export interface ShardHostParts {
   readonly flow: WriteFlow;
   readonly groupCommit: GroupCommit;
   readonly router: ShardRouter;
+  /** Returns the measured round trip to the other nodes. */
+  readonly roundTripUs: () => number;
   readonly watches: WatchHooks;
   readonly recentGets: RecentGetCounts;
   /** Returns the retention time. Returns undefined during an upgrade, when garbage collection is disabled. */
   readonly retentionMs: () => number | undefined;
   /** Reports whether all replicas understand a commit that lists its participants. */
   readonly listsParticipants: () => boolean;
-  /** Reports whether a key belongs to this shard. */
+  readonly hasOrderedSpan: () => Promise<boolean>;
+  /** Reports whether a key may belong to this shard. What splits have left of these keys is in its `Ownership`. */
   readonly owns: (key: Buffer) => boolean;
+  /** Reports whether a key of a range may belong to this shard. */
+  readonly overlaps: (range: ScanRange) => boolean;
   /** Returns the address at which clients reach a node; undefined if the address is unknown. */
   readonly addressOf: (node: NodeId) => string | undefined;
   readonly options?: Partial<ShardHostOptions>;
@@ -69,7 +82,8 @@ export class ShardHost {
   readonly mutations: ShardMutations;
   readonly prepares: ShardPrepares;
   readonly recovery: Recovery;
-  private readonly options: ShardHostOptions;
+  readonly load: ShardLoad;
+  readonly options: ShardHostOptions;
   private readonly expiry: KeyExpiry;
 
   constructor(readonly parts: ShardHostParts) {
@@ -84,7 +98,13 @@ export class ShardHost {
     const { stateMachine: state, leadership, options } = this;
     this.disputes = new DisputeKeeper(shard, state, this.digesting, leadership, ports);
     this.pipeline = new WritePipeline(leadership, parts, options.writesInflightMax, ports);
-    this.recovery = new Recovery(leadership, router, options, ports);
+    this.recovery = new Recovery(
+      leadership,
+      router,
+      { ...options, isFoundedLate: parts.isFoundedLate },
+      ports,
+      parts.roundTripUs,
+    );
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
     const { pipeline, recovery, resolves } = this;
     this.gate = new Gate(state, leadership, { pipeline, recovery, resolves }, options, ports);
@@ -95,7 +115,8 @@ export class ShardHost {
     this.changes = new ShardChanges(shard, state, this.gate, ports.probes);
     this.mutations = new ShardMutations(pipeline, this.gate, options, ports);
     this.prepares = new ShardPrepares(state, leadership, pipeline, this.gate, ports);
-    this.expiry = new KeyExpiry(state, pipeline, this.gate, timestamps, ports);
+    this.expiry = new KeyExpiry(state, pipeline, this.gate, parts, ports);
+    this.load = new ShardLoad(ports.clock, options.loadPeriodUs);
     state.memory.listener = {
       written: (key, ts) => parts.watches.written(shard, key, ts, leadership.leads),
       replaced: () => parts.watches.replaced(shard, state.highestTs),
@@ -104,6 +125,25 @@ export class ShardHost {
 
   get leads(): boolean {
     return this.leadership.leads;
+  }
+
+  /** Whether the shard is a child whose rows are incomplete. Nothing but the split may then read or change them. */
+  get awaitsSpan(): boolean {
+    return this.parts.isChild && this.stateMachine.ownership.owner === undefined;
+  }
+
+  /** Whether this replica leads a shard that has its rows. */
+  get serves(): boolean {
+    return this.leadership.leads && !this.awaitsSpan;
+  }
+
+  /** @throws {SynodError} `not-leader` while `awaitsSpan`. Clients learn of a child only later, so this replica is behind. */
+  checkHasSpan(): void {
+    if (!this.awaitsSpan) return;
+    this.leadership.current();
+    // The barrier makes a deposed leader notice its successor.
+    this.leadership.barrier().catch(() => undefined);
+    throw new SynodError('not-leader', `shard ${this.parts.shard} still receives its rows; try again`);
   }
 
   leadershipChanged(leads: boolean): void {
@@ -120,14 +160,14 @@ export class ShardHost {
    * this recovery, the locks of a dead coordinator would be released only when they block another request.
    */
   sweep(): void {
-    if (!this.leads) return;
+    if (!this.serves) return;
     void this.expiry.sweep();
     for (const lock of this.recovery.overdue().slice(0, this.options.sweepMax)) void this.recovery.settle(lock);
   }
 
   /** Reports whether `sweep` may have work within the given time, even if no further command is applied. */
   needsSweepWithin(us: number): boolean {
-    return this.leads && (this.recovery.inDoubtCount > 0 || this.expiry.mayBeDue(us));
+    return this.serves && (this.recovery.inDoubtCount > 0 || this.expiry.mayBeDue(us));
   }
 
   private locksChanged({ kind, lock }: LockEvent): void {

@@ -1,5 +1,6 @@
 import { type Clock, Ticker, type Timers } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
+import { ActiveShards } from './active-shards';
 
 /** Interval between two calls of `BackgroundTask.tick` while the node has work. */
 const TICK_US = 500_000;
@@ -16,6 +17,8 @@ export interface BackgroundTask {
   tick?(): void;
   /** Reports whether the task needs another tick sooner than `IDLE_TICK_US`, even if no event occurs. Called after `tick`. */
   hasWork?(): boolean;
+  /** Reports whether the task has unfinished work for a shard, which must therefore stay active. Called after `tick`. */
+  needs?(shard: ShardId): boolean;
   /** Called when the node's replica of a shard has learned of a leader, or has lost its leader. */
   leaderChanged?(shard: ShardId): void;
   /** Called when the node's replica of a shard becomes ready to lead, or loses leadership. */
@@ -30,12 +33,15 @@ export interface BackgroundTask {
 
 /** Background tasks of one storage node. Every task receives every event. */
 export class BackgroundTasks {
+  readonly active: ActiveShards;
   private readonly tasks: BackgroundTask[] = [];
   /** Source of ticks; undefined before `start`. */
   private ticker: Ticker | undefined;
   private ticksLeft = 0;
 
-  constructor(private readonly ports: { readonly clock: Clock; readonly timers: Timers }) {}
+  constructor(private readonly ports: { readonly clock: Clock; readonly timers: Timers }) {
+    this.active = new ActiveShards(ports.clock);
+  }
 
   add(...tasks: readonly BackgroundTask[]): void {
     this.tasks.push(...tasks);
@@ -55,6 +61,7 @@ export class BackgroundTasks {
 
   /** Passes an event of a shard to every task. */
   notify(event: 'leaderChanged' | 'leadershipChanged' | 'configurationChanged' | 'removed', shard: ShardId): void {
+    this.active.touch(shard);
     this.wake();
     for (const task of this.tasks) task[event]?.(shard);
   }
@@ -66,6 +73,7 @@ export class BackgroundTasks {
 
   private tick(): boolean {
     for (const task of this.tasks) task.tick?.();
+    this.active.update((shard) => this.tasks.some((task) => task.needs?.(shard) === true));
     return --this.ticksLeft > 0 || this.tasks.some((task) => task.hasWork?.() === true);
   }
 }

@@ -12,3 +12,6 @@ export function tablesIn(dataFolder: string): TableStoreOptions {
   const location = path.join(dataFolder, TABLES_FOLDER);
   return { disk: openDisk(dataFolder), timers: systemTimers, clock: systemClock, folder: TABLES_FOLDER, location };
 }
+
+/** First folder format whose store consists of checksummed tables. */
+export const TABLES_FORMAT = 5;

@@ -1,4 +1,5 @@
 import type { Guard } from '@synod/access';
+import type { Budget } from '@synod/queues';
 import type { LogLimits, NodeId, ReplicationObserver, ReplicationTimes } from '@synod/groups';
 import type { Coordination } from '@synod/metadata';
 import type {
@@ -30,6 +31,8 @@ export interface StorageNodeOptions {
   readonly join: (clusterId: string) => Promise<void>;
   /** Records the cluster's store version in the data folder, so that the folder is not handed to a release that is too old. */
   readonly recordStoreVersion?: (storeVersion: number) => Promise<void>;
+  /** Records in the data folder that the cluster has an ordered shard. */
+  readonly recordOrderedShard?: (shard: number) => Promise<void>;
   /** Addresses at which other nodes and clients reach this node, and the node's zone and weight for the planner. Final from `start` on. */
   readonly advertised: {
     readonly address: string;
@@ -73,6 +76,7 @@ export interface StorageNodeOptions {
   readonly times?: ReplicationTimes;
   readonly logLimits?: LogLimits;
   readonly observer?: ReplicationObserver;
+  readonly dispatchBudget?: Budget;
   readonly watchLimits?: WatchLimits;
   readonly shardOptions?: Partial<ShardHostOptions>;
 }

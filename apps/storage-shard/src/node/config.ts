@@ -1,4 +1,4 @@
-import { credentialsSetting, WEIGHT_RANGE } from '@synod/metadata';
+import { credentialsSetting, WEIGHT_RANGE, zoneSetting } from '@synod/metadata';
 import {
   addressesSetting,
   addressSetting,
@@ -13,7 +13,6 @@ import * as z from 'zod';
 import { localAddress } from '@synod/rpc';
 
 const WEIGHT_WANTED = `a number from ${WEIGHT_RANGE.min} to ${WEIGHT_RANGE.max} is wanted`;
-const ZONE_WANTED = 'a name of 1 to 63 letters, digits, dots, hyphens or underscores is wanted';
 import { CHECK_PERIOD_US } from '../maintenance/consistency/consistency-checks';
 
 const settings = {
@@ -23,11 +22,7 @@ const settings = {
   ...consensusTlsSettings(),
   peerListen: addressSetting('where the other storage nodes are served').default(localAddress(2600)),
   peerAdvertise: addressSetting('what the other storage nodes dial; --peer-listen if absent').optional(),
-  zone: z
-    .string({ error: ZONE_WANTED })
-    .regex(/^[\w.-]{1,63}$/, ZONE_WANTED)
-    .optional()
-    .describe('failure domain, such as a rack; the replicas of a shard go to different zones'),
+  zone: zoneSetting('failure domain, such as a rack; the replicas of a shard go to different zones'),
   weight: z.coerce
     .number({ error: WEIGHT_WANTED })
     .min(WEIGHT_RANGE.min, WEIGHT_WANTED)

@@ -1,3 +1,4 @@
+import type { MessageCounts } from '@synod/messages';
 import { disputedShards, LOGICAL_BITS, remainingMoves, type StoreState, underReplicated } from '@synod/metadata';
 import type { Metrics } from '@synod/service-kit';
 import type { StorageNode } from './storage-node';
@@ -37,6 +38,7 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
   ofStore('synod_shards_under_replicated', 'Shards of the cluster with too few running replicas.', underReplicated);
   ofStore('synod_shards_disputed', 'Shards of the cluster whose replicas differ without a majority.', disputedShards);
   ofStore('synod_moves_remaining', 'Running and waiting moves of replicas in the cluster.', remainingMoves);
+  exposeQueues(metrics, node);
   type Status = ReturnType<StorageNode['statuses']>[number];
   const perGroup = (name: string, help: string, value: (status: Status) => number): void =>
     metrics.gauge(name, help, ['group'], () =>
@@ -71,5 +73,35 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
     'synod_transactions_overdue',
     'Transactions in doubt for so long that this leader asks their anchors.',
     ({ shard }) => node.replicas.hosts.get(shard)?.recovery.overdue().length ?? 0,
+  );
+}
+
+function exposeQueues(metrics: Metrics, { dispatch }: StorageNode): void {
+  metrics.gauge(
+    'synod_queue_messages',
+    'Messages of a queue that this node dispatches, by state.',
+    ['queue', 'state'],
+    () =>
+      dispatch.sample().flatMap(({ queue, ...counts }) =>
+        (['waiting', 'delayed', 'running', 'dead'] as const).map((state) => ({
+          labels: { queue, state },
+          value: counts[state],
+        })),
+      ),
+  );
+  const perQueue = (name: string, help: string, value: (counts: MessageCounts) => number | boolean): void =>
+    metrics.gauge(name, help, ['queue'], () =>
+      dispatch.sample().map((counts) => ({ labels: { queue: counts.queue }, value: Number(value(counts)) })),
+    );
+  perQueue(
+    'synod_queue_lag_seconds',
+    'Time for which the oldest waiting message has been due.',
+    ({ lagMs }) => lagMs / 1_000,
+  );
+  perQueue('synod_queue_paused', 'Whether a queue is paused.', ({ paused }) => paused);
+  perQueue(
+    'synod_queue_capped',
+    "Whether a queue exceeds its dispatcher's memory, so that its counts are lower bounds.",
+    ({ capped }) => capped,
   );
 }

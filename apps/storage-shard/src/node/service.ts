@@ -18,14 +18,16 @@ import {
   type StoreWatches,
 } from '@synod/routing';
 import {
+  type Change,
+  checkedKeysOf,
   checkKey,
   checkMutations,
+  checkWatchedKeys,
   mutationFromWire,
   rowToWire,
   SCAN_ROWS_MAX,
   type storageV1,
-  type Change,
-  checkWatchedKeys,
+  writesOf,
 } from '@synod/messages';
 import type { GroupStatus } from '@synod/groups';
 import type { ServiceHandlers } from '@synod/rpc';
@@ -76,7 +78,8 @@ export function storageService(
       admits: ['store-user'],
       handle: async (request, { remainingMs }, permit) => {
         const mutations = request.mutations.map(mutationFromWire);
-        authorizeWrites(mutations, permit);
+        for (const key of checkedKeysOf(mutations)) permit.checkKey('read', key);
+        authorizeWrites(writesOf(mutations), permit);
         checkMutations(mutations);
         const call = callWithin(clock, timeoutUs(remainingMs));
         const running = mutations.map((mutation) => node.direct.mutate(mutation, call));
@@ -96,10 +99,10 @@ export function storageService(
         // The page never leaves the range, wherever `after` lies.
         const range = rangeOf({ ...bounds, reverse, ...(after.length > 0 && { after }) });
         const rowsMax = rowsMaxOf(limit);
-        const { shardCount } = await node.routing.ready();
+        await node.routing.ready();
         const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
         const options = { limit: rowsMax, readTs, reverse, keysOnly, timeoutUs: timeoutUs(remainingMs) };
-        const { rows, more } = await scanShards(node.router, shardCount, range, options);
+        const { rows, more } = await scanShards(node.router, range, options);
         const last = more ? rows.at(-1) : undefined;
         return {
           rows: rows.map((row) => rowToWire(keysOnly ? { ...row, value: Buffer.alloc(0) } : row)),
@@ -119,9 +122,9 @@ export function storageService(
           request.cursor === '' ? order : rangeAfter(order, keyOfCursor(order, request.cursor, 'cursor'), order);
         const limit = rowsMaxOf(request.limit);
         const call = callWithin(clock, timeoutUs(remainingMs));
-        const { shardCount } = await node.routing.ready();
+        await node.routing.ready();
         const readTs = await node.timestamps.nextFor(call);
-        const { rows, more } = await scanShards(node.router, shardCount, range, {
+        const { rows, more } = await scanShards(node.router, range, {
           limit,
           readTs,
           keysOnly: true,
@@ -180,7 +183,9 @@ function rowsMaxOf(limit: number): number {
 function mutationResult(settled: PromiseSettledResult<Mutated>): storageV1.MutationResult {
   if (settled.status === 'fulfilled') {
     const { outcome, ts, number } = settled.value;
-    return outcome === 'written' ? { written: true, version: ts.toString(), number } : { written: false };
+    return outcome === 'written'
+      ? { written: true, version: ts.toString(), number }
+      : { written: false, ...(number > 0 && { number }) };
   }
   const error: unknown = settled.reason;
   if (!(error instanceof SynodError)) throw error;

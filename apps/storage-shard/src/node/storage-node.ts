@@ -1,6 +1,7 @@
 import { identifyWith, Permit } from '@synod/access';
 import {
   DirectClient,
+  OrderedSpan,
   RecentReader,
   Routing,
   ShardRouter,
@@ -8,11 +9,12 @@ import {
   StoreWatches,
   TimestampClient,
 } from '@synod/routing';
-import { type BootstrappedCluster, Registration } from '@synod/metadata';
+import { type BootstrappedCluster, foundSpan, Registration, type StoreChange } from '@synod/metadata';
 import { type Caller, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import type { ShardId } from '@synod/two-phase-commit';
+import { REST_US_MAX } from '../maintenance/active-shards';
 import { BackgroundTasks, IDLE_TICK_US } from '../maintenance/background-task';
 import { Admission, otherCluster } from '../maintenance/disk/admission';
 import { ConsistencyChecks } from '../maintenance/consistency/consistency-checks';
@@ -34,10 +36,14 @@ import { Reporter } from '../maintenance/moves/reporter';
 import { ShardReplicas } from '../maintenance/replicas/shard-replicas';
 import { ShardSizes } from '../maintenance/replicas/shard-sizes';
 import { Throttle } from '../maintenance/replicas/throttle';
+import { SplitTrigger } from '../maintenance/splits/split-trigger';
+import { Splitter } from '../maintenance/splits/splitter';
+import { SpreadExpiry } from '../maintenance/splits/spread-expiry';
 import { authorize, checkFeature, demandOf, runAtShard } from '../requests/dispatch';
 import type { RequestNode } from '../requests/declaration';
 import { declarationOf } from '../requests/table';
 import { NodeWatches } from '../requests/watches/node-watches';
+import { DispatchService } from './dispatch-service';
 import { Notifier } from './notifier';
 
 /** Maximum number of requests that this node handles at the same time. */
@@ -54,6 +60,7 @@ export class StorageNode implements RequestNode {
   readonly clientWatches: StoreWatches;
   readonly watches: NodeWatches;
   readonly notifier: Notifier;
+  readonly dispatch: DispatchService;
   readonly replicas: ShardReplicas;
   readonly space: DiskSpace;
   readonly digests: ConsistencyChecks;
@@ -63,23 +70,29 @@ export class StorageNode implements RequestNode {
   readonly vacancies: Vacancies;
   readonly recentGets = { answered: 0, redirected: 0 };
   private readonly holds: SnapshotHolds;
+  private readonly safePoints: SafePointDriver;
   private readonly mover: Mover;
+  private readonly spreadExpiry: SpreadExpiry;
   private readonly registration: Registration;
   private readonly local = { request: this.requestLocalFirst.bind(this) };
   private readonly flow = new WriteFlow({ congestion: () => this.replicas.replication.backlog.congestion() });
   private readonly groupCommit: GroupCommit;
+  /** Returns the longer of the two round trips of a write: to the oracle, and to the peers. */
+  private readonly roundTripUs = (): number =>
+    Math.max(this.timestamps.roundTripUs, this.replicas.replication.roundTripUs);
+  private readonly mayBeNew = (shard: ShardId): boolean => this.routing.mayBeNew(shard);
   private hosting = false;
   private stopped = false;
 
   constructor(readonly options: StorageNodeOptions) {
     const { nodeId, incarnation, advertised, coordination } = options;
-    const ports = { ...options.ports, transport: options.clientTransport };
+    const ports = { ...options.ports, transport: options.clientTransport, zone: advertised.zone };
     this.routing = new Routing({ ...ports, coordination });
-    this.timestamps = new TimestampClient(ports, () => this.oracleAddresses());
+    this.timestamps = new TimestampClient(ports, () => this.oracleAddresses(), this.routing);
     this.router = new ShardRouter(ports, this.routing);
     this.direct = new DirectClient(ports, this.routing, this.router, this.timestamps);
     this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
-    this.groupCommit = new GroupCommit(this.timestamps, this.flow, ports);
+    this.groupCommit = new GroupCommit(this.timestamps, this.flow, ports, this.roundTripUs);
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     const { router, timestamps, holds } = this;
     this.clientWatches = new StoreWatches(ports, { router, timestamps, holds });
@@ -87,11 +100,9 @@ export class StorageNode implements RequestNode {
     this.notifier = new Notifier(this.watches, options.guard, () => this.routing.cluster?.clusterId, ports);
     this.tasks = new BackgroundTasks(ports);
     this.routing.onChange(() => this.tasks.wake());
-    this.routing.store.onChange(() => this.tasks.wake());
+    this.routing.store.onChange((change) => this.metadataChanged(change));
     const throttle = new Throttle(options, this.routing);
-    this.replicas = new ShardReplicas(options, this.tasks, throttle, (shard, shardCount) =>
-      this.createHost(shard, shardCount),
-    );
+    this.replicas = new ShardReplicas(options, this.tasks, throttle, (shard) => this.createHost(shard));
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
     this.admission = new Admission({ ...ports, coordination }, options);
@@ -105,11 +116,26 @@ export class StorageNode implements RequestNode {
     this.tasks.add(new PromptChecks(this, this.digests), this.mover, throttle, new Reconciler(this));
     this.tasks.add(sizes, new Reporter(this, sizes, this.digests, this.mover));
     this.tasks.add({ start: () => void fenceOlderReleases(this).catch(options.failed) }, new PeerAddresses(this));
-    this.tasks.add(new SafePointDriver(ports, this, this.local), new Collection(this));
+    this.safePoints = new SafePointDriver(ports, this, this.local);
+    this.tasks.add(this.safePoints, new Collection(this));
     this.tasks.add({
-      tick: () => this.replicas.hosts.forEach((host) => host.sweep()),
-      hasWork: () => [...this.replicas.hosts.values()].some((host) => host.needsSweepWithin(IDLE_TICK_US)),
+      tick: () => this.replicas.activeLeaders().forEach(({ host }) => host.sweep()),
+      hasWork: () => this.replicas.activeLeaders().some(({ host }) => host.needsSweepWithin(IDLE_TICK_US)),
+      // A rest ends at one tick, and the next tick visits the shard.
+      needs: (shard) => this.replicas.hosts.get(shard)?.needsSweepWithin(REST_US_MAX + 2 * IDLE_TICK_US) === true,
     });
+    this.spreadExpiry = new SpreadExpiry(ports, { router, timestamps, holds });
+    this.tasks.add(new SplitTrigger(this, sizes), new Splitter(this, this.digests), this.spreadExpiry);
+    const store = {
+      routing: this.routing,
+      router,
+      timestamps,
+      holds,
+      direct: this.direct,
+      watches: this.clientWatches,
+    };
+    this.dispatch = new DispatchService(this, store, options.guard, ports, options.dispatchBudget);
+    this.tasks.add(this.dispatch);
     const handle = this.handle.bind(this);
     serveRequests(ports, storageProtocol(), options.metered?.(handle) ?? handle, {
       identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
@@ -203,6 +229,8 @@ export class StorageNode implements RequestNode {
     const { obstacle } = this.withdrawal;
     if (obstacle !== undefined && !('needsNoData' in declaration)) throw new SynodError('unavailable', obstacle);
     checkFeature(request, this.routing.store);
+    if (this.mayBeNew(request.shard) || declaration.otherShards?.(request).some(this.mayBeNew) === true)
+      await this.routing.readMap();
     try {
       if ('runAtNode' in declaration) return await declaration.runAtNode(this, request, work, permit);
       const host = this.hostOf(request.shard);
@@ -214,12 +242,18 @@ export class StorageNode implements RequestNode {
     }
   }
 
+  async foundSpan(): Promise<void> {
+    const { hashedCount, hasOrderedSpan } = this.routing.map;
+    if (!hasOrderedSpan) await foundSpan(this.options.coordination, hashedCount);
+  }
+
   hostOf(shard: ShardId): ShardHost {
+    this.tasks.active.touch(shard);
     const host = this.replicas.hosts.get(shard);
     if (host !== undefined) return host;
-    const { cluster } = this.routing;
-    if (cluster !== undefined && shard >= cluster.shardCount) {
-      throw new SynodError('invalid-argument', `shard ${shard} does not exist: there are ${cluster.shardCount}`);
+    const { routing } = this;
+    if (routing.cluster !== undefined && shard >= routing.shardCount) {
+      throw new SynodError('invalid-argument', `shard ${shard} does not exist: there are ${routing.shardCount}`);
     }
     const hint = this.routing
       .shard(shard)
@@ -229,8 +263,21 @@ export class StorageNode implements RequestNode {
     throw new SynodError('not-leader', message, hint === undefined ? {} : { hint });
   }
 
+  private metadataChanged({ shards, hasSpans }: StoreChange): void {
+    const { active } = this.tasks;
+    if (shards === undefined) active.touchAll();
+    for (const shard of shards ?? []) {
+      active.touch(shard);
+      // The descriptor of a child is an order to its parent.
+      if (hasSpans) active.touch(this.routing.store.spanOf(shard)?.parent ?? shard);
+    }
+    this.safePoints.askSoon(shards);
+    this.tasks.wake();
+  }
+
   /** Sends a request to the leader of a shard. If the leader is on this node, calls it directly instead of over the network. */
   private async requestLocalFirst(shard: ShardId, request: StorageRequest): Promise<StorageResponse> {
+    this.tasks.active.touch(shard);
     const host = this.replicas.hosts.get(shard);
     try {
       if (host?.leads === true) return await runAtShard(host, request);
@@ -250,15 +297,20 @@ export class StorageNode implements RequestNode {
     return { cluster, placements: placements.flat() };
   }
 
-  private createHost(shard: ShardId, shardCount: number): ShardHost {
+  private createHost(shard: ShardId): ShardHost {
     const { ports, shardOptions } = this.options;
+    const isChild = shard > this.routing.map.hashedCount;
     return new ShardHost({
       shard,
-      shardCount,
+      isChild,
+      expireSpread: (keys) => this.spreadExpiry.expire(keys),
+      shardCount: () => this.routing.shardCount,
+      isFoundedLate: shard >= this.routing.map.hashedCount,
       initialStoreVersion: this.routing.cluster?.initialStoreVersion ?? 1,
       ports,
       timestamps: this.timestamps,
       flow: this.flow,
+      roundTripUs: this.roundTripUs,
       groupCommit: this.groupCommit,
       router: this.local,
       watches: this.watches,
@@ -266,7 +318,9 @@ export class StorageNode implements RequestNode {
       retentionMs: () =>
         this.routing.store.supports('garbage-collection') ? this.routing.store.settings.retentionMs : undefined,
       listsParticipants: () => this.routing.store.supports('listed-participants'),
-      owns: (key) => this.routing.shardOf(key) === shard,
+      owns: (key) => isChild || this.routing.map.rootOf(key) === shard,
+      hasOrderedSpan: () => new OrderedSpan(this.router).exists(),
+      overlaps: (range) => isChild || this.routing.map.rootsOf(range).includes(shard),
       addressOf: (node) => this.routing.find('storage-shard', node)?.address,
       ...(shardOptions === undefined ? {} : { options: shardOptions }),
     });

@@ -57,6 +57,13 @@ const OWN = Buffer.from('rw/own');
 const [READABLE, WRITABLE, BOTH] = [['r/k', 'rw/k'], ['w/k', 'rw/k'], ['rw/k']];
 
 it.each<[string, string[], (key: Buffer, name: string) => StorageRequest]>([
+  ['a check', READABLE, (key) => mutate({ kind: 'conditional', key: OWN, checks: [{ key, version: 0n }], writes: [] })],
+  [
+    'a conditional write',
+    WRITABLE,
+    (key) => mutate({ kind: 'conditional', key: OWN, checks: [], writes: [{ key, value }] }),
+  ],
+  ['found-span', WRITABLE, (key) => ({ kind: 'found-span', shard: 0, key })],
   ['get', READABLE, (key) => ({ kind: 'get', shard: 0, keys: [OWN, key], wait: false })],
   ['recent get', READABLE, (key) => ({ kind: 'get-recent', shard: 0, keys: [OWN, key], maxAgeUs: 1 })],
   ['read of the past', READABLE, (_, name) => readOf(0, [name], 1n)],

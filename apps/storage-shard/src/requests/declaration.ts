@@ -20,6 +20,8 @@ export const FEATURES = {
   'time-to-live': 'a time to live',
   'increments-in-transactions': 'an increment in a transaction',
   claims: 'a claim',
+  splits: 'a split',
+  'ordered-span': 'a collection',
   'key-deadlines': 'a renewal, or a time to live in a transaction,',
 } as const;
 
@@ -48,6 +50,8 @@ interface Facts<R> {
   readonly isUrgent?: (request: R) => boolean;
   /** Returns the feature that the request uses. It is refused until the upgrade to that feature is finalized. */
   readonly needs?: (request: R) => keyof typeof FEATURES | undefined;
+  /** Returns the further shards that must exist. The node updates its map first if one of them may be new. */
+  readonly otherShards?: (request: R) => readonly ShardId[];
   /** Name under which the console counts the request. */
   readonly countsAs?: 'read' | 'write' | 'commit';
   /** Checks rights beyond those for `keys`, and returns the request to run for that user. */
@@ -78,9 +82,11 @@ export interface RequestNode {
   readonly replicas: { readonly hosts: ReadonlyMap<ShardId, ShardHost> };
   readonly groups: ReadonlyMap<ShardId, Pick<Group<unknown>, 'status'>>;
   readonly watches: NodeWatches;
+  readonly dispatch: { checkWatch(request: RequestOf<'changes'>): Promise<void> | undefined };
   readonly admission: { readonly pong: StorageResponse };
   readonly digests: { readonly exchange: { answer(request: RequestOf<'digest'>): Answer } };
   readonly withdrawal: { expel(request: RequestOf<'expel'>): Answer };
+  foundSpan(): Promise<void>;
   /** @throws {SynodError} `not-leader` if the node has no replica of the shard */
   hostOf(shard: ShardId): ShardHost;
 }

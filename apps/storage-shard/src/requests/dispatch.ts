@@ -40,6 +40,8 @@ export function runAtShard(host: ShardHost, request: StorageRequest, work: Work 
   if (!('run' in declaration)) throw new Error(`the node answers ${request.kind} itself`);
   const { validate, keys, run } = declaration;
   const writeBytes = validate?.(request, host);
+  if (host.awaitsSpan && Object.values(keys).some((keysOf) => keysOf(request).length > 0)) host.checkHasSpan();
+  if (declaration.countsAs !== undefined) host.load.record(request);
   let index = 0;
   for (const key of keys.reads?.(request) ?? []) checkOwn(host, key, 'keys', index++);
   index = 0;

@@ -7,7 +7,18 @@ import { list, scan, survey } from './kinds/list';
 import { mutate } from './kinds/mutate';
 import { decide, resolve, status } from './kinds/outcome';
 import { commitOnePhase, prepare } from './kinds/prepare';
-import { digest, expel, hold, identify, ping, raiseFloor, settleDispute, showDispute } from './kinds/upkeep';
+import {
+  digest,
+  expel,
+  foundSpan,
+  hold,
+  identify,
+  inherit,
+  ping,
+  raiseFloor,
+  settleDispute,
+  showDispute,
+} from './kinds/upkeep';
 
 /** All requests of `Storage/Exchange`. A kind without a declaration does not compile. */
 const REQUESTS: { readonly [K in Kind]: Declaration<K> } = {
@@ -34,6 +45,8 @@ const REQUESTS: { readonly [K in Kind]: Declaration<K> } = {
   expel,
   'show-dispute': showDispute,
   'settle-dispute': settleDispute,
+  'found-span': foundSpan,
+  inherit,
   identify,
   ping,
 };

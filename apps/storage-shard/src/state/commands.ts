@@ -1,11 +1,21 @@
 import { unreachable } from '@synod/invariant';
-import type { GcTarget, Mutation, MutationBatch } from '@synod/messages';
+import type {
+  ConditionalWrite,
+  GcTarget,
+  KeyMutation,
+  Mutation,
+  MutationBatch,
+  ReadVersion,
+  Write,
+} from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import type { VersionId } from '@synod/store';
 import type { Decision, Key, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
 import type { Protection } from './rows/gc-limits';
 import { keyBytes, keyText } from './rows/key-text';
 import {
+  decodeWhole,
+  isExpiring,
   laterRelease,
   readAttempt,
   readDecision,
@@ -14,6 +24,9 @@ import {
   readSpans,
   readUpdate,
   readValue,
+  type Update,
+  updateOf,
+  type Value,
   writeAttempt,
   writeDecision,
   writeHandle,
@@ -21,10 +34,11 @@ import {
   writeSpans,
   writeUpdate,
   writeValue,
-  type Update,
-  type Value,
-  decodeWhole,
 } from './rows/row-codec';
+import { readSplitStep, type SplitStep, writeSplitStep } from './splits/split-steps';
+
+/** Part of a transaction at one shard, with the epoch of the shard that its sender assumes; absent for 0. */
+export type ShardWork = Work<Update> & { readonly epoch?: number | undefined };
 
 /** Data that a shard no longer needs. */
 export interface Garbage {
@@ -59,12 +73,13 @@ export type ShardCommand =
   | ({ readonly kind: 'hold' } & Protection)
   | ({ readonly kind: 'raise-floor' } & GcTarget)
   | ({ readonly kind: 'collect' } & Garbage)
-  | { readonly kind: 'prepare'; readonly work: Work<Update> }
+  | { readonly kind: 'split'; readonly step: SplitStep }
+  | { readonly kind: 'prepare'; readonly work: ShardWork }
   /** Legacy prepare command, which carries a timestamp from the oracle. Only logs written by earlier releases contain it. */
-  | { readonly kind: 'stamped-prepare'; readonly work: Work<Update>; readonly prepTs: Timestamp }
+  | { readonly kind: 'stamped-prepare'; readonly work: ShardWork; readonly prepTs: Timestamp }
   | {
       readonly kind: 'commit-one-phase';
-      readonly work: Work<Update>;
+      readonly work: ShardWork;
       readonly commitTs: Timestamp;
       /** All participants except the anchor. Absent before store version 4. */
       readonly otherShards?: readonly ShardId[];
@@ -90,6 +105,7 @@ const KIND = {
   collect: 14,
   expire: 15,
   overwrite: 30,
+  split: 50,
 } as const satisfies Record<ShardCommand['kind'], number>;
 /** Tag of a `mutate` command from a user. In the encoded command, the session's owner follows the mutations. */
 const OWNED_MUTATE_KIND = 11;
@@ -99,11 +115,13 @@ const CUTOVER_KIND = 24;
 const LISTED_COMMIT_KIND = 31;
 /** Tag of the list of claimed keys, which precedes an encoded `mutate` command (store version 4). */
 const CLAIMED_KIND = 40;
+/** Tag of an epoch, which precedes an encoded command with `work` (store version 5). */
+const EPOCH_KIND = 51;
 /** Tag of the digest command, which changes no row. `DigestingMachine` handles the command. */
 export const DIGEST_KIND = 19;
 /** Type bytes of the commands in the log format of release 0.1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
-const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4, renew: 6 } as const;
+const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4, renew: 6, conditional: 12 } as const;
 /** Kinds of garbage-collected versions. A command encodes a kind as its index in this list. */
 const VERSION_KINDS = ['linked', 'plain', 'copy'] as const;
 /** Tag byte that precedes an encoded mutation with a time to live. */
@@ -147,8 +165,13 @@ function readClaimed(from: ByteReader): Key[] {
 export function encodeCommand(command: ShardCommand): Buffer {
   if (command.kind === 'mutate' && command.claimed !== undefined)
     return Buffer.concat([encodeClaimed(command.claimed), encodeCommand({ ...command, claimed: undefined })]);
-  const to = new ByteWriter().byte(tagOf(command));
+  const to = new ByteWriter();
+  if ('work' in command && command.work.epoch !== undefined) to.byte(EPOCH_KIND).uint32(command.work.epoch);
+  to.byte(tagOf(command));
   switch (command.kind) {
+    case 'split':
+      writeSplitStep(to, command.step);
+      break;
     case 'mutate': {
       const { session, owner, sequence, mutations } = command.batch;
       to.int64(command.firstTs).int64(command.sessionExpiryTs).int64(session).uint32(sequence).varint(mutations.length);
@@ -231,6 +254,13 @@ function readCommand(from: ByteReader): ShardCommand {
       if (command.kind !== 'mutate') throw laterRelease('shard command', kind);
       return { ...command, claimed };
     }
+    case EPOCH_KIND: {
+      const [epoch, command] = [from.uint32(), readCommand(from)];
+      if (!('work' in command)) throw laterRelease('shard command', kind);
+      return { ...command, work: { ...command.work, epoch } };
+    }
+    case KIND.split:
+      return { kind: 'split', step: readSplitStep(from) };
     case KIND.expire:
       return { kind: 'expire', ts: from.int64(), keys: Array.from({ length: from.varint() }, () => from.blob()) };
     case KIND.overwrite:
@@ -283,12 +313,14 @@ function writeMutation(to: ByteWriter, mutation: Mutation): ByteWriter {
       return to.blob(mutation.value);
     case 'renew':
       return to;
+    case 'conditional':
+      return writeConditional(to, mutation);
   }
 }
 
 function readMutation(from: ByteReader): Mutation {
   const kind = from.byte();
-  if (kind === TTL_KIND) return { ttlMs: Number(from.int64()), ...readMutation(from) };
+  if (kind === TTL_KIND) return { ttlMs: Number(from.int64()), ...(readMutation(from) as KeyMutation) };
   const key = from.blob();
   switch (kind) {
     case MUTATION_KIND.put:
@@ -301,9 +333,31 @@ function readMutation(from: ByteReader): Mutation {
       return { kind: 'append', key, value: from.blob() };
     case MUTATION_KIND.renew:
       return { kind: 'renew', key };
+    case MUTATION_KIND.conditional:
+      return readConditional(from, key);
     default:
       throw laterRelease('mutation', kind);
   }
+}
+
+function writeConditional(to: ByteWriter, { checks, writes }: ConditionalWrite): ByteWriter {
+  to.varint(checks.length);
+  for (const { key, version } of checks) to.blob(key).int64(version);
+  to.varint(writes.length);
+  for (const write of writes) writeUpdate(to.blob(write.key), updateOf(write));
+  return to;
+}
+
+function readConditional(from: ByteReader, routingKey: Buffer): ConditionalWrite {
+  const checks: ReadVersion[] = [];
+  for (let left = from.varint(); left > 0; left--) checks.push({ key: from.blob(), version: from.int64() });
+  const writes: Write[] = [];
+  for (let left = from.varint(); left > 0; left--) {
+    const [key, update] = [from.blob(), readUpdate(from)];
+    if (!isExpiring(update)) writes.push({ key, value: update as Value });
+    else writes.push({ key, value: update.change as Value, ttlMs: update.ttlMs, deadline: update.deadline });
+  }
+  return { kind: 'conditional', key: routingKey, checks, writes };
 }
 
 function writeGarbage(to: ByteWriter, { versions, txns, sessionExpiryTs }: Garbage): void {

@@ -1,6 +1,6 @@
 import { invariant } from '@synod/invariant';
 import type { StateMachine } from '@synod/groups';
-import type { BatchResult } from '@synod/messages';
+import { type BatchResult, isDefinitionKey, writesOf } from '@synod/messages';
 import {
   crc32,
   type PointStore,
@@ -44,6 +44,12 @@ import type { Prepared } from './rows/lock-table';
 import { decodePrepared, decodeSession, type Stored } from './rows/row-codec';
 import { type Session, type SessionRefusal, Sessions } from './rows/sessions';
 import { RowKeys, ROWS, ShardMemory, ShardRowsReader, ShardRowsWriter } from './rows/shard-rows';
+import { later } from './rows/timestamps';
+import { afterStep } from './splits/after-step';
+import { JournalingTransaction } from './splits/journal';
+import { Ownership, windowOf } from './splits/ownership';
+import { decodeSpanRow, encodeSpanRow, type SpanRow } from './splits/span-row';
+import type { SplitStep } from './splits/split-steps';
 
 /** Maximum number of sessions that one `collect` command removes. */
 const COLLECTED_SESSIONS_MAX = 1_024;
@@ -65,6 +71,8 @@ export type ShardResult =
   | ({ readonly kind: 'mutated' } & BatchResult)
   /** Result of an `expire` command. `locked` lists the keys that were not deleted because they are locked. */
   | { readonly kind: 'keys-expired'; readonly locked: readonly Buffer[] }
+  /** The command had no effect, because a split has taken one of its keys. */
+  | { readonly kind: 'moved' }
   | { readonly kind: 'session-refused'; readonly refusal: SessionRefusal }
   /** The command had no effect, because the shard has already applied a higher timestamp. */
   | { readonly kind: 'stale-timestamp'; readonly highestTs: Timestamp };
@@ -84,11 +92,15 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   readonly locks = this.memory.locks;
   /** Read-only view of the applied state. Available after `load`. */
   rows!: ShardRowsReader;
-  /** Highest timestamp applied, including commit timestamps. Invariant `shard-timestamps-increase`: every later write has a higher one. */
+  /**
+   * Highest timestamp applied, including commit timestamps. Invariant `shard-timestamps-increase`: every later write has a higher one.
+   * It is no bound for the stored versions: release 0.1 did not keep it, so a shard of that release has 0 until its next write.
+   */
   highestTs: Timestamp = 0n;
   sessions = new Sessions();
   /** Rows that the shard must not serve or change; undefined while no dispute is open. */
   dispute: Dispute | undefined;
+  ownership: Ownership;
   private readonly beganWithDuplicates: boolean;
   private readonly events: LockEvent[] = [];
   /** Rows that `preload` has read for the next `load`. */
@@ -102,6 +114,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     /** Store version in which the cluster was created. The default is safe for a reader: it loses no version of an older layout. */
     initialStoreVersion = STORE_VERSION,
   ) {
+    this.ownership = new Ownership(shard);
     this.beganWithDuplicates = !storeSupports(initialStoreVersion, 'begins-in-current-layout');
   }
 
@@ -144,20 +157,39 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     this.highestTs = highestTs;
     this.memory.limits = this.rows.storedLimits();
     this.dispute = Dispute.decode(this.shard, store.get(this.keys.row(DISPUTE_ROW)));
+    this.loadSpan(store.get(this.keys.span));
     this.locks.load(prepared);
     this.sessions = new Sessions(sessions, sessionExpiryTs);
     this.memory.listener?.replaced();
   }
 
   apply(transaction: PointTransaction, bytes: Uint8Array): ShardResult {
+    const { row } = this.ownership;
+    if (row?.kind !== 'owner' || row.split === undefined || row.split.phase === 'purging')
+      return this.run(transaction, bytes);
+    const journaling = new JournalingTransaction(transaction, this.keys, row.split);
+    const result = this.run(journaling, bytes);
+    const [{ journalCount }, { owner }] = [journaling, this.ownership];
+    if (owner?.split !== undefined && journalCount > owner.split.journalCount)
+      this.putSpan(transaction, { ...owner, split: { ...owner.split, journalCount } });
+    return result;
+  }
+
+  private run(transaction: PointTransaction, bytes: Uint8Array): ShardResult {
     const rows = new ShardRowsWriter(transaction, this.keys, this.memory, this.keepsDuplicates);
     const command = decodeCommand(bytes);
     if (!isUnordered(bytes) && !this.advanceTo(command)) return { kind: 'stale-timestamp', highestTs: this.highestTs };
+    if ('work' in command && !this.ownership.admits(command.work)) return { kind: 'moved' };
     switch (command.kind) {
+      case 'split':
+        this.split(transaction, rows, command.step);
+        return { kind: 'done' };
       case 'mutate':
         return this.mutate(rows, command, crc32(encodedMutationsOf(bytes)));
-      case 'expire':
-        return { kind: 'keys-expired', locked: expire(rows, this.locks, command.keys, command.ts) };
+      case 'expire': {
+        const owned = command.keys.filter((key) => this.ownership.owns(key));
+        return { kind: 'keys-expired', locked: expire(rows, this.locks, owned, command.ts) };
+      }
       case 'prepare':
       case 'stamped-prepare': {
         const prepTs = command.kind === 'prepare' ? this.highestTs : command.prepTs;
@@ -210,7 +242,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   keysRead(bytes: Uint8Array): Buffer[] {
     const { versions } = this.keys;
     const command = decodeCommand(bytes);
-    if (command.kind === 'mutate') return command.batch.mutations.map(({ key }) => versions.rowOf(key));
+    if (command.kind === 'mutate') return writesOf(command.batch.mutations).map(({ key }) => versions.rowOf(key));
     if (command.kind === 'expire') return command.keys.map((key) => versions.rowOf(key));
     if (command.kind === 'collect') return command.versions.flatMap((id) => versions.rowsOf(id));
     if (!('work' in command)) return [];
@@ -241,6 +273,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       case 'raise-floor':
       case 'collect':
       case 'overwrite':
+      case 'split':
       case 'prepare':
         return true;
       case 'stamped-prepare':
@@ -270,7 +303,10 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     for (const expired of this.sessions.collect(sessionExpiryTs)) rows.dropSession(expired);
     let session = this.sessions.admit({ id, owner }, sequence, checksum, mutations.length);
     if (session === 'new') {
-      const results = mutate(rows, this.locks, mutations, firstTs, command.claimed && new Set(command.claimed));
+      // Invariant `repeats-come-before-ownership`: the session stays here, and answers for a batch that ran before the split.
+      const runnable = this.ownership.runnable(mutations);
+      if (runnable.length === 0) return { kind: 'moved' };
+      const results = mutate(rows, this.locks, runnable, firstTs, command.claimed && new Set(command.claimed));
       session = { id, owner, sequence, checksum, firstTs, results };
       this.sessions.record(session);
       rows.putSession(session);
@@ -288,9 +324,44 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       txns.every((txn) => this.isCollected(txn)),
       'safe-point-before-collection',
     );
-    for (const version of versions) rows.dropVersion(version);
+    const mayBeShared = this.ownership.row !== undefined;
+    for (const id of versions) {
+      // All copies of a deleted definition must keep one version, or no transaction that has read one copy could write the others.
+      if (mayBeShared && isDefinitionKey(id.key) && rows.newestVersion(keyText(id.key)) === id.version) continue;
+      rows.dropVersion(id);
+    }
     for (const txn of txns) rows.dropTxn(txn);
     for (const session of this.sessions.collect(sessionExpiryTs, COLLECTED_SESSIONS_MAX)) rows.dropSession(session);
+  }
+
+  private split(transaction: PointTransaction, rows: ShardRowsWriter, step: SplitStep): void {
+    const next = afterStep(this.ownership.row, step, this.locks);
+    if (next === undefined) return;
+    const { row } = this.ownership;
+    if (step.kind === 'inherit' && row !== undefined)
+      invariant(row.kind === 'receiver' && row.asOf <= step.asOf, 'copies-never-go-back');
+    this.putSpan(transaction, next);
+    if (step.kind === 'purge') for (const row of step.rows) transaction.remove(this.keys.row(row));
+    if (step.kind !== 'inherit') return;
+    if (next.kind === 'owner') {
+      this.highestTs = later(this.highestTs, next.origin?.ts ?? 0n);
+      rows.putLimits(
+        raised(this.limits, { safePoint: step.safePoint, cutoverTs: step.cutoverTs, horizon: 0n, clockTs: 0n }),
+      );
+    }
+    this.overwrite(transaction, rows, step.rows);
+  }
+
+  private putSpan(transaction: PointTransaction, row: SpanRow): void {
+    const bytes = encodeSpanRow(row);
+    transaction.put(this.keys.span, bytes);
+    this.loadSpan(bytes);
+  }
+
+  private loadSpan(stored: Buffer | undefined): void {
+    this.ownership = new Ownership(this.shard, stored && decodeSpanRow(stored));
+    const span = this.ownership.owner?.span;
+    this.keys.versions.window = span && windowOf(span);
   }
 
   /** Writes stored rows, and updates all that this replica keeps of them in memory (invariant `apply-depends-on-the-log`). */
@@ -322,6 +393,9 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
           break;
         case ROWS.limits:
           this.memory.limits = rows.storedLimits();
+          break;
+        case ROWS.span:
+          this.loadSpan(transaction.get(this.keys.span));
           break;
         case ROWS.keysByDeadline:
           this.keys.deadlines.invalidate();

@@ -1,5 +1,5 @@
 import { ManualTime } from '@synod/metadata/testing';
-import { isJobRowKey, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { isJobRowKey, isOrderedKey, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { noProbes, silentLog, STORE_VERSION, storeSupports, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
@@ -51,6 +51,7 @@ export class ShardBench {
     private readonly shardCount: number,
     options: Partial<ShardHostOptions> = {},
     private readonly initialStoreVersion = STORE_VERSION,
+    private readonly lateShards: readonly ShardId[] = [],
   ) {
     this.shards = Array.from({ length: shardCount }, (_, shard) => this.shard(shard, options));
     for (const { group } of this.shards) group.appoint('s1');
@@ -108,9 +109,10 @@ export class ShardBench {
     const host = (nodeId: string, store: MemoryStore): ShardHost => {
       const flow = new WriteFlow({ congestion: () => this.congestion });
       const timestamps = { next: (count: number) => this.timestamp(count) };
-      const made = new ShardHost({
+      const made: ShardHost = new ShardHost({
         flow,
-        groupCommit: new GroupCommit(timestamps, flow, { timers: this.time }),
+        groupCommit: new GroupCommit(timestamps, flow, { clock: this.time, timers: this.time }, () => 0),
+        roundTripUs: () => 0,
         recentGets: { answered: 0, redirected: 0 },
         watches: {
           written: () => undefined,
@@ -119,7 +121,10 @@ export class ShardBench {
           awaitsAny: () => false,
         },
         shard,
-        shardCount: this.shardCount,
+        shardCount: () => this.shardCount,
+        isFoundedLate: this.lateShards.includes(shard),
+        isChild: false,
+        expireSpread: () => Promise.reject(new Error('no shard of the bench has split')),
         initialStoreVersion: this.initialStoreVersion,
         ports: {
           clock: this.time,
@@ -136,7 +141,9 @@ export class ShardBench {
         router: { request: (to, request) => this.route(to, request) },
         retentionMs: () => this.retentionMs,
         listsParticipants: () => storeSupports(this.initialStoreVersion, 'listed-participants'),
-        owns: (key) => key.toString('latin1').startsWith(`${shard}/`) || isJobRowKey(key),
+        owns: (key) => key.toString('latin1').startsWith(`${shard}/`) || isJobRowKey(key) || isOrderedKey(key),
+        overlaps: ({ start }) => made.parts.owns(start),
+        hasOrderedSpan: () => Promise.resolve(this.lateShards.length > 0),
         addressOf: (node) => `${node}:2500`,
         options,
       });

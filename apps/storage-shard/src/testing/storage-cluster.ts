@@ -196,7 +196,8 @@ function serveTimestamps(ports: NodePorts): { readonly issued: () => bigint; rea
   serveRequests(
     ports,
     oracleProtocol(),
-    ({ count }) => {
+    (request) => {
+      const count = request.kind === 'timestamps' ? request.count : 0;
       const first = last + 1n;
       last += BigInt(count);
       return Promise.resolve({ kind: 'timestamps', first, count });

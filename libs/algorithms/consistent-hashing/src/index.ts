@@ -6,4 +6,6 @@ export { NotEnoughNodesError, Ring, tokenOfShard, VNODES_PER_WEIGHT, type RingNo
 export { loadBounds, type LoadBounds } from './load';
 export type { PlanNode } from './draft';
 export { planPlacement, type Move, type PlacementPlan, type PlanRequest } from './plan';
+export { planSwaps } from './swaps';
 export { spreadLeaders } from './leaders';
+export { relieveLeaders } from './busy-leaders';

@@ -21,10 +21,10 @@ export type Input =
   /** Asks the replica to propose a new configuration. Exactly one `settled` effect with the same `token` reports the result. */
   | { readonly kind: 'change'; readonly token: number; readonly configuration: Configuration }
   /**
-   * Requests a linearizable read. Exactly one `settled` effect with the same `token` reports the result. A thrifty leader first asks the
-   * member `prefer` to confirm, if the two form a quorum. A read is `local` if no follower waits to catch up with it.
+   * Requests a linearizable read. Exactly one `settled` effect with the same `token` reports the result. A read is `local` if no
+   * follower waits to catch up with it. `roundsMax` is the number of confirmation rounds that may be in flight, by default 1.
    */
-  | { readonly kind: 'read'; readonly token: number; readonly prefer?: ReplicaId | undefined; readonly local?: boolean }
+  | { readonly kind: 'read'; readonly token: number; readonly local?: boolean; readonly roundsMax?: number }
   /** Same as `read`, but a majority must confirm the leader even if the leader holds a lease. */
   | { readonly kind: 'quorum-read'; readonly token: number }
   /**

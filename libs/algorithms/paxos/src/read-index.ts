@@ -28,8 +28,8 @@ interface Round {
  * meaning that none of those members has promised a higher ballot.
  * Source: Ongaro, "Consensus: Bridging Theory and Practice", §6.4 (Raft's ReadIndex).
  *
- * Only one confirmation round runs at a time. Reads that arrive during a round share the next round. If leases are enabled, a round also
- * requests a lease. While the lease is valid, reads need no round.
+ * One confirmation round runs at a time, unless the host allows more. Reads that must wait share the next round. If leases are enabled,
+ * a round also requests a lease. While the lease is valid, reads need no round.
  *
  * To save messages, some rounds start by asking only the majority that answered fastest in the previous round. The other members are asked
  * at the next tick. This applies in `thrifty` mode, and to rounds with only `quorum-read` inputs. It never applies to a round that requests
@@ -37,17 +37,15 @@ interface Round {
  */
 export class ReadIndex {
   private rounds = 0;
-  private round: Round | undefined;
+  /** Rounds that have no quorum yet, by number. */
+  private readonly open = new Map<number, Round>();
+  private openMax = 1;
   /** Whether reads have arrived since the current round was sent. These reads must wait for the next round. */
   private readsMissedRound = false;
   /** Last completed read-index round, used to find the members that answer fastest. Undefined if a tick occurred during that round. */
   private lastConfirmed: Round | undefined;
-  /** Member that the host wants a thrifty round to ask first. */
-  private preferred: ReplicaId | undefined;
   /** Whether a follower may wait to catch up with a read that is in progress. */
   servesFollowers = true;
-  /** Member that completed the latest round; undefined unless that round asked all members. */
-  winner: ReplicaId | undefined;
 
   constructor(
     private readonly ballot: Ballot,
@@ -61,12 +59,13 @@ export class ReadIndex {
   ) {}
 
   get inFlight(): boolean {
-    return this.round !== undefined;
+    return this.open.size > 0;
   }
 
   /** Notes the wishes of a new read. */
-  arrived({ prefer, local }: { readonly prefer?: ReplicaId | undefined; readonly local?: boolean }): void {
-    this.preferred = prefer;
+  arrived({ local, roundsMax = 1 }: { readonly local?: boolean; readonly roundsMax?: number }): void {
+    // With leases, one round serves the reads that follow it too.
+    if (this.lease === undefined) this.openMax = roundsMax;
     if (local !== true) this.servesFollowers = true;
   }
 
@@ -77,11 +76,11 @@ export class ReadIndex {
   serveReads(chosenThrough: Instance, leaseAtUs?: number): void {
     const renews = this.serveByLease(chosenThrough, leaseAtUs);
     if (!this.requests.hasReads) {
-      if (this.round === undefined && !renews) this.servesFollowers = false;
-      if (renews && this.round === undefined) this.beginRound(chosenThrough, leaseAtUs);
+      if (!this.inFlight && !renews) this.servesFollowers = false;
+      if (renews && !this.inFlight) this.beginRound(chosenThrough, leaseAtUs);
       return;
     }
-    if (this.round !== undefined) {
+    if (this.open.size >= this.openMax) {
       this.readsMissedRound = true;
       return;
     }
@@ -109,7 +108,7 @@ export class ReadIndex {
     const asks = this.lease !== undefined && leaseAtUs !== undefined;
     const members = this.membership.current;
     const thrifty = !asks && (this.messaging === 'thrifty' || this.requests.hasOnlyQuorumReads);
-    this.round = {
+    const round: Round = {
       number: ++this.rounds,
       tokens: this.requests.takeReads(),
       instance: chosenThrough,
@@ -120,16 +119,14 @@ export class ReadIndex {
       holdUs: asks ? this.lease.holdUs : undefined,
     };
     if (asks) this.lease.request(this.rounds, leaseAtUs);
-    this.send(this.round);
+    this.open.set(round.number, round);
+    this.send(round);
     this.confirmed(this.membership.current.self, this.rounds); // A leader that had promised a higher ballot would have stepped down.
   }
 
   /** Returns the quorum that a thrifty round asks first; undefined to ask all members. */
   private firstAsked(members: Members): Answers | undefined {
-    const { lastConfirmed, preferred = members.self } = this;
-    if (lastConfirmed?.members !== members) return undefined;
-    const pair = members.with(members.with(NO_ANSWERS, members.self), preferred);
-    return members.isQuorum(pair) ? pair : lastConfirmed.confirmations;
+    return this.lastConfirmed?.members === members ? this.lastConfirmed.confirmations : undefined;
   }
 
   /**
@@ -139,12 +136,11 @@ export class ReadIndex {
    */
   confirmed(from: ReplicaId, number: number, leaseGranted = false): boolean {
     if (leaseGranted) this.lease?.granted(from, number); // Also after the round is complete, because the grants may reach their quorum later.
-    const { round } = this;
-    if (round?.number !== number) return false; // An answer to another round proves nothing for these reads.
+    const round = this.open.get(number);
+    if (round === undefined) return false; // An answer to another round proves nothing for these reads.
     round.confirmations = round.members.with(round.confirmations, from);
     if (!round.members.isQuorum(round.confirmations)) return false;
-    this.round = undefined;
-    this.winner = round.asked === undefined ? from : undefined;
+    this.open.delete(number);
     // After a tick, the members were not asked at the same time. The next round asks all members again.
     this.lastConfirmed = round.ticks === 0 ? round : undefined;
     for (const token of round.tokens) this.outbox.settle({ token, outcome: 'read-ready', instance: round.instance });
@@ -152,19 +148,20 @@ export class ReadIndex {
   }
 
   tick(): void {
-    const { round } = this;
-    if (round === undefined) return;
-    if (++round.ticks % this.limits.retransmitTicks !== 0 && round.asked === undefined) return;
-    round.asked = undefined;
-    this.send(round);
+    for (const round of this.open.values()) {
+      if (++round.ticks % this.limits.retransmitTicks !== 0 && round.asked === undefined) continue;
+      round.asked = undefined;
+      this.send(round);
+    }
   }
 
-  /** Rejects the reads of the current round after a loss of leadership. They could otherwise miss a newer leader's writes. */
+  /** Rejects the reads of the open rounds after a loss of leadership. They could otherwise miss a newer leader's writes. */
   rejectAll(): void {
-    if (this.round === undefined) return;
-    for (const token of this.round.tokens) this.outbox.settle({ token, outcome: 'not-leader' });
+    if (!this.inFlight) return;
+    for (const { tokens } of this.open.values())
+      for (const token of tokens) this.outbox.settle({ token, outcome: 'not-leader' });
     this.outbox.reached('paxos.reads-rejected');
-    this.round = undefined;
+    this.open.clear();
   }
 
   /**

@@ -228,11 +228,6 @@ export class Replica {
     return this.learner.page(firstInstance);
   }
 
-  /** Member that was the first to confirm this leader's latest reads; undefined unless the leader asked all members. */
-  get quickestMember(): ReplicaId | undefined {
-    return this.current.kind === 'leading' ? this.current.reads.winner : undefined;
-  }
-
   /** Last instance truncated from the in-memory log. Only chosen instances are truncated. */
   get truncatedThrough(): Instance {
     return this.learner.truncatedThrough;

@@ -48,22 +48,18 @@ describe('a thrifty leader', () => {
     expect(effects.sendNow).toMatchObject([{ to: 3, message: { kind: 'confirm' } }]);
   });
 
-  it('asks the member that its host prefers, and the others after a tick', () => {
+  it('confirms as many reads side by side as its host allows, each by a round of its own', () => {
     const group = afterOneValue();
-    group.read(1);
-    expect(group.runAmong(1, 3).replica(1).quickestMember).toBe(3);
-    const { sendNow } = group.step(1, { kind: 'read', token: 100, prefer: 2 });
-    expect(sendNow).toMatchObject([{ to: 2, message: { kind: 'confirm' } }]);
-    expect(group.runAmong(1, 3).outcome(100)).toBeUndefined();
-    group.tick(1);
-    expect(group.runAmong(1, 3).outcome(100)?.outcome).toBe('read-ready');
-  });
-
-  it('ignores a preferred member with which it has no quorum', () => {
-    const group = new Group(5, { messaging: 'thrifty' }).elect(1);
-    group.read(1);
-    const { sendNow } = group.runAmong(1, 4, 5).step(1, { kind: 'read', token: 100, prefer: 2 });
-    expect(sendNow.map(({ to }) => to)).toEqual([4, 5]);
+    const asks = (token: number) =>
+      group.step(1, { kind: 'read', token, local: true, roundsMax: 2 }).sendNow.length > 0;
+    expect([100, 101, 102].map(asks)).toEqual([true, true, false]);
+    group.step(1, {
+      kind: 'receive',
+      from: 2,
+      message: { kind: 'confirmed', ballot: group.replica(1).promised, round: 1 },
+    });
+    expect([100, 101, 102].map((token) => group.outcome(token)?.outcome)).toEqual(['read-ready', undefined, undefined]);
+    expect(group.run().outcome(102)?.outcome).toBe('read-ready');
   });
 
   it('transfers leadership without waiting for a tick', () => {

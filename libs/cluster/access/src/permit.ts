@@ -1,4 +1,4 @@
-import { type Claim, type Footprint, isJobRowKey, jobRowKey } from '@synod/messages';
+import { type Claim, collectionOf, type Footprint, isJobRowKey, jobRowKey } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
 import { ownedTxnId } from './ownership';
@@ -35,6 +35,7 @@ export class Permit {
     if (use === 'write' && isJobRowKey(key) && !this.jobRights().allows(use, key))
       this.deny('write a key that is reserved for the progress of a job', 'choose another prefix');
     if (this.user.rights.allows(use, key) || this.jobRights().allows(use, key)) return;
+    this.denyIfCollection(use, key);
     // Only the caller learns which key it was. The log must not have it.
     this.refused(this.denial(`${use} a key of this request`, grantHint(`--${use} PREFIX`)));
     const text = Buffer.from(key.subarray(0, SHOWN_KEY_BYTES)).toString() + (key.length > SHOWN_KEY_BYTES ? '…' : '');
@@ -46,8 +47,10 @@ export class Permit {
    * @throws {SynodError} `permission-denied`
    */
   checkScan(start: Uint8Array, end: Uint8Array): void {
-    if (this.user?.rights.allowsScan(start, end) === false && !this.jobRights().allowsScan(start, end))
+    if (this.user?.rights.allowsScan(start, end) === false && !this.jobRights().allowsScan(start, end)) {
+      this.denyIfCollection('read', start);
       this.deny('read the whole range', grantHint('--read PREFIX'));
+    }
   }
 
   /**
@@ -91,6 +94,15 @@ export class Permit {
     const error = this.denial(action, remedy);
     this.refused(error);
     throw error;
+  }
+
+  /** Denies a key of a collection by the collection's name, because its users never see the keys. */
+  private denyIfCollection(use: KeyUse, key: Uint8Array): void {
+    const name = collectionOf(Buffer.from(key));
+    if (name === undefined) return;
+    const remedy = grantHint(use === 'read' ? '--read-collection NAME' : '--collection NAME');
+    this.refused(this.denial(`${use} a collection of this request`, remedy));
+    throw this.denial(`${use} the collection ${JSON.stringify(name)}`, remedy);
   }
 
   private denial(action: string, remedy: string | undefined): SynodError {

@@ -1,3 +1,4 @@
+import { collectionPrefix, encodeDependents } from '@synod/messages';
 import { MemoryCluster } from '@synod/routing/testing';
 import { LOGICAL_BITS } from '@synod/metadata';
 import type { StoreClient } from '@synod/routing';
@@ -108,7 +109,7 @@ describe('a restore', () => {
     ['000003.rows', 'has a wrong checksum', (text) => text.replace('key', 'kez')],
     ['manifest.json', 'is malformed', (text) => text.slice(0, -9)],
     ['manifest.json', 'has a wrong checksum', (text) => text.replace(/\{\s*"file"[^}]*\},/, '')],
-    ['manifest.json', 'has format 3', (text) => text.replace('"format": 1', '"format": 3')],
+    ['manifest.json', 'has format 4', (text) => text.replace('"format": 1', '"format": 4')],
   ])('writes nothing if %s %s', async (name, reason, damage) => {
     const [folder, target] = [await backupOf(pairs(40)), storeOf(2)];
     const text = damage(folder.contentsOf(name).toString('latin1'));
@@ -214,5 +215,40 @@ describe('saving rows without a cluster', () => {
     };
     await expect(target.restore(first, stop)).rejects.toThrow('stopped');
     await expect(target.restore(second)).rejects.toThrow('the restore of another backup is unfinished');
+  });
+});
+
+describe('a backup with collections', () => {
+  const definition = collectionPrefix('c');
+  const [record, entry] = ['a', 'z'].map((name) => Buffer.concat([definition, Buffer.from(name)])) as [Buffer, Buffer];
+  const rows = [
+    { key: record, value: encodeDependents([entry]), deadline: 1n },
+    { key: definition, value: Buffer.from('definition') },
+    { key: entry, value: record },
+  ];
+  async function saved(): Promise<MemoryFolder> {
+    const folder = new MemoryFolder();
+    const writer = new PartWriter(folder, 1);
+    for (const row of rows) await writer.add([row]);
+    await writeManifest(folder, { clusterId: 'c1', timestamp: 1n, ...writer.contents });
+    return folder;
+  }
+
+  it('restores an expired row after its dependents, also after an interruption', async () => {
+    const [folder, target] = [await saved(), storeOf(2)];
+    target.cluster.finalizeUpgrade();
+    const stop: OnProgress = ({ phase, fraction }) => {
+      if (phase === 'restoring' && fraction > 0.5) throw new Error('stopped');
+    };
+    await expect(target.restore(folder, stop)).rejects.toThrow('stopped');
+    expect(await target.restore(folder)).toEqual({ earlier: 1, written: 1, expired: 1, conflicting: 0 });
+    const found = await target.cluster.time.until(target.client.kv.scan({ prefix: definition }));
+    expect(found.rows.toSorted((a, b) => Number(a.version - b.version)).map(({ key }) => key)).toEqual([
+      definition,
+      entry,
+      record,
+    ]);
+    expect(await readManifest(await target.save())).toMatchObject({ collections: true });
+    await expect(target.restore(folder)).rejects.toThrow('not empty');
   });
 });

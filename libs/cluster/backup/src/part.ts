@@ -1,4 +1,4 @@
-import type { Row } from '@synod/messages';
+import { isOrderedKey, type Row } from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import { type BackupFolder, damaged, readFile, sha256, writeFile } from './files';
 
@@ -24,13 +24,20 @@ export class PartWriter {
   private pages: Buffer[] = [];
   private keyCount = 0;
   private bytes = 0;
+  private hasCollections = false;
 
   constructor(
     private readonly folder: BackupFolder,
     private readonly partBytes: number,
   ) {}
 
+  /** Fields of the manifest that describe the written rows. */
+  get contents(): { readonly parts: readonly Part[]; readonly collections?: true } {
+    return { parts: this.parts, ...(this.hasCollections && { collections: true }) };
+  }
+
   async add(rows: readonly SavedRow[]): Promise<void> {
+    this.hasCollections ||= rows.some(({ key }) => isOrderedKey(key));
     const to = new ByteWriter();
     for (const { key, value, deadline = NO_DEADLINE } of rows) to.blob(key).blob(value).int64(deadline);
     const page = to.finish();

@@ -1,3 +1,4 @@
+import { ORDERED_PREFIX } from '@synod/messages';
 import { rangeOf, type StoreClient } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { sha256 } from './files';
@@ -39,7 +40,7 @@ export class RestoreMarker {
       throw refusal(
         `the restore of another backup is unfinished (${this.value}); finish that restore, or ${NEW_CLUSTER}`,
       );
-    if ((await this.store.firstPage(rangeOf({}), { limit: 1 })).rows.length > 0)
+    if ((await this.hasKeys('')) || ((await this.store.spans.exists()) && (await this.hasKeys(ORDERED_PREFIX))))
       throw refusal(`the store is not empty; ${NEW_CLUSTER}`);
     await this.advance(0);
     return 0;
@@ -51,6 +52,10 @@ export class RestoreMarker {
 
   remove(): Promise<void> {
     return this.replace(undefined);
+  }
+
+  private async hasKeys(prefix: string): Promise<boolean> {
+    return (await this.store.firstPage(rangeOf({ prefix }), { limit: 1 })).rows.length > 0;
   }
 
   private async replace(value: string | undefined): Promise<void> {

@@ -1,5 +1,5 @@
 import type { StoreClient } from '@synod/routing';
-import { TTL_MS_MAX } from '@synod/messages';
+import { isOrderedKey, TTL_MS_MAX } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BackupFolder } from './files';
@@ -9,6 +9,7 @@ import type { OnProgress } from './progress';
 import { RestoreMarker } from './restore-marker';
 import { verifyBackup } from './verify';
 import { inWorkers } from './workers';
+import { CollectionRows } from './collection-rows';
 
 /** Result of a restore: the number of keys with each outcome. */
 export interface Restored {
@@ -36,8 +37,16 @@ export interface SourcePart {
 interface Source {
   readonly timestamp: Timestamp;
   readonly marker: RestoreMarker;
-  readonly parts: Iterable<SourcePart> | AsyncIterable<SourcePart>;
+  /** Returns the same parts at each call. */
+  readonly parts: () => Iterable<SourcePart> | AsyncIterable<SourcePart>;
   readonly restoreRest: (() => Promise<void>) | undefined;
+}
+
+/** Cluster into which a restore writes, and the timestamp of the backup. */
+interface Target {
+  readonly client: StoreClient;
+  readonly collections: CollectionRows;
+  readonly timestamp: Timestamp;
 }
 
 /** Number of inserts in flight. The client combines them into batches. */
@@ -61,7 +70,12 @@ export async function restoreBackup(
     fraction: index / manifest.parts.length,
     read: () => readPart(folder, part),
   }));
-  const source = { timestamp: manifest.timestamp, marker: new RestoreMarker(client, manifest), parts, restoreRest };
+  const source = {
+    timestamp: manifest.timestamp,
+    marker: new RestoreMarker(client, manifest),
+    parts: () => parts,
+    restoreRest,
+  };
   return writeParts(client, source, onProgress);
 }
 
@@ -74,23 +88,48 @@ export async function writeParts(
   const { timestamp, marker, parts, restoreRest } = source;
   const finishedParts = await marker.claim();
   const counts: Restored = { written: 0, earlier: 0, expired: 0, conflicting: 0 };
+  const target = { client, collections: new CollectionRows(client), timestamp };
+  let hasDeferred = false;
   let index = -1;
-  for await (const { keyCount, fraction, read } of parts) {
+  for await (const { keyCount, fraction, read } of parts()) {
     if (++index < finishedParts) {
       counts.earlier += keyCount;
       continue;
     }
     onProgress?.({ phase: 'restoring', fraction });
     await inWorkers(await read(), Math.min(PARALLEL_INSERTS, keyCount), async (row) => {
-      const outcome = await restoreRow(client, timestamp, row);
-      counts[outcome]++;
+      if (isDeferred(row)) hasDeferred = true;
+      else counts[await restoreRow(target, row)]++;
     });
     await marker.advance(index + 1);
   }
+  if (hasDeferred || finishedParts > 0) await writeDeferred(target, source, finishedParts, counts);
   // The marker stays until the end, so that the same command also continues this step.
   await restoreRest?.();
   await marker.remove();
   return counts;
+}
+
+/** Reports whether a row must wait for all others. If it expired before its dependents were restored, they would stay for ever. */
+function isDeferred({ key, deadline }: SavedRow): boolean {
+  return deadline !== undefined && isOrderedKey(key);
+}
+
+/** Reads all parts again, and writes their deferred rows. An interrupted restore repeats this step as a whole. */
+async function writeDeferred(
+  target: Target,
+  { parts }: Source,
+  finishedParts: number,
+  counts: Restored,
+): Promise<void> {
+  let index = 0;
+  for await (const { read } of parts()) {
+    const rows = [...(await read())].filter(isDeferred);
+    if (index++ < finishedParts) counts.earlier -= rows.length;
+    await inWorkers(rows.values(), Math.min(PARALLEL_INSERTS, rows.length), async (row) => {
+      counts[await restoreRow(target, row)]++;
+    });
+  }
 }
 
 /** Returns the milliseconds left until a key expires, rounded up. Concurrent calls share one request to the timestamp oracle. */
@@ -106,14 +145,20 @@ async function remainingMs({ timestamps }: StoreClient, timestamp: Timestamp, de
  * value.
  */
 async function restoreRow(
-  client: StoreClient,
-  timestamp: Timestamp,
+  { client, collections, timestamp }: Target,
   { key, value, deadline }: SavedRow,
 ): Promise<keyof Restored> {
   const ttlMs = deadline === undefined ? undefined : await remainingMs(client, timestamp, deadline);
-  if (ttlMs !== undefined && ttlMs <= 0) return 'expired';
-  const { outcome } = await client.direct.mutate({ kind: 'compare-and-set', key, expected: undefined, value, ttlMs });
-  if (outcome === 'written') return outcome;
+  const hasExpired = ttlMs !== undefined && ttlMs <= 0;
+  if (isOrderedKey(key)) {
+    // An expired row is written too, so that the shard deletes its dependents.
+    if (await collections.insert({ key, value, ttlMs: hasExpired ? 1 : ttlMs }))
+      return hasExpired ? 'expired' : 'written';
+  } else {
+    if (hasExpired) return 'expired';
+    const { outcome } = await client.direct.mutate({ kind: 'compare-and-set', key, expected: undefined, value, ttlMs });
+    if (outcome === 'written') return outcome;
+  }
   const { value: found } = await client.direct.get(key);
   if (found === undefined && deadline !== undefined) return 'expired';
   return found?.equals(value) === true ? 'written' : 'conflicting';

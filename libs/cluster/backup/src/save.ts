@@ -1,4 +1,4 @@
-import type { StoreClient } from '@synod/routing';
+import { scanRoot, type StoreClient } from '@synod/routing';
 import type { Row } from '@synod/messages';
 import { successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
@@ -41,7 +41,8 @@ export async function saveBackup(
   const writer = new PartWriter(folder, options.partBytes ?? PART_BYTES);
   // The client holds the snapshot, so the backup may take longer than the retention time.
   const { ts: timestamp } = await client.transactions.read(async (snapshot) => {
-    if ((await snapshot.get(MARKER_KEY)) !== undefined)
+    // A get of the marker would be taken for a backup of an earlier release, which a cluster with collections refuses.
+    if ((await snapshot.scan({ start: MARKER_KEY, end: `${MARKER_KEY}\0` })).rows.length > 0)
       throw new SynodError(
         'failed-precondition',
         'the store is only partly restored; finish "synod backup restore" first',
@@ -50,7 +51,7 @@ export async function saveBackup(
   });
   await writer.flush();
   const coordination = options.snapshot && (await writeSnapshot(folder, options.snapshot()));
-  const manifest = { clusterId, timestamp, parts: writer.parts, ...(coordination && { coordination }) };
+  const manifest = { clusterId, timestamp, ...writer.contents, ...(coordination && { coordination }) };
   await writeManifest(folder, manifest);
   return manifest;
 }
@@ -82,7 +83,7 @@ export async function saveRows(
     await Promise.allSettled(writer.parts.map(({ file }) => folder.remove(file)));
     throw error;
   }
-  const manifest = { ...origin, parts: writer.parts };
+  const manifest = { ...origin, ...writer.contents };
   await writeManifest(folder, manifest);
   return manifest;
 }
@@ -99,7 +100,9 @@ async function copyShards(
   writer: PartWriter,
   { onProgress }: SaveOptions,
 ): Promise<void> {
-  const shards = Array.from({ length: client.routing.shardCount }, (_, id) => ({ id, keyCount: 0, done: false }));
+  // A root that is founded after this read has no rows at `readTs`.
+  const map = await client.router.readMap({ timeoutUs: PAGE_TIMEOUT_US });
+  const shards = map.roots.map((id) => ({ id, keyCount: 0, done: false }));
   await inWorkers(shards.values(), PARALLEL_SHARDS, async (shard, hasFailed) => {
     for await (const rows of pagesOf(client, shard.id, readTs)) {
       if (hasFailed()) return;
@@ -114,7 +117,7 @@ async function copyShards(
 async function* pagesOf({ router }: StoreClient, shard: ShardId, readTs: Timestamp): AsyncGenerator<readonly Row[]> {
   for (let start = UNBOUNDED; ;) {
     const request = { kind: 'scan', shard, start, end: UNBOUNDED, limit: PAGE_ROWS, readTs } as const;
-    const answer = await router.request(shard, request, { timeoutUs: PAGE_TIMEOUT_US });
+    const answer = await scanRoot(router, request, { timeoutUs: PAGE_TIMEOUT_US });
     if (answer.kind !== 'scan') throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);
     yield answer.rows;
     const last = answer.rows.at(-1);

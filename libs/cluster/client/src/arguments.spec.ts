@@ -74,7 +74,7 @@ const MISTAKES: [named: string, call: (synod: Synod) => Promise<unknown>][] = [
   ['offset; it returns the whole list', ({ jobs }) => jobs.list(any({ offset: 1 }))],
   ['deduplication; use id', ({ queues }) => queues.enqueue('q', 1, any({ deduplication: { id: 'a' } }))],
   ['queueName; use group', (synod) => inTransaction(synod, 'enqueue', 'q', 1, { queueName: 'serial' })],
-  ['limiter; there is no limit', async ({ queues }) => queues.work('q', any({ limiter: {} }), () => 1)],
+  ['limiter; use rate of queues.configure', async ({ queues }) => queues.work('q', any({ limiter: {} }), () => 1)],
   ['port; use endpoints', () => connect(any({ port: 6379 }))],
   ['options is of type string', () => connect(any('127.0.0.1:1'))],
   ['mean endpoints', () => connect(any({ endpoint: '127.0.0.1:1' }))],

@@ -1,12 +1,15 @@
 import { EtcdCoordination, underReplicated } from '@synod/metadata';
+import { DispatchClient } from '@synod/queues';
 import { type ClientPorts, dialCluster, type DialOptions, StoreClient } from '@synod/routing';
 import type { Call, Channels } from '@synod/runtime';
 import type { Synod } from './api/synod';
 import { Calls, warnProcess } from './calls';
+import { openCollections } from './collections';
 import { openCoordination } from './coordination';
 import { checkJob, ClusterJobs } from './jobs/jobs';
 import { Masters } from './jobs/masters';
 import { openQueues } from './queues/queues';
+import { SoleMessages } from './queues/sole-messages';
 import { Suspects } from './queues/suspects';
 import { JsonLosses } from './store/json-losses';
 import { StoredKeyValues } from './store/key-values';
@@ -67,8 +70,10 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const kv = new StoredKeyValues(store, calls, pageRows, losses);
   const jobs = new ClusterJobs(ports, masters, calls);
   const snapshot: Synod['snapshot'] = (work, options) => transactions.snapshot(work, options);
+  const dispatch = new DispatchClient(ports, store);
   const queuing = openQueues(
-    { kv, snapshot, transaction: (work, options) => transactions.run(work, options) },
+    { kv, sole: new SoleMessages(store), snapshot, transaction: (work, options) => transactions.run(work, options) },
+    dispatch,
     {
       run: (program, options) => jobs.run(program, options),
       get: (id, options) => jobs.get(id, options),
@@ -84,6 +89,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     const draining = queuing.close();
     if (draining !== undefined) await draining;
     calls.close();
+    dispatch.close();
     store.close();
     masters.close();
     // Releasing locks and leases needs the connections.
@@ -94,6 +100,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const close = (): Promise<void> => (closing ??= closeParts());
 
   return {
+    ...openCollections({ store, calls, pageRows, warn, waits: { ...ports, closed: calls.closed } }),
     kv,
     queues: queuing.queues,
     locks: coordinating.locks,

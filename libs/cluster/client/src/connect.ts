@@ -1,3 +1,4 @@
+import { ZONE_NAME, ZONE_WANTED } from '@synod/metadata';
 import { dialCluster } from '@synod/routing';
 import { listening, localAddress } from '@synod/rpc';
 import { SynodError, systemClock } from '@synod/runtime';
@@ -12,7 +13,7 @@ import { clientTracing, traced } from './traced';
 
 /** Ports of the consensus members that `synod up` starts on this machine. */
 const LOCAL_PORTS = [2379, 2389, 2399];
-const TEXT_OPTIONS = ['certsDir', 'user', 'password', 'token'] as const;
+const TEXT_OPTIONS = ['certsDir', 'user', 'password', 'token', 'zone'] as const;
 const OPTIONS = ['endpoints', 'credentials', 'tls', 'cacheBytes', 'tracing', ...TEXT_OPTIONS];
 /** A crash ends the handlers of all connections, so they share one record of suspect messages. */
 const suspects = new Suspects();
@@ -25,6 +26,9 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
   const call = new Calls(systemClock, warnProcess).begin(options, NOT_FOR_CONNECT, OPTIONS);
   checkConnectOptions(options);
   const identity = identityOf(options, process.env);
+  const zone = options.zone ?? (process.env['SYNOD_ZONE'] || undefined);
+  if (zone !== undefined && !ZONE_NAME.test(zone))
+    throw wrong(zone, options.zone === undefined ? 'SYNOD_ZONE' : 'zone', ZONE_WANTED);
   const endpoints = options.endpoints ?? (await endpointsIn(process.env));
   const tracer = options.tracing === false ? undefined : clientTracing();
   const link = await dialCluster({ ...identity, endpoints, tracer }, call).catch(async (error: unknown) => {
@@ -35,7 +39,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
     link.release();
     await tracer?.close();
   };
-  const client = createClient(link.ports, { ...link, cacheBytes: options.cacheBytes, release, suspects });
+  const client = createClient({ ...link.ports, zone }, { ...link, cacheBytes: options.cacheBytes, release, suspects });
   // The parts are no public interface.
   // oxlint-disable-next-line no-unused-vars
   const { store, masters, etcd, ...synod } = client;

@@ -119,11 +119,13 @@ const POLICY = {
   'lockDuration stalledInterval visibilityTimeout': "use the worker's leaseMs",
   'expireInSeconds expireInMinutes expireInHours': "use the worker's timeoutMs",
   'removeOnComplete removeOnFail retentionSeconds retentionMinutes retentionDays deadLetter ttlMs':
-    'a finished message is deleted, and a dead letter stays in its queue until queues.purge',
-  'priority lifo': 'messages start by due time; use a queue of its own for urgent ones',
-  'limiter rateLimit rate': "there is no limit on the rate; the worker's concurrency limits its handlers",
+    "use the message's resultTtlMs, and deadLetterTtlMs of queues.configure",
+  lifo: 'messages start by priority, and then by due time',
+  'limiter rateLimit': 'use rate of queues.configure',
 };
-export const NOT_FOR_MESSAGES = refusing(POLICY, {
+const OF_QUEUES = { 'rate perKey deadLetterTtlMs': 'pass it to queues.configure' };
+export const NOT_FOR_QUEUES = refusing(POLICY, { paused: 'use queues.pause and queues.resume' });
+export const NOT_FOR_MESSAGES = refusing(POLICY, OF_QUEUES, {
   'startAfter dueAtMs processAt scheduledAt': 'use runAt or delayMs',
   'jobId singletonKey deduplication MessageDeduplicationId': 'use id',
   'jobKey jobKeyMode debounce': 'use id and replace',
@@ -133,7 +135,8 @@ export const NOT_FOR_MESSAGES = refusing(POLICY, {
   'parent children dependsOn': 'see "A parent that waits for its children" in docs/queues.md',
   'db transaction tx trx': 'use tx.enqueue',
 });
-export const NOT_FOR_WORKERS = refusing(POLICY, {
+export const NOT_FOR_WORKERS = refusing(POLICY, OF_QUEUES, {
+  'priority limitKey resultTtlMs': 'pass it to the enqueue',
   maxStalledCount: 'an attempt whose worker died counts for attemptsMax',
   autorun: 'a worker starts at once; call queues.work when it should',
   'batchSize teamSize teamConcurrency localConcurrency concurrentJobs prefetch':

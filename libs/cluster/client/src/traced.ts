@@ -1,11 +1,15 @@
 import { failureName, type Span } from '@synod/runtime';
 import { hasApplicationProvider, openTracing, type Tracing } from '@synod/tracing';
+import type { Collection } from './api/collections';
 import type { Entries, Entry, KeyRange, ListOptions } from './api/key-values';
 import type { Bytes } from './api/options';
 import type { Synod } from './api/synod';
 import { withCursor } from './store/entries';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
+
+const RECORD_CALLS = ['get', 'getEntry', 'insert', 'put', 'update', 'delete'];
+const QUERY_CALLS = ['page', 'first', 'count', 'toArray'];
 
 /**
  * Returns the tracer for a connection. Returns undefined if tracing is off. Tracing needs either the application's tracer provider or an
@@ -52,9 +56,19 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
     }
   }
 
+  /** Traces the short calls of a collection. Those in a transaction belong to the transaction's span. */
+  async function collection(...args: Parameters<Synod['collection']>): Promise<Collection> {
+    const withSpans = <T extends object>(owner: T, names: string[]): T =>
+      Object.assign(Object.create(owner) as T, methods('collection.', owner, names));
+    const plain = (await synod.collection(...args)) as Collection;
+    const find: Collection['find'] = (index, where) => withSpans(plain.find(index, where), QUERY_CALLS);
+    return Object.assign(withSpans(plain, RECORD_CALLS), { find });
+  }
+
   return {
     ...synod,
     ...methods('', synod, ['transaction', 'snapshot', 'execute', 'status']),
+    collection: collection as Synod['collection'],
     kv: {
       ...methods('kv.', synod.kv),
       // A watch has no end, and so no span.

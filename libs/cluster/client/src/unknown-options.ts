@@ -2,12 +2,13 @@
 const KNOWN = new Set(
   [
     'signal timeoutMs',
-    'endpoints certsDir user password token credentials tls cacheBytes tracing',
+    'endpoints certsDir user password token credentials tls cacheBytes tracing zone',
     'maxAgeMs ttlMs expiresAt lock at attemptsMax all onProgress',
     'prefix start end limit reverse after keysOnly metadata snapshot progress',
     'lease ifRevision fromRevision',
     'input inputs params sideFiles output reducers splitBytes pattern words requestId',
     'delayMs runAt id idTtlMs replace group concurrency backoffMs leaseMs onError countMax state',
+    'priority limitKey resultTtlMs rate perKey deadLetterTtlMs',
     'cron timeZone missed overlap queue data job',
     // The result of `startCluster` serves as the options of `connect`.
     'stop',

@@ -37,6 +37,7 @@ export {
 } from './metadata';
 export { createJobToken, isJobToken, jobTokenKey } from './job-token';
 export { jobKeys, leaderCodec, type LeaderRecord } from './job-keys';
+export { ZONE_NAME, ZONE_WANTED, zoneSetting } from './zone';
 export { RangeMirror } from './range-mirror';
 export { NodeDirectory, Registration } from './registry';
 export { PlacementView, type BootstrappedCluster } from './placement';
@@ -53,6 +54,7 @@ export {
 // Changing shape of the store: settings, storage nodes, members of shards, and moves.
 export {
   DEFAULT_SETTINGS,
+  splitLimitsOf,
   initialReport,
   reportCodec,
   reportKey,
@@ -77,10 +79,14 @@ export { isSameFolder, nextStep, type MoveStep } from './store/move';
 export { readStoreState, storeStateOf, wantedReplicas, type ShardState, type StoreState } from './store/store-state';
 export { planTargets, remainingMoves, type RemainingMove } from './store/plan-targets';
 export { StoreAdmin, type SettingsChange } from './store/store-admin';
+export { bySpan, outlineShards, type ShardOutline, type SpannedState } from './store/shard-outlines';
 export { Roster, votersOf } from './store/roster';
 export { disputedShards, uncomparedShards } from './store/comparisons';
 export { underReplicated } from './store/under-replication';
-export { StoreView } from './store/store-view';
+export { orderSplit, publishSplit } from './store/split-orders';
+export { presentSpans, spanCodec, spanKey, spansAfter, spansPrefix, type SpanPlacement } from './store/spans';
+export { foundSpan } from './store/found-span';
+export { type StoreChange, StoreView } from './store/store-view';
 
 // Client for the etcd v3 API, which Synod's consensus members and etcd serve.
 export { entryFromWire } from './etcd-messages';

@@ -74,7 +74,8 @@ interface OracleTerm {
 /**
  * Issues unique, increasing timestamps from a range reserved in the coordination store. Only one oracle is active at a time.
  * Source: TSO in Peng and Dabek, "Large-scale Incremental Processing Using Distributed Transactions and Notifications" (OSDI 2010, §2.3).
- * Differs from the paper: before each batch of replies, the oracle checks in the store that it is still the active one.
+ * Differs from the paper: before each batch of replies, the oracle checks in the store that it is still the active one, unless
+ * the caller does that (`unconfirmed`).
  */
 export class TimestampOracle {
   private term: OracleTerm | undefined;
@@ -136,7 +137,7 @@ export class TimestampOracle {
    * `overloaded` if the request queue is full; `invalid-argument`
    */
   timestamps(count: number): Promise<TimestampRange> {
-    if (!Number.isInteger(count) || count < 1 || count > TIMESTAMPS_MAX) {
+    if (!isCount(count)) {
       return refuse('invalid-argument', `a request is for 1 to ${TIMESTAMPS_MAX} timestamps, not ${count}`);
     }
     if (this.term === undefined) return refuse('not-leader', 'this member does not hold the timestamp oracle');
@@ -146,6 +147,19 @@ export class TimestampOracle {
     const answer = new Promise<TimestampRange>((resolve, reject) => this.waiting.push({ count, resolve, reject }));
     this.serveLater();
     return answer;
+  }
+
+  /**
+   * Issues timestamps at once. They count only if the caller finds that no other oracle had taken over when the request began.
+   * @returns the first timestamp; undefined if the request needs `timestamps`, for example because the reserved range has run out
+   */
+  unconfirmed(count: number): bigint | undefined {
+    const { term } = this;
+    if (term === undefined || !isCount(count)) return undefined;
+    const first = this.allot(term, count);
+    // An empty batch reserves the next range.
+    if (this.runsLow(term, 0)) this.serveLater();
+    return first;
   }
 
   private serveLater(): void {
@@ -167,7 +181,7 @@ export class TimestampOracle {
       if (term === undefined) throw new SynodError('not-leader', 'the timestamp oracle was taken over');
       let first = await this.confirm(term, total(batch));
       for (const request of batch) {
-        request.resolve(allot(term, first, request.count));
+        request.resolve({ first, count: request.count });
         first += BigInt(request.count);
       }
     } catch (error) {
@@ -180,24 +194,35 @@ export class TimestampOracle {
   }
 
   /**
-   * Checks in the coordination store that this process is still the active timestamp oracle.
-   * @returns the first timestamp of a batch of `count`
+   * Checks in the coordination store that this process is still the active timestamp oracle, and issues `count` timestamps.
+   * @returns the first of them
    */
   private async confirm(term: OracleTerm, count: number): Promise<bigint> {
     while (this.term === term) {
-      const record =
-        term.bound - this.next(term) <= BigInt(count) + this.windowSize() / 2n
-          ? await this.extend(term, count)
-          : await this.read(term);
+      const record = this.runsLow(term, count) ? await this.extend(term, count) : await this.read(term);
       if (this.term !== term) break;
       if (record.holder !== term.holder) {
         this.lose(`the timestamp oracle was taken over by ${record.holder}`);
         break;
       }
-      const first = this.next(term);
-      if (first + BigInt(count) <= term.bound) return first;
+      const first = this.allot(term, count);
+      if (first !== undefined) return first;
     }
     throw new SynodError('not-leader', 'the timestamp oracle was taken over');
+  }
+
+  /** Issues `count` timestamps from the reserved range, and returns the first. Returns undefined if the range is too short. */
+  private allot(term: OracleTerm, count: number): bigint | undefined {
+    const first = this.next(term);
+    const last = first + BigInt(count) - 1n;
+    if (last >= term.bound) return undefined; // Invariant `below-logged-bound`.
+    invariant(first > term.last, 'timestamps-strictly-increase', () => `${first} after ${term.last}`);
+    term.last = last;
+    return first;
+  }
+
+  private runsLow(term: OracleTerm, count: number): boolean {
+    return term.bound - this.next(term) <= BigInt(count) + this.windowSize() / 2n;
   }
 
   private async read(term: OracleTerm): Promise<OracleRecord> {
@@ -322,13 +347,8 @@ export class TimestampOracle {
   }
 }
 
-/** Issues `count` timestamps from the reserved range, beginning with `first`. */
-function allot(term: OracleTerm, first: bigint, count: number): TimestampRange {
-  const last = first + BigInt(count) - 1n;
-  invariant(first > term.last, 'timestamps-strictly-increase', () => `${first} after ${term.last}`);
-  invariant(last < term.bound, 'below-logged-bound', () => `${last} at or above ${term.bound}`);
-  term.last = last;
-  return { first, count };
+function isCount(count: number): boolean {
+  return Number.isInteger(count) && count >= 1 && count <= TIMESTAMPS_MAX;
 }
 
 function total(batch: readonly Request[]): number {

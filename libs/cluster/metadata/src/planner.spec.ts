@@ -60,7 +60,7 @@ describe('Planner', () => {
   it.each([
     [[4, 4, 4], 4],
     [[4, 3, 4], 3],
-    [[5, 5, 5], 4],
+    [[6, 6, 6], 5],
   ])('creates a cluster of nodes with the store versions %j in version %d', async (versions, expected) => {
     const { coordination, time, plan } = bench();
     for (const [index, storeVersion] of versions.entries()) {

@@ -10,7 +10,7 @@ const RETRY_MAX_US = 250_000;
  */
 export class RangeMirror {
   private readonly byKey = new Map<string, CoordinationEntry>();
-  private readonly listeners = new Set<() => void>();
+  private readonly listeners = new Set<(keys: readonly Buffer[] | undefined) => void>();
   private loaded = false;
   private closed = false;
   private cancelRetry: Cancel = () => undefined;
@@ -43,10 +43,10 @@ export class RangeMirror {
   }
 
   /**
-   * Calls `listener` after the first read and after each change.
+   * Calls `listener` after the first read and after each change, with the changed keys. After a read, any key may have changed.
    * @returns function that removes the listener
    */
-  onChange(listener: () => void): Cancel {
+  onChange(listener: (keys: readonly Buffer[] | undefined) => void): Cancel {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }
@@ -107,7 +107,7 @@ export class RangeMirror {
         events: (events) => {
           if (this.closed) return;
           for (const event of events) this.take(event);
-          this.changed();
+          this.changed(events.map(({ entry }) => entry.key));
         },
         compacted: () => void this.load(),
       },
@@ -120,7 +120,7 @@ export class RangeMirror {
     else this.byKey.delete(key);
   }
 
-  private changed(): void {
-    for (const listener of [...this.listeners]) listener();
+  private changed(keys?: readonly Buffer[]): void {
+    for (const listener of [...this.listeners]) listener(keys);
   }
 }

@@ -17,6 +17,12 @@ export interface StoreSettings {
   readonly graceMs: number;
   /** Minimum time for which an overwritten version stays readable. */
   readonly retentionMs: number;
+  /** Zone whose nodes lead while they run. If absent, the leaders spread over all nodes. */
+  readonly leaderZone?: string | undefined;
+  /** Size of keys and values above which an ordered shard splits. `splitLimitsOf` has the default. */
+  readonly splitBytes?: number | undefined;
+  /** Operations a second above which an ordered shard splits, if that divides them. */
+  readonly splitLoad?: number | undefined;
   /** Whether an upgrade has left a store version whose engine could damage rows. Each shard then compares its replicas once. */
   readonly comparesAfterUpgrade?: boolean | undefined;
 }
@@ -30,6 +36,14 @@ export const DEFAULT_SETTINGS: StoreSettings = {
   graceMs: 600_000,
   retentionMs: 600_000,
 };
+
+/** Returns the size and the load at which a shard is due to split. */
+export function splitLimitsOf({ splitBytes = 512 << 20, splitLoad = 10_000 }: StoreSettings): {
+  readonly splitBytes: number;
+  readonly splitLoad: number;
+} {
+  return { splitBytes, splitLoad };
+}
 
 /** Identity of a storage node's data folder. A node that loses its disk keeps its node id, but gets a new `incarnation`. */
 export interface NodeFolder {
@@ -64,6 +78,8 @@ export interface ShardReport {
   readonly leader: string;
   /** Approximate size of one replica. */
   readonly bytes: number;
+  /** Operations a second at the leader. Absent if there are few. */
+  readonly load?: number | undefined;
   /** Bytes sent to the learner so far. Absent if no replica is being copied. */
   readonly sentBytes?: number | undefined;
   /** Whether a move compares the replicas, before a voter leaves. */
@@ -119,6 +135,7 @@ export function initialReport({ shard, members }: ShardPlacement): ShardReport {
  * | `nodes/<nodeId>` | `StoreNode` | the planner and operators |
  * | `shards/<shard, 5 digits>` | `ShardReport` | the shard's leader |
  * | `targets/<shard, 5 digits>` | `ShardTarget` | the planner |
+ * | `spans/<shard, 5 digits>` | `SpanPlacement` | the shard's founder, then its parent's leader |
  */
 export function storePrefix(): Buffer {
   return reserved('store/');
@@ -160,6 +177,9 @@ export const settingsCodec: MetadataCodec<StoreSettings> = codec(
     moveBytesPerSecond: positive,
     graceMs: count,
     retentionMs: count,
+    leaderZone: name.optional(),
+    splitBytes: positive.optional(),
+    splitLoad: positive.optional(),
     comparesAfterUpgrade: z.boolean().optional(),
   }),
 );
@@ -182,6 +202,7 @@ export const reportCodec: MetadataCodec<ShardReport> = codec(
     highestId: positive,
     leader: name,
     bytes: count,
+    load: count.optional(),
     sentBytes: count.optional(),
     comparing: z.boolean().optional(),
     verifiedThrough: count.optional(),

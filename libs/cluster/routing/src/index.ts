@@ -6,6 +6,11 @@ export type { ClientPorts } from './ports';
 
 // Routes to shards and to the timestamp oracle.
 export { Routing } from './routing/routing';
+export { writeConditionally } from './transactions/conditional';
+export { divide } from './routing/divide';
+export { scanRoot } from './key-value/scan';
+export { ShardMap } from './routing/shard-map';
+export { OrderedSpan } from './routing/ordered-span';
 export { FailoverClient } from './routing/failover-client';
 export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './routing/shard-router';
 export { TimestampClient } from './timestamp-client';
@@ -21,7 +26,6 @@ export { cursorAfter, keyOfCursor, type ListOrder } from './key-value/cursor';
 export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
 export { scanShards } from './key-value/scan';
 export {
-  checkRangeTags,
   checkScanBounds,
   limitOf,
   rangeAfter,
@@ -30,11 +34,23 @@ export {
   type ScanRange,
 } from './key-value/scan-range';
 
+// Reads of collections.
+export {
+  CollectionReader,
+  type FoundPage,
+  type Match,
+  PAGE_RECORDS,
+  type PageRequest,
+  readDefinitions,
+} from './collections/collection-reader';
+export { readInParts, type RowView, SnapshotView } from './collections/row-view';
+
 // Watches.
 export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';
 
 // Transactions.
 export type { VersionedValue } from './key-value/versioned-value';
+export { Committer } from './transactions/committer';
 export { SnapshotReader } from './transactions/snapshot-reader';
 export { BufferedTransaction, type Transaction, type TransactionRow } from './transactions/transaction';
 export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
@@ -47,3 +63,4 @@ export {
 } from './transactions/transaction-client';
 export type { AttemptOutcome } from './transactions/committer';
 export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/outcome-unknown-error';
+export { definitionsAt } from './collections/span-definitions';

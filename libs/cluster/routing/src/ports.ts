@@ -9,5 +9,7 @@ export interface ClientPorts {
   readonly log: Log;
   /** Provider of access tokens. Always set for a user of a secure cluster, even if the user authenticates with a certificate. */
   readonly tokens?: TokenSource | undefined;
+  /** Zone in which this process runs. Where several nodes could answer, it prefers those of this zone. */
+  readonly zone?: string | undefined;
   readonly tracer?: Tracer | undefined;
 }

@@ -4,7 +4,7 @@ import {
   type Coordination,
   type NodeRegistration,
   readStoreState,
-  type StoreState,
+  type SpannedState,
   votersOf,
 } from '@synod/metadata';
 import { type Call, callWithin, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
@@ -23,6 +23,7 @@ import { SnapshotReader } from './transactions/snapshot-reader';
 import { TimestampClient } from './timestamp-client';
 import { TransactionClient } from './transactions/transaction-client';
 import { StoreWatches } from './watches/store-watches';
+import { OrderedSpan } from './routing/ordered-span';
 
 /** Replicas and leader of one shard. */
 export interface ShardStatus {
@@ -39,7 +40,7 @@ export interface ClusterStatus {
   readonly cluster: ClusterRecord;
   readonly nodes: readonly NodeRegistration[];
   readonly shards: readonly ShardStatus[];
-  readonly store: StoreState;
+  readonly store: SpannedState;
 }
 
 export interface PageOptions {
@@ -80,6 +81,7 @@ export class StoreClient<C extends Coordination = Coordination> {
   readonly reader: SnapshotReader;
   readonly transactions: TransactionClient;
   readonly watches: StoreWatches;
+  readonly spans: OrderedSpan;
   private readonly committer: Committer;
 
   /**
@@ -95,7 +97,7 @@ export class StoreClient<C extends Coordination = Coordination> {
   ) {
     this.routing = new Routing({ ...ports, coordination });
     this.router = new ShardRouter(ports, this.routing);
-    this.timestamps = new TimestampClient(ports, oracle);
+    this.timestamps = new TimestampClient(ports, oracle, this.routing);
     this.committer = new Committer(ports, this.routing);
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     this.reader = new SnapshotReader(this.routing, this.router);
@@ -103,6 +105,7 @@ export class StoreClient<C extends Coordination = Coordination> {
     this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer, holds });
     this.direct = new DirectClient(ports, routing, router, timestamps);
     this.recent = new RecentReader(ports, routing, router, options);
+    this.spans = new OrderedSpan(router);
     this.watches = new StoreWatches(ports, { router, timestamps, holds });
   }
 
@@ -112,9 +115,9 @@ export class StoreClient<C extends Coordination = Coordination> {
     { limit, reverse, keysOnly, readTs: asked, nextCall = () => UNLIMITED }: PageOptions,
   ): AsyncGenerator<ScanPage> {
     let call = nextCall();
-    const { shardCount } = await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
+    await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
     const readTs = await readTimestamp(this.timestamps, asked, 'readTs', call);
-    const scan = new MergedScan(this.router, shardCount, range, {
+    const scan = new MergedScan(this.router, range, {
       limit,
       reverse,
       keysOnly,
@@ -146,12 +149,11 @@ export class StoreClient<C extends Coordination = Coordination> {
   async status(call = UNLIMITED): Promise<ClusterStatus> {
     const { clock } = this.ports;
     const cluster = await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
+    const map = await this.router.readMap({ call, timeoutUs: SCAN_TIMEOUT_US });
     // A shard without a leader is a result, so the search must leave time for the rest of the call.
     const searchUs = Math.min(STATUS_TIMEOUT_US, Math.floor((call.deadlineUs - clock.monotonicUs()) / 2));
     const search = callWithin(clock, searchUs, call.signal);
-    const leaders = await Promise.all(
-      Array.from({ length: cluster.shardCount }, (_, shard) => this.leaderOf(shard, search)),
-    );
+    const leaders = await Promise.all(map.shards.map((shard) => this.leaderOf(shard, search)));
     const store = await readStoreState(this.coordination, call);
     const pollUs = Math.min(POLL_TIMEOUT_US, Math.floor((call.deadlineUs - clock.monotonicUs()) / 2));
     const shards = await Promise.all(

@@ -1,18 +1,35 @@
-import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
-import { type Call, callWithin, type Cancel, SynodError, type Target, type Traced, waitFor } from '@synod/runtime';
+import {
+  confirms,
+  type IssuedTimestamps,
+  oracleProtocol,
+  type TimestampRequest,
+  type TimestampResponse,
+} from '@synod/messages';
+import {
+  type Call,
+  callWithin,
+  type Cancel,
+  pipelineDepth,
+  SynodError,
+  type Target,
+  type Traced,
+  waitFor,
+} from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from './ports';
+import { Attesters } from './routing/attesters';
 import { FailoverClient } from './routing/failover-client';
+import type { Routing } from './routing/routing';
 
 /** Maximum number of timestamps in one request to the oracle. */
 const BATCH_MAX = 1 << 18;
 /** Time limit for receiving a timestamp, including retries. */
 const TIMEOUT_US = 10_000_000;
 /**
- * Initial timeout for a timestamp request. It is short, because one transaction may hit this timeout three times: at the client, at the
- * coordinator and at the shard.
+ * Initial time limit of a request, as a multiple of that of an attester. It is short, because one transaction may meet it three times: at
+ * the client, at the coordinator and at the shard.
  */
-const TRY_TIMEOUT_US = 300_000;
+const TRY_PATIENCE = 3;
 
 interface Waiter extends Traced {
   readonly count: number;
@@ -23,24 +40,40 @@ interface Waiter extends Traced {
 /**
  * Requests timestamps from the oracle, with one request for all waiting callers. Invariant `timestamps-follow-their-request`: a caller's
  * timestamp always comes from a request sent after the call began.
+ *
+ * The client confirms the oracle as a reader confirms a shard's leader: it asks one more member at the same time. Invariant
+ * `oracle-is-attested`: if that member has promised no higher ballot, no later oracle had issued a timestamp when the request began.
  */
 export class TimestampClient {
   private readonly failover: FailoverClient<TimestampRequest, TimestampResponse>;
   private readonly oracle: Target;
+  private readonly attesters: Attesters;
+  private readonly members: Target | undefined;
   private waiting: Waiter[] = [];
-  private asking = false;
+  private inflight = 0;
   private cancelFlush: Cancel | undefined;
 
   /**
    * Creates a client for the timestamp oracle.
    * @param endpoints function that returns the addresses of the consensus members, in any order
+   * @param routing source of the attesters. Without it, the oracle asks a majority itself.
    */
   constructor(
     private readonly ports: ClientPorts,
     endpoints: () => readonly string[],
+    routing?: Pick<Routing, 'service' | 'zones'>,
   ) {
     this.failover = new FailoverClient<TimestampRequest, TimestampResponse>(ports, oracleProtocol());
     this.oracle = { name: 'the timestamp oracle', candidates: endpoints, led: true, leader: undefined };
+    this.members = routing?.service('consensus', 0);
+    this.attesters = new Attesters(ports.clock, routing?.zones.isNear ?? (() => false), (address) =>
+      this.attest(address),
+    );
+  }
+
+  /** Measured time that a confirmed timestamp takes; 0 while it is unknown. */
+  get roundTripUs(): number {
+    return this.attesters.roundTrip.us;
   }
 
   /**
@@ -56,12 +89,12 @@ export class TimestampClient {
     });
   }
 
-  /** Returns one timestamp within the limits of a call. A time limit of the call replaces that of `next`. */
-  async nextFor(call: Call): Promise<Timestamp> {
+  /** Requests timestamps within the limits of a call. A time limit of the call replaces that of `next`. */
+  async nextFor(call: Call, count = 1): Promise<Timestamp> {
     for (;;) {
       call.signal?.throwIfAborted();
       try {
-        return await waitFor(this.ports, call, this.next(), 'a timestamp');
+        return await waitFor(this.ports, call, this.next(count), 'a timestamp');
       } catch (error) {
         const hasTime = call.deadlineUs < Infinity && this.ports.clock.monotonicUs() < call.deadlineUs;
         const isOutage = error instanceof SynodError && error.kind === 'unavailable';
@@ -79,7 +112,8 @@ export class TimestampClient {
 
   /** Defers the next request to the end of this event-loop turn, so that concurrent callers share it. */
   private flushSoon(): void {
-    if (this.asking || this.cancelFlush !== undefined) return;
+    if (this.cancelFlush !== undefined || (this.inflight > 0 && this.inflight >= pipelineDepth(this.roundTripUs)))
+      return;
     this.cancelFlush = this.ports.timers.after(0, () => {
       this.cancelFlush = undefined;
       void this.flush();
@@ -89,11 +123,11 @@ export class TimestampClient {
   private async flush(): Promise<void> {
     const batch = this.takeBatch();
     if (batch.length === 0) return;
-    this.asking = true;
+    this.inflight++;
     try {
       await (this.ports.tracer?.shared(batch, this.serve.bind(this, batch)) ?? this.serve(batch));
     } finally {
-      this.asking = false;
+      this.inflight--;
       if (this.waiting.length > 0) this.flushSoon();
     }
   }
@@ -110,11 +144,7 @@ export class TimestampClient {
   private async serve(batch: readonly Waiter[]): Promise<void> {
     const count = batch.reduce((sum, waiter) => sum + waiter.count, 0);
     try {
-      // A lost timestamp does no harm, so the request counts as a read.
-      const rules = { effect: 'read', tryTimeoutUs: TRY_TIMEOUT_US, isPatient: true } as const;
-      const call = callWithin(this.ports.clock, TIMEOUT_US);
-      const answer = await this.failover.ask(this.oracle, { kind: 'timestamps', count }, call, rules);
-      let next = answer.first;
+      let next = await this.fetch(count);
       for (const waiter of batch) {
         waiter.resolve(next);
         next += BigInt(waiter.count);
@@ -123,4 +153,45 @@ export class TimestampClient {
       for (const waiter of batch) waiter.reject(error);
     }
   }
+
+  /** Returns the first of `count` confirmed timestamps. */
+  private async fetch(count: number): Promise<Timestamp> {
+    const { attesters, oracle } = this;
+    const { clock } = this.ports;
+    const sentUs = clock.monotonicUs();
+    const call = callWithin(clock, TIMEOUT_US);
+    const attester = oracle.leader && attesters.choose(this.members?.candidates() ?? [], oracle.leader);
+    const asked = this.ask(count, call, attester === undefined ? undefined : true);
+    const attesting =
+      attester === undefined
+        ? undefined
+        : this.attest(attester).catch((error: unknown) => attesters.failed(attester, error));
+    let issued = issuedIn(await asked);
+    if (issued.lead !== undefined && !isConfirmed(issued.lead, await attesting)) {
+      // The attester may be a learner, or the oracle itself under another name.
+      if (attester !== undefined) attesters.failed(attester);
+      issued = issuedIn(await this.ask(count, call));
+    }
+    attesters.roundTrip.record(sentUs, clock.monotonicUs());
+    return issued.first;
+  }
+
+  private ask(count: number, call: Call, attested?: true): Promise<TimestampResponse> {
+    // A lost timestamp does no harm, so the request counts as a read.
+    const rules = { effect: 'read', tryTimeoutUs: TRY_PATIENCE * this.attesters.timeoutUs, isPatient: true } as const;
+    return this.failover.ask(this.oracle, { kind: 'timestamps', count, attested }, call, rules);
+  }
+
+  private attest(address: string): Promise<TimestampResponse> {
+    return this.failover.askAt(address, { kind: 'attest' }, this.attesters.timeoutUs);
+  }
+}
+
+function issuedIn(answer: TimestampResponse): IssuedTimestamps {
+  if (answer.kind === 'timestamps') return answer;
+  throw new SynodError('corrupt', `the oracle answered with ${answer.kind}`);
+}
+
+function isConfirmed(lead: NonNullable<IssuedTimestamps['lead']>, answer: TimestampResponse | undefined): boolean {
+  return answer?.kind === 'attestation' && answer.clusterId === lead.clusterId && confirms(answer, lead);
 }

@@ -20,10 +20,14 @@ export { wireInt64 } from './wire-int64';
 // Changes of single keys.
 export {
   type BatchResult,
+  type ConditionalWrite,
+  type KeyMutation,
   type Mutation,
   MUTATION_OUTCOMES,
   type MutationBatch,
   addsData,
+  checkedKeysOf,
+  writesOf,
   mutationBytes,
   type MutationResult,
 } from './mutation';
@@ -34,8 +38,10 @@ export {
   BATCH_OPERATIONS_MAX,
   checkAttemptNumber,
   checkBatchLength,
+  checkConditional,
   checkExpiry,
   checkHandle,
+  checkHashedKey,
   checkInteger,
   checkKey,
   checkMutations,
@@ -43,6 +49,8 @@ export {
   checkTransaction,
   checkTtl,
   checkValue,
+  CONDITIONAL_BYTES_MAX,
+  dependentsOf,
   KEY_BYTES_MAX,
   SCAN_ROWS_MAX,
   TIMESTAMP_MAX,
@@ -60,10 +68,34 @@ export type { ListRequest, ListResult } from './list';
 export type { Change, ChangesRequest, ChangesResult, Notice, Subscription, WatchedKeys } from './watch';
 export { checkWatchedKeys, noticeProtocol, watchedRange, withPacked } from './watch';
 export { checkClaims, type Claim, CLAIM_LEASE_MS_MAX, type Claimant, type ClaimRequest } from './claim';
+export { dispatchProtocol, HOLD_MS_MAX, POLL_US, TAKE_COUNT_MAX } from './dispatch';
+export type { Counted, Fence, MessageCounts, Offer, Offers, QueueRequest, QueueResponse, Take } from './dispatch';
 export { addToCounter, counterError, type CounterFault } from './counter';
 export { packRows, rowBounds } from './packed-rows';
 export { isJobRowKey, jobRowKey } from './job-rows';
-export type { TimestampRequest, TimestampResponse } from './oracle';
+export {
+  collectionOf,
+  collectionPrefix,
+  decodeDependents,
+  definitionKeyOf,
+  encodeDependents,
+  isDefinitionKey,
+  isOrderedKey,
+  ORDERED_PREFIX,
+} from './ordered-keys';
+export {
+  type Epochs,
+  ORDERED_SPAN,
+  placeOfKey,
+  placeOfSlot,
+  slotsOf,
+  type Span,
+  spanHolds,
+  spanOfCollection,
+  spanOfRoot,
+  spanOwns,
+} from './span';
+export type { IssuedTimestamps, TimestampRequest, TimestampResponse } from './oracle';
 export type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
 export { rowToWire, storageProtocol, type StorageProtocol } from './storage-codec';
 export { oracleProtocol, type OracleProtocol } from './oracle-codec';
@@ -72,4 +104,4 @@ export * as fastPeerMessage from './gen/fast/peer-message';
 export { WireReader } from './wire-reader';
 export { WireWriter } from './wire-writer';
 export type { DisputedRow, DisputePage, RowHolder, RowVariant, Ruling, StoredRows } from './dispute';
-export { confirms, type Lead, type Attestation } from './attestation';
+export { confirms, type Lead, type ShardLead, type Attestation } from './attestation';

@@ -1,7 +1,9 @@
-import { SynodError } from '@synod/runtime';
+import { slotOf } from '@synod/consistent-hashing';
+import { ByteReader, SynodError } from '@synod/runtime';
 import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
-import { type Mutation, mutationBytes } from './mutation';
-import type { Expiry, Footprint, ReadRange } from './transaction';
+import { type ConditionalWrite, type Mutation, mutationBytes } from './mutation';
+import { expires, type Expiry, type Footprint, type ReadRange, type ReadVersion, type Write } from './transaction';
+import { collectionOf, decodeDependents, definitionKeyOf, isOrderedKey } from './ordered-keys';
 
 // Limits of the sharded store. A shard rejects larger requests. Clients and coordinators check the limits before they send a request, to
 // report the mistake early.
@@ -19,6 +21,8 @@ export const TRANSACTION_RANGES_MAX = 100;
 export const SCAN_ROWS_MAX = 10_000;
 /** Maximum number of gets or mutations in one request. */
 export const BATCH_OPERATIONS_MAX = 1_024;
+/** Maximum size of the keys and values of a conditional write, in bytes. */
+export const CONDITIONAL_BYTES_MAX = 2 << 20;
 /** Maximum time to live of a key: 100 years. */
 export const TTL_MS_MAX = 36_525 * 86_400_000;
 
@@ -94,13 +98,88 @@ export function checkMutations(mutations: readonly Mutation[]): number {
 const VALUE_FIELDS = { put: 'put', append: 'append', 'compare-and-set': 'compare_and_set.value' } as const;
 
 function checkMutation(mutation: Mutation): void {
+  if (mutation.kind === 'conditional') return checkConditional(mutation, 'conditional');
   checkKey(mutation.key, 'key');
+  checkHashedKey(mutation.key, 'key');
   checkTtl(mutation.ttlMs, 'ttl_ms');
   if (mutation.kind === 'renew') return;
   if (mutation.kind === 'increment') return checkInteger(mutation.by, 'increment');
   if (mutation.value !== undefined) checkValue(mutation.value, VALUE_FIELDS[mutation.kind]);
   if (mutation.kind === 'compare-and-set' && mutation.expected !== undefined)
     checkValue(mutation.expected, 'compare_and_set.expected');
+}
+
+/** Checks that a key may be written by itself, which is not so for the rows of collections. */
+export function checkHashedKey(key: Buffer, field: string): void {
+  if (isOrderedKey(key)) throw reservedKey(key, field);
+}
+
+/** @throws {SynodError} `invalid-argument`; the message contains the name of the field */
+export function checkConditional(mutation: ConditionalWrite, field: string): void {
+  const { key, checks, writes } = mutation;
+  checkKey(key, `${field}.key`);
+  if (writes.length === 0) throw invalid(`${field}.writes is empty`);
+  const [count, bytes] = [Math.max(checks.length, writes.length), mutationBytes(mutation)];
+  if (count > TRANSACTION_KEYS_MAX) throw invalid(`${field} names ${count} keys: at most ${TRANSACTION_KEYS_MAX}`);
+  if (bytes > CONDITIONAL_BYTES_MAX) throw invalid(`${field} has ${bytes} bytes: at most ${CONDITIONAL_BYTES_MAX}`);
+  const prefix = definitionKeyOf(key);
+  const slot = isOrderedKey(key) ? undefined : slotOf(key);
+  const isInside = (item: { readonly key: Buffer }): boolean =>
+    prefix === undefined ? !isOrderedKey(item.key) && slotOf(item.key) === slot : startsWith(item.key, prefix);
+  if (!checks.every(isInside) || !writes.every(isInside))
+    throw invalid(`${field} needs keys of one collection, or with one hash tag`);
+  for (const check of checks) {
+    checkKey(check.key, `${field}.checks.key`);
+    checkTimestamp(check.version, `${field}.checks.version`);
+  }
+  checkDistinctKeys(writes, `${field}.writes`);
+  for (const write of writes) {
+    if (write.by !== undefined) throw invalid(`${field}.writes has an increment, which needs a transaction`);
+    if (write.value !== undefined) checkValue(write.value, `${field}.writes.value`);
+    checkExpiry(write, `${field}.writes`);
+  }
+  checkOrderedWrites(checks, writes, `${field}.writes`);
+}
+
+/** Enforces the invariants `writers-know-the-definition` and `dependents-expire-together`. */
+function checkOrderedWrites(reads: readonly ReadVersion[], writes: readonly Write[], field: string): void {
+  let known: Buffer | undefined;
+  for (const [index, write] of writes.entries()) {
+    if (!isOrderedKey(write.key)) continue;
+    if (known === undefined || !startsWith(write.key, known)) {
+      const definition = definitionKeyOf(write.key);
+      known = definition && reads.find(({ key }) => key.equals(definition))?.key;
+      if (known === undefined) throw reservedKey(write.key, `${field}[${index}].key`);
+    }
+    if (expires(write) && dependentsOf(write) === undefined)
+      throw invalid(
+        `${field}[${index}] expires in a collection, so its value must begin with a list of its dependents`,
+      );
+  }
+}
+
+/** Returns the keys that expire with a row of a collection; undefined if its value does not begin with a list of valid keys. */
+export function dependentsOf({ key, value }: Pick<Write, 'key' | 'value'>): Buffer[] | undefined {
+  if (value === undefined) return undefined;
+  try {
+    if (new ByteReader(value, 'list of dependents').varint() > TRANSACTION_KEYS_MAX) return undefined;
+    const { keys } = decodeDependents(key, value);
+    return keys.every(({ length }) => length <= KEY_BYTES_MAX) ? keys : undefined;
+  } catch (error) {
+    if (error instanceof SynodError) return undefined;
+    throw error;
+  }
+}
+
+function startsWith(key: Buffer, prefix: Buffer): boolean {
+  for (let at = 0; at < prefix.length; at++) if (key[at] !== prefix[at]) return false;
+  return true;
+}
+
+function reservedKey(key: Buffer, field: string): SynodError {
+  const name = collectionOf(key);
+  const owner = name === undefined ? 'collections' : `the collection ${JSON.stringify(name)}`;
+  return invalid(`${field} is reserved for ${owner}: write through synod.collection(), which keeps the indexes exact`);
 }
 
 export function checkHandle({ id, anchor }: TxnHandle): void {
@@ -134,6 +213,7 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
   checkRanges(ranges);
   checkDistinctKeys(reads, 'reads');
   checkDistinctKeys(writes, 'writes');
+  checkOrderedWrites(reads, writes, 'writes');
   reads.forEach(({ version }, index) => checkTimestamp(version, `reads[${index}].version`));
   let bytes = 0;
   for (const { key } of reads) bytes += key.length;

@@ -2,6 +2,7 @@ import { SynodError } from '@synod/runtime';
 import type { storageV1 } from './gen/types';
 import { type Mutation, MUTATION_OUTCOMES, type MutationResult } from './mutation';
 import { required } from './required';
+import { footprintFromWire, footprintToWire } from './wire';
 
 export function mutationToWire(mutation: Mutation): storageV1.Mutation {
   const message = changeToWire(mutation);
@@ -26,6 +27,14 @@ function changeToWire(mutation: Mutation): storageV1.Mutation {
       return { key, append: mutation.value };
     case 'renew':
       return { key, renew: {} };
+    case 'conditional': {
+      const { reads = [], writes = [] } = footprintToWire({
+        reads: mutation.checks,
+        ranges: [],
+        writes: mutation.writes,
+      });
+      return { key, conditional: { checks: reads, writes } };
+    }
   }
 }
 
@@ -35,7 +44,10 @@ function changeToWire(mutation: Mutation): storageV1.Mutation {
  */
 export function mutationFromWire(message: storageV1.Mutation__Output, index: number): Mutation {
   const change = changeFromWire(message, index);
-  return message.ttlMs === undefined ? change : { ...change, ttlMs: Number(message.ttlMs) };
+  if (message.ttlMs === undefined) return change;
+  if (change.kind === 'conditional')
+    throw new SynodError('invalid-argument', `mutations[${index}].ttl_ms belongs to one of the conditional's writes`);
+  return { ...change, ttlMs: Number(message.ttlMs) };
 }
 
 function changeFromWire(message: storageV1.Mutation__Output, index: number): Mutation {
@@ -55,6 +67,11 @@ function changeFromWire(message: storageV1.Mutation__Output, index: number): Mut
       return { kind: 'append', key, value: required(message.append, 'append') };
     case 'renew':
       return { kind: 'renew', key };
+    case 'conditional': {
+      const { checks, writes } = required(message.conditional, 'conditional');
+      const footprint = footprintFromWire({ reads: checks, ranges: [], writes });
+      return { kind: 'conditional', key, checks: footprint.reads, writes: footprint.writes };
+    }
     default:
       throw new SynodError(
         'invalid-argument',
@@ -64,7 +81,7 @@ function changeFromWire(message: storageV1.Mutation__Output, index: number): Mut
 }
 
 export function resultToWire({ outcome, number }: MutationResult): storageV1.ShardMutationResult {
-  if (outcome !== 'written') return { refusal: outcome };
+  if (outcome !== 'written') return number === 0 ? { refusal: outcome } : { refusal: outcome, number };
   return number === 0 ? {} : { number };
 }
 

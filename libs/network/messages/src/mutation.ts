@@ -1,7 +1,23 @@
 import type { Timestamp } from '@synod/two-phase-commit';
+import type { ReadVersion, Write } from './transaction';
 
-/** Atomic change of one key, outside any transaction. */
-export type Mutation = ValueChange & {
+/** Atomic change outside any transaction. */
+export type Mutation = KeyMutation | ConditionalWrite;
+
+/** Writes to several keys of one collection or hash tag, which take effect at one timestamp if all checks pass. Needs store version 5. */
+export interface ConditionalWrite {
+  readonly kind: 'conditional';
+  /** Key by which the mutation is routed and queued. */
+  readonly key: Buffer;
+  /** Versions that keys must have. The version 0 means that the key does not exist, whether or not it was deleted. */
+  readonly checks: readonly ReadVersion[];
+  readonly writes: readonly Write[];
+  /** Each write has an expiry of its own. */
+  readonly ttlMs?: undefined;
+}
+
+/** Atomic change of one key. */
+export type KeyMutation = ValueChange & {
   /**
    * Time to live. A put, compare-and-set or renewal replaces the key's expiry time. An increment or append keeps the expiry time, if the
    * key has one.
@@ -30,7 +46,7 @@ export const MUTATION_OUTCOMES = ['written', 'mismatch', 'locked', 'not-an-integ
 /** Result of a mutation. The key has changed only if the outcome is `written`. */
 export interface MutationResult {
   readonly outcome: (typeof MUTATION_OUTCOMES)[number];
-  /** New value after an increment, or new length after an append. Otherwise 0. */
+  /** New value after an increment, new length after an append, or index of the first failed check. Otherwise 0. */
   readonly number: number;
 }
 
@@ -58,12 +74,36 @@ export interface MutationBatch {
 
 /** Reports whether a write may store a value. True for every write except a deletion. */
 export function addsData(write: Mutation | { readonly value: Buffer | undefined }): boolean {
+  if ('writes' in write) return write.writes.some(addsData);
   return 'by' in write || !('value' in write) || write.value !== undefined;
 }
 
 /** Returns the total size of a mutation's key and values, in bytes. */
 export function mutationBytes(mutation: Mutation): number {
+  if (mutation.kind === 'conditional') {
+    const checked = mutation.checks.reduce((sum, { key }) => sum + key.length, mutation.key.length);
+    return mutation.writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), checked);
+  }
   if (mutation.kind === 'increment' || mutation.kind === 'renew') return mutation.key.length;
   const expected = mutation.kind === 'compare-and-set' ? (mutation.expected?.length ?? 0) : 0;
   return mutation.key.length + expected + (mutation.value?.length ?? 0);
+}
+
+/** Returns the changes of single keys of which the mutations consist. */
+export function writesOf(mutations: readonly Mutation[]): readonly (KeyMutation | Write)[] {
+  if (mutations.every((mutation) => mutation.kind !== 'conditional')) return mutations;
+  const writes: (KeyMutation | Write)[] = [];
+  for (const mutation of mutations) {
+    if (mutation.kind === 'conditional') writes.push(...mutation.writes);
+    else writes.push(mutation);
+  }
+  return writes;
+}
+
+/** Returns the keys whose versions the mutations check. */
+export function checkedKeysOf(mutations: readonly Mutation[]): Buffer[] {
+  const keys: Buffer[] = [];
+  for (const mutation of mutations)
+    if (mutation.kind === 'conditional') for (const { key } of mutation.checks) keys.push(key);
+  return keys;
 }

@@ -1,3 +1,4 @@
+import { leadToWire, withRound } from './attestation';
 import type { consensusV1 } from './gen/types';
 import { withFastPath } from './fast-path';
 import * as fastRequests from './gen/fast/timestamp-requests';
@@ -22,7 +23,9 @@ export function oracleProtocol(): OracleProtocol {
 export function generalOracleProtocol(): OracleProtocol {
   const up = messageCodec('synod.consensus.v1.ExchangeRequest');
   const down = messageCodec('synod.consensus.v1.ExchangeResponse');
-  const toWire = withTraceparent(({ id, body }: Numbered<TimestampRequest>) => ({ id, count: body.count }));
+  const toWire = withTraceparent(({ id, body }: Numbered<TimestampRequest>) =>
+    body.kind === 'attest' ? { id, attest: true } : { id, count: body.count, ...(body.attested && { attested: true }) },
+  );
   return {
     name: '/synod.consensus.v1.TimestampOracle/Exchange',
     // Clients split their batches at this size.
@@ -30,9 +33,9 @@ export function generalOracleProtocol(): OracleProtocol {
     up: {
       encode: (batch) => up.encode({ requests: batch.map(toWire) }),
       decode: (bytes) =>
-        up.decode(bytes).requests.map(({ id, count, traceparent }) => ({
+        up.decode(bytes).requests.map(({ id, count, attested, attest, traceparent }) => ({
           id,
-          body: { kind: 'timestamps', count },
+          body: attest ? { kind: 'attest' } : { kind: 'timestamps', count, attested: attested || undefined },
           traceparent: traceparent || undefined,
         })),
     },
@@ -47,7 +50,9 @@ export function generalOracleProtocol(): OracleProtocol {
 function responseToWire({ id, body }: Numbered<TimestampResponse | ErrorResponse>): consensusV1.TimestampsResponse {
   switch (body.kind) {
     case 'timestamps':
-      return { id, timestamps: { first: wireInt64(body.first), count: body.count } };
+      return { id, timestamps: { first: wireInt64(body.first), count: body.count, ...leadToWire(body.lead) } };
+    case 'attestation':
+      return { id, attestation: body };
     case 'error':
       return { id, error: errorToWire(body.error) };
   }
@@ -56,9 +61,11 @@ function responseToWire({ id, body }: Numbered<TimestampResponse | ErrorResponse
 function responseFromWire(message: consensusV1.TimestampsResponse__Output): TimestampResponse {
   switch (message.outcome) {
     case 'timestamps': {
-      const { first, count } = required(message.timestamps, 'timestamps');
-      return { kind: 'timestamps', first: BigInt(first), count };
+      const { first, count, lead } = required(message.timestamps, 'timestamps');
+      return { kind: 'timestamps', first: BigInt(first), count, lead: lead === null ? undefined : withRound(lead) };
     }
+    case 'attestation':
+      return { kind: 'attestation', ...withRound(required(message.attestation, 'attestation')) };
     case 'error':
       return { kind: 'error', error: errorFromWire(message.error) };
     case undefined:

@@ -11,7 +11,7 @@ import { withFastPath } from './fast-path';
 import * as fastRequests from './gen/fast/storage-requests';
 import * as fastResponses from './gen/fast/storage-responses';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
-import { leadFromWire, leadToWire, attestationFromWire } from './attestation';
+import { leadFromWire, leadToWire, withRound } from './attestation';
 import { wireInt64 } from './wire-int64';
 import type { Row } from './row';
 import type { NewestValue, StorageRequest, StorageResponse } from './storage';
@@ -43,20 +43,30 @@ export function storageProtocol(): StorageProtocol {
 export function generalStorageProtocol(): StorageProtocol {
   const up = messageCodec('synod.storage.v1.ExchangeRequest');
   const down = messageCodec('synod.storage.v1.ExchangeResponse');
-  const toWire = withTraceparent(requestToWire);
+  const toWire = withTraceparent(epochsToWire);
   const cancellation: StorageRequest = { kind: 'ping', shard: 0 };
   return {
     name: '/synod.storage.v1.Storage/Exchange',
     cancellation,
     up: {
       encode: (batch) => up.encode(batchToWire(batch, toWire)),
-      decode: (bytes) => batchFromWire(up.decode(bytes), requestFromWire, cancellation),
+      decode: (bytes) => batchFromWire(up.decode(bytes), epochsFromWire, cancellation),
     },
     down: {
       encode: (batch) => down.encode({ responses: batch.map(responseToWire) }),
       decode: (bytes) => down.decode(bytes).responses.map(responseFromWire),
     },
   };
+}
+
+function epochsToWire(request: Numbered<StorageRequest>): storageV1.Request {
+  const epochs = 'epochs' in request.body ? request.body.epochs : undefined;
+  return epochs === undefined ? requestToWire(request) : { ...requestToWire(request), epochs: [...epochs] };
+}
+
+function epochsFromWire(message: storageV1.Request__Output): StorageRequest {
+  const { epochs } = message;
+  return epochs.length === 0 ? requestFromWire(message) : Object.assign(requestFromWire(message), { epochs });
 }
 
 function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Request {
@@ -96,6 +106,10 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
         },
       };
     }
+    case 'inherit':
+      return { id, inherit: { shard: body.shard, command: body.command } };
+    case 'found-span':
+      return { id, foundSpan: { key: body.key } };
     case 'identify':
       return { id, identify: { shard: body.shard } };
     case 'mutate': {
@@ -191,6 +205,10 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
         cutoverTs: BigInt(cutoverTs) || undefined,
       };
     }
+    case 'inherit':
+      return { kind: 'inherit', ...required(message.inherit, 'inherit') };
+    case 'foundSpan':
+      return { kind: 'found-span', shard: 0, key: required(message.foundSpan, 'found_span').key };
     case 'identify':
       return { kind: 'identify', shard: required(message.identify, 'identify').shard };
     case 'mutate': {
@@ -298,6 +316,10 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
       return { id, dispute: disputeToWire(body) };
     case 'settling':
       return { id, settling: {} };
+    case 'inherited':
+      return { id, inherited: { spanRow: body.spanRow } };
+    case 'span-founded':
+      return { id, spanFounded: {} };
     case 'expelled':
       return { id, expelled: {} };
     case 'pong':
@@ -367,7 +389,7 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     }
     case 'attestations': {
       const { attestations } = required(message.attestations, 'attestations');
-      return { kind: 'attestations', attestations: attestations.map(attestationFromWire) };
+      return { kind: 'attestations', attestations: attestations.map(withRound) };
     }
     case 'gotRecent': {
       const { values, ageUs } = required(message.gotRecent, 'got_recent');
@@ -389,6 +411,10 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
       return { kind: 'dispute', ...disputeFromWire(required(message.dispute, 'dispute')) };
     case 'settling':
       return { kind: 'settling' };
+    case 'inherited':
+      return { kind: 'inherited', spanRow: required(message.inherited, 'inherited').spanRow };
+    case 'spanFounded':
+      return { kind: 'span-founded' };
     case 'expelled':
       return { kind: 'expelled' };
     case 'pong':

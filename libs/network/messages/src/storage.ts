@@ -5,12 +5,13 @@ import type { DisputePage, Ruling, StoredRows } from './dispute';
 import type { ListRequest, ListResult } from './list';
 import type { BatchResult, MutationBatch } from './mutation';
 import type { Row } from './row';
+import type { Epochs } from './span';
 import type { Footprint } from './transaction';
 import type { Lead, Attestation } from './attestation';
 import type { ChangesRequest, ChangesResult } from './watch';
 
 /** Request for a shard's vote on a transaction attempt. A repeated request has no further effect. */
-interface VoteRequest extends Footprint {
+interface VoteRequest extends Footprint, Epochs {
   readonly shard: ShardId;
   readonly attempt: TxnAttempt;
   /**
@@ -108,6 +109,10 @@ export type StorageRequest =
   | ({ readonly kind: 'raise-floor'; readonly shard: ShardId } & GcTarget)
   /** Asks a storage node for the identity of the calling user. */
   | { readonly kind: 'identify'; readonly shard: ShardId }
+  /** Asks any node to found the ordered span, unless it exists. The caller needs the right to write `key`, the prefix of a collection. */
+  | { readonly kind: 'found-span'; readonly shard: ShardId; readonly key: Buffer }
+  /** Hands rows of a splitting shard to its child, as a command for the child's log. An empty command only asks for the progress. */
+  | { readonly kind: 'inherit'; readonly shard: ShardId; readonly command: Buffer }
   /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
   | ({ readonly kind: 'mutate'; readonly shard: ShardId; readonly wait: boolean } & MutationBatch)
   /** Reads the values of the keys at the timestamp `readTs`. The shard first waits for transactions that may still change these values. */
@@ -188,6 +193,9 @@ export type StorageResponse =
   | ({ readonly kind: 'dispute' } & DisputePage)
   | { readonly kind: 'settling' }
   | { readonly kind: 'expelled' }
+  | { readonly kind: 'span-founded' }
+  /** Row in which the child stores its progress. */
+  | { readonly kind: 'inherited'; readonly spanRow: Buffer }
   | { readonly kind: 'pong'; readonly nodeId: string; readonly runId: string }
   /** Confirmation that a snapshot is protected. The snapshot stays readable for at least `leaseMs` after the request. */
   | { readonly kind: 'held'; readonly leaseMs: number }

@@ -33,7 +33,7 @@ export interface ReadRange {
   /** End of the range, excluded. */
   readonly end: Buffer;
   readonly readTs: Timestamp;
-  /** Number of keys that existed in the range at `readTs`. */
+  /** Number of keys that existed in the range at `readTs`. Only nodes below store version 5 need it. */
   readonly rowCount: number;
 }
 

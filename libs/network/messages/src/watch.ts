@@ -1,8 +1,10 @@
 import { ByteReader, ByteWriter, prefixEnd, type Protocol, successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { leadsFromWire, leadsToWire, type ShardLead } from './attestation';
 import type { storageV1 } from './gen/types';
 import { checkKey, KEY_BYTES_MAX } from './limits';
 import { messageCodec } from './message-codec';
+import type { Epochs } from './span';
 import { wireInt64 } from './wire-int64';
 
 /** Keys of a watch: one key, or all keys that begin with `key`. */
@@ -23,7 +25,7 @@ export interface Change {
 }
 
 /** Request for the changes in `(afterTs, throughTs]` at several shards of one node. The node must lead `shard`. */
-export interface ChangesRequest {
+export interface ChangesRequest extends Epochs {
   readonly shard: ShardId;
   /** Further shards, which the node reads if it leads them. */
   readonly otherShards: readonly ShardId[];
@@ -33,6 +35,8 @@ export interface ChangesRequest {
   readonly throughTs: Timestamp;
   /** Whether to return empty values. */
   readonly keysOnly: boolean;
+  /** Whether the client asks an attester for each shard. */
+  readonly attested?: true | undefined;
 }
 
 export interface ChangesResult {
@@ -42,6 +46,8 @@ export interface ChangesResult {
   readonly completeTs: Timestamp;
   /** Shards that the node has not read, because it does not lead them. */
   readonly skippedShards: readonly ShardId[];
+  /** Leaders that the client must confirm before it uses the answer. */
+  readonly leads?: readonly ShardLead[] | undefined;
 }
 
 /** Request for one notice, as soon as the keys may have changed after `afterTs`. Without `keys`, the end of the subscription `id`. */
@@ -74,22 +80,35 @@ export function checkWatchedKeys({ key, isPrefix }: WatchedKeys): void {
 export function changesToWire(request: ChangesRequest): storageV1.ChangesRequest {
   const { shard, otherShards, keys, afterTs, throughTs, keysOnly } = request;
   const span = { afterTs: wireInt64(afterTs), throughTs: wireInt64(throughTs) };
-  return { shard, otherShards: [...otherShards], key: keys.key, isPrefix: keys.isPrefix, ...span, keysOnly };
+  return {
+    shard,
+    otherShards: [...otherShards],
+    key: keys.key,
+    isPrefix: keys.isPrefix,
+    ...span,
+    keysOnly,
+    attested: request.attested === true,
+  };
 }
 
 export function changesFromWire(message: storageV1.ChangesRequest__Output): ChangesRequest {
   const { shard, otherShards, key, isPrefix, afterTs, throughTs, keysOnly } = message;
   const span = { afterTs: BigInt(afterTs), throughTs: BigInt(throughTs) };
-  return { shard, otherShards, keys: { key, isPrefix }, ...span, keysOnly };
+  return { shard, otherShards, keys: { key, isPrefix }, ...span, keysOnly, attested: message.attested || undefined };
 }
 
-export function changedToWire({ changes, completeTs, skippedShards }: ChangesResult): storageV1.ChangesResult {
+export function changedToWire({ changes, completeTs, skippedShards, leads }: ChangesResult): storageV1.ChangesResult {
   const to = new ByteWriter();
   for (const change of changes) {
     if (change.packed === undefined) pack(to, change);
     else to.raw(change.packed);
   }
-  return { changes: to.finish(), completeTs: wireInt64(completeTs), skippedShards: [...skippedShards] };
+  return {
+    changes: to.finish(),
+    completeTs: wireInt64(completeTs),
+    skippedShards: [...skippedShards],
+    ...leadsToWire(leads),
+  };
 }
 
 export function withPacked(change: Change): Change {
@@ -109,7 +128,12 @@ export function changedFromWire(message: storageV1.ChangesResult__Output): Chang
     if (from.byte() === 0) changes.push({ key, value: undefined, version });
     else changes.push({ key, value: from.blob(), version, deadline: from.int64() || undefined });
   }
-  return { changes, completeTs: BigInt(message.completeTs), skippedShards: message.skippedShards };
+  return {
+    changes,
+    completeTs: BigInt(message.completeTs),
+    skippedShards: message.skippedShards,
+    ...leadsFromWire(message.leads),
+  };
 }
 
 /** Returns the protocol by which storage nodes wake watches. */

@@ -209,6 +209,8 @@ export interface GroupOptions<R> {
   readonly leadershipChanged?: (leads: boolean) => void;
   /** Called when `status().leader` may have changed, whichever member leads. */
   readonly leaderChanged?: () => void;
+  /** Called in every turn in which the replica has applied log entries, and sometimes shortly afterwards. */
+  readonly applied?: () => void;
   /** Configuration received on joining an existing group. The caller must persist it and pass it on every restart. */
   readonly joined?: GroupConfiguration;
   /** Called after a configuration change is applied. */

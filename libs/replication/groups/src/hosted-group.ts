@@ -30,7 +30,6 @@ import { HostedGroupStatus } from './group-status';
 import { otherSlot, slotPrefix, stateKey, type GroupState } from './disk/group-states';
 import type { ReplicationObserver } from './options';
 import type { ReplicationSpans } from './replication-spans';
-import type { QuickestPeer } from './links/quickest-peer';
 import { SuspendDetector } from './links/suspend-detector';
 
 /** Size limit for the proposal queue, in bytes. Further proposals fail with `overloaded`, so that a slow leader does not run out of memory. */
@@ -96,7 +95,6 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     private readonly wake: () => void,
     private readonly clock: Clock,
     private readonly spans: ReplicationSpans | undefined,
-    private readonly quickestPeer: QuickestPeer,
   ) {
     this.stateKey = stateKey(options.bootstrap.group);
     this.durability = new ConfigurationDurability(self.replicaId, replica);
@@ -288,14 +286,16 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
 
   /**
    * Passes all inputs of this event-loop turn to the Paxos replica.
+   * @param roundsMax number of rounds that may confirm reads side by side
    * @returns the effects of the inputs, in order
    */
-  step(observer?: ReplicationObserver): Effects[] {
+  step(roundsMax: number, observer?: ReplicationObserver): Effects[] {
+    // Invariant `new-replica-starts-empty`: the last inputs of a removed replica would write rows behind its erasure.
+    if (this.stopped) return [];
     this.closeBatch();
     if (this.readers.length > 0) {
       this.reads.set(this.nextToken, this.readers);
-      const prefer = this.quickestPeer.replicaIn(this.configuration);
-      this.inputs.push({ kind: 'read', token: this.nextToken++, prefer, local: this.readsAreLocal });
+      this.inputs.push({ kind: 'read', token: this.nextToken++, local: this.readsAreLocal, roundsMax });
       this.readers = [];
       this.readsAreLocal = true;
     }
@@ -371,9 +371,6 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
           this.wake();
           continue;
         }
-        const { quickestMember } = this.replica;
-        if (quickestMember !== undefined && quickestMember !== this.self.replicaId)
-          this.quickestPeer.won(this.nodeOf(quickestMember), this.configuration);
         const result = this.barrierResult(settlement);
         for (const resolve of readers) resolve(result);
       }

@@ -159,8 +159,6 @@ export interface ReplicaHostOptions {
    */
   readonly moves?: MoveOptions;
   readonly observer?: ReplicationObserver;
-  /** Called in every turn that has applied log entries, and sometimes shortly afterwards. */
-  readonly applied?: () => void;
   /** Called once on a fatal log or store error. The process must then exit, because Paxos promises and votes may have been lost. */
   readonly failed: (error: unknown) => void;
 }

@@ -1,5 +1,6 @@
 import { type Message, voters } from '@synod/paxos';
 import { SimFile } from '@synod/simulation';
+import type { HostedGroup } from './hosted-group';
 import { peerProtocol } from './links/peer-codec';
 import type { PeerMessage } from './links/peer-messages';
 import { OneGroup } from './testing/one-group';
@@ -50,6 +51,34 @@ describe('membership changes', () => {
     cluster.world.node(victim).start();
     await cluster.world.run(() => cluster.startErrors.has(victim), 5_000_000).catch(() => undefined);
     expect(cluster.startErrors.get(victim)).toContain(`${victim} was removed from group g and stops`);
+  });
+
+  it('a removed replica applies nothing when a slow flush ends, because its rows are being erased by then', async () => {
+    const cluster = new OneGroup(3, NAMES, INITIAL);
+    await cluster.write();
+    const victim = cluster.host(INITIAL.find((name) => cluster.leader!.status().leader !== name)!)!;
+    const flushes: (() => void)[] = [];
+    jest.spyOn(victim.store, 'flush').mockImplementation(() => new Promise((resolve) => flushes.push(resolve)));
+    await cluster.add('n4', true);
+    const configuration = await cluster.converge();
+
+    // A busy node learns in one turn that an entry is chosen, and that its replica is removed.
+    const group = victim.group as HostedGroup<void>;
+    const receive = group.receive.bind(group);
+    const unread: Parameters<typeof receive>[] = [];
+    jest.spyOn(group, 'receive').mockImplementation((from, message) => {
+      if (message.kind === 'accept') receive(from, message);
+      else unread.push([from, message]);
+    });
+    const word = await cluster.write();
+    await cluster.world.run(cluster.world.now + 100_000);
+    for (const message of unread) receive(...message);
+    victim.host.leaveIfRemoved('g', { ...configuration, members: [] });
+
+    await cluster.world.run(cluster.world.now + 100_000);
+    for (const end of flushes) end();
+    await cluster.world.run(cluster.world.now + 100_000);
+    expect(victim.has(word)).toBe(false);
   });
 
   it('late messages to a destroyed replica have no effect on its successor on the same node', async () => {

@@ -11,7 +11,7 @@ import {
   Replica,
   type ReplicaId,
 } from '@synod/paxos';
-import { NodeRemoved, Ticker, type Traffic } from '@synod/runtime';
+import { NodeRemoved, pipelineDepth, Ticker, type Traffic } from '@synod/runtime';
 import type {
   GroupBootstrap,
   GroupConfiguration,
@@ -40,7 +40,6 @@ import {
   type ReplicationTimes,
 } from './options';
 import { Peers } from './peers/peers';
-import { QuickestPeer } from './links/quickest-peer';
 import { RecoveredGroups } from './disk/recovered-groups';
 import { ReplicationSpans } from './replication-spans';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';
@@ -51,6 +50,8 @@ import { SyncTime } from './disk/sync-time';
 
 /** Number of flush periods between two flushes of a node that applies nothing. */
 const IDLE_FLUSH_PERIODS = 10;
+/** Number of ticks that a round trip may take. A replica sends a message again after five. */
+const TICKS_PER_ROUND_TRIP_MAX = 3;
 
 /**
  * Host for one node's replicas of many Paxos groups. The groups share a write-ahead log, a store and one connection per peer.
@@ -65,7 +66,6 @@ export class ReplicaHost {
   private readonly heldRequests = new Map<HostedGroup<unknown>, Envelope>();
   private readonly recovered = new RecoveredGroups();
   private readonly peers: Peers;
-  private readonly quickestPeer = new QuickestPeer();
   private readonly times: ReplicationTimes;
   private readonly logLimits: LogLimits;
   private readonly snapshotServer: SnapshotServer;
@@ -80,6 +80,7 @@ export class ReplicaHost {
   private turnScheduled = false;
   private stopped = false;
   private closed = false;
+  private periodsSinceTick = 0;
   /** Tickers of the running host; undefined before `start`. */
   private tickers: { readonly replicas: Ticker; readonly flushes: Ticker } | undefined;
 
@@ -247,7 +248,7 @@ export class ReplicaHost {
     if (truncatedThrough > appliedThrough) throw lostStoreError(group, rebuilt);
     replica.restored(appliedThrough, snapshotThrough, term);
     const wake = (): void => this.wake(hosted as HostedGroup<unknown>);
-    const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports.clock, this.spans, this.quickestPeer);
+    const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports.clock, this.spans);
     this.groups_.set(group, hosted as HostedGroup<unknown>);
     options.stateMachine.load(slotPrefix(options.prefix, state.slot), this.options.store);
     void this.snapshotInstalls.clearIdleSlot(hosted as HostedGroup<unknown>);
@@ -271,7 +272,6 @@ export class ReplicaHost {
   /** Stops connecting to a node. Call this method when the two nodes no longer share a group. */
   forgetPeer(nodeId: NodeId): void {
     this.peers.forget(nodeId);
-    this.quickestPeer.forget(nodeId);
   }
 
   start(): void {
@@ -322,6 +322,11 @@ export class ReplicaHost {
     return this.peers.traffic(nodeId);
   }
 
+  /** Measured round trip within which half of the peers answer; 0 while it is unknown. */
+  get roundTripUs(): number {
+    return this.peers.roundTrips.quorumUs;
+  }
+
   /** Returns the version of the peer protocol that a node speaks; undefined if the node is not connected. */
   versionOf(nodeId: NodeId): number | undefined {
     return this.peers.versionOf(nodeId);
@@ -351,7 +356,7 @@ export class ReplicaHost {
   /** Returns the number of instances that a restart would apply again; Infinity if it would lose a snapshot. */
   private countUnflushed(): number {
     let count = 0;
-    for (const { state, flushedThrough } of this.groups_.values())
+    for (const { state, flushedThrough } of this.peers.active.groups.values())
       count += state.snapshotThrough > flushedThrough ? Infinity : state.appliedThrough - flushedThrough;
     return count;
   }
@@ -359,7 +364,8 @@ export class ReplicaHost {
   /** Flushes the store, then truncates the log. */
   private async flush(): Promise<void> {
     this.load.measure();
-    const applied = [...this.groups_.values()].map((group) => ({ group, through: group.state.appliedThrough }));
+    const { groups: active } = this.peers.active;
+    const applied = [...active.values()].map((group) => ({ group, through: group.state.appliedThrough }));
     await this.options.store.flush();
     if (this.stopped) return;
     for (const { group, through } of applied) {
@@ -369,7 +375,7 @@ export class ReplicaHost {
       // A leader's own flush may establish the configuration, and an idle group takes no other step.
       this.wake(group);
     }
-    await Promise.all([this.archives.truncateTails(), this.log.truncate(this.groups_)]);
+    await Promise.all([this.archives.truncateTails(active), this.log.truncate(this.groups_)]);
   }
 
   private wake(group: HostedGroup<unknown>): void {
@@ -390,7 +396,9 @@ export class ReplicaHost {
   }
 
   private runTurn(): void {
-    const stepped = [...this.dirty].map((group) => ({ group, effects: group.step(this.options.observer) }));
+    const depth = pipelineDepth(this.roundTripUs);
+    for (const group of this.dirty) if (!group.isStopped) this.peers.active.touch(group);
+    const stepped = [...this.dirty].map((group) => ({ group, effects: group.step(depth, this.options.observer) }));
     this.dirty.clear();
 
     const records: LoggedRecord[] = [];
@@ -552,6 +560,7 @@ export class ReplicaHost {
     ports.log[moves ? 'info' : 'warn']('this replica was removed from its group', { group: id, replica: replicaId });
     group.stop();
     this.dirty.delete(group);
+    this.peers.active.remove(group);
     this.snapshotInstalls.cancel(group);
     this.reportLeadership(group);
     const tombstone = { kind: moves ? 'erased' : 'destroyed', replicaId } as const;
@@ -598,12 +607,15 @@ export class ReplicaHost {
     if (group.replica.needsTicks) this.tickers?.replicas.wake();
     if (group.state.appliedThrough === group.flushedThrough) return;
     this.tickers?.flushes.wake();
-    this.options.applied?.();
+    group.options.applied?.();
   }
 
   /** Sends a tick to each replica that waits for something. Returns whether there is any. */
   private tick(): boolean {
-    const waiting = [...this.groups_.values()].filter(({ replica }) => replica.needsTicks);
+    // Replicas count all their time limits in ticks. Fewer ticks stretch those of retransmissions, elections and transfers alike.
+    if (++this.periodsSinceTick * this.times.tickUs * TICKS_PER_ROUND_TRIP_MAX < this.roundTripUs) return true;
+    this.periodsSinceTick = 0;
+    const waiting = [...this.peers.active.groups.values()].filter(({ replica }) => replica.needsTicks);
     for (const group of waiting) group.push({ kind: 'tick' });
     return waiting.length > 0;
   }

@@ -39,6 +39,17 @@ describe('log truncation', () => {
     }
   });
 
+  it('a truncated log begins no further segment until it grows', async () => {
+    const on = await cluster(1);
+    await writeMany(on, 80);
+    await rest(on);
+    const segments = () => on.answer(on.nodes[0]?.host?.disk.list('wal') ?? Promise.resolve([]));
+    const truncated = await segments();
+    expect(truncated).toHaveLength(2);
+    await rest(on);
+    expect(await segments()).toEqual(truncated);
+  });
+
   // The log must append the bootstrap and the promise of idle groups again before it deletes their segment.
   it('idle groups keep their bootstrap and promise through any number of truncations and restarts', async () => {
     const on = await cluster(2);

@@ -9,6 +9,7 @@ export {
   type PageOptions,
   type ScanEntry,
   type GarbagePage,
+  type KeyWindow,
   type VersionId,
   type WriteSpan,
   type ScanPage,

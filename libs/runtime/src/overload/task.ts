@@ -17,6 +17,8 @@ export const KEY_COST_BYTES = 1 << 10;
 export interface Work {
   /** Time at which the caller stops waiting, on `Clock.monotonicUs`; absent or Infinity if it is unknown. */
   readonly deadlineUs?: number;
+  /** See `Task.isAbandoned`. Absent for urgent work. */
+  isAbandoned?(): boolean;
   /**
    * Asks for the next slice: a few milliseconds of processor time at most.
    * @param lane class of the slice; by default that of the request

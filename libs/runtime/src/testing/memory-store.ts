@@ -8,7 +8,7 @@ export class MemoryStore implements Store {
   private tree = new BTree<Buffer, Buffer>(undefined, Buffer.compare);
 
   get(key: Uint8Array): Buffer | undefined {
-    return this.tree.get(asBuffer(key));
+    return copyOf(this.tree, key);
   }
 
   range(range: KeyRange): Iterable<Entry> {
@@ -18,7 +18,7 @@ export class MemoryStore implements Store {
   transaction<T>(work: (transaction: StoreTransaction) => T): T {
     const draft = this.tree.clone();
     const result = work({
-      get: (key) => draft.get(asBuffer(key)),
+      get: (key) => copyOf(draft, key),
       range: (range) => walk(draft, range),
       put: (key, value) => void draft.set(Buffer.from(key), Buffer.from(value)),
       remove: (key) => void draft.delete(asBuffer(key)),
@@ -30,7 +30,7 @@ export class MemoryStore implements Store {
   snapshot(): StoreSnapshot {
     const tree = this.tree.clone();
     return {
-      get: (key) => tree.get(asBuffer(key)),
+      get: (key) => copyOf(tree, key),
       range: (range) => walk(tree, range),
       release: () => undefined,
     };
@@ -47,6 +47,11 @@ export class MemoryStore implements Store {
   get size(): number {
     return this.tree.size;
   }
+}
+
+function copyOf(tree: BTree<Buffer, Buffer>, key: Uint8Array): Buffer | undefined {
+  const value = tree.get(asBuffer(key));
+  return value && Buffer.from(value);
 }
 
 function* walk(tree: BTree<Buffer, Buffer>, { start, end, reverse, limit }: KeyRange): Generator<Entry> {

@@ -23,6 +23,8 @@ export interface Version {
   readonly nextIncarnation?: string;
   /** Highest store version that a storage node has seen in its cluster. The folder may hold data that needs this version. */
   readonly storeVersion?: number;
+  /** Number of the cluster's ordered shard, whether or not this node has a replica. A rescue then notices if all copies are missing. */
+  readonly orderedShard?: number | undefined;
   /** Description of the corruption that the node found in its data. */
   readonly harm?: string;
   /** Name of the quarantine folder while files are being moved there. Absent at all other times. */
@@ -33,6 +35,8 @@ export interface Version {
 interface Owner extends Pick<Version, 'service' | 'nodeId' | 'format'> {
   /** Oldest format that the node can migrate from. By default, only the current format is accepted. */
   readonly oldestFormat?: number;
+  /** Format of a new folder; by default the current one. */
+  readonly initialFormat?: number;
 }
 
 const FILE = 'VERSION';
@@ -52,6 +56,7 @@ const versionSchema = z.object({
   returnsTo: z.string().min(1).optional(),
   nextIncarnation: z.string().min(1).optional(),
   storeVersion: z.number().int().optional(),
+  orderedShard: z.number().int().optional(),
   harm: z.string().min(1).optional(),
   settingAside: z.string().regex(QUARANTINE).optional(),
 });
@@ -83,6 +88,8 @@ export function processUsing(folder: string): Promise<LockHolder | undefined> {
  * or it is empty and has a new incarnation id.
  */
 export class DataFolder {
+  private saved = Promise.resolve();
+
   private constructor(
     readonly folder: string,
     private readonly lock: FolderLock,
@@ -159,7 +166,7 @@ export class DataFolder {
         `${folder} holds files (${foreignFiles[0]} …) but no VERSION: it is not a data folder; use an empty one`,
       );
     }
-    const { service, nodeId, format } = wanted;
+    const { service, nodeId, initialFormat: format = wanted.format } = wanted;
     const version: Version = { service, nodeId, format, incarnation: drawIncarnation() };
     await writeVersion(folder, version);
     return new DataFolder(folder, lock, version, true);
@@ -183,7 +190,7 @@ export class DataFolder {
       );
     }
     this.current = { ...rest, clusterId };
-    await writeVersion(this.folder, this.current);
+    await this.save();
   }
 
   /** Returns the names of the quarantine folders that contain data. */
@@ -213,19 +220,25 @@ export class DataFolder {
   /** Stores the folder's new format after a migration. */
   async recordFormat(format: number): Promise<void> {
     this.current = { ...this.current, format };
-    await writeVersion(this.folder, this.current);
+    await this.save();
   }
 
   async recordStoreVersion(storeVersion: number): Promise<void> {
     if (storeVersion <= (this.current.storeVersion ?? 0)) return;
     this.current = { ...this.current, storeVersion };
-    await writeVersion(this.folder, this.current);
+    await this.save();
+  }
+
+  async recordOrderedShard(orderedShard: number): Promise<void> {
+    if (orderedShard === this.current.orderedShard) return;
+    this.current = { ...this.current, orderedShard };
+    await this.save();
   }
 
   /** Writes a description of the corruption to the VERSION file, so that the node sees it at the next startup. */
   async recordCorruption(description: string): Promise<void> {
     this.current = { ...this.current, harm: description };
-    await writeVersion(this.folder, this.current);
+    await this.save();
   }
 
   /** Reserves the incarnation id that the data folder will use after quarantine. The id is persisted, so repeated calls return the same one. */
@@ -233,7 +246,7 @@ export class DataFolder {
     const { nextIncarnation = drawIncarnation() } = this.current;
     if (this.current.nextIncarnation === undefined) {
       this.current = { ...this.current, nextIncarnation };
-      await writeVersion(this.folder, this.current);
+      await this.save();
     }
     return nextIncarnation;
   }
@@ -258,7 +271,7 @@ export class DataFolder {
     const { format, service, nodeId, clusterId, returnsTo = clusterId } = this.current;
     const cluster = returnsTo === undefined ? {} : { returnsTo };
     this.current = { format, service, nodeId, incarnation, ...cluster, settingAside: name };
-    await writeVersion(this.folder, this.current);
+    await this.save();
     await this.finishQuarantine();
     return name;
   }
@@ -281,6 +294,12 @@ export class DataFolder {
 
   async release(): Promise<void> {
     await this.lock.release();
+  }
+
+  /** Writes `VERSION` after all earlier writes, because they share one draft file. */
+  private save(): Promise<void> {
+    const write = (): Promise<void> => writeVersion(this.folder, this.current);
+    return (this.saved = this.saved.then(write, write));
   }
 }
 

@@ -43,5 +43,6 @@ export { timedDisk } from './disk-metrics';
 export { Metrics } from './metrics';
 export type { LogFormat } from './log-format';
 export { ServiceLog } from './service-log';
+export { HTTP_IDLE_MS } from './status-server';
 export { Vitals } from './vitals';
 export { readStaticFiles, type StaticFiles } from './static-files';

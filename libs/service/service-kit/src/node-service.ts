@@ -1,6 +1,6 @@
 import type { nodeV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
-import { RELEASE } from '@synod/runtime';
+import { COMMIT, RELEASE } from '@synod/runtime';
 import type { ServiceLog } from './service-log';
 import type { Vitals } from './vitals';
 
@@ -26,6 +26,7 @@ export function nodeService(parts: NodeParts): Required<ServiceHandlers<'synod.n
     GetVitals: async ({ afterMs }) => ({
       ...(await vitals.report(Number(afterMs))),
       release: RELEASE,
+      commit: COMMIT,
       obstacle: obstacle() ?? '',
       leadership: leadership?.() ?? null,
     }),

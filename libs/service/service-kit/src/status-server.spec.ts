@@ -39,6 +39,15 @@ function getSecure(options: RequestOptions): Promise<{ status: number; text: str
 }
 
 describe('StatusServer', () => {
+  it('keeps the connection of a probe that comes once a minute', () =>
+    withStatus(
+      () => undefined,
+      async (url) => {
+        const { headers } = await fetch(`${url}/healthz`);
+        expect(Number(headers.get('keep-alive')?.replace('timeout=', ''))).toBeGreaterThan(60);
+      },
+    ));
+
   it('/healthz always succeeds, and /readyz succeeds when the service is ready', async () => {
     let obstacle: string | undefined = 'no quorum';
     await withStatus(

@@ -13,6 +13,11 @@ import {
 import type { Metrics } from './metrics';
 
 const OWN_PATHS = ['/metrics', '/healthz', '/readyz'];
+/**
+ * Time after which an idle connection is closed. A probe that is sent at that moment fails, so the time is longer than the periods of probes,
+ * and than the idle limits of usual proxies. Node's default of 5 s is neither, and even passes while a request waits for a busy node.
+ */
+export const HTTP_IDLE_MS = 125_000;
 
 /**
  * HTTP server of a service. Serves `/metrics` (for Prometheus), `/healthz` (whether the process runs), `/readyz` (whether the service can
@@ -76,7 +81,9 @@ export class StatusServer {
    */
   async listen(address: string, tls?: TlsMaterial): Promise<Address> {
     const listening = await listenAt(address, () =>
-      tls === undefined ? createServer(this.listener) : secureServer(tls, this.listener),
+      Object.assign(tls === undefined ? createServer(this.listener) : secureServer(tls, this.listener), {
+        keepAliveTimeout: HTTP_IDLE_MS,
+      }),
     );
     this.servers.push(...listening.servers);
     return listening.address;

@@ -23,9 +23,9 @@ export class Link {
     readonly to: string,
   ) {
     this.draws = time.draws('net', `${from}>${to}`);
-    const { delayMinUsMax, delayMeanUsMax } = time.shape.network;
+    const { delayMinUsMax, delayMeanUsMax, distanceUs } = time.shape.network;
     const self = from === to;
-    this.delayMinUs = self ? 10 : 1 + this.draws.below(delayMinUsMax + 1);
+    this.delayMinUs = self ? 10 : 1 + this.draws.below(delayMinUsMax + 1) + (distanceUs?.(from, to) ?? 0);
     this.delayMeanUs = self ? 20 : this.draws.below(delayMeanUsMax + 1);
   }
 

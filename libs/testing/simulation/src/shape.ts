@@ -4,6 +4,8 @@ export interface NetworkShape {
   readonly delayMinUsMax: number;
   /** Upper bound for a link's mean jitter. Each direction of a link gets a random mean, and its jitter is exponentially distributed. */
   readonly delayMeanUsMax: number;
+  /** Returns the time that the distance between two machines adds to each message. By default, all stand side by side. */
+  readonly distanceUs?: (from: string, to: string) => number;
   /** Names of the protocols whose messages the network may lose, duplicate and reorder. */
   readonly datagramProtocols: readonly string[];
   readonly lossPermille: number;

@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Contender, inTurns, type Sample, table, whole } from '../measure';
 import { Comparison, type Side } from '../store/comparison';
-import { fill } from '../store/keys';
 import { startPostgres, startRedis } from '../store/peers';
 import { startSynod } from '../store/synod-cluster';
 import type { System } from '../store/system';
 import { type BenchQueue, bossQueue, bullQueue, DATA, synodQueue } from './contenders';
+import { fillQueue, FLEET_ROW, fleetTable, LENGTH_ROW, lengthTable } from './growth';
+import { inProcesses, type Target } from './processes';
 
 const AT_A_TIME = 32;
 /** Number of messages by which the producers may be ahead of the worker. Each poll of pg-boss then finds a full batch. */
@@ -17,7 +18,8 @@ const EMPTY_LEAD = 3 * AT_A_TIME;
 const WARM_UP_SECONDS = 15;
 /** Pause between two lone calls, in which the first one's acknowledgement ends. */
 const LONE_PAUSE_MS = 10;
-const FILL_BATCH = 500;
+const PROCESSES = 10;
+const PROCESSES_ROW = 'ten worker processes, an id and 2 KB';
 const LATENCY_ROW = 'from enqueue to start';
 
 /** Benchmarks the queues of Synod (three replicas) against BullMQ on one Redis that syncs every write, and pg-boss on one PostgreSQL. */
@@ -29,7 +31,7 @@ export async function queueArea(say: (text: string) => void, only: RegExp, waiti
   const cluster = await startSynod(say);
   const { synod } = cluster;
   const opened: BenchQueue[] = [];
-  const side = (name: string, system: System, queue: BenchQueue, leadMax = LEAD_MAX): Side => {
+  const side = (name: string, system: Side['system'], queue: BenchQueue, leadMax = LEAD_MAX): Side => {
     opened.push(queue);
     const flow = new Flow(queue, leadMax);
     return { name, system, load: (inflight, seconds) => flow.run(inflight, seconds) };
@@ -45,6 +47,22 @@ export async function queueArea(say: (text: string) => void, only: RegExp, waiti
       postgres && side('pg-boss, 32 a poll', postgres, await bossQueue(postgres.port, 'small')),
       side('synod', cluster, synodQueue(synod, 'against pg-boss')),
     ]);
+    if (only.test(PROCESSES_ROW)) {
+      const fleets: BenchQueue[] = [];
+      const fleet = async (name: string, system: System, producer: BenchQueue, at: Target['at']): Promise<Side> => {
+        const queue = inProcesses(producer, { name: 'large', at }, PROCESSES);
+        const flow = new Flow(queue, LEAD_MAX);
+        fleets.push(queue);
+        await flow.run(AT_A_TIME, WARM_UP_SECONDS);
+        const processes: System['processes'] = () => [...system.processes(), ...queue.processes()];
+        return { name, system: { processes }, load: (inflight, seconds) => flow.run(inflight, seconds) };
+      };
+      await comparison.run(PROCESSES_ROW, AT_A_TIME, [
+        redis && (await fleet('BullMQ', redis, bullQueue(redis.port, 'large', 'large'), redis.port)),
+        await fleet('synod', cluster, synodQueue(synod, 'large', 'large'), cluster.endpoints),
+      ]);
+      for (const queue of fleets) await queue.close?.();
+    }
     const bull = redis && bullQueue(redis.port, 'lone');
     if (bull) opened.push(bull);
     const lone = [
@@ -52,21 +70,19 @@ export async function queueArea(say: (text: string) => void, only: RegExp, waiti
       startLatency('synod', synodQueue(synod, 'lone')),
       ...(bull ? [startLatency('BullMQ', bull)] : []),
     ];
-    const latencies = only.test(LATENCY_ROW) ? [await latencyTable(lone, say)] : [];
+    const tables = only.test(LATENCY_ROW) ? [await latencyTable(lone, say)] : [];
+    if (only.test(FLEET_ROW)) tables.push(await fleetTable(cluster));
+    if (only.test(LENGTH_ROW)) tables.push(await lengthTable(cluster));
     const backlogRow = `${whole(waiting)} waiting messages`;
     if (only.test(backlogRow)) {
       say('filling');
-      const enqueueBatch = (): Promise<void> =>
-        synod.transaction((tx) =>
-          Promise.resolve(Array.from({ length: FILL_BATCH }).forEach(() => tx.enqueue('full', DATA))),
-        );
-      await fill(waiting / FILL_BATCH, enqueueBatch, 2);
+      await fillQueue(synod, 'full', waiting);
       await comparison.run(backlogRow, AT_A_TIME, [
         side('empty', cluster, synodQueue(synod, 'empty'), EMPTY_LEAD),
         side('full', cluster, synodQueue(synod, 'full'), EMPTY_LEAD),
       ]);
     }
-    return [comparison.toString(), ...latencies].join('\n\n');
+    return [comparison.toString(), ...tables].join('\n\n');
   } finally {
     for (const queue of opened) await queue.close?.();
     await Promise.all([cluster, redis, postgres].map(async (running) => running?.remove()));

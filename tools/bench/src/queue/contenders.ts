@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { Synod } from '@synod/sdk';
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
@@ -7,6 +8,10 @@ const HOST = '127.0.0.1';
 /** Shortest interval that pg-boss accepts. */
 const POLLING_SECONDS = 0.5;
 export const DATA = { to: 'ada@example.com', text: 'x'.repeat(64) };
+const LARGE_DATA = { ...DATA, text: 'x'.repeat(2_000) };
+
+/** A `large` message has 2 KB of data, and an id. */
+type Size = 'plain' | 'large';
 
 /** One queue of a system under test. */
 export interface BenchQueue {
@@ -16,9 +21,10 @@ export interface BenchQueue {
   close?(): Promise<unknown>;
 }
 
-export function synodQueue({ queues }: Synod, name: string): BenchQueue {
+export function synodQueue({ queues }: Synod, name: string, size: Size = 'plain'): BenchQueue {
   return {
-    enqueue: () => queues.enqueue(name, DATA),
+    enqueue: () =>
+      size === 'plain' ? queues.enqueue(name, DATA) : queues.enqueue(name, LARGE_DATA, { id: randomUUID() }),
     work: (concurrency, started) => {
       const worker = queues.work(name, { concurrency }, started);
       return Promise.resolve(() => worker.close());
@@ -27,12 +33,13 @@ export function synodQueue({ queues }: Synod, name: string): BenchQueue {
 }
 
 /** Completed jobs are deleted, as they are in Synod. */
-export function bullQueue(port: number, name: string): BenchQueue {
+export function bullQueue(port: number, name: string, size: Size = 'plain'): BenchQueue {
   const connection = new Redis(port, HOST, { maxRetriesPerRequest: null });
   const own = new Redis(port, HOST);
   const queue = new Queue(name, { connection: own, defaultJobOptions: { removeOnComplete: true } });
   return {
-    enqueue: () => queue.add('message', DATA),
+    enqueue: () =>
+      size === 'plain' ? queue.add('message', DATA) : queue.add('message', LARGE_DATA, { jobId: randomUUID() }),
     work: (concurrency, started) => {
       const worker = new Worker(name, () => Promise.resolve(started()), { connection, concurrency });
       return Promise.resolve(() => worker.close());

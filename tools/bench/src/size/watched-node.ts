@@ -82,7 +82,7 @@ export class WatchedNode {
     return { wholeMs, ownMs };
   }
 
-  async change(settings: Partial<StoreSettings>): Promise<void> {
+  async change(settings: Partial<Omit<StoreSettings, 'leaderZone' | 'splitBytes' | 'splitLoad'>>): Promise<void> {
     const channels = new GrpcChannels();
     const { ChangeSettings } = serviceDefinition('synod.consensus.v1.StoreAdmin');
     await channels

@@ -73,7 +73,7 @@ async function measure(programs: string, say: (text: string) => void): Promise<U
 }
 
 /** Returns the use since the start of the processes. The scheduler's statistics count nanoseconds, and /proc/PID/stat only whole ticks. */
-function useOf(pids: readonly number[]): Use {
+export function useOf(pids: readonly number[]): Use {
   let [cpuMs, wakeUps] = [0, 0];
   for (const thread of pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`))) {
     cpuMs += Number(readFileSync(`${thread}/schedstat`, 'utf8').split(' ')[0]) / 1e6;

@@ -28,7 +28,11 @@ export function usageOf(system: Pick<System, 'processes'>): Usage {
     cpuUs.set(role, (cpuUs.get(role) ?? 0) + TICK_US * (user + kernel));
     writtenBytes += Number(/^write_bytes: (\d+)/m.exec(readProc(`${pid}/io`))?.[1] ?? 0);
   }
-  return { cpuUs, writtenBytes, stolenUs: TICK_US * Number(readProc('stat').split(/\s+/)[8] ?? 0) };
+  return { cpuUs, writtenBytes, stolenUs: stolenUs() };
+}
+
+export function stolenUs(): number {
+  return TICK_US * Number(readProc('stat').split(/\s+/)[8] ?? 0);
 }
 
 /** Returns a process id together with the ids of its children. */

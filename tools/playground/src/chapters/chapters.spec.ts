@@ -99,6 +99,14 @@ describe('the lessons tell the truth', () => {
     expect(2 * (ring?.shards.filter(({ moved }) => moved).length ?? NaN)).toBeLessThan(ring?.movedByModulo ?? NaN);
   });
 
+  it('a split outlives its leader, and the moved account takes a transfer', async () => {
+    const reader = await after('shard-splits', 2);
+    expect(reader.count('split-published')).toBe(0);
+    await reader.takeSteps();
+    expect(balances(reader)).toEqual([80, 110, 110, 100]);
+    expect(board(reader.frame.scene, 'placement')?.rows[0]?.replicas).toHaveLength(6);
+  });
+
   it('a new master repeats no task', async () => {
     const reader = await after('map-reduce', 1);
     await reader.wait(300);

@@ -1,5 +1,5 @@
 import type { Command } from '../model/script';
-import { after, all, board, type Chapter, each, type Goal, noted, quiet } from './tour';
+import { after, all, answered, board, type Chapter, each, type Goal, noted, quiet } from './tour';
 
 const LEAVER = 'storage-4';
 
@@ -40,6 +40,20 @@ export const STORAGE = {
       { topic: 'leave', commands: () => each('leave', LEAVER), goal: noted('learner-added') },
       { topic: 'promoted', goal: noted('promoted') },
       { topic: 'removed', goal: all(emptied, quiet) },
+    ],
+  },
+  'shard-splits': {
+    stage: 'split',
+    bugs: [],
+    steps: [
+      { topic: 'split-begun', commands: () => [{ verb: 'split' }], goal: noted('split-begun') },
+      { topic: 'split-committed', goal: noted('split-committed') },
+      {
+        topic: 'split-published',
+        commands: (scene) => each('crash', board(scene, 'accounts')?.accounts[0]?.node ?? ''),
+        goal: all(noted('split-published'), after(3_000), quiet),
+      },
+      { topic: 'txn-prepare', commands: () => [{ verb: 'transfer' }], goal: all(answered('yes'), after(1_500), quiet) },
     ],
   },
 } satisfies Record<string, Chapter>;

@@ -3,7 +3,7 @@ import type { Bug, Command, Verb } from '../model/script';
 import type { Topic } from '../model/topics';
 
 export type StageName =
-  'paxos' | 'paxos-without-leader' | 'bank' | 'textbook-bank' | 'ring' | 'shards' | 'word-count' | 'cluster';
+  'paxos' | 'paxos-without-leader' | 'bank' | 'textbook-bank' | 'ring' | 'shards' | 'split' | 'word-count' | 'cluster';
 
 /** Behaviour of a chapter. The chapter's text is in `../text`. */
 export interface Chapter {

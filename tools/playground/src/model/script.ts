@@ -30,6 +30,7 @@ export const VERBS = [
   'pay',
   'join',
   'leave',
+  'split',
   'more-points',
   'fewer-points',
   'submit',
@@ -66,7 +67,7 @@ export type Bug = (typeof BUGS)[number];
 export const PARTS = {
   consensus: ['majority', 'two-proposers', 'leader-dies', 'partition'],
   transactions: ['unanimity', 'plain-commit', 'synod-commit'],
-  storage: ['ring', 'virtual-nodes', 'node-leaves'],
+  storage: ['ring', 'virtual-nodes', 'node-leaves', 'shard-splits'],
   computation: ['map-reduce', 'straggler', 'lost-worker'],
   sandbox: ['free'],
 } as const;

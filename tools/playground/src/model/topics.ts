@@ -7,6 +7,7 @@ const COMMIT = 'libs/algorithms/two-phase-commit/src';
 const HASHING = 'libs/algorithms/consistent-hashing/src';
 const SCHEDULER = 'libs/algorithms/mapreduce/src/scheduler';
 const SHARD = 'apps/storage-shard/src';
+const SPLITTER = `${SHARD}/maintenance/splits/splitter.ts`;
 const STAGES = 'tools/playground/src/stages';
 
 /**
@@ -85,6 +86,10 @@ export const TOPICS = {
   promoted: [`${SHARD}/maintenance/moves/next-action.ts`, 'nextAction'],
   demoted: [`${SHARD}/maintenance/moves/next-action.ts`, 'nextAction'],
   removed: [`${GROUPS}/replica-host.ts`, 'destroy'],
+  'split-begun': [SPLITTER, 'begin'],
+  'split-rows': [SPLITTER, 'handOver'],
+  'split-committed': [SPLITTER, 'commit'],
+  'split-published': [SPLITTER, 'split'],
 
   submit: [`${SCHEDULER}/scheduler.ts`, 'submit'],
   register: [`${SCHEDULER}/scheduler.ts`, 'register'],

@@ -3,7 +3,7 @@ import type { Traffic } from '../engine/wire';
 import type { Point } from '../model/scene';
 import type { Command } from '../model/script';
 import { BANK_PLACES } from './bank';
-import { sightCommit, sightMove, sightReplication } from './cluster-sightings';
+import { sightCommit, sightMove, sightReplication, sightSplit } from './cluster-sightings';
 
 /** Size of a simulated cluster, and the part of it that the reader sees. */
 export interface Layout {
@@ -39,6 +39,17 @@ export const LAYOUTS = {
     boards: ['placement'],
     commands: [],
     checks: ['never-below-wanted-voters', 'one-move-at-a-time', 'chosen-by-a-majority'],
+  },
+  split: {
+    shape: { consensus: 1, storage: 3, coordinators: 1, shards: 4 },
+    places: BANK_PLACES,
+    traffic: {
+      hopMs: 80,
+      sight: (...message) => sightCommit(...message) ?? sightSplit(...message) ?? sightReplication(...message),
+    },
+    boards: ['accounts', 'requests', 'placement'],
+    commands: [{ verb: 'split' }, { verb: 'transfer' }],
+    checks: ['bank-total-constant', 'chosen-by-a-majority'],
   },
   cluster: {
     shape: { consensus: 3, storage: 3, spares: 1, coordinators: 2, shards: 4 },

@@ -62,6 +62,15 @@ export function sightMove(protocol: string, outer: unknown): Sighting | undefine
   return undefined;
 }
 
+/** Describes the rows that a shard sends to its child. */
+export function sightSplit(protocol: string, message: unknown): Sighting | undefined {
+  if (!REQUEST_PROTOCOLS.includes(protocol)) return undefined;
+  const { body } = message as Numbered<Body>;
+  return body.kind === 'inherit' && body.command.length > 0
+    ? seen('split-rows', 'rows', { shard: body.shard })
+    : undefined;
+}
+
 /** Describes the elections of all groups, and the replication of the shards' logs. */
 export function sightReplication(protocol: string, outer: unknown): Sighting | undefined {
   const { group = '', message } = paxosMessageIn(protocol, outer) ?? {};

@@ -11,6 +11,7 @@ import type { Stage } from '../engine/stage';
 import type { Traffic } from '../engine/wire';
 import type { Account, Board, Mark, NodeView, PlacementBoard, Replica } from '../model/scene';
 import type { Command, Verb } from '../model/script';
+import { AccountSplit } from './account-split';
 import { accountsOn, checkTotal, type Holder, HOLDERS, HOMES, OPENING_BALANCE, type Payment, PAYMENTS } from './bank';
 import { type Layout, LAYOUTS } from './cluster-layouts';
 import { PEER_PROTOCOL } from './paxos-sightings';
@@ -39,6 +40,7 @@ export class ClusterStage implements Stage {
   private readonly requests = new Requests();
   /** Storage nodes that have been asked to give up their replicas. */
   private readonly leaving = new Set<string>();
+  private split: AccountSplit | undefined;
 
   constructor(seed: number, layout: keyof typeof LAYOUTS) {
     this.layout = LAYOUTS[layout];
@@ -67,6 +69,7 @@ export class ClusterStage implements Stage {
   }
 
   observe(): void {
+    this.followSplit();
     for (const ledger of this.ledgers.values()) this.read(ledger);
     checkTotal(this.accounts());
   }
@@ -95,7 +98,18 @@ export class ClusterStage implements Stage {
     } else if (verb === 'join' || verb === 'leave') {
       this.world.note({ topic: verb, args: { node } });
       this.changeMembership(verb, node);
+    } else if (verb === 'split') {
+      const { shard, key } = this.ledgers.get('Alice') as Ledger;
+      (this.split ??= new AccountSplit(this.cluster, shard, key)).order().catch(expected);
     }
+  }
+
+  private followSplit(): void {
+    if (this.split === undefined) return;
+    this.fleet.bootstrapped();
+    const ledger = this.ledgers.get('Alice') as Ledger;
+    const shard = this.split.observe(this.world) ?? ledger.shard;
+    if (shard !== ledger.shard) this.ledgers.set('Alice', { ...ledger, shard, instance: 0 });
   }
 
   private changeMembership(verb: 'join' | 'leave', name: string): void {
@@ -140,7 +154,8 @@ export class ClusterStage implements Stage {
       const instance = host?.groups.get(ledger.shard)?.status().appliedThrough ?? 0;
       if (replica?.leads === true) ledger.account = { ...ledger.account, node };
       if (replica === undefined || instance <= ledger.instance) continue;
-      const { rows, locks } = replica.stateMachine;
+      const { rows, locks, ownership } = replica.stateMachine;
+      if (!ownership.owns(ledger.key)) continue;
       const balance = Number(rows.newest(ledger.key)?.value?.toString() ?? 0);
       ledger.instance = instance;
       ledger.account = { ...ledger.account, balance, locked: locks.intent(keyText(ledger.key)) !== undefined };

@@ -9,6 +9,7 @@ export async function openStage(name: StageName, seed: number): Promise<Stage> {
       return new (await import('./paxos-stage.js')).PaxosStage(seed, name === 'paxos' ? ['n1'] : ['n1', 'n3']);
     case 'bank':
     case 'shards':
+    case 'split':
     case 'cluster':
       return new (await import('./cluster-stage.js')).ClusterStage(seed, name);
     case 'textbook-bank':

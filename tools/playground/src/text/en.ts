@@ -111,6 +111,7 @@ export const EN: Words<Label> = {
     leave: 'Remove {target}',
     'more-points': 'More positions',
     'fewer-points': 'Fewer positions',
+    split: 'Split Alice’s shard',
     submit: 'Start the job',
   },
   marks: {
@@ -236,6 +237,10 @@ export const EN: Words<Label> = {
     promoted: 'The replica of shard {shard} on {node} now votes.',
     demoted: 'The replica of shard {shard} on {node} no longer votes.',
     removed: 'The replica of shard {shard} on {node} is removed.',
+    'split-begun': 'Shard {shard} begins to split.',
+    'split-rows': '{to} receives rows for shard {shard}.',
+    'split-committed': 'Shard {shard} gives up the moving keys.',
+    'split-published': 'Clients now go to the child of shard {shard}.',
 
     submit: 'A client submits the job.',
     register: '{from} tells the master which tasks and outputs it has.',

@@ -265,6 +265,28 @@ export const LESSONS_EN: Words['lessons'] = {
     answer:
       'The shard would have only two replicas while the data is copied, and a majority of two is two. One crash during that time would stop the shard.',
   },
+  'shard-splits': {
+    title: 'A shard splits',
+    intro: [
+      'A large or busy shard gives some of its keys to a child, which is a new Paxos group. Each step is in the log of one of the two, so any leader can finish the split.',
+    ],
+    steps: [
+      [
+        'Split Alice’s shard',
+        'Shard 5 is the child; shard 4 is kept for collections. The parent still serves Alice, and records which rows change.',
+      ],
+      [
+        'Copy the rows',
+        'The parent has given up Alice’s key, and the child does not own it yet. Requests for the key wait.',
+      ],
+      ['Crash the parent’s leader', 'A new leader found the split in the log, and finished it.'],
+      ['Transfer money', 'The client found Alice in shard 5. No money was lost.'],
+    ],
+    experiment: 'Restart the chapter, and start a transfer after step 1. Does the child get the new balance?',
+    question: 'Why does the parent give up the keys before the child takes them?',
+    answer:
+      'Two logs cannot change at the same moment. With no owner, a write only waits. With two owners, Alice could spend her money twice.',
+  },
   'map-reduce': {
     title: 'Map, shuffle, reduce',
     intro: [

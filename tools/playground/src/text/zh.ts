@@ -101,6 +101,7 @@ export const ZH: Words<Label> = {
     leave: '移除 {target}',
     'more-points': '增加位置',
     'fewer-points': '减少位置',
+    split: '分裂 Alice 所在的分片',
     submit: '启动作业',
   },
   marks: {
@@ -225,6 +226,10 @@ export const ZH: Words<Label> = {
     promoted: '分片 {shard} 在 {node} 上的副本开始参与投票。',
     demoted: '分片 {shard} 在 {node} 上的副本不再参与投票。',
     removed: '分片 {shard} 在 {node} 上的副本被移除。',
+    'split-begun': '分片 {shard} 开始分裂。',
+    'split-rows': '{to} 收到发给分片 {shard} 的数据。',
+    'split-committed': '分片 {shard} 交出了要迁走的键。',
+    'split-published': '客户端现在改为访问分片 {shard} 的子分片。',
 
     submit: '客户端提交了作业。',
     register: '{from} 向 master 报告自己手上的任务和输出。',

@@ -7,12 +7,14 @@ import { DATAGRAM_PROTOCOLS } from '../cluster-area';
 import { drawLogLimits } from '../log-limits';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { runSeed, SeedRun, type SeedOptions } from '../seed-run';
+import { splitsOf } from '../splits/splits';
 import { SimulatedCluster } from '../simulated-cluster';
 import { Bank } from '../workload/bank';
 import { type ClientHost, pause, type Tally } from '../workload/workload';
 import { ExpiringKeys } from './expiring-keys';
 import { RescueRun } from './rescue-run';
 import { SavedCounters } from './saved-counters';
+import { IndexedRows } from '../spans/indexed-rows';
 
 const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
 /** Length of the phase with faults. The backup starts in its second half. */
@@ -29,7 +31,7 @@ export function runBackupSeed(options: SeedOptions): Promise<SeedResult> {
   return runSeed(() => ([2, 4].includes(options.seed % 5) ? new RescueRun(options) : new BackupArea(options)));
 }
 
-class BackupArea {
+export class BackupArea {
   private readonly world: World;
   private readonly draws: Draws;
   private readonly cluster: SimulatedCluster;
@@ -38,6 +40,7 @@ class BackupArea {
   private readonly tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
   private readonly counters: SavedCounters;
   private readonly expiring: ExpiringKeys;
+  private readonly indexed: IndexedRows | undefined;
   /** Machine that runs the backup and the restore, and stores the backup on its disk. */
   private readonly operator: SimNode<ClientHost>;
   private readonly oldClients: readonly SimNode<ClientHost>[];
@@ -62,10 +65,18 @@ class BackupArea {
     const context = { world: this.world, tally: this.tally };
     this.counters = new SavedCounters(context);
     this.expiring = new ExpiringKeys(context);
+    this.indexed =
+      seed % 5 === 3 || options.splits !== undefined ? new IndexedRows(context, 2, WORK_US / 3) : undefined;
     this.run = new SeedRun({
       ...context,
       nemesis: this.nemesis,
-      workloads: [this.counters, this.expiring, new Bank(context)],
+      workloads: [
+        this.counters,
+        this.expiring,
+        new Bank(context),
+        ...(this.indexed ? [this.indexed] : []),
+        ...splitsOf(this.cluster, options.splits),
+      ],
       thinkUsMax: 60_000,
       patienceUs: 60_000_000,
       acknowledgedMin: ACKNOWLEDGED_MIN,
@@ -74,10 +85,11 @@ class BackupArea {
   }
 
   async go(): Promise<void> {
-    const { world, cluster, run } = this;
+    const { world, cluster, run, indexed } = this;
     cluster.start();
     await run.until('cluster-bootstrapped', () => cluster.healthy);
     await run.prepare(this.host);
+    if (indexed) await run.finished('span-founded', () => indexed.begin(this.host));
     if (this.draws.chance(1, 2)) await run.finished('retention-set', () => this.shortenRetention());
     run.startClients(this.oldClients.map(({ host }) => host));
     await this.saveUnderFaults();

@@ -7,11 +7,13 @@ import { DATAGRAM_PROTOCOLS } from '../cluster-area';
 import { drawLogLimits } from '../log-limits';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { runSeed, SeedRun, type SeedOptions } from '../seed-run';
+import { splitsOf } from '../splits/splits';
 import { SimulatedCluster } from '../simulated-cluster';
 import { Bank } from '../workload/bank';
 import type { ClientHost, Tally } from '../workload/workload';
 import { ExpiringKeys } from './expiring-keys';
 import { type Sample, StoreSamples, textsOf } from './store-samples';
+import { IndexedRows } from '../spans/indexed-rows';
 
 export const FOLLOW_STATES = ['follower-met-gap', 'moment-in-gap-refused', 'moment-after-resume-restored'];
 
@@ -38,6 +40,7 @@ class FollowArea {
   private readonly run: SeedRun<ClientHost>;
   private readonly tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
   private readonly samples: StoreSamples;
+  private readonly indexed: IndexedRows;
   /** Machine that runs the follower, and has the folder on its disk. */
   private readonly operator: SimNode<ClientHost>;
   /** Spans that the followers have not promised: the time before the first full backup, and the gaps that they reported. */
@@ -63,10 +66,17 @@ class FollowArea {
     this.nemesis = new Nemesis(this.world, plan, { leader: () => this.cluster.leader() });
     const context = { world: this.world, tally: this.tally };
     this.samples = new StoreSamples(context);
+    this.indexed = new IndexedRows(context, 1, WORK_US);
     this.run = new SeedRun({
       ...context,
       nemesis: this.nemesis,
-      workloads: [this.samples, new ExpiringKeys(context), new Bank(context)],
+      workloads: [
+        this.samples,
+        new ExpiringKeys(context),
+        new Bank(context),
+        this.indexed,
+        ...splitsOf(this.cluster, options.splits),
+      ],
       thinkUsMax: 200_000,
       patienceUs: 60_000_000,
       acknowledgedMin: ACKNOWLEDGED_MIN,
@@ -84,6 +94,11 @@ class FollowArea {
     run.startClients(cluster.clients.slice(1).map(({ host }) => host));
     this.follow();
     await run.until('backup-becomes-current', () => this.currentTs > 0n);
+    // In the other seeds, a power cut may restart the follower before it must notice the new shard.
+    if (world.seed % 2 === 1) {
+      await run.finished('span-founded', () => this.indexed.begin(this.host));
+      await run.finished('backup-becomes-current', () => this.markEnd());
+    }
     nemesis.start();
     cluster.turbulent = draws.chance(1, 2);
     for (const endUs = world.now + WORK_US; world.now < endUs;) {

@@ -1,17 +1,20 @@
 import { shardOf } from '@synod/consistent-hashing';
+import { type Row, spanOwns } from '@synod/messages';
 import { StoreAdmin } from '@synod/metadata';
 import { STORE_VERSION, SynodError } from '@synod/runtime';
 import { drawFaultPlan, Draws, Nemesis, type SimNode, World } from '@synod/simulation';
 import type { StoppedFolder } from '../../../../apps/storage-shard/src/maintenance/rescue/best-copies';
-import { type Rescue, rescue } from '../../../../apps/storage-shard/src/maintenance/rescue/rescue';
+import { type Rescue, rescue, type RescuedShard } from '../../../../apps/storage-shard/src/maintenance/rescue/rescue';
 import { Broken } from '../broken';
 import { DATAGRAM_PROTOCOLS } from '../cluster-area';
 import { drawLogLimits } from '../log-limits';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { SeedRun, type SeedOptions } from '../seed-run';
+import { splitsOf } from '../splits/splits';
 import { SimulatedCluster } from '../simulated-cluster';
 import type { ClientHost, Tally } from '../workload/workload';
 import { Journals } from './journals';
+import { IndexedRows } from '../spans/indexed-rows';
 
 /** Maximum time between the start of the faults and the stop of the last storage node. */
 const WORK_US = 4_000_000;
@@ -40,6 +43,9 @@ export class RescueRun {
   private readonly run: SeedRun<ClientHost>;
   private readonly tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
   private readonly journals: Journals;
+  private readonly indexed: IndexedRows | undefined;
+  /** Ordered shard that each node has recorded in its folder. */
+  private readonly orderedShards = new Map<string, number>();
   /** Names of the storage machines whose node has stopped for good. */
   private readonly stopped = new Set<string>();
   /** Folder of each such machine that has started again, to run the rescue instead of a node. */
@@ -63,21 +69,26 @@ export class RescueRun {
       logLimits: drawLogLimits(seed),
       sessionRetentionMs: 600_000,
       // Store version 3 does not list the participants of a commit.
-      initialStoreVersion: this.draws.chance(1, 4) ? 3 : STORE_VERSION,
+      initialStoreVersion: this.draws.chance(1, 4) && options.splits === undefined ? 3 : STORE_VERSION,
     });
     this.cluster.prepareStorage = async (node) => {
       const { nodeId, incarnation, ports, store } = node;
-      if (!this.stopped.has(nodeId)) return node;
-      this.folders.set(nodeId, { name: nodeId, nodeId, incarnation, disk: ports.disk, store });
+      const recordOrderedShard = (shard: number): Promise<void> =>
+        Promise.resolve(void this.orderedShards.set(nodeId, shard));
+      if (!this.stopped.has(nodeId)) return { ...node, recordOrderedShard };
+      const orderedShard = this.orderedShards.get(nodeId);
+      this.folders.set(nodeId, { name: nodeId, nodeId, incarnation, orderedShard, disk: ports.disk, store });
       return new Promise<never>(() => undefined);
     };
     this.nemesis = new Nemesis(this.world, plan, { leader: () => this.cluster.storage[0]?.name });
     const context = { world: this.world, tally: this.tally };
     this.journals = new Journals(context);
+    const hasSpan = seed % 5 === 4 && this.cluster.shape.initialStoreVersion === STORE_VERSION;
+    this.indexed = hasSpan ? new IndexedRows(context, 2, WORK_US / 4) : undefined;
     this.run = new SeedRun({
       ...context,
       nemesis: this.nemesis,
-      workloads: [this.journals],
+      workloads: [this.journals, ...(this.indexed ? [this.indexed] : []), ...splitsOf(this.cluster, options.splits)],
       thinkUsMax: 30_000,
       patienceUs: 60_000_000,
       acknowledgedMin: ACKNOWLEDGED_MIN,
@@ -154,18 +165,38 @@ export class RescueRun {
       this.checkRefusal(error, folders),
     );
     if (rescued === undefined) return;
-    const rows = new Map<string, string>();
-    for await (const page of rescued.pages())
-      for (const { key, value } of page.rows) rows.set(key.toString(), value.toString());
-    const shardFor = (key: string) =>
-      rescued.shards.find(({ shard }) => shard === shardOf(Buffer.from(key), shardCount));
-    const isWhole = rescued.shards.filter(({ isComplete }) => isComplete).length === shardCount;
+    const { descriptors } = await (this.cluster.clients[0]?.host as ClientHost).client.store.router.readMap({
+      timeoutUs: 30_000_000,
+    });
+    const saved: Row[] = [];
+    for await (const page of rescued.pages()) saved.push(...page.rows);
+    if (new Set(saved.map(({ key }) => key.toString('latin1'))).size < saved.length)
+      throw new Broken('invariant', 'one-owner-per-key', 'the rescue has saved a key twice');
+    if (rescued.missingShards.every((shard) => shard < shardCount))
+      this.indexed?.checkEntries(saved, 'after the rescue');
+    const rows = new Map(saved.map(({ key, value }) => [key.toString(), value.toString()]));
+    // A key may have been on any shard from its root to its last owner.
+    const shardsFor = (key: string): (RescuedShard | undefined)[] =>
+      [
+        shardOf(Buffer.from(key), shardCount),
+        ...descriptors.filter((span) => spanOwns(span, Buffer.from(key))).map(({ shard }) => shard),
+      ]
+        .filter((shard) => shard < rescued.shardCount)
+        .map((shard) =>
+          rescued.missingShards.includes(shard) ? undefined : rescued.shards.find((each) => each.shard === shard),
+        );
+    const isWhole = rescued.shards.filter(({ isComplete }) => isComplete).length === rescued.shardCount;
     if (folders.length === storage && (!isWhole || rescued.rolledBackToTs !== undefined))
-      throw new Broken('invariant', 'all-folders-lose-nothing', 'the rescue had all folders, and is not complete');
+      throw new Broken(
+        'invariant',
+        'all-folders-lose-nothing',
+        `the rescue had all folders, and is not complete: ${JSON.stringify({ missing: rescued.missingShards, incomplete: rescued.shards.filter(({ isComplete }) => !isComplete).map(({ shard }) => shard) })}`,
+      );
     this.journals.rescued = {
       rows,
-      isSaved: (key) => shardFor(key) !== undefined,
-      isComplete: (key) => shardFor(key)?.isComplete === true && shardFor(key)?.rolledBackKeyCount === 0,
+      isSaved: (key) => !shardsFor(key).includes(undefined),
+      isComplete: (key) =>
+        shardsFor(key).every((shard) => shard?.isComplete === true && shard.rolledBackKeyCount === 0),
     };
     this.noteStates(rescued, isWhole);
   }

@@ -1,4 +1,4 @@
-import type { Row } from '@synod/messages';
+import { ORDERED_PREFIX, type Row } from '@synod/messages';
 import { rangeOf } from '@synod/routing';
 import { type ClientHost, counted, type Workload, type WorkloadContext } from '../workload/workload';
 
@@ -39,6 +39,10 @@ export class StoreSamples implements Workload {
     for await (const page of client.store.pages(rangeOf({}), { limit: 1_000, readTs: at })) {
       rows.push(...page.rows);
       ts = page.readTs;
+    }
+    if (await client.store.spans.exists()) {
+      for await (const page of client.store.pages(rangeOf({ prefix: ORDERED_PREFIX }), { limit: 1_000, readTs: ts }))
+        rows.push(...page.rows);
     }
     this.taken.push({ ts, rows: textsOf(rows) });
     return rows;

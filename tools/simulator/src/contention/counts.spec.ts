@@ -224,3 +224,45 @@ it.each(['n', 'z'])(
     expect((await until(client.kv.entries().toArray())).map(({ value }) => value)).toEqual(['text']);
   },
 );
+
+describe('a transaction that scans all shards and writes', () => {
+  it.each([{ prefix: 'item/' }, {}])('gets its turn at %j among 32 writers that never pause', async (range) => {
+    const { client, race, until } = await started();
+    let isBusy = true;
+    const writers = Array.from({ length: 32 }, async (_, index) => {
+      while (isBusy) {
+        if (index % 2 === 0) await client.kv.put(`item/${index}`, 'x');
+        else
+          await client.store.transactions.run(async (transaction) =>
+            ['a', 'b'].forEach((end) => transaction.put(`item/${index}${end}`, 'x')),
+          );
+      }
+    });
+    const { most } = await race(4, async (transaction, index) => {
+      transaction.put(`count/${index}`, String((await transaction.scan(range)).rows.length));
+    });
+    isBusy = false;
+    await until(Promise.all(writers));
+    expect(most).toBeGreaterThan(1);
+    expect(most).toBeLessThanOrEqual(4);
+  });
+
+  it.each([false, true])(
+    'reads more pages than it may have ranges, and notices a change in any (reverse: %s)',
+    async (reverse) => {
+      const { client, race, until, valueOf } = await started();
+      await until(Promise.all(Array.from({ length: 110 }, (_, index) => client.kv.put(`item/${index}`, 'x'))));
+      const { runs } = await race(1, async (transaction) => {
+        let count = 0;
+        let after: Buffer | undefined;
+        do {
+          const page = await transaction.scan({ prefix: 'item/', limit: 1, reverse, ...(after && { after }) });
+          [count, after] = [count + page.rows.length, page.after];
+        } while (after !== undefined);
+        if (count === 110) await client.kv.delete('item/50');
+        transaction.put('count', String(count));
+      });
+      expect([runs, await valueOf('count')]).toEqual([2, 109]);
+    },
+  );
+});

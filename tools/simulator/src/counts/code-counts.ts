@@ -12,18 +12,29 @@ export interface CodeWork {
 /** Comment with which esbuild begins each source file in a bundle. */
 const FILE_COMMENT = /^\/\/ ((?:apps|libs|tools|node_modules)\/\S+)$/gm;
 
+export function isProduct(file: string): boolean {
+  return !/^(tools|libs\/testing)\//.test(file);
+}
+
 /** Counts the calls and closures of a running bundle, by source file. The counts come from V8's block coverage, and are exact. */
 export class CodeCounts {
   private readonly session = new Session();
   private readonly files: { readonly offset: number; readonly name: string }[];
 
-  /** Starts to count. V8 counts no blocks in functions that have already run. */
-  constructor(private readonly bundle: string) {
+  /**
+   * Starts to count.
+   * @param unit `blocks` are needed for closures, but V8 counts none in functions that have already run. `functions` gives only calls; it may
+   * begin at any time, because it turns the optimizer off.
+   */
+  constructor(
+    private readonly bundle: string,
+    unit: 'blocks' | 'functions' = 'blocks',
+  ) {
     const comments = readFileSync(bundle, 'utf8').matchAll(FILE_COMMENT);
     this.files = [...comments].map(({ index, 1: name = '' }) => ({ offset: index, name }));
     this.session.connect();
     this.session.post('Profiler.enable');
-    this.session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
+    this.session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: unit === 'blocks' });
   }
 
   /** Returns the work since the last call. */
@@ -48,6 +59,11 @@ export class CodeCounts {
       enclosing.push(each);
     }
     return work;
+  }
+
+  stop(): void {
+    this.session.post('Profiler.stopPreciseCoverage');
+    this.session.disconnect();
   }
 
   private functions(): Profiler.FunctionCoverage[] {

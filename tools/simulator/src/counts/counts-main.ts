@@ -1,12 +1,9 @@
-import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import { calmBut } from '@synod/simulation';
-import { TableStore } from '@synod/store';
-import { StorageNode } from '../../../../apps/storage-shard/src/node/storage-node';
-import { SimulatedCluster } from '../simulated-cluster';
-import { TABLES_FOLDER } from '../storage-engine';
-import type { ClientHost } from '../workload/workload';
-import { CodeCounts, type CodeWork } from './code-counts';
+import { CodeCounts, type CodeWork, isProduct } from './code-counts';
 import { CountingWorld, noWork, type Work } from './counting-world';
+import { coordinationPut, get, KEYS, type Load, put, run, startCluster, transferAmong } from './operations';
+import { countRoundTrips, LAYOUTS, type RoundTripCounts } from './round-trips';
+import { countScale, type ScaleCounts, SCALES } from './scale';
 
 /** Work for one operation. */
 export interface Counts {
@@ -18,35 +15,9 @@ export interface Counts {
   readonly files: Readonly<Record<string, CodeWork>>;
 }
 
-interface Load {
-  readonly operation: (host: ClientHost, key: string) => Promise<unknown>;
-  readonly clients: number;
-  /** Number of calls in flight from each client. */
-  readonly inflight: number;
-  /** Length of the counted period, in virtual microseconds. */
-  readonly periodUs: number;
-}
-
 const SERVICES = ['client', 'storage', 'consensus', 'coordinator'] as const;
 const CLIENTS = 8;
-const KEYS = 100_000;
 const FILES_SHOWN = 30;
-const VALUE = 'x'.repeat(100);
-const put: Load['operation'] = ({ client }, key) => client.kv.put(key, VALUE);
-const get: Load['operation'] = ({ client }, key) => client.kv.get(key);
-const coordinationPut: Load['operation'] = ({ client }, key) => client.coordination.put(key, VALUE);
-
-/** Returns a transfer between two of `accounts` accounts. */
-function transferAmong(accounts: number): Load['operation'] {
-  return ({ client, random }) => {
-    const from = random.below(accounts);
-    const keys = [from, (from + 1 + random.below(accounts - 1)) % accounts].map((account) => `account/${account}`);
-    return client.transaction(async (tx) => {
-      const balances = await Promise.all(keys.map((key) => tx.get(key)));
-      keys.forEach((key, index) => tx.put(key, String(Number(balances[index] ?? 0) + (index === 0 ? -1 : 1))));
-    });
-  };
-}
 
 const LOADS: Readonly<Record<string, Load>> = {
   'put, 1 in flight': { operation: put, clients: 1, inflight: 1, periodUs: 1_000_000 },
@@ -67,16 +38,26 @@ const LOADS: Readonly<Record<string, Load>> = {
 
 /**
  * Prints, as JSON, the work for one operation in a simulated default cluster. The counts include background work, and do not depend on
- * the machine. They leave out HTTP/2 and the metrics, which the simulator does not run.
- * @param only pattern that selects loads by name
+ * the machine. They leave out HTTP/2 and the metrics, which the simulator does not run. Then prints the round trips across three zones,
+ * and the work in large clusters.
+ * @param only pattern that selects loads by name; by default all but the largest cluster, which takes minutes
  */
 async function main(only: RegExp): Promise<void> {
+  const loads = Object.entries(LOADS).filter(([name]) => only.test(name));
+  const counts: Record<string, Counts | RoundTripCounts | ScaleCounts> = loads.length > 0 ? await countWork(loads) : {};
+  for (const [name, layout] of Object.entries(LAYOUTS))
+    if (only.test(name)) counts[name] = await countRoundTrips(layout);
+  for (const [name, scale] of Object.entries(SCALES)) if (only.test(name)) counts[name] = await countScale(scale);
+  process.stdout.write(`${JSON.stringify(counts, undefined, 2)}\n`);
+}
+
+async function countWork(loads: readonly [string, Load][]): Promise<Record<string, Counts>> {
   const code = new CodeCounts(__filename);
   const world = new CountingWorld({ seed: 1, shape: calmBut({ codec: true }), traceLines: 0 });
   world.countAllocations();
-  const cluster = await startCluster(world);
+  const cluster = await startCluster(world, { coordinators: 1, clients: CLIENTS });
   const counts: Record<string, Counts> = {};
-  for (const [name, load] of Object.entries(LOADS).filter(([each]) => only.test(each))) {
+  for (const [name, load] of loads) {
     // The warm-up opens connections and sessions.
     await run(cluster, { ...load, periodUs: load.periodUs / 2 });
     world.reset();
@@ -84,39 +65,8 @@ async function main(only: RegExp): Promise<void> {
     const operations = await run(cluster, load);
     counts[name] = countsOf(world, code.take(), operations);
   }
-  process.stdout.write(`${JSON.stringify(counts, undefined, 2)}\n`);
-}
-
-async function startCluster(world: CountingWorld): Promise<SimulatedCluster> {
-  const shape = { consensus: 3, storage: 3, coordinators: 1, clients: CLIENTS, shards: 16 };
-  const cluster = new SimulatedCluster(world, { ...shape, sessionRetentionMs: 600_000, logLimits: DEFAULT_LOG_LIMITS });
-  // Other simulations choose tiny tables.
-  cluster.createStorage = async (options) => {
-    const node = new StorageNode({
-      ...options,
-      store: await TableStore.open({ ...options.ports, folder: TABLES_FOLDER }),
-    });
-    await node.start();
-    return node;
-  };
-  cluster.start();
-  if (!(await world.run(() => cluster.healthy))) throw new Error('the cluster did not start');
-  await world.run(world.now + 3_000_000);
-  return cluster;
-}
-
-/** Runs a load, and returns the number of operations. A failed operation fails the simulation. */
-async function run({ world, clients }: SimulatedCluster, load: Load): Promise<number> {
-  const endUs = world.now + load.periodUs;
-  let [operations, loops] = [0, load.clients * load.inflight];
-  const loop = async (host: ClientHost): Promise<void> => {
-    for (; world.now < endUs; operations++) await load.operation(host, `key/${host.random.below(KEYS)}`);
-    loops--;
-  };
-  for (const { host } of clients.slice(0, load.clients))
-    for (let index = 0; index < load.inflight; index++) host?.timers.after(0, () => void loop(host));
-  if (!(await world.run(() => loops === 0))) throw new Error('the operations did not end');
-  return operations;
+  code.stop();
+  return counts;
 }
 
 function countsOf(world: CountingWorld, byFile: ReadonlyMap<string, CodeWork>, operations: number): Counts {
@@ -128,7 +78,7 @@ function countsOf(world: CountingWorld, byFile: ReadonlyMap<string, CodeWork>, o
   const workOf = (service: string): Work[] =>
     [...world.work].filter(([node]) => node.startsWith(service)).map(([, work]) => work);
   const services = SERVICES.map((service) => [service, share(noWork(), workOf(service))]);
-  const product = [...byFile].filter(([file]) => !/^(tools|libs\/testing)\//.test(file));
+  const product = [...byFile].filter(([file]) => isProduct(file));
   const noCode = { calls: 0, closures: 0 };
   const busiest = product.toSorted(([, a], [, b]) => b.calls - a.calls).slice(0, FILES_SHOWN);
   return {
@@ -141,4 +91,4 @@ function countsOf(world: CountingWorld, byFile: ReadonlyMap<string, CodeWork>, o
   };
 }
 
-void main(new RegExp(process.argv[2] ?? ''));
+void main(new RegExp(process.argv[2] ?? '^(?!.* on 100 nodes)'));

@@ -29,10 +29,10 @@ export class Fleet {
     return this.cluster.storage.filter(({ name }) => this.cluster.absent.has(name));
   }
 
-  /** Records the initial members of the shards. */
+  /** Records the initial members of the shards that have had no change of members. */
   bootstrapped(): void {
     for (const { bootstrap, configuration } of this.present.flatMap(({ host }) => [...(host?.groups.values() ?? [])]))
-      this.members.configurations.set(bootstrap.group, configuration);
+      this.members.watch(bootstrap.group, configuration);
   }
 
   /** Returns the number of shard replicas on a machine. Ignores replicas on its earlier, replaced disks. */

@@ -38,10 +38,17 @@ export class MemberWatcher implements LogListener {
   promotions = 0;
   /** Votes for each log position. */
   private readonly votes = new Map<string, { readonly replicaId: number; readonly ballot: string }[]>();
+  /** Newest configuration that each shard chose before it was checked. */
+  private readonly earlyChanges = new Map<GroupId, GroupConfiguration>();
   private readonly quorums = new QuorumCheck();
   private readonly listeners = new Set<(change: MemberChange) => void>();
 
   constructor(private readonly world: World) {}
+
+  /** Begins to check a shard. `known` comes from one of its replicas, which may have missed changes. */
+  watch(group: GroupId, known: GroupConfiguration): void {
+    if (!this.configurations.has(group)) this.configurations.set(group, this.earlyChanges.get(group) ?? known);
+  }
 
   onChange(listener: (change: MemberChange) => void): Cancel {
     this.listeners.add(listener);
@@ -59,9 +66,12 @@ export class MemberWatcher implements LogListener {
 
   chosen(group: GroupId, leader: Member, { instance, value }: Delivery): void {
     const before = this.configurations.get(group);
-    if (before === undefined) return;
-    this.checkMajority(`${group}/${instance}`, before);
     const after = changeIn<GroupMember>(value);
+    if (before === undefined) {
+      if (after !== undefined) this.earlyChanges.set(group, after);
+      return;
+    }
+    this.checkMajority(`${group}/${instance}`, before);
     if (after === undefined || after.version <= before.version) return;
     checkShardDigests(this.world); // The removal of an odd replica would otherwise be reported as a wrong move.
     this.hasGrown ||= [...this.configurations.values()].every((each) => voters(each).length >= 3);

@@ -11,10 +11,11 @@ interface Poll {
   readonly answered: Set<ReplicaId>;
 }
 
-/** Latest polls of one replica. */
+/** Open polls of one replica. */
 interface Polls {
   election?: Poll | undefined;
-  read?: Poll;
+  /** Read-index rounds, by name. Rounds overlap, and a repeated one keeps the configuration in which it began. */
+  readonly reads: Map<string, Poll>;
 }
 
 /**
@@ -34,7 +35,7 @@ export class QuorumCheck {
     const delivered = this.deliveredIn(group);
     delivered[self] = Math.max(delivered[self] ?? 0, replica.chosenThrough);
     let polls = this.polls.get(replica);
-    if (polls === undefined) this.polls.set(replica, (polls = {}));
+    if (polls === undefined) this.polls.set(replica, (polls = { reads: new Map() }));
     if (input.kind === 'receive') this.received(group, polls, input.from, input.message, step);
     const poll = (message: Message, known: Poll | undefined): Poll =>
       known?.name === nameOf(message)
@@ -44,7 +45,8 @@ export class QuorumCheck {
       if (message.kind === 'prepare') polls.election = poll(message, polls.election);
     for (const { message } of effects.sendNow) {
       // Round 0 serves no read. A leader with a slow proposal sends it beside the running round.
-      if (message.kind === 'confirm' && message.round > 0) polls.read = poll(message, polls.read);
+      if (message.kind === 'confirm' && message.round > 0)
+        polls.reads.set(nameOf(message), poll(message, polls.reads.get(nameOf(message))));
       else if (message.kind === 'accept') this.proposed(group, message, replica.configuration);
     }
   }
@@ -56,16 +58,19 @@ export class QuorumCheck {
     message: Message,
     { effects, replica }: ReplicaStep,
   ): void {
-    const { election, read } = polls;
+    const { election, reads } = polls;
     if (message.kind === 'promise' && election?.name === nameOf(message)) {
       election.answered.add(from);
       if (replica.role !== 'leader') return;
       checkQuorum('elected-by-a-quorum', group, election);
       polls.election = undefined;
-    } else if (message.kind === 'confirmed' && read?.name === nameOf(message)) {
+    } else if (message.kind === 'confirmed') {
+      const read = reads.get(nameOf(message));
+      if (read === undefined) return;
       read.answered.add(from);
-      if (effects.settled.some((each) => each.outcome === 'read-ready' && each.leasedUntilUs === undefined))
-        checkQuorum('confirmed-by-a-quorum', group, read);
+      if (!effects.settled.some((each) => each.outcome === 'read-ready' && each.leasedUntilUs === undefined)) return;
+      checkQuorum('confirmed-by-a-quorum', group, read);
+      reads.delete(read.name);
     }
   }
 

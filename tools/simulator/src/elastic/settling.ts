@@ -25,6 +25,7 @@ export async function settled(fleet: Fleet, host: ClientHost): Promise<void> {
   const { world } = fleet.cluster;
   for (const giveUpUs = world.now + SETTLE_US; ; await sleep(host, POLL_US)) {
     const state = await insist(host, () => readStoreState(host.coordination));
+    fleet.bootstrapped(); // The ordered shard is founded during the run.
     const flaws = [...flawsOf(fleet, state)];
     if (flaws.length === 0) return;
     if (world.now > giveUpUs) throw new Broken('liveness', 'store-settles', flaws.join('; '));

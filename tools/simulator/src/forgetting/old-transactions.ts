@@ -5,6 +5,8 @@ import { Broken } from '../broken';
 import { type ClientHost, counted, pause, type Workload, type WorkloadContext } from '../workload/workload';
 
 const ABSENCE_US_MAX = 5_000_000;
+/** End of the id of a transaction whose lock lies on the child of a split. */
+export const ON_CHILD = 'c41d0000';
 
 /**
  * Workload that imitates a coordinator crash: the coordinator stops before phase 2 of a commit and resumes much later. A committed
@@ -27,8 +29,10 @@ export class OldTransactions implements Workload {
   private async abandon(host: ClientHost): Promise<void> {
     const { client, random } = host;
     const beginTs = await host.timestamps.next();
-    const txn = { id: datedTxnId(beginTs), anchor: random.below(2) };
-    const other = 1 - txn.anchor;
+    const anchor = random.below(2);
+    // After splits, the lock lies on the newest heir of the other shard.
+    const other = Math.max(...client.store.routing.map.heirsOf(1 - anchor));
+    const txn = { id: datedTxnId(beginTs, other > 1 ? ON_CHILD : undefined), anchor };
     const key = keyAt(client, other, txn.id);
     const common = { attempt: { txn, attempt: 1, priority: beginTs }, alone: true, reads: [], ranges: [] };
     const vote = await client.store.router.request(other, {

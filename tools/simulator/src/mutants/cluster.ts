@@ -51,7 +51,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     find: 'names.some((key) => latched.has(key))',
     replace: 'false',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'unknown-reported-as-aborted',
@@ -72,6 +72,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     find: 'return request.idempotent;',
     replace: 'return request.idempotent || true;',
     killedBy: HISTORIES,
-    seed: 23,
+    seed: 103,
   },
 ];

@@ -19,7 +19,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'if (lastBatch === undefined) return Math.max(newestSegment, oldestSegment);',
     replace: 'return Math.max(newestSegment + Number(lastBatch?.segment === newestSegment), oldestSegment);',
     killedBy: ['acked-is-durable', 'only-corruption-is-quarantined'],
-    seed: 3,
+    seed: 27,
   },
   {
     name: 'last-batch-cut-off-first',
@@ -30,7 +30,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     replace:
       'if (!isAlone) await cut(disk, folder, lastBatch);\n  const file = await createSegment(disk, folder, headerOf(number, sequence), batch);',
     killedBy: ['acked-is-durable', 'only-corruption-is-quarantined', ...HISTORIES],
-    seed: 76,
+    seed: 18,
   },
   {
     name: 'zeros-left-in-a-full-segment',
@@ -40,7 +40,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.writer.trim();\n    const file',
     replace: 'const file',
     killedBy: ['only-corruption-is-quarantined'],
-    seed: 3,
+    seed: 27,
   },
   {
     name: 'forget-a-promise',
@@ -81,7 +81,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: "checkOperation(request, 'client', this.limits);\n    if (!serializable) await this.gate.pass();",
     replace: "checkOperation(request, 'client', this.limits);",
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'read-before-applied',
@@ -91,7 +91,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.waits.until(() => this.group.status().appliedThrough >= applied);',
     replace: 'void applied;',
     killedBy: HISTORIES,
-    seed: 5,
+    seed: 21,
   },
   {
     name: 'oracle-starts-at-the-wall-clock',
@@ -143,7 +143,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.waits.until(() => this.group.status().appliedThrough >= applied);',
     replace: 'await this.waits.until(() => this.group.status().appliedThrough >= applied - 1);',
     killedBy: HISTORIES,
-    seed: 4,
+    seed: 44,
   },
   {
     name: 'entry-applied-one-instance-late',
@@ -178,7 +178,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
       'replicas-agree',
       ...HISTORIES,
     ],
-    seed: 2,
+    seed: 34,
   },
   {
     name: 'configuration-not-stored',
@@ -291,7 +291,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'return ballot !== undefined && compareBallots(ballot, term) < 0;',
     replace: 'return ballot !== undefined && compareBallots(ballot, term) < 0 && term.round < 0;',
     killedBy: ['deposed-values-change-nothing', ...HISTORIES],
-    seed: 6,
+    seed: 18,
   },
   {
     name: 'deposed-leader-expires-leases',
@@ -303,7 +303,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     replace:
       "      { applied: (effects) => lessor.applied(effects), lead: () => lessor.lead(), resign: () => void Object.assign(leaseCommands, { revoke: (id: bigint) => proposals.propose({ kind: 'lease-revoke', id }, 'service').catch(() => undefined) }) },\n      digests,\n",
     killedBy: HISTORIES,
-    seed: 12,
+    seed: 15,
   },
   {
     name: 'lock-granted-by-the-next-ahead',
@@ -313,7 +313,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: '      seen = await this.requireOwn(place);\n',
     replace: '      seen = await this.requireOwn(place);\n      break;\n',
     killedBy: HISTORIES,
-    seed: 9,
+    seed: 1,
   },
   {
     name: 'metadata-among-the-keys-of-clients',
@@ -333,7 +333,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'if (version.place.revision > meta.compacted) break;',
     replace: '',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 17,
   },
   {
     name: 'compacted-is-served',
@@ -343,7 +343,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: "return request.revision > 0n && request.revision < compacted ? 'compacted' : undefined;",
     replace: 'return compacted < 0n ? undefined : undefined;',
     killedBy: HISTORIES,
-    seed: 3,
+    seed: 11,
   },
   {
     name: 'failed-disk-goes-unnoticed',

@@ -36,10 +36,10 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     area: 'contention',
     breaks: 'A locking read does not move the snapshot after a scan.',
     file: 'libs/cluster/routing/src/transactions/transaction.ts',
-    find: 'this.scanned.push(range);',
+    find: 'this.scanned.push(bounded(range));',
     replace: '',
     killedBy: ['ledger-in-timestamp-order'],
-    seed: 3,
+    seed: 11,
   },
   {
     name: 'claim-taken-for-a-lock',
@@ -67,9 +67,9 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     area: 'contention',
     breaks: 'A page in reverse depends on the keys from its last row to the end of the range.',
     file: 'libs/cluster/routing/src/transactions/transaction.ts',
-    find: 'this.ranges.push({ ...read, readTs, rowCount: stored.length });',
+    find: 'this.addRange({ ...bounded(read), readTs, rowCount: stored.length });',
     replace:
-      'this.ranges.push({ ...read, ...(reverse && stored[0] && { end: successor(stored[0].key) }), readTs, rowCount: stored.length });',
+      'this.addRange({ ...bounded(read), ...(reverse && stored[0] && { end: successor(stored[0].key) }), readTs, rowCount: stored.length });',
     killedBy: ['ledger-in-timestamp-order'],
     seed: 1,
   },
@@ -81,7 +81,7 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     find: 'await atEach((read) => read.catchUp());',
     replace: 'await reads.get(shard).catchUp();',
     killedBy: ['ledger-in-timestamp-order'],
-    seed: 20,
+    seed: 193,
   },
   {
     name: 'list-forgets-a-skipped-shard',

@@ -49,6 +49,6 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     find: 'attestation !== undefined && confirms(attestation, lead)',
     replace: 'true',
     killedBy: ['deposed-leader-gives-no-old-values'],
-    seed: 2,
+    seed: 1,
   },
 ];

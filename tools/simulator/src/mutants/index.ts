@@ -1,5 +1,6 @@
 import { BACKUP_MUTANTS } from './backup';
 import { CLUSTER_MUTANTS } from './cluster';
+import { COLLECTION_MUTANTS } from './collections';
 import { CONSENSUS_MUTANTS } from './consensus';
 import { CONTENTION_MUTANTS } from './contention';
 import { ELASTIC_MUTANTS } from './elastic';
@@ -12,9 +13,12 @@ import type { Mutant } from './mutant';
 import { OVERLOAD_MUTANTS } from './overload';
 import { QUEUE_MUTANTS } from './queues';
 import { SDK_MUTANTS } from './sdk';
+import { SPANS_MUTANTS } from './spans';
+import { SPLITS_MUTANTS } from './splits';
 import { STORE_MUTANTS } from './store';
 import { USERS_MUTANTS } from './users';
 import { WATCHES_MUTANTS } from './watches';
+import { ZONES_MUTANTS } from './zones';
 
 export type { Mutant };
 
@@ -25,6 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORE_MUTANTS,
   ...CONTENTION_MUTANTS,
   ...WATCHES_MUTANTS,
+  ...ZONES_MUTANTS,
   ...USERS_MUTANTS,
   ...HEALING_MUTANTS,
   ...IDLE_MUTANTS,
@@ -32,10 +37,13 @@ export const MUTANTS: readonly Mutant[] = [
   ...ELASTIC_MUTANTS,
   ...JOINT_MUTANTS,
   ...BACKUP_MUTANTS,
+  ...SPANS_MUTANTS,
+  ...SPLITS_MUTANTS,
   ...FORGETTING_MUTANTS,
   ...JOBS_MUTANTS,
   ...QUEUE_MUTANTS,
   ...SDK_MUTANTS,
+  ...COLLECTION_MUTANTS,
 ];
 
 const SAMPLED_PER_AREA = 3;

@@ -10,7 +10,7 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     find: 'proposal?.members.isQuorum(proposal.votes)',
     replace: 'proposal?.members.after.hasMajority(proposal.votes)',
     killedBy: ['chosen-by-a-majority'],
-    seed: 1,
+    seed: 41,
   },
   {
     name: 'joint-counts-old-voters',
@@ -40,7 +40,7 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     find: 'this.members.isQuorum(this.promises)',
     replace: 'this.members.after.hasMajority(this.promises)',
     killedBy: ['elected-by-a-quorum'],
-    seed: 8,
+    seed: 68,
   },
   {
     name: 'joint-reads-with-one-majority',

@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant';
 
 const QUEUES = 'libs/cluster/client/src/queues';
+const DISPATCH = 'libs/cluster/queues/src';
 
 export const QUEUE_MUTANTS: readonly Mutant[] = [
   {
@@ -16,16 +17,16 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
       'group-runs-in-order',
       'one-message-per-due-time',
     ],
-    seed: 4,
+    seed: 2,
   },
   {
     name: 'effect-commits-before-acknowledgement',
     area: 'queues',
     breaks: 'The effect and the acknowledgement are one commit.',
     file: `${QUEUES}/attempt.ts`,
-    find: '        await finish(tx, keys, this.key, this.row);\n      },\n    });\n    this.isAcknowledged = true;',
+    find: '        await this.finish(tx, resultOf(this.row, returned));\n      },\n    });\n    this.isAcknowledged = true;',
     replace: '      },\n    });',
-    killedBy: ['effect-happens-once', 'one-message-per-due-time'],
+    killedBy: ['effect-happens-once', 'one-message-per-due-time', 'result-commits-with-acknowledgement'],
     seed: 1,
   },
   {
@@ -60,13 +61,13 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     seed: 1,
   },
   {
-    name: 'due-by-the-applications-clock',
+    name: 'due-by-the-dispatchers-clock',
     area: 'queues',
     breaks: "Only the cluster's clock makes a message due.",
-    file: `${QUEUES}/worker.ts`,
-    find: 'const { reachedMs } = this.shared.clock;',
-    replace: 'const reachedMs = Math.max(this.shared.clock.reachedMs, this.shared.ports.clock.wallMs());',
-    killedBy: ['never-early', 'one-message-per-due-time'],
+    file: `${DISPATCH}/follower.ts`,
+    find: 'backlog.advance(timeOf(ts));',
+    replace: 'backlog.advance(Math.max(backlog.nowMs, timeOf(ts), parts.ports.clock.wallMs()));',
+    killedBy: ['never-early', 'rate-is-kept', 'one-message-per-due-time'],
     seed: 1,
   },
   {
@@ -87,7 +88,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     find: 'if (end > turn + 1) {',
     replace: 'if (end < 0) {',
     killedBy: ['queue-runs-empty', 'no-message-is-lost', 'group-runs-in-order'],
-    seed: 1,
+    seed: 24,
   },
   {
     name: 'message-has-the-workers-attempts',
@@ -97,7 +98,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     find: 'return row.attemptsMax ?? settings.attemptsMax;',
     replace: 'return settings.attemptsMax;',
     killedBy: ['attempts-are-bounded'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'giving-back-spends-an-attempt',
@@ -127,7 +128,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     find: '      else if ((await tx.get(keys.id(id)))',
     replace: '      if ((await tx.get(keys.id(id)))',
     killedBy: ['no-message-is-lost'],
-    seed: 1,
+    seed: 57,
   },
   {
     name: 'schedule-overlaps-a-running-run',
@@ -137,6 +138,66 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     find: "last.state === 'dead'",
     replace: "last.state !== 'waiting'",
     killedBy: ['skipping-schedule-has-one-run'],
+    seed: 17,
+  },
+  {
+    name: 'lease-ignores-the-fence',
+    area: 'queues',
+    breaks: 'In a queue with limits, a lease commits only under the settings of its offer.',
+    file: `${QUEUES}/attempt.ts`,
+    find: 'settings?.version !== version || ',
+    replace: '',
+    killedBy: ['concurrency-is-kept', 'rate-is-kept', 'paused-queue-starts-nothing'],
+    seed: 1,
+  },
+  {
+    name: 'offer-takes-no-slot',
+    area: 'queues',
+    breaks: 'An offer counts as a running message.',
+    file: `${DISPATCH}/lanes.ts`,
+    find: 'this.offered + this.leased >= concurrency',
+    replace: 'this.leased >= concurrency',
+    killedBy: ['concurrency-is-kept'],
+    seed: 1,
+  },
+  {
+    name: 'start-is-forgotten',
+    area: 'queues',
+    breaks: 'A start counts for the rate during its whole period.',
+    file: `${DISPATCH}/lanes.ts`,
+    find: 'atMs + rate.perMs <= nowMs',
+    replace: 'atMs + rate.perMs / 2 <= nowMs',
+    killedBy: ['rate-is-kept'],
+    seed: 1,
+  },
+  {
+    name: 'priority-is-ignored',
+    area: 'queues',
+    breaks: 'Due messages start by priority.',
+    file: `${DISPATCH}/item.ts`,
+    find: 'a.priority < b.priority',
+    replace: 'a.key < b.key',
+    killedBy: ['starts-by-priority'],
+    seed: 1,
+  },
+  {
+    name: 'count-does-not-catch-up',
+    area: 'queues',
+    breaks: 'A count includes every commit before its request.',
+    file: `${DISPATCH}/dispatcher.ts`,
+    find: 'ts <= follower.position',
+    replace: 'ts > 0n',
+    killedBy: ['counts-are-exact'],
+    seed: 1,
+  },
+  {
+    name: 'transaction-keeps-no-result',
+    area: 'queues',
+    breaks: "The handler's transaction writes the result.",
+    file: `${QUEUES}/attempt.ts`,
+    find: 'this.finish(tx, resultOf(this.row, returned))',
+    replace: 'this.finish(tx)',
+    killedBy: ['result-commits-with-acknowledgement'],
     seed: 1,
   },
 ];

@@ -22,7 +22,7 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     find: 'checkedController(() => lease.check())',
     replace: 'new AbortController()',
     killedBy: ['one-holder'],
-    seed: 9,
+    seed: 169,
   },
   {
     name: 'left-loop-drops-changes',
@@ -52,7 +52,7 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     find: 'place.isInDoubt = unanswered > 0;',
     replace: '',
     killedBy: ['no-handle-left', 'clients-answered'],
-    seed: 5,
+    seed: 45,
   },
   {
     name: 'ended-write-stays-queued',

@@ -26,10 +26,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'The validation of a range notices a deleted row.',
     file: 'apps/storage-shard/src/leader/writes/prepares.ts',
-    find: 'return count === rowCount;',
-    replace: 'return true;',
+    find: '!isJobRowKey(key)) return false;',
+    replace: 'rows.liveVersion(key) > 0n) return false;',
     killedBy: ['no-phantoms'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'range-ignores-an-intent',
@@ -39,7 +39,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: ', ...scanned]',
     replace: ']',
     killedBy: ['no-phantoms'],
-    seed: 7,
+    seed: 1,
   },
   {
     name: 'refusal-not-recorded',
@@ -49,15 +49,15 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (!vote.final) return this.abort(cause);',
     replace: '',
     killedBy: ['decision-never-changes', 'one-attempt-commits', ...HISTORIES],
-    seed: 2,
+    seed: 82,
   },
   {
     name: 'read-only-shard-left-out',
     area: 'store',
     breaks: 'A shard that a transaction has only scanned also votes.',
-    file: 'apps/txn-coordinator/src/commits.ts',
-    find: 'at(range.start).ranges.push(range);',
-    replace: 'if (writes.some(({ key }) => at(key) === at(range.start))) at(range.start).ranges.push(range);',
+    file: 'libs/cluster/routing/src/routing/divide.ts',
+    find: 'map.shardsOf(range)',
+    replace: 'map.shardsOf(range).filter((shard) => writes.some(({ key }) => map.shardOf(key) === shard))',
     killedBy: ['no-phantoms'],
     seed: 1,
   },
@@ -89,7 +89,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: ' && this.leadership.appliedThrough >= next.instance',
     replace: '',
     killedBy: ['age-within-the-bound'],
-    seed: 24,
+    seed: 32,
   },
   {
     name: 'replica-skips-an-intent',
@@ -109,7 +109,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: '0 : answer.ageUs',
     replace: '0 : 0',
     killedBy: ['age-within-the-bound'],
-    seed: 232,
+    seed: 72,
   },
   {
     name: 'get-skips-an-intent',
@@ -140,9 +140,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'A latch lasts until its batch is applied or can never be applied.',
     file: 'apps/storage-shard/src/leader/pipeline/write-pipeline.ts',
-    find: 'this.latch = new BatchLatch(writes);',
-    replace:
-      'const held = (this.latch = new BatchLatch(writes)); this.ports.timers.after(5_000, () => held.release());',
+    find: 'this.latches = [...this.latches, latch];',
+    replace: 'this.latches = [...this.latches, latch]; this.ports.timers.after(5_000, () => latch.release());',
     killedBy: HISTORIES,
     seed: 1,
   },
@@ -154,7 +153,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'firstTs + BigInt(results.length)',
     replace: 'firstTs',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'write-proposed-in-a-new-term',
@@ -184,7 +183,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: ' ?? this.sharedLocks(key)[0]',
     replace: '',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'comparison-misses-its-batch',
@@ -205,7 +204,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     replace:
       'mutate(rows, { blocksWrite: (key) => [this.locks.blocksWrite(key)].find((lock) => this.events.every((event) => event.lock !== lock)) },',
     killedBy: ['replicas-agree', ...HISTORIES],
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'lock-table-not-rebuilt',
@@ -225,7 +224,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: "if (known === undefined && id < this.expiryTs) return 'expired';",
     replace: '',
     killedBy: HISTORIES,
-    seed: 4,
+    seed: 20,
   },
   {
     name: 'late-copy-applied-again',
@@ -245,7 +244,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'this.sessions.record(session);',
     replace: "if (session.results.some(({ outcome }) => outcome === 'written')) this.sessions.record(session);",
     killedBy: ['replicas-agree', ...HISTORIES],
-    seed: 36,
+    seed: 44,
   },
   {
     name: 'expired-repeat-sent-again',
@@ -255,7 +254,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'throw lost ?? error;',
     replace: 'throw error;',
     killedBy: HISTORIES,
-    seed: 4,
+    seed: 20,
   },
   {
     name: 'scan-checks-only-its-start',

@@ -3,7 +3,7 @@ import type { Mutant } from './mutant';
 const SERVER = 'apps/storage-shard/src';
 const CLIENT = 'libs/cluster/routing/src/watches';
 /** Checks that notice a missing or misplaced change. */
-const COPIES = [
+export const COPIES = [
   'changes-in-commit-order',
   'copy-equals-store',
   'copies-agree',
@@ -21,7 +21,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'return below(held, throughTs);',
     replace: 'return throughTs;',
     killedBy: COPIES,
-    seed: 5,
+    seed: 13,
   },
   {
     name: 'mark-passes-a-latch',
@@ -71,15 +71,15 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     find: 'below(this.intentsIn(bounds, this.highestTs), this.highestTs)',
     replace: 'this.highestTs',
     killedBy: COPIES,
-    seed: 6,
+    seed: 54,
   },
   {
     name: 'watch-ignores-the-floor',
     area: 'watches',
     breaks: 'A watch behind the floor reports that it has expired.',
     file: `${SERVER}/requests/watches/node-watches.ts`,
-    find: 'host.reads.range(start, bounds.end, afterTs)',
-    replace: 'host.reads.range(start, bounds.end, 1n << 62n)',
+    find: 'host.reads.range(start, bounds.end, afterTs, leads, epoch)',
+    replace: 'host.reads.range(start, bounds.end, 1n << 62n, leads, epoch)',
     killedBy: COPIES,
     seed: 7,
   },

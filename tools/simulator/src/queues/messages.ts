@@ -130,7 +130,7 @@ export class Messages implements Workload<Application> {
   private plan({ random }: Application, nowMs: number): Planned {
     const id = `m${this.count++}`;
     const delayMs = random.below(5) === 0 ? random.below(2_000) : 0;
-    const padding = random.below(8) === 0 ? 'x'.repeat(2_000) : '';
+    const padding = random.below(8) === 0 ? 'x'.repeat(5_000) : '';
     const kind = DRAWN[random.below(DRAWN.length)] as Kind;
     const attemptsMax = random.below(4) === 0 ? [2, 4][random.below(2)] : undefined;
     const notBeforeMs = delayMs && nowMs + delayMs;

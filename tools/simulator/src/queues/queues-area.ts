@@ -5,7 +5,9 @@ import { drawLogLimits } from '../log-limits';
 import { Application } from '../sdk/application';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { runSeed, SeedRun, type SeedOptions } from '../seed-run';
+import { splitsOf } from '../splits/splits';
 import { SimulatedCluster } from '../simulated-cluster';
+import { LIMITED, Limits } from './limits';
 import { LONE, LoneRuns } from './lone-runs';
 import { type Data, Messages, QUEUE, WORK } from './messages';
 import { Ticks, TICKS } from './ticks';
@@ -27,6 +29,7 @@ export const QUEUE_STATES = [
   'duplicate-dropped',
   'message-cancelled',
   'purged-from-group',
+  'queue-beyond-memory',
   'queue-lease-lost',
   'queue-worker-closed',
   'queue-worker-frozen',
@@ -46,6 +49,8 @@ class QueuesArea {
   private readonly producers: readonly SimNode<Application>[];
   private readonly workers: readonly SimNode<Application>[];
   private readonly messages: Messages;
+  /** Further workload of every third seed. */
+  private readonly limits: Limits | undefined;
   private readonly ticks = new Ticks();
   private readonly loneRuns = new LoneRuns();
   private readonly run: SeedRun<Application>;
@@ -66,6 +71,10 @@ class QueuesArea {
     this.cluster = new SimulatedCluster(world, { ...SHAPE, logLimits: drawLogLimits(seed) });
     this.nemesis = new Nemesis(world, plan, { leader: () => this.cluster.leader() });
     this.messages = new Messages(world);
+    const memory = seed % 4 === 0 ? 'scarce' : 'ample';
+    const dispatchBudget = { itemBytes: 0, valueBytes: 1_000, rowsMin: 3 };
+    if (memory === 'scarce') this.cluster.prepareStorage = (given) => Promise.resolve({ ...given, dispatchBudget });
+    this.limits = seed % 3 === 1 ? new Limits(world, memory) : undefined;
     const client = { role: 'client' } as const;
     this.producers = PRODUCERS.map((name) => world.addNode(name, (ports) => this.application(name, ports), client));
     this.workers = WORKERS.map((name) =>
@@ -75,10 +84,16 @@ class QueuesArea {
       world,
       nemesis: this.nemesis,
       tally: this.tally,
-      workloads: [this.messages, this.ticks, this.loneRuns],
+      workloads: [
+        this.messages,
+        this.ticks,
+        this.loneRuns,
+        ...(this.limits ? [this.limits] : []),
+        ...splitsOf(this.cluster, options.splits),
+      ],
       thinkUsMax: 500_000,
       patienceUs: PATIENCE_US,
-      acknowledgedMin: 150,
+      acknowledgedMin: this.limits ? 220 : 150,
       excuse: () => undefined,
     });
   }
@@ -122,7 +137,7 @@ class QueuesArea {
 
   /** Starts the workers of a process. */
   private work(app: Application): Application {
-    const { world, messages, ticks } = this;
+    const { world, messages, ticks, limits } = this;
     const { queues } = app.synod;
     const onError = (error: unknown, message: unknown): void => {
       if (error instanceof SynodError && error.message.includes('lease')) world.probes.sometimes('queue-lease-lost');
@@ -142,6 +157,8 @@ class QueuesArea {
     startOrders();
     queues.work(TICKS, { ...WORK, attemptsMax: Infinity, onError }, (message) => ticks.handle(message));
     queues.work(LONE, { ...WORK, attemptsMax: Infinity, onError }, () => this.loneRuns.handle(app));
+    if (limits)
+      queues.work(LIMITED, { ...WORK, attemptsMax: Infinity, onError }, (message) => limits.handle(app, message));
     return app;
   }
 
@@ -188,7 +205,9 @@ class QueuesArea {
 
 async function awaitEmptyQueues(app: Application): Promise<void> {
   for (;;) {
-    const all = await app.synod.queues.list();
+    // A pause with an unknown outcome may commit late.
+    await app.synod.queues.resume(LIMITED);
+    const all = await app.synod.queues.list({ countMax: Infinity });
     if (all.every(({ waiting, delayed, running }) => waiting + delayed + running === 0)) return;
     await app.sleep(SECOND_US);
   }

@@ -352,7 +352,7 @@ describe('a worker', () => {
     expect(seen).toEqual(['free', 0, 2, 4, 5]);
   });
 
-  it('works off a backlog in order, reads each row once, writes in batches, and is then silent', async () => {
+  it('works off a backlog in order, lists no row, writes in batches, and then only renews its poll', async () => {
     const seen: unknown[] = [];
     app.queues.work('q', { concurrency: 32 }, ({ data }) => seen.push(data));
     await bench.pass(100);
@@ -361,11 +361,40 @@ describe('a worker', () => {
     await bench.until(() => seen.length === 3_000);
     await bench.pass(100);
     expect((seen as number[]).every((n, index) => Math.abs(n - index) < 64)).toBe(true);
-    expect(bench.requests.get('list')).toBeLessThanOrEqual(3);
+    expect(bench.requests.get('list')).toBeUndefined();
     expect(bench.requests.get('mutate')).toBeLessThan(3_000 / 8);
     bench.requests.clear();
     await bench.pass(10_000);
-    expect([...bench.requests.keys()].filter((kind) => kind !== 'hold')).toEqual([]);
+    expect([...bench.requests.keys()].filter((kind) => kind !== 'hold')).toEqual(['take']);
+    expect(bench.requests.get('take')).toBe(2);
+  });
+
+  it('among fifty costs no more requests for a lone message than one alone', async () => {
+    const requestsWith = async (workers: number): Promise<number> => {
+      const queue = `of ${workers}`;
+      for (let count = 0; count < workers; count++) app.queues.work(queue, () => undefined);
+      await bench.pass(500);
+      bench.requests.clear();
+      for (let count = 0; count < 5; count++) {
+        await bench.settle(other.queues.enqueue(queue, count));
+        await bench.pass(200);
+      }
+      expect(app.metrics().queues[queue]).toMatchObject({ acknowledged: 5 });
+      return ['take', 'mutate', 'changes', 'list', 'get'].reduce(
+        (sum, kind) => sum + (bench.requests.get(kind) ?? 0),
+        0,
+      );
+    };
+    // An enqueue, a take, a lease and an acknowledgement for each message.
+    expect([await requestsWith(1), await requestsWith(50)]).toEqual([20, 20]);
+  });
+
+  it('keeps a result only for its time', async () => {
+    app.queues.work('q', () => 7);
+    const { id } = await bench.settle(other.queues.enqueue('q', 1, { resultTtlMs: 2_000 }));
+    expect(await bench.settle(other.queues.result('q', id))).toBe(7);
+    await bench.pass(3_000);
+    await expect(bench.settle(other.queues.result('q', id))).rejects.toMatchObject({ kind: 'not-found' });
   });
 
   it('finds a due message before thousands of delayed ones', async () => {

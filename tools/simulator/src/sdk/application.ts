@@ -28,6 +28,7 @@ export class Application {
     private readonly ports: NodePorts,
     private readonly endpoints: readonly string[],
     private readonly tally: Tally,
+    private readonly options: { readonly pageRows?: number } = {},
   ) {
     ({ random: this.random, timers: this.timers } = ports);
     this.synod = this.connect();
@@ -87,7 +88,7 @@ export class Application {
     const process = { host: this.name, pid: 1 };
     return createClient(
       { ...ports, channels, process },
-      { endpoints: this.endpoints, release: () => released.abort() },
+      { ...this.options, endpoints: this.endpoints, release: () => released.abort() },
     );
   }
 }

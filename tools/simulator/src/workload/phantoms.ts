@@ -30,12 +30,16 @@ export class Phantoms implements Workload {
   private inserts = 0;
   private operations = 0;
 
-  constructor(private readonly context: WorkloadContext) {
+  constructor(
+    private readonly context: WorkloadContext,
+    private readonly spread: 'one-tag' | 'all-shards' = 'one-tag',
+  ) {
     this.history = new History(() => context.world.now);
   }
 
   async step(host: ClientHost, client: number): Promise<void> {
-    const prefix = `{set-${Math.floor(this.inserts / INSERTS_PER_SET)}}/`;
+    const set = `set-${Math.floor(this.inserts / INSERTS_PER_SET)}`;
+    const prefix = this.spread === 'one-tag' ? `{${set}}/` : `${set}/`;
     if (client === 0) return this.census(host, prefix);
     await pause(host, CHANGE_PAUSE_US);
     const member = host.random.below(3) === 0 ? this.members.pop() : undefined;

@@ -4,10 +4,12 @@ import { endOfFailure, type CoordinationClient, type Workload, type WorkloadCont
 /** Workload that requests timestamps from the oracle. Each timestamp must exceed all those that were returned before its request began. */
 export class Timestamps implements Workload<CoordinationClient> {
   readonly name = 'timestamps';
-  readonly clients = 1;
   private readonly issued: { readonly askedAt: number; readonly answeredAt: number; readonly ts: bigint }[] = [];
 
-  constructor(private readonly context: WorkloadContext) {}
+  constructor(
+    private readonly context: WorkloadContext,
+    readonly clients = 1,
+  ) {}
 
   async step({ timestamps }: CoordinationClient): Promise<void> {
     const askedAt = this.context.world.now;

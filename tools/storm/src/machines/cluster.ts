@@ -56,9 +56,9 @@ export class Cluster {
   }
 
   /** Creates the network, the disks and the certificates. */
-  async create(): Promise<void> {
+  async create(roundTripMs: number): Promise<void> {
     mkdirSync(path.join(this.folder, 'logs'));
-    await createNetwork();
+    await createNetwork(roundTripMs);
     for (const machine of MACHINES) await this.machines[machine].disk.mount();
     const nodes = NODES.map(({ id, service, machine }): Holder => ({
       kind: 'node',

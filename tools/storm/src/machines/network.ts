@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { eventually } from '@synod/harness';
 import { command } from './command';
@@ -10,6 +10,8 @@ import { type Host, IP, type MachineName, MACHINES } from './layout';
 // its packets pay for the way through user space:
 //
 //   m1, m2, clients ── fast ── tap ── vde_switch ── wirefilter ── vde_switch ── tap ── slow ── m3
+//
+// If the hosts are far apart, each cable has a wirefilter of its own, which delays outgoing packets by half the round trip.
 
 const BRIDGES = ['fast', 'slow'] as const;
 /** Port on which nothing listens, used to measure round trips. A machine's kernel refuses the connection even if all nodes are down. */
@@ -21,8 +23,11 @@ export interface Link {
   readonly to: Host;
 }
 
-/** Creates the machines and connects them. Must run inside `isolated`, which removes the whole network on exit. */
-export async function createNetwork(): Promise<void> {
+/**
+ * Creates the machines and connects them. Must run inside `isolated`, which removes the whole network on exit.
+ * @param distanceMs round trip between any two hosts; even, because a wirefilter counts whole milliseconds
+ */
+export async function createNetwork(distanceMs = 0): Promise<void> {
   await ip([
     'link set lo up',
     ...BRIDGES.flatMap((bridge, index) => [
@@ -32,23 +37,50 @@ export async function createNetwork(): Promise<void> {
       `tuntap add tap-${bridge} mode tap`,
       `link set tap-${bridge} master ${bridge} up`,
     ]),
-    `address add ${IP.clients}/24 dev fast`,
   ]);
+  if (distanceMs > 0) {
+    // Otherwise the bridges would answer for the clients' address, and packets would bypass their cable.
+    writeFileSync('/proc/sys/net/ipv4/conf/all/arp_ignore', '1');
+    await layCable('clients', 'name eth0', distanceMs);
+    await ip(['link set eth0 up']);
+  }
+  await ip([`address add ${IP.clients}/24 dev ${distanceMs > 0 ? 'eth0' : 'fast'}`]);
   for (const machine of MACHINES) {
-    await ip([
-      `netns add ${machine}`,
-      `link add ${machine} type veth peer name eth0 netns ${machine}`,
-      `link set ${machine} master fast up`,
-    ]);
+    await ip([`netns add ${machine}`]);
+    await layCable(machine, `name eth0 netns ${machine}`, distanceMs);
     await ip(['link set lo up', `address add ${IP[machine]}/24 dev eth0`, 'link set eth0 up'], ['-netns', machine]);
   }
-  for (const bridge of BRIDGES) {
-    // The switch ends when its input does, so the input is a pipe that stays open.
-    spawn('vde_switch', ['--hub', '--sock', socketOf(bridge), '--tap', `tap-${bridge}`], {
-      stdio: ['pipe', 'ignore', 'ignore'],
-    });
-    await eventually(`vde_switch to open ${socketOf(bridge)}`, () => existsSync(`${socketOf(bridge)}/ctl`));
+  for (const bridge of BRIDGES) await openSocket(bridge);
+}
+
+/** Connects a host to the bridge `fast`. The port on the bridge has the name of the host. */
+async function layCable(host: Host, device: string, distanceMs: number): Promise<void> {
+  if (distanceMs === 0) {
+    await ip([`link add ${host} type veth peer ${device}`, `link set ${host} master fast up`]);
+    return;
   }
+  await ip([
+    `link add own-${host} up type bridge`,
+    `link add veth-${host} type veth peer ${device}`,
+    `tuntap add tap-${host} mode tap`,
+    `tuntap add ${host} mode tap`,
+    `link set veth-${host} master own-${host} up`,
+    `link set tap-${host} master own-${host} up`,
+    `link set ${host} master fast up`,
+  ]);
+  await openSocket(host);
+  spawn('wirefilter', ['--vde-plug', `${socketOf(host)}:tap://${host}`, '--delay', `LR${distanceMs / 2}`], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+}
+
+/** Makes the device `tap-NAME` available to a wirefilter. */
+async function openSocket(name: string): Promise<void> {
+  // The switch ends when its input does, so the input is a pipe that stays open.
+  spawn('vde_switch', ['--hub', '--sock', socketOf(name), '--tap', `tap-${name}`], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+  await eventually(`vde_switch to open ${socketOf(name)}`, () => existsSync(`${socketOf(name)}/ctl`));
 }
 
 /**

@@ -1,6 +1,6 @@
 import { type Client, openClient } from '@synod/client';
-import { serviceDefinition } from '@synod/messages';
-import { type EtcdCoordination, readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
+import { serviceDefinition, slotsOf } from '@synod/messages';
+import { type EtcdCoordination, presentSpans, readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
 import { clientTlsFiles } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import { persist } from '../workloads/answers';
@@ -31,18 +31,34 @@ export class Operator {
     await this.ask((coordination) => coordination.write(ADMIN.UndrainNode, { nodeId }));
   }
 
+  /** Orders the widest hashed shard that is not splitting to split. Returns a description; undefined if there is no such shard. */
+  async split(): Promise<string | undefined> {
+    const { shards, descriptors } = await this.ask(readStoreState);
+    const candidates = presentSpans(shards.length - descriptors.length, descriptors).flatMap((span, shard) => {
+      const [first, end] = (span && slotsOf(span)) ?? [0, 0];
+      const isSplitting = descriptors.some(({ parent, pending }) => parent === shard && pending === true);
+      return isSplitting || end - first < 2 ? [] : { shard, slot: (first + end) >> 1, width: end - first };
+    });
+    const [widest] = candidates.sort((a, b) => b.width - a.width);
+    if (widest === undefined) return undefined;
+    const { shard, slot } = widest;
+    const { child } = await this.ask((coordination) => coordination.write(ADMIN.SplitShard, { shard, slot }));
+    return `shard ${shard} gives its slots from ${slot} to shard ${child}`;
+  }
+
   /** Returns an id for each replica of each shard, learners included. A replica that is moved or rebuilt gets a new id. */
   async replicas(): Promise<string[]> {
     const { shards } = await this.ask(readStoreState);
     return shards.flatMap(({ report }) => report.members.map(({ replicaId }) => `${report.shard}/${replicaId}`));
   }
 
-  /** Returns the moves and repairs that are not finished. */
+  /** Returns the moves, splits and repairs that are not finished. */
   async unfinished(): Promise<string[]> {
     const store = await this.ask(readStoreState);
     return [
       ...store.running.filter(({ corrupt }) => corrupt === true).map(({ nodeId }) => `${nodeId} is corrupt`),
       ...underReplicated(store).map((shard) => `shard ${shard} lacks a replica`),
+      ...store.descriptors.filter(({ pending }) => pending).map(({ parent }) => `shard ${parent} splits`),
       ...remainingMoves(store).map(({ shard }) => `shard ${shard} moves`),
     ];
   }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
-import { connect, type Synod } from '@synod/sdk';
+import { connect, type ConnectOptions, type Synod } from '@synod/sdk';
 import { persist } from '../workloads/answers';
 import { type Cluster, PROGRAMS } from './cluster';
 import { command } from './command';
@@ -24,4 +24,9 @@ export async function connectUsers({ certs }: Cluster): Promise<Synod[]> {
   const logins = [{ user: 'certified' }, { user: 'typed', password }, { user: 'certified' }];
   const options = { endpoints: ENDPOINTS, certsDir: certs.path };
   return Promise.all(logins.map((login) => persist(() => connect({ ...login, ...options }))));
+}
+
+/** Returns the options with which a further process connects, after `connectUsers`. */
+export function loginOf({ certs }: Cluster): ConnectOptions {
+  return { endpoints: ENDPOINTS, certsDir: certs.path, user: 'certified' };
 }

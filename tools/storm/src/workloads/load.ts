@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import type { Synod } from '@synod/sdk';
+import type { ConnectOptions, Synod } from '@synod/sdk';
 import { type Anomaly, Draws } from '@synod/simulation';
 import { GRANTED } from '../machines/users';
 import { persist } from './answers';
@@ -49,6 +49,7 @@ export class Load {
 
   constructor(
     private readonly connections: readonly Synod[],
+    login: ConnectOptions,
     seed: number,
     round: number,
   ) {
@@ -58,6 +59,7 @@ export class Load {
         prefix: `${this.prefix}${name}/`,
         // Jobs are costly, so the connections take turns from round to round.
         connections: connections.filter((_, index) => name !== 'jobs' || index === round % connections.length),
+        login,
         random: new Draws(seed, name, `round ${round}`),
         tally: new Tally(),
       };

@@ -1,30 +1,36 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Message, Synod, Worker } from '@synod/sdk';
-import { checkQueue, type EnqueueOperation, History, type QueueEnd } from '@synod/simulation';
+import type { Synod, Worker } from '@synod/sdk';
+import { checkQueue, type EnqueueOperation, History, type QueueEnd, verdictOf } from '@synod/simulation';
+import { Fleet } from './fleet';
+import { queueOf, startWorker } from './queue-worker';
 import { CALL, type Context, nowUs, type Workload } from './workload';
 
-/** Leases are shorter than many faults, so that workers lose them. No fault excuses a message, so none becomes a dead letter. */
-const WORK = { concurrency: 4, leaseMs: 3_000, backoffMs: 0, attemptsMax: Infinity, onError: () => undefined };
+/** Limits of about every second round. */
+const LIMITS = { concurrency: 6, rate: { max: 50, perMs: 1_000 } };
 const GROUPS = 2;
 const POLL_MS = 200;
 
-/** Enqueues messages alone and in transactions. Each connection has a worker, whose transaction appends the message to a list. */
+/** Enqueues messages alone and in transactions. Each connection has a worker, beside a fleet of processes that are killed and closed. */
 export class Queues implements Workload {
   readonly beatMs = 1_000;
   private readonly history = new History<EnqueueOperation['input'], object>(nowUs);
   private readonly queue: string;
   private workers: Worker[] | undefined;
+  private readonly isLimited: boolean;
+  private fleet: Fleet | undefined;
   private end: QueueEnd | undefined;
   private sent = 0;
 
   constructor(private readonly context: Context) {
-    this.queue = context.prefix.replaceAll('/', '-');
+    this.queue = queueOf(context.prefix);
+    this.isLimited = context.random.below(2) === 0;
   }
 
-  prepare(): Promise<void> {
-    const { connections } = this.context;
-    this.workers ??= connections.map(({ queues }) => queues.work<string>(this.queue, WORK, (it) => this.handle(it)));
-    return Promise.resolve();
+  async prepare({ queues }: Synod): Promise<void> {
+    const { connections, prefix, login, random } = this.context;
+    if (this.isLimited) await queues.configure(this.queue, LIMITS);
+    this.workers ??= connections.map((synod) => startWorker(synod, prefix));
+    this.fleet ??= login && new Fleet(prefix, login, random);
   }
 
   async step(synod: Synod): Promise<void> {
@@ -43,6 +49,7 @@ export class Queues implements Workload {
   }
 
   async finish({ queues, kv }: Synod): Promise<void> {
+    await this.fleet?.stop();
     for (; ; await sleep(POLL_MS)) {
       const { waiting, delayed, running } = await queues.counts(this.queue);
       if (waiting + delayed + running === 0) break;
@@ -51,21 +58,18 @@ export class Queues implements Workload {
     const effects: string[][] = [];
     for await (const { value } of kv.entries({ prefix: this.context.prefix })) effects.push(value.trim().split(' '));
     this.end = { effects, excused: new Set() };
+    await queues.configure(this.queue, { concurrency: null, rate: null });
     await queues.purge(this.queue);
   }
 
   /** Has no verdicts if the queue never ran empty, which the round reports. */
   check() {
-    return this.end === undefined ? {} : checkQueue(this.operations(), this.end);
+    return this.end === undefined
+      ? {}
+      : { ...checkQueue(this.operations(), this.end), 'workers-do-not-crash': verdictOf(this.fleet?.crashes ?? []) };
   }
 
   operations() {
     return this.history.operations();
-  }
-
-  private async handle({ data: id, group, attempt, transaction }: Message<string>): Promise<void> {
-    if (attempt === 1 && id.endsWith('7')) throw new Error('the first attempt fails');
-    const key = this.context.prefix + (group ?? id);
-    await transaction(async (tx) => tx.put(key, `${(await tx.get(key)) ?? ''} ${id}`));
   }
 }

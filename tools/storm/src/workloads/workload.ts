@@ -1,5 +1,5 @@
 import type { Random } from '@synod/runtime';
-import type { Synod } from '@synod/sdk';
+import type { ConnectOptions, Synod } from '@synod/sdk';
 import type { Operation, Verdict } from '@synod/simulation';
 import type { Tally } from './tally';
 
@@ -12,6 +12,8 @@ export interface Context {
   readonly prefix: string;
   /** Connections to the cluster. Each runs one client of the workload. */
   readonly connections: readonly Synod[];
+  /** Options with which a further process connects; absent if the cluster is a test double. */
+  readonly login?: ConnectOptions;
   readonly random: Random;
   readonly tally: Tally;
 }

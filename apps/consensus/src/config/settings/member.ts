@@ -1,4 +1,4 @@
-import { PLANNER_DEFAULTS } from '@synod/metadata';
+import { PLANNER_DEFAULTS, zoneSetting } from '@synod/metadata';
 import { parseEndpoint } from '@synod/rpc';
 import { countSetting, dataDirSetting, fileSetting, NODE_ID, nodeIdSetting, switchSetting } from '@synod/service-kit';
 import * as z from 'zod';
@@ -82,8 +82,12 @@ export const MEMBER_SETTINGS = {
     'electionTimeout',
     countSetting('milliseconds without a heartbeat before an election', { min: 50, max: 50_000, default: 1_000 }),
   ),
+  zone: zoneSetting('zone of this machine, for `synod settings --leader-zone`'),
   leaseReads: switchSetting(
     'let the leader answer reads without asking other members; clocks must keep --max-clock-drift-ppm',
+  ),
+  oracleLease: switchSetting(
+    'with --lease-reads, issue timestamps by the lease too; a suspended machine can then break the store',
   ),
   maxClockDriftPpm: countSetting('largest clock error of a member, in parts per million', {
     min: 0,

@@ -109,6 +109,7 @@ export const ACCESS_RULES = {
     UndrainNode: 'administrator',
     RemoveNode: 'administrator',
     ChangeSettings: 'administrator',
+    SplitShard: 'administrator',
     FinalizeUpgrade: 'administrator',
   },
   // Everybody may get timestamps, because a timestamp reveals no data.

@@ -38,6 +38,7 @@ const AUDITED: Table = {
     UndrainNode: ({ nodeId }) => ({ storageNode: nodeId }),
     RemoveNode: ({ nodeId }) => ({ storageNode: nodeId }),
     ChangeSettings: (request) => settingsChangeOf(request),
+    SplitShard: ({ shard, slot }) => ({ shard, slot }),
     FinalizeUpgrade: () => ({}),
   },
   'etcdserverpb.Maintenance': {

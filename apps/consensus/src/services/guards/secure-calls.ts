@@ -39,6 +39,7 @@ const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof Service
       UndrainNode: ['operator'],
       RemoveNode: ['operator'],
       ChangeSettings: ['operator'],
+      SplitShard: ['operator'],
       FinalizeUpgrade: ['operator'],
     },
     'synod.node.v1.Node': { GetVitals: ['operator'] },

@@ -6,6 +6,7 @@ import {
   placementPrefix,
   prefixRange,
   reportsPrefix,
+  spansPrefix,
   storePrefix,
 } from '@synod/metadata';
 import type { PutRequest } from '../requests';
@@ -47,7 +48,10 @@ export function isFitForNode({ key, value, lease }: PutRequest): boolean {
 export function grantsOfNode({ role, nodeId }: NodeName): Grants {
   const registration = Buffer.concat([nodesPrefix(), Buffer.from(`${role}/${nodeId}`)]);
   const permissions: Permission[] = [...ROUTING, { access: 'write', key: registration, rangeEnd: POINT }];
-  if (role === 'storage-shard') permissions.push({ access: 'write', ...prefixRange(reportsPrefix()) });
+  if (role === 'storage-shard') {
+    for (const prefix of [reportsPrefix(), spansPrefix()])
+      permissions.push({ access: 'write', ...prefixRange(prefix) });
+  }
   if (role === 'mapreduce-master') {
     for (const prefix of [jobTokensPrefix(), jobKeys.all])
       permissions.push({ access: 'readwrite', ...prefixRange(prefix) });

@@ -144,7 +144,7 @@ describe('a claim', () => {
     [{ attempt: 0 }, 'attempts count from 1'],
     [{ claims: [{ key: Buffer.alloc(0), shared: false }] }, 'claims[0]'],
     [{ claims: [{ key: Buffer.from('1/a'), shared: false }] }, 'does not belong to shard 0'],
-    [{ claims: [{ key: KEY, end: Buffer.from('z'), shared: false }] }, 'spans several hash tags'],
+    [{ claims: [{ key: Buffer.from('y'), end: Buffer.from('z'), shared: false }] }, 'does not belong to shard'],
   ])('is rejected if it is malformed (%#)', async (fields, message) => {
     await expect(bench.ask({ ...claimOf(1n), ...fields })).rejects.toThrow(message);
   });

@@ -1,4 +1,4 @@
-import type { Lead } from '@synod/messages';
+import { isDefinitionKey, type Lead, ORDERED_PREFIX, type Span } from '@synod/messages';
 import { type Clock, type Probes, SynodError, type Timers } from '@synod/runtime';
 import {
   covers,
@@ -11,7 +11,9 @@ import {
   waitOrDie,
   type Work,
 } from '@synod/two-phase-commit';
-import { printableKey } from '../../state/rows/key-text';
+import type { ShardWork } from '../../state/commands';
+import { reachesInto } from '../../state/splits/ownership';
+import { keyBytes, printableKey } from '../../state/rows/key-text';
 import type { Update } from '../../state/rows/row-codec';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
@@ -25,6 +27,9 @@ import { ShardClaims } from './shard-claims';
 /** Attempt of a transaction that asks for a vote. `alone` is set if it uses no other shard. */
 type Voter = Pick<Work<Update>, 'attempt'> & { readonly alone: boolean };
 
+/** Result of a logged request for a vote. It is `moved` if a split has taken some of its keys. */
+export type VoteOutcome = PrepareOutcome | { readonly kind: 'moved' };
+
 /** Refusal of a vote in favour of an older request. */
 export interface Yielded {
   readonly kind: 'yielded';
@@ -37,15 +42,18 @@ export interface Yielded {
  *
  * | obstacle                         | a read                | a plain write | a vote on a transaction                   |
  * | -------------------------------- | --------------------- | ------------- | ----------------------------------------- |
- * | latch of the batch in flight     | waits                 | passes        | passes                                    |
+ * | latch of a batch in flight       | waits                 | passes        | passes                                    |
  * | lock of a prepared transaction   | waits for old intents | waits         | waits if older or alone, or else votes no |
  * | older write that waits for a key | passes                | passes        | waits if alone, or else votes no          |
  * | claim on a popular key           | passes                | waits         | votes no if the claim is older            |
+ * | split that is about to commit    | passes                | passes        | waits if it would lock a moving key       |
  * | dispute                          | fails                 | fails         | fails                                     |
  */
 export class Gate {
   readonly claims: ShardClaims;
   readonly waits: LockWaits;
+  /** Span in which no new lock may be taken until `reopened` resolves. */
+  private closed: { readonly span: Span; readonly reopened: Promise<unknown> } | undefined;
 
   constructor(
     private readonly state: ShardStateMachine,
@@ -65,7 +73,7 @@ export class Gate {
 
   /** Wakes all waiting requests after a change of leadership. They then fail, because another leader may already serve. */
   reset(): void {
-    this.parts.pipeline.releaseLatch();
+    this.parts.pipeline.releaseLatches();
     this.claims.clear();
     this.waits.wakeAll();
   }
@@ -77,20 +85,21 @@ export class Gate {
 
   /**
    * Waits until this replica has applied every write that a read must see, including writes accepted by other leaders.
-   * @param overlaps reports whether the read touches any key in the in-flight write batch
+   * @param overlaps reports whether the read touches any key of a batch in flight
    * @param attested whether the client asks an attester
    * @returns the leadership that the attester must confirm; undefined if a majority has confirmed this leader
    */
   catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean, attested?: true): Promise<Lead | undefined> {
-    const { latch } = this.parts.pipeline;
+    const met: Promise<void>[] = [];
+    for (const latch of this.parts.pipeline.latches) if (overlaps(latch.keys)) met.push(latch.released);
     const barrier = (): Promise<Lead | undefined> => {
       // No attester confirms an error, and the dispute of a deposed leader may be over.
       const lead = attested && this.state.dispute === undefined ? this.leadership.lead() : undefined;
       return lead === undefined ? this.leadership.barrier('local') : Promise.resolve(lead);
     };
-    if (latch === undefined || !overlaps(latch.keys)) return barrier();
+    if (met.length === 0) return barrier();
     this.ports.probes.sometimes('read-met-latch');
-    return latch.released.then(barrier);
+    return Promise.all(met).then(barrier);
   }
 
   /**
@@ -144,16 +153,15 @@ export class Gate {
   }
 
   /** Waits for conflicting locks and older writes, then calls `propose`. Votes no if the attempt is blocked and may not wait. */
-  async vote(
-    voter: Voter,
-    work: Work<Update>,
-    propose: () => Promise<PrepareOutcome>,
-  ): Promise<PrepareOutcome | Yielded> {
+  async vote(voter: Voter, work: ShardWork, propose: () => Promise<VoteOutcome>): Promise<VoteOutcome | Yielded> {
     const { clock, probes } = this.ports;
     const giveUpUs = clock.monotonicUs() + this.options.lockWaitUs;
     const place = this.placeOf(work);
     try {
       for (;;) {
+        if (this.closed !== undefined && reachesInto(this.closed.span, locksOf(work))) await this.closed.reopened;
+        // The rows of a moved key are outdated or gone, and must not decide a vote.
+        if (!this.state.ownership.admits(work)) return { kind: 'moved' };
         this.state.dispute?.checkWork(work);
         // A refusal or a repeat is answered from the applied state, without a log entry.
         const known = validate(this.state.rows, work);
@@ -175,6 +183,13 @@ export class Gate {
     } finally {
       this.waits.leave(place);
     }
+  }
+
+  /** Holds back the votes that would lock keys of a span while `work` runs. Overlapping transactions would never leave it unlocked. */
+  async whileClosed(span: Span, work: () => Promise<void>): Promise<void> {
+    const ended = work().finally(() => (this.closed = undefined));
+    this.closed = { span, reopened: ended.catch(() => undefined) };
+    await ended;
   }
 
   /** Waits until `lockOf` finds no lock on any of the keys. Returns the key that is still locked at the time limit. */
@@ -199,8 +214,13 @@ export class Gate {
 
   private placeOf({ attempt, reads, writes, ranges = [] }: Work<Update>): Place {
     const keys = [...reads, ...writes].map(({ key }) => key);
+    // Every writer of a collection reads its definition. If they did not share it, one blocked transaction would hold up all others.
+    const shared = keys.filter(
+      (key) =>
+        key.startsWith(ORDERED_PREFIX) && isDefinitionKey(keyBytes(key)) && !writes.some((write) => write.key === key),
+    );
     const scanned = ranges.flatMap((range) => this.waits.queuedKeys().filter((key) => covers(range, key)));
-    return { priority: attempt.priority, keys: keys.concat(scanned) };
+    return { priority: attempt.priority, keys: keys.concat(scanned), shared };
   }
 
   /**
@@ -223,4 +243,8 @@ export class Gate {
     await this.waits.wait(holder);
     return true;
   }
+}
+
+function locksOf({ reads, writes, ranges = [] }: Work<Update>): Parameters<typeof reachesInto>[1] {
+  return { exclusive: writes.map(({ key }) => key), shared: reads.map(({ key }) => key), ranges };
 }

@@ -10,6 +10,8 @@ export interface Place {
   /** Priority of the write. Older writes have lower timestamps and are served first. */
   readonly priority: Timestamp;
   readonly keys: readonly Key[];
+  /** Those of the keys that it only reads. At these it takes turns with writers, but not with other readers. */
+  readonly shared?: readonly Key[];
 }
 
 /** Maximum pause before a blocked request checks its keys again. */
@@ -64,9 +66,11 @@ export class LockWaits {
   }
 
   /** Returns an older write that is directly ahead of the given write in one of its key queues; undefined if there is none. */
-  ahead({ keys, priority }: Place): { readonly key: Key; readonly place: Place } | undefined {
+  ahead({ keys, shared = [], priority }: Place): { readonly key: Key; readonly place: Place } | undefined {
+    if (this.queues.size === 0) return undefined;
     for (const key of keys) {
-      const place = this.queues.get(key)?.findLast((other) => other.priority < priority);
+      const excludes = (other: Place): boolean => !shared.includes(key) || other.shared?.includes(key) !== true;
+      const place = this.queues.get(key)?.findLast((other) => other.priority < priority && excludes(other));
       if (place !== undefined) return { key, place };
     }
     return undefined;

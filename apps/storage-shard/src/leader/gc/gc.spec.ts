@@ -27,15 +27,17 @@ const store = {
 };
 let bench: ShardBench;
 let driver: SafePointDriver;
+let routing: { shardCount: number; store: typeof store; readMap: () => Promise<unknown> };
 
 beforeEach(() => createCluster(STORE_VERSION));
 
-function createCluster(storeVersion: number): void {
-  bench = new ShardBench(2, { collectRows: 2, sessionRetentionMs: 5_000 }, storeVersion);
+function createCluster(storeVersion: number, lateShards: readonly number[] = []): void {
+  bench = new ShardBench(2, { collectRows: 2, sessionRetentionMs: 5_000 }, storeVersion, lateShards);
+  routing = { shardCount: 2 - lateShards.length, store, readMap: () => Promise.resolve() };
   store.settings.storeVersion = storeVersion;
   const node = {
     replicas: { hosts: new Map([[0, { leads: true }]]) },
-    routing: { shardCount: 2, store },
+    routing,
     timestamps: { next: () => Promise.resolve(bench.now()) },
   };
   driver = new SafePointDriver({ clock: bench.time, log: silentLog }, node, {
@@ -271,4 +273,33 @@ it('nothing new enters the log before an upgrade is finalized', async () => {
   await expect(hold(1n)).rejects.toMatchObject({ kind: 'failed-precondition' });
   await pass(8);
   expect(apply).not.toHaveBeenCalled();
+});
+
+describe('a shard that is founded late', () => {
+  beforeEach(() => createCluster(STORE_VERSION, [1]));
+  const horizonOf = (shard: number): Timestamp => bench.host(shard).stateMachine.limits.horizon;
+
+  it('holds the horizon back with its lock, even if the driver has a stale map', async () => {
+    routing.readMap = () => Promise.resolve((routing.shardCount = 2));
+    const txn = bench.now();
+    await bench.ask(prepareOf(1, { txn, writes: { '1/a': 'x' } }));
+    await bench.ask(onePhaseOf(0, { txn, writes: { '0/a': 'x' } }));
+    await pass(6);
+    expect(horizonOf(0)).toBe(txn);
+  });
+
+  it('aborts a transaction from below the horizon, and then catches up', async () => {
+    const txn = bench.now();
+    await write({ '0/a': 'x' });
+    await pass(6);
+    expect(horizonOf(0)).toBeGreaterThan(txn);
+    routing.shardCount = 2;
+    expect(await bench.ask(prepareOf(1, { txn, writes: { '1/a': 'x' } }))).toMatchObject({ kind: 'prepared' });
+    await pass(6);
+    bench.host(1).sweep();
+    const writtenTs = await write({ '0/a': 'y' });
+    await pass(6);
+    expect(bench.host(1).stateMachine.rows.newest(Buffer.from('1/a'))).toBeUndefined();
+    expect(horizonOf(1)).toBeGreaterThan(writtenTs);
+  });
 });

@@ -7,6 +7,7 @@ import { GroupCommit } from './group-commit';
 /** Group commits with an oracle that answers when the test says so. `events` lists what happens, in order. */
 class Bench {
   readonly time = new ManualTime();
+  roundTripUs = 0;
   readonly events: string[] = [];
   /** Function that ends a shard's proposed batch, by the shard's name. */
   readonly ends = new Map<string, () => void>();
@@ -19,7 +20,8 @@ class Bench {
       },
     },
     new WriteFlow({ congestion: () => undefined }),
-    { timers: this.time },
+    { clock: this.time, timers: this.time },
+    () => this.roundTripUs,
   );
 
   join(name: string, { timestampCount = 1, bytes = 100, leads = true } = {}): void {
@@ -113,4 +115,18 @@ describe('the group commits of a node', () => {
     bench.asked.shift()?.reject(new SynodError('unavailable', 'no oracle'));
     expect(await bench.pass()).toEqual(['fail a', 'fail b', 'latch c', 'ask 1']);
   });
+});
+
+it('far from its peers, a group commit starts beside the previous one, and takes new timestamps if it is overtaken', async () => {
+  const bench = new Bench();
+  bench.roundTripUs = 35_000;
+  bench.join('a');
+  expect(await bench.pass()).toEqual(['latch a', 'ask 1']);
+  bench.join('b');
+  expect(await bench.pass()).toEqual(['latch b', 'ask 1']);
+  bench.asked[1]!.resolve(11n);
+  bench.asked[0]!.resolve(10n);
+  expect(await bench.pass()).toEqual(['propose b at 11', 'ask 1']);
+  bench.asked[2]!.resolve(12n);
+  expect(await bench.pass()).toEqual(['propose a at 12']);
 });

@@ -1,4 +1,4 @@
-import type { Cancel, Timers, Traced, Tracer } from '@synod/runtime';
+import { BatchSpacing, type Cancel, type Clock, type Timers, type Traced, type Tracer } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { TimestampSource } from '../ports';
 import type { WriteFlow } from './write-flow';
@@ -16,7 +16,7 @@ export interface WriteBatch {
   fail(error: unknown): void;
 }
 
-/** Shard with queued writes and no batch in flight. */
+/** Shard with queued writes and room for a batch in flight. */
 export interface ReadyShard {
   takeBatch(): WriteBatch;
 }
@@ -32,6 +32,7 @@ const GROUP_COMMIT_WAIT_US_MAX = 20_000;
 /**
  * Group commit for all shards that a node leads. It takes one batch from every shard with queued writes. The batches share one
  * timestamp request, one message to each peer, one sync, and one answer to each client. Writes that arrive meanwhile form the next one.
+ * Far from the peers or the oracle, group commits overlap (`BatchSpacing`).
  * Source: DeWitt et al., "Implementation Techniques for Main Memory Database Systems", SIGMOD 1984, §5.2.
  */
 export class GroupCommit {
@@ -41,14 +42,25 @@ export class GroupCommit {
   private awaited: readonly WriteBatch[] | undefined;
   private cancelWait: Cancel | undefined;
   private scheduled = false;
+  /** First timestamp of the group commit that was proposed last. */
+  private proposedTs: Timestamp = 0n;
+  private readonly spacing: BatchSpacing;
 
   constructor(
     private readonly timestamps: TimestampSource,
     private readonly flow: WriteFlow,
-    private readonly ports: { readonly timers: Timers; readonly tracer?: Tracer | undefined },
-  ) {}
+    private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly tracer?: Tracer | undefined },
+    roundTripUs: () => number,
+  ) {
+    this.spacing = new BatchSpacing(ports.clock, roundTripUs, GROUP_COMMIT_WAIT_US_MAX);
+  }
 
-  /** Adds a shard to the next group commit. The shard must not join again before its batch has ended. */
+  /** Number of batches that a shard may have in flight. */
+  get depth(): number {
+    return this.spacing.depth;
+  }
+
+  /** Adds a shard to the next group commit. The shard must not join again before its batch is taken. */
   join(shard: ReadyShard): void {
     this.ready.push(shard);
     this.startSoon();
@@ -58,7 +70,7 @@ export class GroupCommit {
     if (this.scheduled || this.ready.length === 0) return;
     const { timers } = this.ports;
     if (this.awaited !== undefined) {
-      this.cancelWait ??= timers.after(GROUP_COMMIT_WAIT_US_MAX, () => this.stopWaiting());
+      this.cancelWait ??= timers.after(this.spacing.waitUs, () => this.stopWaiting());
       return;
     }
     this.scheduled = true;
@@ -83,29 +95,42 @@ export class GroupCommit {
     }
     this.scheduled = false;
     if (bytes < LARGE_GROUP_COMMIT_BYTES) this.awaited = batches;
+    const startUs = this.spacing.started();
     // The group commit waits for the disk before it latches its keys, so reads do not wait with it.
-    this.flow.schedule(bytes, () => this.run(batches));
+    this.flow.schedule(bytes, () => this.run(batches, startUs));
     this.startSoon();
   }
 
   /** Stamps and proposes the batches. Resolves when all have ended, and never rejects. */
-  private run(all: readonly WriteBatch[]): Promise<void> {
+  private run(all: readonly WriteBatch[], startUs: number): Promise<void> {
     return new Promise((resolve) => {
       // Invariant `prep-ts-after-locks`: latch first. A read that finds no latch then has a lower timestamp than the batch.
       const batches = all.filter((batch) => batch.latch());
       const end = (): void => {
+        this.spacing.ended(startUs);
         if (this.awaited === all) this.stopWaiting();
         resolve();
       };
-      if (batches.length === 0) return end();
-      this.stamp(batches).then(
-        (firstTs) => propose(batches, firstTs, end),
-        (error: unknown) => {
-          for (const batch of batches) batch.fail(error);
-          end();
-        },
-      );
+      if (batches.length === 0) end();
+      else this.stampAndPropose(batches, end);
     });
+  }
+
+  /** Invariant `proposed-in-timestamp-order`: a group commit that another one has overtaken takes new timestamps. */
+  private stampAndPropose(batches: readonly WriteBatch[], end: () => void): void {
+    const proposedBefore = this.proposedTs;
+    this.stamp(batches).then(
+      (firstTs) => {
+        // A low timestamp that nothing has overtaken comes from an oracle that has gone back. The shards deal with that.
+        if (firstTs < this.proposedTs && this.proposedTs !== proposedBefore) return this.stampAndPropose(batches, end);
+        this.proposedTs = firstTs;
+        propose(batches, firstTs, end);
+      },
+      (error: unknown) => {
+        for (const batch of batches) batch.fail(error);
+        end();
+      },
+    );
   }
 
   private stamp(batches: readonly WriteBatch[]): Promise<Timestamp> {

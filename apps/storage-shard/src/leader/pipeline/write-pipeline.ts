@@ -1,7 +1,7 @@
 // A write passes five stages. Each has at most one queue.
 //
 //   1. admit    refuses above 1,024 writes of a shard, or 64 MiB of a node, in progress     `admit`
-//   2. batch    collects the writes of one shard while its previous batch is in flight      `submit`
+//   2. batch    collects the writes of one shard until it may have one more batch in flight `submit`
 //   3. group    takes one batch from each shard; they share a timestamp request and a sync  group-commit.ts
 //   4. window   waits while 2 MiB are in flight, or while the disk is congested             write-flow.ts
 //   5. propose  latches the keys, then takes timestamps, then appends to the logs           `takeBatch`
@@ -49,13 +49,14 @@ const BATCH_TIMESTAMPS_MAX = 4_096;
 /** Maximum number of timestamp requests per write. The write fails if the oracle keeps returning timestamps that are too low. */
 const STAMPS_MAX = 3;
 
-/** Carries the writes of one shard to its log. One batch is in flight at a time, so log order equals timestamp order. */
+/** Carries the writes of one shard to its log. Batches in flight may share keys, because all checks happen in apply. */
 export class WritePipeline implements ReadyShard {
-  /** Latch of the batch in flight, if any. Queued writes need no latch, because they have not requested timestamps yet. */
-  latch: BatchLatch | undefined;
+  /** Latches of the batches in flight. Queued writes need no latch, because they have not requested timestamps yet. */
+  latches: readonly BatchLatch[] = [];
   private readonly queue: Queued[] = [];
-  /** Whether the shard waits for a group commit or has a batch in flight. */
-  private busy = false;
+  /** Whether the shard waits for a group commit. */
+  private hasJoined = false;
+  private batchesInflight = 0;
   private admitted = 0;
   private readonly writeEnded = (): void => {
     this.admitted--;
@@ -100,10 +101,10 @@ export class WritePipeline implements ReadyShard {
     });
   }
 
-  /** Wakes the reads blocked by the in-flight batch. */
-  releaseLatch(): void {
-    this.latch?.release();
-    this.latch = undefined;
+  /** Wakes the reads that wait for batches in flight. */
+  releaseLatches(): void {
+    for (const latch of this.latches) latch.release();
+    this.latches = [];
   }
 
   takeBatch(): WriteBatch {
@@ -116,6 +117,10 @@ export class WritePipeline implements ReadyShard {
       timestampCount += write.timestampCount;
     }
     const writes = this.queue.splice(0, count);
+    const latch = new BatchLatch(writes);
+    this.hasJoined = false;
+    this.batchesInflight++;
+    this.joinGroupCommit();
     let term: Term;
     return {
       writes,
@@ -123,29 +128,31 @@ export class WritePipeline implements ReadyShard {
       timestampCount,
       latch: () => {
         if (!this.leadership.leads) {
-          this.fail(writes, this.leadership.notLeader());
+          this.fail(latch, this.leadership.notLeader());
           return false;
         }
         term = this.leadership.current();
-        this.latch = new BatchLatch(writes);
+        this.latches = [...this.latches, latch];
         return true;
       },
-      propose: (firstTs, ended) => this.proposeBatch(writes, firstTs, term, ended),
-      fail: (error) => this.fail(writes, error),
+      propose: (firstTs, ended) => this.proposeBatch(latch, firstTs, term, ended),
+      fail: (error) => this.fail(latch, error),
     };
   }
 
   private joinGroupCommit(): void {
-    if (this.busy || this.queue.length === 0) return;
-    this.busy = true;
+    if (this.hasJoined || this.queue.length === 0) return;
+    if (this.batchesInflight > 0 && this.batchesInflight >= this.node.groupCommit.depth) return;
+    this.hasJoined = true;
     this.node.groupCommit.join(this);
   }
 
-  private proposeBatch(writes: readonly Queued[], firstTs: Timestamp, term: Term, ended: () => void): void {
+  private proposeBatch(latch: BatchLatch, firstTs: Timestamp, term: Term, ended: () => void): void {
+    const { writes } = latch;
     let open = writes.length;
     const writeEnded = (): void => {
       if (--open > 0) return;
-      this.endBatch();
+      this.endBatch(latch);
       ended();
     };
     let ts = firstTs;
@@ -187,14 +194,16 @@ export class WritePipeline implements ReadyShard {
     else this.queue.push(queued);
   }
 
-  private fail(writes: readonly Queued[], error: unknown): void {
-    for (const { reject } of writes) reject(error);
-    this.endBatch();
+  private fail(latch: BatchLatch, error: unknown): void {
+    for (const { reject } of latch.writes) reject(error);
+    this.endBatch(latch);
   }
 
-  private endBatch(): void {
-    this.releaseLatch();
-    this.busy = false;
+  private endBatch(latch: BatchLatch): void {
+    latch.release();
+    const index = this.latches.indexOf(latch);
+    if (index >= 0) this.latches = this.latches.toSpliced(index, 1);
+    this.batchesInflight--;
     this.joinGroupCommit();
   }
 }
@@ -209,7 +218,7 @@ class BatchLatch {
   private resolve: (() => void) | undefined;
   private isReleased = false;
 
-  constructor(private readonly writes: readonly Queued[]) {}
+  constructor(readonly writes: readonly Queued[]) {}
 
   get keys(): ReadonlySet<Key> {
     return (this.keySet ??= new Set(this.writes.flatMap(({ write }) => write.keys)));

@@ -1,6 +1,7 @@
 import {
   isJobRowKey,
   packRows,
+  type ShardLead,
   type StorageRequest,
   type StorageResponse,
   TRANSACTION_BYTES_MAX,
@@ -65,6 +66,7 @@ export class ShardReads {
     const horizon = this.gate.newestIntentTs(names);
     if (wait) await this.gate.awaitIntents(names, horizon);
     this.state.dispute?.checkKeys(names);
+    this.state.ownership.checkKeys(keys);
     const values = newestValues(
       this.state.rows,
       keys,
@@ -100,6 +102,7 @@ export class ShardReads {
       this.checkRetained(readTs);
       values.push(this.gate.claims.isClaimed(names[values.length] as Key) ? { ...found, claimed: true } : found);
     }
+    this.state.ownership.checkKeys(keys);
     this.state.dispute?.checkKeys(names);
     return { kind: 'read', values, lead };
   }
@@ -138,14 +141,19 @@ export class ShardReads {
 
   /**
    * Starts the read of a page of `[start, end)`.
+   * @param epoch number of the shard's splits that the client knows of
+   * @param leads present if the client asks an attester. The read adds the leadership that the attester must confirm.
    * @throws {SynodError} `not-leader`
    */
-  range(start: Buffer, end: Buffer | undefined, readTs: Timestamp): RangeRead {
+  range(start: Buffer, end: Buffer | undefined, readTs: Timestamp, leads?: ShardLead[], epoch = 0): RangeRead {
     const term = this.leadership.current();
     let undecided: Key[] = [];
     let dispute: Dispute | undefined;
     return {
-      catchUp: () => this.gate.catchUp((latched) => keysIn(latched, start, end).length > 0),
+      catchUp: async () => {
+        const lead = await this.gate.catchUp((latched) => keysIn(latched, start, end).length > 0, leads && true);
+        if (lead !== undefined) leads?.push({ shard: this.shard, ...lead });
+      },
       isLed: () => this.leadership.isStill(term),
       begin: () => {
         this.leadership.assertStill(term);
@@ -157,6 +165,7 @@ export class ShardReads {
       },
       finish: (from, to) => {
         this.checkNotRetired();
+        this.state.ownership.checkEpoch(epoch);
         (dispute ?? this.state.dispute)?.checkRange(from, to);
         this.checkRetained(readTs);
         // Intents beyond this page do not block it.

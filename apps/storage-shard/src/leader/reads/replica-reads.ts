@@ -56,7 +56,8 @@ export class ReplicaReads {
       ageUs = 0;
     }
     if (!this.leadership.leads) this.ports.probes.sometimes('follower-answered');
-    const { rows, locks, dispute } = this.state;
+    const { rows, locks, dispute, ownership } = this.state;
+    ownership.checkKeys(keys);
     dispute?.checkKeys(keys.map(keyText));
     // An intent may belong to a transaction that committed long ago. The client then asks the leader, which waits for the decision.
     const values = newestValues(rows, keys, (key) => locks.intent(keyText(key)) !== undefined);

@@ -55,6 +55,12 @@ export class ShardChanges {
     return below(held, throughTs);
   }
 
+  /** Reports whether this shard reports a change. Its logs also name keys that have moved since, and its copy of a definition. */
+  owns({ key }: ChangeId): boolean {
+    const { ownership } = this.state;
+    return ownership.row === undefined || ownership.owns(keyBytes(key));
+  }
+
   /** Returns the change that a log names. */
   change({ key: text, ts }: ChangeId, keysOnly: boolean): Change {
     const key = keyBytes(text);

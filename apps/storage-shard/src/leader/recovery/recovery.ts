@@ -5,6 +5,9 @@ import type { Leadership } from '../leadership';
 import type { ShardHostOptions } from '../options';
 import type { ShardRouter } from '../ports';
 
+/** Number of round trips for which a commit without any failure holds its locks. */
+const LOCK_ROUND_TRIPS = 5;
+
 /** Finishes transactions whose coordinator has failed. Gets the decision from the transaction's anchor shard, and applies it to this shard. */
 export class Recovery {
   /** Transactions in doubt (prepared, with an unknown outcome), each with the time at which this leader first saw the lock. */
@@ -15,8 +18,9 @@ export class Recovery {
   constructor(
     private readonly leadership: Leadership,
     private readonly router: ShardRouter,
-    private readonly options: ShardHostOptions,
+    private readonly options: ShardHostOptions & { readonly isFoundedLate: boolean },
     private readonly ports: { readonly clock: Clock; readonly log: Log; readonly probes: Probes },
+    private readonly roundTripUs: () => number,
   ) {}
 
   /** Number of transactions in doubt. Always 0 on a follower. */
@@ -56,7 +60,7 @@ export class Recovery {
   settle(lock: Lock): Promise<boolean> {
     const doubt = this.inDoubt.get(txnName(lock.txn));
     const ageUs = doubt?.lock.attempt === lock.attempt ? this.ports.clock.monotonicUs() - doubt.seenUs : 0;
-    if (ageUs < this.options.askAfterUs) return Promise.resolve(false);
+    if (ageUs < this.options.askAfterUs + LOCK_ROUND_TRIPS * this.roundTripUs()) return Promise.resolve(false);
     return this.once(lock, ageUs >= this.options.expireAfterUs);
   }
 
@@ -80,7 +84,7 @@ export class Recovery {
 
   private async attempt(lock: Lock, expired: boolean): Promise<boolean> {
     try {
-      const outcome = await this.outcomeOf(lock, expired);
+      const outcome = await this.outcomeOf(lock, expired).catch((error: unknown) => this.abortIfForgotten(lock, error));
       if (outcome === undefined) return false;
       await this.leadership.propose({ kind: 'resolve', txn: lock.txn, outcome });
       return true;
@@ -115,6 +119,16 @@ export class Recovery {
         return record;
       }
     }
+  }
+
+  /**
+   * Until its first safe point, a shard that was founded late can prepare a transaction from below the horizon. The horizon passed the
+   * transaction before this shard existed, so it did not commit with this vote, and the anchor rejects it for good.
+   */
+  private abortIfForgotten({ attempt }: Lock, error: unknown): Decision {
+    if (this.options.isFoundedLate && error instanceof SynodError && error.kind === 'expired')
+      return { state: 'aborted', attempt };
+    throw error;
   }
 
   private async ask(request: StorageRequest): Promise<DecisionRecord> {

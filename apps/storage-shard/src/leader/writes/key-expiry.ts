@@ -1,3 +1,4 @@
+import { VALUE_BYTES_MAX } from '@synod/messages';
 import { type Clock, type Log, type Probes, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
@@ -7,6 +8,9 @@ import { keyText } from '../../state/rows/key-text';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import { NEVER } from '../../state/rows/deadline-index';
 import { spanOf } from '../../state/rows/timestamps';
+
+/** Number of keys at which an `expire` command is full. */
+const COMMAND_KEYS = 1_024;
 
 /** Finds expired keys on a shard's leader, and proposes their deletion. Does no I/O until a key is due to expire. */
 export class KeyExpiry {
@@ -18,7 +22,10 @@ export class KeyExpiry {
     private readonly state: ShardStateMachine,
     private readonly pipeline: WritePipeline,
     private readonly gate: Gate,
-    private readonly timestamps: TimestampSource,
+    private readonly node: {
+      readonly timestamps: TimestampSource;
+      readonly expireSpread: (keys: readonly Buffer[]) => Promise<void>;
+    },
     private readonly ports: { readonly clock: Clock; readonly log: Log; readonly probes: Probes },
   ) {}
 
@@ -29,7 +36,7 @@ export class KeyExpiry {
     try {
       const { keys, store } = this.state.rows;
       await keys.deadlines.findEarliest(store);
-      if (this.mayBeDue()) await this.deleteDue(await this.timestamps.next(1));
+      if (this.mayBeDue()) await this.deleteDue(await this.node.timestamps.next(1));
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       this.ports.log.debug('expired keys stay until the next sweep', { reason: error.message });
@@ -58,13 +65,55 @@ export class KeyExpiry {
 
   private async deleteDue(now: Timestamp): Promise<void> {
     this.seen = { ts: now, atUs: this.ports.clock.monotonicUs() };
-    for await (const keys of this.state.rows.keys.deadlines.due(this.state.rows.store, now)) {
-      const locked = await this.propose(keys);
-      if (locked.length === 0) continue;
-      // Without a place in the lock queue, overlapping readers could keep a key alive for ever.
-      this.ports.probes.sometimes('expiry-met-lock');
-      await this.gate.afterLocks(locked.map(keyText), () => this.propose(locked));
+    for await (const due of this.state.rows.keys.deadlines.due(this.state.rows.store, now)) {
+      const { local, spread } = this.sortOut(due);
+      for (const keys of this.withDependents(local)) {
+        for (const locked of this.withDependents(await this.propose(keys))) {
+          // Without a place in the lock queue, overlapping readers could keep a key alive for ever.
+          this.ports.probes.sometimes('expiry-met-lock');
+          await this.gate.afterLocks(locked.map(keyText), () => this.propose(locked));
+        }
+      }
+      // The entries of these keys leave the index of deadlines at the next sweep.
+      for (const keys of spread) {
+        await this.node.expireSpread(keys);
+        this.ports.probes.sometimes('expiry-across-shards');
+      }
     }
+  }
+
+  /** Separates the keys that have dependents on other shards, in groups that fit into a transaction. Leaves out keys that have moved. */
+  private sortOut(due: Buffer[]): { local: Buffer[]; spread: Buffer[][] } {
+    const { ownership, rows } = this.state;
+    if (ownership.row === undefined) return { local: due, spread: [] };
+    const [local, spread]: [Buffer[], Buffer[][]] = [[], []];
+    let share = Infinity;
+    for (const key of due.filter((each) => ownership.owns(each))) {
+      const dependents = rows.dependents(key);
+      if (dependents.every((each) => ownership.owns(each))) {
+        local.push(key);
+        continue;
+      }
+      const own = (1 + dependents.length) / COMMAND_KEYS + (rows.newest(key)?.value?.length ?? 0) / VALUE_BYTES_MAX;
+      if (share + own > 1) {
+        spread.push([]);
+        share = 0;
+      }
+      share += own;
+      spread.at(-1)?.push(key);
+    }
+    return { local, spread };
+  }
+
+  /** Yields the keys of one command after another. A key and its dependents are in the same command. */
+  private *withDependents(due: readonly Buffer[]): Generator<Buffer[]> {
+    let keys: Buffer[] = [];
+    for (const key of due) {
+      if (keys.push(key, ...this.state.rows.dependents(key)) < COMMAND_KEYS) continue;
+      yield keys;
+      keys = [];
+    }
+    if (keys.length > 0) yield keys;
   }
 
   /** Proposes to delete expired keys. Returns the keys that were not deleted because they are locked. */

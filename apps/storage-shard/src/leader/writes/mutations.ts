@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { mutationBytes, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { checkedKeysOf, mutationBytes, type StorageRequest, type StorageResponse, writesOf } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { type Probes, SynodError } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
@@ -7,6 +7,7 @@ import type { Gate } from '../gate/gate';
 import type { ShardCommand } from '../../state/commands';
 import { keyText } from '../../state/rows/key-text';
 import type { SessionRefusal } from '../../state/rows/sessions';
+import { hasSplit } from '../../state/splits/ownership';
 import type { ShardHostOptions } from '../options';
 import type { WritePipeline } from '../pipeline/write-pipeline';
 
@@ -45,9 +46,13 @@ export class ShardMutations {
   }
 
   private waitAndRun(request: Mutate): Promise<StorageResponse> {
-    const keys = request.mutations.map(({ key }) => keyText(key));
+    const keys = writesOf(request.mutations).map(({ key }) => keyText(key));
     if (!request.wait) return this.run(request, keys);
-    return this.gate.afterClaimsAndLocks(keys, () => this.run(request, keys));
+    const checked = checkedKeysOf(request.mutations).map(keyText);
+    return this.gate.afterClaimsAndLocks(keys, async () => {
+      await this.gate.awaitIntents(checked, this.gate.newestIntentTs(checked));
+      return this.run(request, keys);
+    });
   }
 
   private async run(request: Mutate, keys: readonly Key[]): Promise<StorageResponse> {
@@ -61,6 +66,7 @@ export class ShardMutations {
       stamp: (firstTs) => this.commandOf(request, keys, firstTs),
     });
     if (result.kind === 'mutated') return result;
+    if (result.kind === 'moved') throw hasSplit(request.shard);
     if (result.kind !== 'session-refused') throw new Error(`a mutate was answered as ${result.kind}`);
     this.ports.probes.sometimes(`session-${result.refusal}`);
     throw errorOf(result.refusal, request);

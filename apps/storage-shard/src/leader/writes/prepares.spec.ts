@@ -1,4 +1,4 @@
-import type { StorageRequest } from '@synod/messages';
+import { collectionPrefix, type StorageRequest } from '@synod/messages';
 import {
   aborted,
   committed,
@@ -116,6 +116,19 @@ describe('the queue of a contended key', () => {
     expect(served).toEqual([2n, 3n, 4n]);
   });
 
+  it("keeps younger writers of a collection's definition behind a blocked reader, but no other readers", async () => {
+    const definition = collectionPrefix('things').toString();
+    const reads = { [definition]: 0n };
+    await prepare({ txn: 'holder', priority: 5n, writes });
+    const blocked = bench.send(prepareOf(0, { txn: 'old', anchor: 1, reads, writes }));
+    expect(await prepare({ txn: 'writer', priority: 6n, reads, writes: { [definition]: '' } })).toMatchObject({
+      reason: expect.stringContaining('an older write waits') as unknown,
+    });
+    expect(await prepare({ txn: 'reader', priority: 7n, reads })).toMatchObject({ kind: 'prepared' });
+    await bench.ask(abortOf('holder'));
+    expect(await bench.time.until(blocked)).toMatchObject({ kind: 'prepared' });
+  });
+
   it('keeps younger readers from starving a mutation', async () => {
     const reads = { '0/a': 0n };
     await prepare({ txn: 'first', reads });
@@ -162,9 +175,11 @@ describe('a scanned range', () => {
     expect(await insert()).toMatchObject({ reason: expect.stringMatching(/held by another transaction$/) as string });
   });
 
-  it('must lie within one hash tag', async () => {
-    const ranges = [{ start: Buffer.from('0/a'), end: Buffer.from('0/b'), readTs: bench.now(), rowCount: 0 }];
-    await expect(bench.ask(onePhaseOf(0, { ...scanner, ranges }))).rejects.toThrow('spans several hash tags');
+  it('fails validation if a deletion since the scan may have been collected', async () => {
+    const safePoint = bench.now();
+    await bench.ask({ kind: 'raise-floor', shard: 0, safePoint, horizon: 0n, clockTs: safePoint });
+    const late = { ...scanner, txn: bench.now(), priority: bench.clock };
+    expect(await bench.ask(onePhaseOf(0, late))).toMatchObject({ kind: 'conflict', key: Buffer.from('0/{t}m') });
   });
 
   it('cannot have a bound that is far longer than a key', async () => {

@@ -1,33 +1,15 @@
-import {
-  counterError,
-  expires,
-  type StorageRequest,
-  type StorageResponse,
-  type Write,
-  type ReadRange,
-  TIMESTAMP_MAX,
-} from '@synod/messages';
+import { counterError, isJobRowKey, type ReadRange, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { type Probes, SynodError } from '@synod/runtime';
-import {
-  isFinal,
-  type Key,
-  type PrepareOutcome,
-  type Refusal,
-  type ShardId,
-  type Timestamp,
-  type Work,
-} from '@synod/two-phase-commit';
-import type { ScanPage } from '@synod/store';
-import type { Gate, Yielded } from '../gate/gate';
+import { isFinal, type Key, type Refusal, type ShardId, type Timestamp, type Work } from '@synod/two-phase-commit';
+import type { Gate, VoteOutcome, Yielded } from '../gate/gate';
+import type { ShardWork } from '../../state/commands';
 import { keyBytes, keyText, printableKey } from '../../state/rows/key-text';
-import { isExpiring, type Update } from '../../state/rows/row-codec';
+import { isExpiring, type Update, updateOf } from '../../state/rows/row-codec';
 import type { ShardResult, ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership, Term } from '../leadership';
 import { oracleBehind, type WritePipeline } from '../pipeline/write-pipeline';
 import type { ShardRowsReader } from '../../state/rows/shard-rows';
 import { later } from '../../state/rows/timestamps';
-
-const PAGE_ROWS = 1_000;
 
 type Prepare = StorageRequest & { kind: 'prepare' | 'commit-one-phase' };
 
@@ -98,15 +80,11 @@ export class ShardPrepares {
    * Writes the locks of a transaction attempt to the log. This step needs no timestamp, because the commit timestamp is chosen only after
    * this shard has voted. For the same reason, the step does not have to block concurrent reads.
    */
-  private async lock(work: Work<Update>): Promise<PrepareOutcome> {
+  private async lock(work: Work<Update>): Promise<VoteOutcome> {
     return outcomeIn(await this.pipeline.append({ kind: 'prepare', work }, bytesOf(work)));
   }
 
-  private async commit(
-    work: Work<Update>,
-    afterTs: Timestamp,
-    otherShards?: readonly ShardId[],
-  ): Promise<PrepareOutcome> {
+  private async commit(work: Work<Update>, afterTs: Timestamp, otherShards?: readonly ShardId[]): Promise<VoteOutcome> {
     const result = await this.pipeline.submit({
       keys: work.writes.map(({ key }) => key),
       timestampCount: 1,
@@ -123,8 +101,9 @@ export class ShardPrepares {
   }
 }
 
-function outcomeIn(result: ShardResult): PrepareOutcome {
+function outcomeIn(result: ShardResult): VoteOutcome {
   if (result.kind === 'prepared' || result.kind === 'decided' || result.kind === 'refused') return result;
+  if (result.kind === 'moved') return result;
   if (result.kind === 'bad-increment') throw counterError(keyBytes(result.key), result.fault);
   throw new Error(`a request for a vote was answered as ${result.kind}`);
 }
@@ -141,14 +120,9 @@ function bytesOf({ reads, writes }: Work<Update>): number {
   }, read);
 }
 
-function updateOf(write: Write): Update {
-  const { value, by, ttlMs, deadline } = write;
-  const change = by ?? value;
-  return change !== undefined && expires(write) ? { change, ttlMs, deadline } : change;
-}
-
-function workOf({ attempt, reads, ranges, writes }: Prepare): Work<Update> {
+function workOf({ attempt, reads, ranges, writes, epochs }: Prepare): ShardWork {
   return {
+    epoch: epochs?.[0],
     attempt,
     reads: reads.map(({ key, version }) => ({ key: keyText(key), version })),
     ranges: ranges.map(({ start, end }) => ({ start: keyText(start), end: keyText(end) })),
@@ -156,12 +130,19 @@ function workOf({ attempt, reads, ranges, writes }: Prepare): Work<Update> {
   };
 }
 
-function responseTo(outcome: PrepareOutcome | Yielded): StorageResponse {
+function responseTo(outcome: VoteOutcome | Yielded): StorageResponse {
   switch (outcome.kind) {
     case 'prepared':
       return { kind: 'prepared', prepTs: outcome.prepTs };
     case 'decided':
       return { kind: 'record', record: outcome.record };
+    case 'moved':
+      // The refusal is not final, because an earlier copy of the request may have committed before the split.
+      return {
+        kind: 'conflict',
+        reason: 'a shard has split during the commit (a client needs synod 0.3.0 or later to follow it)',
+        final: false,
+      };
     case 'yielded': {
       const older = outcome.to === 'claim' ? 'transaction has claimed' : 'write waits for';
       return conflict(`an older ${older} key ${printableKey(outcome.key)}`, outcome.key);
@@ -192,16 +173,12 @@ function reasonOf(refusal: Refusal): string {
 }
 
 /**
- * Reports whether a key range is unchanged since a transaction scanned it (invariant `no-phantoms`). Detects inserts and updates by their
- * newer timestamps, and deletions by a lower row count. The transaction must hold the range's lock during the check.
+ * Reports whether this shard's part of a key range is unchanged since a transaction scanned it (invariant `no-phantoms`). The transaction
+ * must hold the range's lock during the check.
  */
-async function isUnchanged(rows: ShardRowsReader, { start, end, readTs, rowCount }: ReadRange): Promise<boolean> {
-  let count = 0;
-  for (let from: Buffer | undefined = start; from !== undefined && count <= rowCount;) {
-    const page: ScanPage = await rows.page(from, end, TIMESTAMP_MAX, PAGE_ROWS);
-    if (page.entries.some(({ version }) => version > readTs)) return false;
-    count += page.entries.length;
-    from = page.resume;
-  }
-  return count === rowCount;
+async function isUnchanged(rows: ShardRowsReader, { start, end, readTs }: ReadRange): Promise<boolean> {
+  for await (const key of rows.keys.versions.keysChangedAfter(rows.store, readTs, start, end))
+    if (isJobRowKey(start) || !isJobRowKey(key)) return false;
+  // A deletion leaves a version only until the safe point passes it.
+  return rows.safePoint <= readTs;
 }

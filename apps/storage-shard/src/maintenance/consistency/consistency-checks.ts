@@ -1,8 +1,7 @@
 import type { ClientPorts, ShardRouter } from '@synod/routing';
-import type { GroupMember } from '@synod/groups';
 import { compareDigests } from '@synod/membership';
 import { type Cancel, type Probes, SynodError } from '@synod/runtime';
-import type { ShardId } from '@synod/two-phase-commit';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { DisputeKeeper, Listings } from '../../leader/dispute-keeper';
 import type { TaskNode } from '../replicas/shard-replicas';
@@ -20,6 +19,11 @@ const RETRY_US = 1_000_000;
 const TRIES_MAX = 3;
 /** Number of parts that a comparison at full speed covers with one exchange, which takes two round trips. */
 const PARTS_AT_ONCE = 8;
+/** Number of shards without a write since their last periodic check that a node checks again in one period. They take turns. */
+const UNCHANGED_SHARDS_MAX = 16;
+
+/** Returns the row at which a comparison goes on that has reached `row`; undefined to end it. */
+type Seek = (row: Buffer) => Promise<Buffer | undefined>;
 
 /** Progress of a comparison of a shard's voters. */
 interface Check {
@@ -30,6 +34,8 @@ interface Check {
   readonly equal: boolean;
   /** Whether all voters took part in every key range before `start`. */
   readonly allAnswered: boolean;
+  /** Whether rows before `start` may have been left out. Such a comparison proves nothing about the whole shard. */
+  readonly hasGaps?: boolean;
   readonly proof?: Proof;
   /** Number of parts that are still to be compared one by one, because their common digest did not match. */
   readonly singleCount?: number;
@@ -53,6 +59,8 @@ export class ConsistencyChecks implements BackgroundTask {
   private readonly moving = new Set<ShardId>();
   /** Shards that `compareAll` is comparing. */
   private readonly hurried = new Set<ShardId>();
+  /** Newest write of each shard at the periodic check that last found it equal, oldest check first. */
+  private readonly checkedTs = new Map<ShardId, Timestamp | undefined>();
   private readonly pauses = new Set<Cancel>();
   private stopped = false;
 
@@ -87,18 +95,35 @@ export class ConsistencyChecks implements BackgroundTask {
   /** Compares all rows of a shard once, without a rate limit. Returns which voters took part throughout. */
   async compareAll(shard: ShardId): Promise<'all-voters' | 'some-voters' | 'interrupted'> {
     if (this.proofs.addIfAlone(shard)) return 'all-voters';
-    this.hurried.add(shard);
-    let check: Check | undefined = { shard, start: Buffer.alloc(0), equal: true, allAnswered: true };
-    for (let tries = 1; check?.start !== undefined;) {
-      const next: Check | undefined = await this.checkPart(check, check.start);
-      const missesVoter = check.allAnswered && next?.allAnswered === false && this.exchange.areResponsive(shard);
-      if ((next === undefined || missesVoter) && tries++ < TRIES_MAX && this.node.replicas.leads(shard))
-        await this.pause(RETRY_US);
-      else [check, tries] = [next, 1];
-    }
-    this.hurried.delete(shard);
+    const check = await this.hurry(shard);
     if (check === undefined) return 'interrupted';
     return check.allAnswered ? 'all-voters' : 'some-voters';
+  }
+
+  /** Compares the rows to which `seek` leads, if all voters run and no other comparison does. Reports whether they are equal. */
+  async findsEqual(shard: ShardId, seek: Seek): Promise<boolean> {
+    if (this.proofs.addIfAlone(shard)) return true;
+    if (this.isBusy(shard) || this.isDisputed(shard) || !this.exchange.areResponsive(shard)) return false;
+    return (await this.hurry(shard, seek))?.equal === true;
+  }
+
+  private async hurry(shard: ShardId, seek?: Seek): Promise<Check | undefined> {
+    this.hurried.add(shard);
+    let check: Check | undefined = { shard, start: Buffer.alloc(0), equal: true, allAnswered: true };
+    try {
+      for (let tries = 1; check?.start !== undefined;) {
+        const next: Check | undefined = await this.checkPart(check, check.start);
+        const missesVoter = check.allAnswered && next?.allAnswered === false && this.exchange.areResponsive(shard);
+        if ((next === undefined || missesVoter) && tries++ < TRIES_MAX && this.node.replicas.leads(shard))
+          await this.pause(RETRY_US);
+        else [check, tries] = [next, 1];
+        if (seek !== undefined && check?.start !== undefined)
+          check = { ...check, start: await seek(check.start), hasGaps: true };
+      }
+    } finally {
+      this.hurried.delete(shard);
+    }
+    return check;
   }
 
   /**
@@ -128,8 +153,12 @@ export class ConsistencyChecks implements BackgroundTask {
     for (;;) {
       await this.pause(this.periodUs);
       if (!routing.store.supports('replica-digests')) continue;
+      const unchanged = [...this.checkedTs].filter(
+        ([shard, ts]) => replicas.leads(shard) && replicas.hosts.get(shard)?.stateMachine.highestTs === ts,
+      );
+      const skipped = new Map(unchanged.slice(UNCHANGED_SHARDS_MAX));
       // A node that restarts more often than a check takes must not always check the same shards.
-      const shards = [...replicas.hosts.keys()];
+      const shards = [...replicas.hosts.keys()].filter((shard) => !skipped.has(shard));
       const first = this.ports.random.below(shards.length + 1);
       for (const shard of [...shards.slice(first), ...shards.slice(0, first)]) await this.checkShard(shard);
     }
@@ -141,12 +170,15 @@ export class ConsistencyChecks implements BackgroundTask {
    */
   private async checkShard(shard: ShardId): Promise<void> {
     const { replicas } = this.node;
+    const highestTs = replicas.hosts.get(shard)?.stateMachine.highestTs;
     const start = await replicas.hosts.get(shard)?.digesting.nextStart();
     let check: Check | undefined = { shard, start, equal: start?.length === 0, allAnswered: true };
     while (check?.start !== undefined && replicas.leads(shard) && !this.isBusy(shard)) {
       check = await this.checkPart(check, check.start);
       await this.pause(STEP_PAUSE_US);
     }
+    this.checkedTs.delete(shard);
+    if (check?.equal === true && check.start === undefined) this.checkedTs.set(shard, highestTs);
   }
 
   /** Compares one part of a shard. Returns the updated progress; undefined after a failure. */
@@ -188,7 +220,7 @@ export class ConsistencyChecks implements BackgroundTask {
     if (verdict.kind === 'equal') {
       // Equal replicas prove nothing during a dispute. A snapshot may have replaced the right copy.
       const equal = check.equal && allAnswered && disputes.dispute === undefined;
-      if (equal && part.next === undefined) this.proofs.add(shard, proof);
+      if (equal && part.next === undefined && check.hasGaps !== true) this.proofs.add(shard, proof);
       return { shard, start: part.next, equal, allAnswered, proof, singleCount, agreed: part };
     }
     let { next } = part;
@@ -197,7 +229,7 @@ export class ConsistencyChecks implements BackgroundTask {
       verdict.kind === 'no-majority' || disputes.dispute !== undefined || this.proofs.isOwedAfterUpgrade(shard);
     if (needsAll && this.node.routing.store.supports('disputed-rows'))
       next = await disputes.record(() => this.list(shard, start));
-    else if (verdict.kind === 'outvoted') await this.expel(shard, verdict);
+    else if (verdict.kind === 'outvoted') await this.expel(shard, part.instance, verdict.odd);
     else this.warnOfStalemate(shard, part);
     return { shard, start: next, equal: false, allAnswered, proof, singleCount };
   }
@@ -225,11 +257,11 @@ export class ConsistencyChecks implements BackgroundTask {
     return { listings: listings.sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1)), voterCount };
   }
 
-  private async expel(shard: ShardId, verdict: { readonly odd: readonly GroupMember[] }): Promise<void> {
-    for (const { nodeId, replicaId } of verdict.odd) {
+  private async expel(shard: ShardId, instance: number, odd: PartDigests['digests']): Promise<void> {
+    for (const { nodeId, replicaId, hash } of odd) {
       this.ports.log.error(
         'a replica differs from the majority and will be rebuilt; check the disk and memory of its node',
-        { shard, nodeId },
+        { shard, nodeId, instance, digest: hash.toString(16) },
       );
       await this.node.router.request(shard, { kind: 'expel', shard, replicaId });
     }

@@ -15,6 +15,8 @@ type Digest = StorageResponse & { kind: 'digest' };
 
 /** Digests of one part of a shard, all from the same log position. */
 export interface PartDigests {
+  /** Log position of the digests. */
+  readonly instance: number;
   /** One digest for each voter that has answered. */
   readonly digests: readonly (GroupMember & Digest)[];
   readonly voterCount: number;
@@ -76,7 +78,7 @@ export class DigestExchange {
         return answer?.kind === 'digest' ? { ...voter, ...answer } : [];
       }),
     );
-    return { digests: digests.flat(), voterCount: voters.length, next: own.next, workUs };
+    return { instance, digests: digests.flat(), voterCount: voters.length, next: own.next, workUs };
   }
 
   /**

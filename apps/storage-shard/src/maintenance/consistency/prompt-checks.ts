@@ -31,8 +31,9 @@ export class PromptChecks implements BackgroundTask {
 
   tick(): void {
     if (this.stopped || !this.node.routing.store.supports('disputed-rows')) return;
-    for (const [shard, { leads, disputes }] of this.node.replicas.hosts) {
-      if (!leads || this.busy.has(shard) || !this.isDue(shard, disputes)) continue;
+    for (const { shard, host } of this.node.replicas.activeLeaders()) {
+      const { disputes } = host;
+      if (this.busy.has(shard) || !this.isDue(shard, disputes)) continue;
       this.busy.add(shard);
       this.advance(shard, disputes).then(() => {
         this.busy.delete(shard);
@@ -43,10 +44,13 @@ export class PromptChecks implements BackgroundTask {
   }
 
   hasWork(): boolean {
-    if (!this.node.routing.store.supports('disputed-rows')) return false;
-    return [...this.node.replicas.hosts].some(
-      ([shard, { leads, disputes }]) => leads && (disputes.dispute !== undefined || this.digests.proofs.isOwed(shard)),
-    );
+    return this.node.replicas.activeLeaders().some(({ shard }) => this.needs(shard));
+  }
+
+  needs(shard: ShardId): boolean {
+    const host = this.node.replicas.hosts.get(shard);
+    if (host?.leads !== true || !this.node.routing.store.supports('disputed-rows')) return false;
+    return host.disputes.dispute !== undefined || this.digests.proofs.isOwed(shard);
   }
 
   leadershipChanged(shard: ShardId): void {

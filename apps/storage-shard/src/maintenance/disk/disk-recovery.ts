@@ -57,11 +57,11 @@ async function waitForMajorities(
   router: ShardRouter,
   { self, folder, ports }: DiskRecoveryOptions,
 ): Promise<void> {
-  const { clusterId, shardCount } = await routing.ready();
+  const { clusterId } = await routing.ready();
   if (folder.clusterId !== undefined && folder.clusterId !== clusterId)
     throw otherCluster(self.nodeId, folder.clusterId, clusterId);
   await routing.store.waitFor(() => true);
-  for (let shard = 0; shard < shardCount; shard++) {
+  for (const shard of routing.map.shards) {
     const members = routing.reportOf(shard)?.members ?? [];
     if (!members.some((member) => isSameFolder(member, self))) continue;
     if (members.every((member) => member.learner || isSameFolder(member, self)))

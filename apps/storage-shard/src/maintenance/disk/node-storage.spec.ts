@@ -1,6 +1,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { silentLog } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
 import { openStore, TableStore } from '@synod/store';
 import { revertFolder } from '../older-formats/revert-folder';
@@ -120,4 +121,16 @@ it('the remains of the LMDB store are ignored after the commit of a migration', 
   await expectMigrated();
   await (await openStore({ folder: join(folder, 'store') })).close();
   await expectMigrated();
+});
+
+it('the release of store version 4 opens a folder until the cluster has version 5', async () => {
+  const stepBackAt = async (storeVersion: number): Promise<void> => {
+    const storage = await NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log: silentLog });
+    await storage.recordStoreVersion(storeVersion);
+    await storage.data.release();
+    await (await DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 5 })).release();
+  };
+  await expectMigrated();
+  await stepBackAt(4);
+  await expect(stepBackAt(5)).rejects.toThrow('has format 6');
 });

@@ -1,19 +1,20 @@
 import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
-import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, SynodError } from '@synod/runtime';
+import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, storeSupports, SynodError } from '@synod/runtime';
 import { createFolder, DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { checkLog } from './disk-recovery';
 import { convertFolder } from '../older-formats/convert-store';
 import type { WatchedFolder } from './disk-watch';
-import { TABLES_FOLDER, tablesIn, WAL_FOLDER } from '../folders';
+import { TABLES_FOLDER, TABLES_FORMAT, tablesIn, WAL_FOLDER } from '../folders';
 
 /** Owner and formats of a storage node's data folder. */
 export const DATA_FOLDER = {
   service: 'storage-shard',
   format: FORMATS.storageFolder,
   oldestFormat: OLDEST_FORMATS.storageFolder,
+  initialFormat: TABLES_FORMAT,
 } as const;
 
 export interface NodeStorageOptions {
@@ -59,6 +60,14 @@ export class NodeStorage implements WatchedFolder {
     // A deleted folder gets the record too. Files that the deletion has missed then go to quarantine.
     await createFolder(this.data.folder);
     await this.data.recordCorruption(description);
+  }
+
+  /** Records the store version of the cluster. Releases that lack the version refuse the folder from then on. */
+  async recordStoreVersion(storeVersion: number): Promise<void> {
+    const { data } = this;
+    if (storeSupports(storeVersion, 'ordered-span') && data.version.format < FORMATS.storageFolder)
+      await data.recordFormat(FORMATS.storageFolder);
+    await data.recordStoreVersion(storeVersion);
   }
 
   freeBytes(): Promise<number> {

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/runtime';
-import type { BackgroundTask } from '../background-task';
+import type { BackgroundTask, BackgroundTasks } from '../background-task';
 import type { ShardHost } from '../../leader/shard-host';
 import type { TaskNode } from '../replicas/shard-replicas';
 
@@ -12,12 +12,14 @@ export class Collection implements BackgroundTask {
   private readonly running = new Set<ShardHost>();
   private diskFull = false;
 
-  constructor(private readonly node: TaskNode) {}
+  constructor(private readonly node: TaskNode & { readonly tasks: BackgroundTasks }) {}
 
   tick(): void {
+    const wasFull = this.diskFull;
     this.diskFull = this.node.routing.nodes('storage-shard').some(({ full }) => full === true);
-    for (const host of this.node.replicas.hosts.values())
-      if (host.leads && !this.running.has(host)) this.waiting.add(host);
+    if (this.diskFull !== wasFull) this.node.tasks.active.touchAll();
+    for (const { host } of this.node.replicas.activeLeaders())
+      if (host.serves && !this.running.has(host)) this.waiting.add(host);
     this.runWaiting();
   }
 

@@ -10,12 +10,15 @@ const CYCLES_PER_RETENTION = 4;
 const CYCLE_INTERVAL_MAX_MS = 30_000;
 /** Maximum number of concurrent requests to shards. */
 const REQUESTS_INFLIGHT_MAX = 256;
+/** Idle shards take turns. A cycle asks `shards` of them, or as many more as are needed to ask each within `cyclesMax` cycles. */
+const IDLE_TURNS = { shards: 32, cyclesMax: 40 };
 
 /** Parts of a storage node that the driver uses. */
 interface DrivingNode {
   readonly replicas: { readonly hosts: ReadonlyMap<ShardId, { readonly leads: boolean }> };
   readonly routing: {
     readonly shardCount: number;
+    readMap(): Promise<unknown>;
     readonly store: Pick<Routing['store'], 'settings' | 'supports'>;
   };
   readonly timestamps: TimestampSource;
@@ -34,6 +37,11 @@ export class SafePointDriver implements BackgroundTask {
   private clockTs: Timestamp = 0n;
   /** Whether all shards were idle in the previous cycle. While they are idle, the safe point is not raised, which avoids log writes. */
   private idle = false;
+  /**
+   * Latest answers of the idle shards, oldest first. A shard's settled timestamp stays true for ever, so an old answer only holds the
+   * horizon back.
+   */
+  private readonly idleReports = new Map<ShardId, GcReport>();
   private running = false;
   private waitingSinceUs: number | undefined;
 
@@ -70,6 +78,11 @@ export class SafePointDriver implements BackgroundTask {
     return this.waitingSinceUs + this.intervalUs < this.ports.clock.monotonicUs() + IDLE_TICK_US;
   }
 
+  /** Includes shards in the next cycle, because they may no longer be idle. By default, includes all. */
+  askSoon(shards: Iterable<ShardId> = this.idleReports.keys()): void {
+    for (const shard of shards) this.idleReports.delete(shard);
+  }
+
   private get intervalUs(): number {
     return 1_000 * Math.min(this.node.routing.store.settings.retentionMs / CYCLES_PER_RETENTION, CYCLE_INTERVAL_MAX_MS);
   }
@@ -90,18 +103,36 @@ export class SafePointDriver implements BackgroundTask {
     const reports = await this.raiseAll({ safePoint, horizon, clockTs, cutoverTs });
     this.idle = reports.every((report) => report?.idle ?? true);
     // Invariant `horizon-respects-locks`: a silent shard may hold a lock of any transaction above the old horizon.
-    this.horizon = reports.map((report) => report?.settledTs ?? horizon).reduce(earlier);
+    const settledTs = reports.map((report) => report?.settledTs ?? horizon).reduce(earlier);
+    // So may a shard that this node has not heard of. One that is founded after this read has no part in an earlier commit.
+    if (settledTs > horizon) await this.node.routing.readMap();
+    if (reports.length === this.node.routing.shardCount) this.horizon = settledTs;
   }
 
   /** Returns the report of each shard; undefined for a shard that did not answer. */
   private async raiseAll(target: GcTarget): Promise<(GcReport | undefined)[]> {
-    const shards = Array.from({ length: this.node.routing.shardCount }, (_, shard) => shard);
-    const reports: (GcReport | undefined)[] = [];
+    const turnCount = Math.max(IDLE_TURNS.shards, Math.ceil(this.idleReports.size / IDLE_TURNS.cyclesMax));
+    const turns = new Map([...this.idleReports].slice(0, turnCount));
+    // A higher horizon frees nothing at an idle shard. Logging it in turns would keep the nodes writing for many cycles.
+    const takesTurns = turns.size < this.idleReports.size;
+    const targetOf = (shard: ShardId): GcTarget =>
+      takesTurns && turns.get(shard)?.safePoint === target.safePoint ? { ...target, horizon: 0n } : target;
+    this.askSoon(turns.keys());
+    const reports = Array.from({ length: this.node.routing.shardCount }, (_, shard) => this.idleReports.get(shard));
+    const shards = [...reports.keys()].filter(
+      (shard) => reports[shard] === undefined || reports[shard].cutoverTs !== target.cutoverTs,
+    );
+    this.askSoon(shards);
     while (shards.length > 0) {
-      const answers = shards
-        .splice(0, REQUESTS_INFLIGHT_MAX)
-        .map((shard) => this.raise(shard, target).catch((error: unknown) => this.failed(error)));
-      reports.push(...(await Promise.all(answers)));
+      const asked = shards.splice(0, REQUESTS_INFLIGHT_MAX);
+      const answers = await Promise.all(
+        asked.map((shard) => this.raise(shard, targetOf(shard)).catch((error: unknown) => this.failed(error))),
+      );
+      for (const [index, shard] of asked.entries()) {
+        const report = answers[index];
+        reports[shard] = report;
+        if (report?.idle === true) this.idleReports.set(shard, report);
+      }
     }
     return reports;
   }

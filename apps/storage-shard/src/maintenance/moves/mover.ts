@@ -45,7 +45,7 @@ export class Mover implements BackgroundTask {
   }
 
   tick(): void {
-    for (const [shard, group] of this.node.replicas.led()) {
+    for (const { shard, group } of this.node.replicas.activeLeaders()) {
       const work = this.stopped || this.busy.has(shard) ? undefined : this.advance(shard, group);
       if (work === undefined) continue;
       this.busy.add(shard);
@@ -54,10 +54,14 @@ export class Mover implements BackgroundTask {
   }
 
   hasWork(): boolean {
-    return this.node.replicas.led().some(([shard, group]) => {
-      const wanted = this.node.routing.store.targetOf(shard)?.leader;
-      return this.dueStep(shard, group) !== undefined || (wanted !== undefined && wanted !== group.status().leader);
-    });
+    return this.node.replicas.activeLeaders().some(({ shard }) => this.needs(shard));
+  }
+
+  needs(shard: ShardId): boolean {
+    const group = this.node.replicas.groups.get(shard);
+    if (group === undefined || !this.node.replicas.leads(shard)) return false;
+    const wanted = this.node.routing.store.targetOf(shard)?.leader;
+    return this.dueStep(shard, group) !== undefined || (wanted !== undefined && wanted !== group.status().leader);
   }
 
   /** Reports whether a shard's move has finished copying, and now compares the replicas. */

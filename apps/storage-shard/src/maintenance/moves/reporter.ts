@@ -10,9 +10,15 @@ import type { ShardSizes } from '../replicas/shard-sizes';
 
 /** Minimum change in a shard's size that triggers a new report. Reports are expensive, because they go to every client. */
 const SIZE_STEP = { share: 0.1, bytes: 4 << 10 };
+/** The same for its operations a second. A load below `rate` is not reported. */
+const LOAD_STEP = { share: 0.25, rate: 100 };
+/** Number of load periods after which a new leader has certainly measured a whole one. */
+const LOAD_PERIODS_UNKNOWN = 3;
+/** Number of reports in flight. Hundreds of elections at once would otherwise overload the consensus service. The rest waits for a tick. */
+const PUBLISHING_MAX = 32;
 
 /**
- * Task that publishes the members, leader and size of each shard that this node leads. Skips unchanged shards.
+ * Task that publishes the members, leader, size and load of each shard that this node leads. Skips unchanged shards.
  *
  * Invariant `reported-is-established`: new members are published only once they are established. A report therefore never lists a joint
  * configuration, and never promises more fault tolerance than the shard has.
@@ -21,6 +27,7 @@ export class Reporter implements BackgroundTask {
   private readonly publishing = new Set<ShardId>();
   /** Shards whose new members are not established yet. */
   private readonly waiting = new Set<ShardId>();
+  private readonly electedAtUs = new Map<ShardId, number>();
 
   constructor(
     private readonly node: TaskNode,
@@ -30,14 +37,19 @@ export class Reporter implements BackgroundTask {
   ) {}
 
   tick(): void {
-    for (const [shard] of this.node.replicas.led()) this.update(shard);
+    for (const { shard } of this.node.replicas.activeLeaders()) this.update(shard);
   }
 
   hasWork(): boolean {
     return this.publishing.size > 0;
   }
 
+  needs(shard: ShardId): boolean {
+    return this.publishing.has(shard) || this.publishing.size === PUBLISHING_MAX;
+  }
+
   leadershipChanged(shard: ShardId): void {
+    this.electedAtUs.set(shard, this.node.options.ports.clock.monotonicUs());
     this.update(shard);
   }
 
@@ -48,6 +60,7 @@ export class Reporter implements BackgroundTask {
   private update(shard: ShardId): void {
     const group = this.node.replicas.groups.get(shard);
     if (group === undefined || !this.node.replicas.leads(shard) || this.publishing.has(shard)) return;
+    if (this.publishing.size === PUBLISHING_MAX) return;
     const published = this.node.routing.reportOf(shard);
     if (published === undefined || !this.node.routing.store.ready) return;
     if (group.configuration.version < published.version) return;
@@ -59,6 +72,7 @@ export class Reporter implements BackgroundTask {
     const sentBytes =
       learner && this.node.replicas.replication.snapshotBytesSent(group.bootstrap.group, learner.replicaId);
     const bytes = Math.max(this.sizes.of(shard) ?? published.bytes, sentBytes ?? 0);
+    const rate = this.rateOf(published);
     const report = {
       shard,
       version,
@@ -66,11 +80,20 @@ export class Reporter implements BackgroundTask {
       highestId,
       leader: this.node.options.nodeId,
       bytes,
+      load: rate < LOAD_STEP.rate ? undefined : Math.round(rate),
       sentBytes,
       comparing: this.mover.compares(shard) || undefined,
       ...this.digests.proofs.findingsOf(shard),
     };
     if (supersedes(report, published)) this.publish(group, report).catch(this.node.options.failed);
+  }
+
+  /** A new leader keeps the load that its predecessor has reported. Otherwise each transfer would make a busy shard look idle to the planner. */
+  private rateOf({ shard, load = 0 }: ShardReport): number {
+    const host = this.node.replicas.hosts.get(shard);
+    if (host === undefined) return 0;
+    const tenureUs = this.node.options.ports.clock.monotonicUs() - (this.electedAtUs.get(shard) ?? -Infinity);
+    return Math.max(host.load.rate, tenureUs < LOAD_PERIODS_UNKNOWN * host.options.loadPeriodUs ? load : 0);
   }
 
   private async updateOnceEstablished(shard: ShardId, group: ReconfigurableGroup<unknown>): Promise<void> {
@@ -112,6 +135,7 @@ function supersedes(report: ShardReport, published: ShardReport): boolean {
   if (report.version !== published.version) return report.version > published.version;
   if (report.leader !== published.leader || report.sentBytes !== published.sentBytes) return true;
   if (report.comparing !== published.comparing || findingsText(report) !== findingsText(published)) return true;
+  if (Math.abs((report.load ?? 0) - (published.load ?? 0)) > LOAD_STEP.share * (published.load ?? 0)) return true;
   return Math.abs(report.bytes - published.bytes) > Math.max(SIZE_STEP.bytes, SIZE_STEP.share * published.bytes);
 }
 

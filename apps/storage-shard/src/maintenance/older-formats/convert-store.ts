@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { type Entry, FORMATS, type Log, type PointStore, type PointTransaction, SynodError } from '@synod/runtime';
+import { type Entry, type Log, type PointStore, type PointTransaction, SynodError } from '@synod/runtime';
 import type { DataFolder } from '@synod/service-kit';
 import { checkStorePages, openStore, TableStore } from '@synod/store';
 import { groupKeyOf } from '@synod/groups';
-import { TABLES_FOLDER, tablesIn } from '../folders';
+import { TABLES_FOLDER, TABLES_FORMAT, tablesIn } from '../folders';
 import { LevelRows } from './leveldb/level-rows';
 import { SHARD_PREFIX_BYTES, SHARD_ROWS } from '../../state/shard-groups';
 import { RowKeys, ROWS } from '../../state/rows/shard-rows';
@@ -28,12 +28,12 @@ const FLUSH_BYTES = 16 << 20;
  */
 export async function convertFolder(data: DataFolder, log: Log): Promise<void> {
   const { format, clusterId } = data.version;
-  if (format < FORMATS.storageFolder) {
+  if (format < TABLES_FORMAT) {
     const from = path.join(data.folder, format === 1 ? LMDB_FOLDER : LEVEL_FOLDER);
     await empty(path.join(data.folder, TABLES_FOLDER));
     // A node that has joined no cluster has nothing to keep.
     if (clusterId !== undefined || existsSync(from)) await convertStore(from, data.folder, log);
-    await data.recordFormat(FORMATS.storageFolder);
+    await data.recordFormat(TABLES_FORMAT);
   }
   for (const name of [LMDB_FOLDER, LEVEL_FOLDER])
     await rm(path.join(data.folder, name), { recursive: true, force: true });

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { FORMATS, OLDEST_FORMATS, openDisk, STORE_KEY_BYTES_MAX, SynodError, withSnapshot } from '@synod/runtime';
 import { createFolder, DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
-import { TABLES_FOLDER, tablesIn } from '../folders';
+import { TABLES_FOLDER, TABLES_FORMAT, tablesIn } from '../folders';
 import { empty, LEVEL_FOLDER } from './convert-store';
 import { writeLevelDb } from './leveldb/level-writer';
 
@@ -23,7 +23,7 @@ export async function revertFolder(folder: string): Promise<boolean> {
   const data = await DataFolder.openReadOnly({ folder, service: 'storage-shard', ...formats });
   try {
     const { format, storeVersion = 1 } = data.version;
-    if (format < FORMATS.storageFolder) return false;
+    if (format < TABLES_FORMAT) return false;
     if (storeVersion > LEVEL_STORE_VERSION) {
       const reason = `its cluster uses store version ${storeVersion}, which the previous release does not support`;
       throw new SynodError('failed-precondition', `${data.folder} cannot be reverted: ${reason}`);

@@ -8,6 +8,7 @@ it.each([
   { versions: [1, 4], protocols: [6] },
   { versions: [2, 4], protocols: [4, 6] },
   { versions: [3, 4], protocols: [5, 6] },
+  { versions: [4, 5], protocols: [6, 7] },
   { versions: [1, 2, 3], protocols: [4, 5] },
 ])('the store versions $versions fence out the peers below $protocols', async ({ versions, protocols }) => {
   const [coordination, time] = [new MemoryCoordination(), new ManualTime()];
@@ -23,7 +24,7 @@ it.each([
     coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion }));
     await time.advance(1_000_000);
     expect(store.supports('values-stored-once')).toBe(storeVersion >= 3);
-    expect(store.supports('joint-configurations')).toBe(storeVersion === 4);
+    expect(store.supports('joint-configurations')).toBe(storeVersion >= 4);
   }
   expect(fenced).toEqual(protocols);
   expect(recorded).toEqual(versions.filter((version) => version > 1));

@@ -22,8 +22,9 @@ export class PeerAddresses implements BackgroundTask {
         this.node.routing.find('storage-shard', nodeId) !== undefined
       )
         continue;
-      const members = [...this.node.replicas.groups.values()].flatMap(({ configuration }) => configuration.members);
-      if (members.some((member) => member.nodeId === nodeId)) continue;
+      const groups = [...this.node.replicas.groups.values()];
+      if (groups.some(({ configuration }) => configuration.members.some((member) => member.nodeId === nodeId)))
+        continue;
       this.known.delete(nodeId);
       this.node.replicas.replication.forgetPeer(nodeId);
     }

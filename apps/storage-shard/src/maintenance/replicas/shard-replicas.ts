@@ -38,6 +38,12 @@ interface LoadedShard {
   readonly options: GroupOptions<ShardResult>;
 }
 
+interface LocalReplica {
+  readonly shard: ShardId;
+  readonly host: ShardHost;
+  readonly group: ReconfigurableGroup<ShardResult>;
+}
+
 /** Parts of a storage node that its background tasks use. */
 export interface TaskNode {
   readonly options: StorageNodeOptions;
@@ -52,7 +58,7 @@ export class ShardReplicas {
   /** Versions of the peer protocol that this node sends and accepts. */
   private readonly release = { speaks: storagePeerProtocol(STORE_VERSION), understands: storagePeerProtocol(1) };
   private opened: ReplicaHost | undefined;
-  /** Initial members of all shards. */
+  /** Initial members of the hashed shards. */
   private placements: readonly ShardPlacement[] = [];
   private stopped = false;
 
@@ -60,7 +66,7 @@ export class ShardReplicas {
     private readonly options: StorageNodeOptions,
     private readonly tasks: BackgroundTasks,
     private readonly throttle: Throttle,
-    private readonly createHost: (shard: ShardId, shardCount: number) => ShardHost,
+    private readonly createHost: (shard: ShardId) => ShardHost,
   ) {}
 
   /** Log and peer connections that the replicas share. Available after `open`. */
@@ -89,10 +95,6 @@ export class ShardReplicas {
       },
       walFolder: WAL_FOLDER,
       failed,
-      applied: () => {
-        this.tasks.wake();
-        this.options.applied?.();
-      },
       ...(times === undefined ? {} : { times }),
       ...(observer === undefined ? {} : { observer }),
     });
@@ -111,11 +113,14 @@ export class ShardReplicas {
   }
 
   /** Starts an empty replica of a running shard. `configuration` must list this node as a learner. */
-  async join(shard: ShardId, configuration: GroupConfiguration): Promise<void> {
-    const bootstrap = bootstrapOf(this.placements[shard] as ShardPlacement);
-    await this.replication.join(bootstrap, configuration);
-    if (this.stopped) return;
-    const loaded = await this.load(shard, bootstrap);
+  async join(placement: ShardPlacement, configuration: GroupConfiguration): Promise<void> {
+    await this.replication.join(bootstrapOf(placement), configuration);
+    if (!this.stopped) await this.create(placement);
+  }
+
+  /** Starts a replica while the node runs. Without `join`, this node must be an initial member that has never started its replica. */
+  async create(placement: ShardPlacement): Promise<void> {
+    const loaded = await this.load(placement.shard, bootstrapOf(placement));
     if (!this.stopped) this.add(loaded);
   }
 
@@ -131,6 +136,18 @@ export class ShardReplicas {
   /** Returns the shards that this node leads, with their groups. */
   led(): [ShardId, ReconfigurableGroup<ShardResult>][] {
     return [...this.groups].filter(([shard]) => this.leads(shard));
+  }
+
+  /** Returns the shards that do not rest. */
+  active(): ShardId[] {
+    return this.tasks.active.shards;
+  }
+
+  /** Returns the replicas that lead and do not rest. Periodic work visits only these. */
+  activeLeaders(): LocalReplica[] {
+    return this.active()
+      .filter((shard) => this.leads(shard))
+      .map((shard) => ({ shard, host: this.hosts.get(shard), group: this.groups.get(shard) }) as LocalReplica);
   }
 
   async stop(): Promise<void> {
@@ -164,16 +181,20 @@ export class ShardReplicas {
   }
 
   private async load(shard: ShardId, bootstrap: GroupBootstrap): Promise<LoadedShard> {
-    const { placements } = this;
-    const host = this.createHost(shard, placements.length);
+    const host = this.createHost(shard);
     const options: GroupOptions<ShardResult> = {
       bootstrap,
       stateMachine: host.digesting,
       prefix: prefixOf(shard),
-      preferred: placements[shard]?.members[0]?.nodeId === this.options.nodeId,
+      preferred: bootstrap.members[0]?.nodeId === this.options.nodeId,
       leadershipChanged: (leads) => {
         host.leadershipChanged(leads);
         this.tasks.notify('leadershipChanged', shard);
+      },
+      applied: () => {
+        this.tasks.active.touch(shard);
+        this.tasks.wake();
+        this.options.applied?.();
       },
       leaderChanged: () => this.tasks.notify('leaderChanged', shard),
       configurationChanged: () => this.tasks.notify('configurationChanged', shard),
@@ -181,6 +202,7 @@ export class ShardReplicas {
         host.reads.retire();
         this.groups.delete(shard);
         this.hosts.delete(shard);
+        this.tasks.active.remove(shard);
         this.tasks.notify('removed', shard);
       },
     };
@@ -193,6 +215,7 @@ export class ShardReplicas {
     host.leadership.attach(group);
     this.groups.set(shard, group);
     this.hosts.set(shard, host);
+    this.tasks.active.add(shard);
   }
 }
 

@@ -7,12 +7,14 @@ import type { TaskNode } from './shard-replicas';
 
 /** Maximum amount of data to read when measuring the size of a small shard. */
 const COUNTED_MAX = { rows: 2_000, bytes: 4 << 20 };
+/** Maximum number of ticks between two measurements of an active shard. */
+const ROUND_TICKS_MAX = 32;
 
-/** Task that estimates the sizes of the shards that this node leads, one shard per tick. */
+/** Task that estimates the sizes of the shards that this node leads, in turns. */
 export class ShardSizes implements BackgroundTask {
   private readonly sizes = new Map<ShardId, { readonly bytes: number; readonly appliedThrough: number }>();
   private ticks = 0;
-  private measuring = false;
+  private measuringCount = 0;
   private stopped = false;
 
   constructor(private readonly node: TaskNode) {}
@@ -23,23 +25,31 @@ export class ShardSizes implements BackgroundTask {
   }
 
   tick(): void {
-    const led = this.node.replicas.led();
-    const next = this.measuring ? undefined : led[this.ticks++ % led.length];
-    if (next === undefined) return;
-    const [shard, group] = next;
-    this.measuring = true;
-    this.measure(shard, group.status().appliedThrough).then(
-      () => (this.measuring = false),
-      (error: unknown) => {
-        if (!this.stopped) this.node.options.failed(error); // Closing the store ends running reads with an error.
-      },
-    );
+    if (this.measuringCount > 0) return;
+    const led = this.node.replicas.activeLeaders();
+    const roundTicks = Math.min(led.length, ROUND_TICKS_MAX);
+    const turn = this.ticks++ % roundTicks;
+    for (const { shard, group } of led.filter((_, index) => index % roundTicks === turn)) {
+      this.measuringCount++;
+      this.measure(shard, group.status().appliedThrough).then(
+        () => this.measuringCount--,
+        (error: unknown) => {
+          if (!this.stopped) this.node.options.failed(error); // Closing the store ends running reads with an error.
+        },
+      );
+    }
   }
 
   hasWork(): boolean {
-    return this.node.replicas
-      .led()
-      .some(([shard, group]) => this.sizes.get(shard)?.appliedThrough !== group.status().appliedThrough);
+    return this.node.replicas.activeLeaders().some(({ shard }) => this.needs(shard));
+  }
+
+  needs(shard: ShardId): boolean {
+    const { replicas } = this.node;
+    return (
+      replicas.leads(shard) &&
+      this.sizes.get(shard)?.appliedThrough !== replicas.groups.get(shard)?.status().appliedThrough
+    );
   }
 
   leadershipChanged(shard: ShardId): void {

@@ -10,32 +10,38 @@ const GRACE_TICKS = 4;
 
 /** Task that detects shards that have been leaderless for longer than a normal election. */
 export class Vacancies implements BackgroundTask {
-  /**
-   * Last tick at which each shard had a leader. A shard that has never had a leader has no entry, and is reported as leaderless at once.
-   */
-  private readonly ledAt = new Map<ShardId, number>();
-  private ticks = 0;
+  /** Number of ticks since each shard had a leader. A shard that has never had a leader has no entry, and is reported as leaderless at once. */
+  private readonly vacantTicks = new Map<ShardId, number>();
 
   constructor(private readonly replicas: ShardReplicas) {}
 
   tick(): void {
-    this.ticks++;
+    for (const shard of this.replicas.active()) this.vacantTicks.set(shard, this.ticksOf(shard) + 1);
     this.observe();
   }
 
   hasWork(): boolean {
-    return [...this.replicas.groups.keys()].some((shard) => this.ledAt.get(shard) !== this.ticks);
+    return this.replicas.active().some((shard) => this.needs(shard));
+  }
+
+  needs(shard: ShardId): boolean {
+    return this.ticksOf(shard) > 0;
   }
 
   /** Returns the number of shards without a leader. Ignores the shards in which this node is only a learner. */
   count(): number {
     this.observe();
-    const shards = [...this.replicas.groups.keys()];
-    return shards.filter((shard) => this.ticks - (this.ledAt.get(shard) ?? -Infinity) > GRACE_TICKS).length;
+    return this.replicas.active().filter((shard) => this.ticksOf(shard) > GRACE_TICKS).length;
+  }
+
+  private ticksOf(shard: ShardId): number {
+    return this.vacantTicks.get(shard) ?? Infinity;
   }
 
   private observe(): void {
-    for (const [shard, group] of this.replicas.groups)
-      if (group.isLearner || group.status().leader !== undefined) this.ledAt.set(shard, this.ticks);
+    for (const shard of this.replicas.active()) {
+      const group = this.replicas.groups.get(shard);
+      if (group?.isLearner === true || group?.status().leader !== undefined) this.vacantTicks.set(shard, 0);
+    }
   }
 }

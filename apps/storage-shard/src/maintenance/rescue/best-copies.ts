@@ -13,6 +13,8 @@ export interface StoppedFolder {
   readonly incarnation: string;
   /** Description of the corruption that the node itself had found. */
   readonly harm?: string | undefined;
+  /** Number of the cluster's ordered shard, if the node knew of one. */
+  readonly orderedShard?: ShardId | undefined;
   readonly disk: Disk;
   /** Store that may be changed; undefined if the store cannot be opened. */
   readonly store: PointStore | undefined;

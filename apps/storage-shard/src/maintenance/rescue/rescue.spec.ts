@@ -91,6 +91,13 @@ describe('the choice of copies', () => {
     expect(await rescued(folders)).toMatchObject({ nodes: ['a', 'b', 'a', 'b'], rows: ALL, shardCount: 4 });
   });
 
+  it('the ordered shard is missed even if no folder ever had a replica of it', async () => {
+    const folder = await aFolder('a', {
+      last: ({ data }) => Promise.all([data.recordOrderedShard(4), data.recordStoreVersion(5)]),
+    });
+    await expect(rescued([folder])).rejects.toThrow('no readable copy of shard 4 (of 5)');
+  });
+
   it('a copy with an open dispute comes with a warning', async () => {
     const row = new Dispute(2, new Subjects(['kkey/1'])).encode();
     await rescued([await aFolder('a', { write: (rows) => rows.put(Buffer.concat([prefixOf(2), DISPUTE_ROW]), row) })]);

@@ -6,6 +6,7 @@ import type { ScanEntry } from '@synod/store';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { later } from '../../state/rows/timestamps';
 import { BestCopies, type BestCopy, type StoppedFolder, refusal } from './best-copies';
+import { divideSpans, lostChildren } from './divided-spans';
 import { Rollback } from './rollback';
 import { type Copies, findTears, resolveInDoubt, type Tears } from './torn-transactions';
 import type { ShardCopy } from './shard-copy';
@@ -15,7 +16,7 @@ const SAMPLED_KEYS = 64;
 const SHARD_COUNTS = Array.from({ length: Math.log2(SLOT_COUNT) + 1 }, (_, exponent) => 2 ** exponent);
 
 export interface RescueOptions {
-  /** Number of shards of the cluster. Needed only if the keys do not show it. */
+  /** Number of hashed shards of the cluster. Needed only if the keys do not show it. */
   readonly shardCount?: number | undefined;
   /** True to continue if no folder has a copy of some shard. */
   readonly allowMissingShards?: boolean | undefined;
@@ -49,6 +50,7 @@ export interface RescuedShard {
 
 /** Contents of a store, put together from the folders of stopped nodes. Decision 0057 explains the steps. */
 export interface Rescue {
+  /** Number of shards, hashed and ordered. */
   readonly shardCount: number;
   readonly shards: readonly RescuedShard[];
   readonly missingShards: readonly ShardId[];
@@ -68,9 +70,13 @@ export interface Rescue {
  * @throws {SynodError} `failed-precondition` if a shard is missing or a transaction would appear in part, unless the options allow it
  */
 export async function rescue(folders: readonly StoppedFolder[], options: RescueOptions): Promise<Rescue> {
-  const { best, shardCount } = await bestCopiesIn(folders, options);
+  const orderedShard = folders.find((folder) => folder.orderedShard !== undefined)?.orderedShard;
+  const { best, shardCount } = await bestCopiesIn(folders, orderedShard, options);
   const copies: Copies = new Map(best.map(({ copy }) => [copy.shard, copy]));
-  const missingShards = Array.from({ length: shardCount }, (_, shard) => shard).filter((shard) => !copies.has(shard));
+  const lost = new Set(lostChildren(copies));
+  const missingShards = Array.from({ length: shardCount }, (_, shard) => shard).filter(
+    (shard) => !copies.has(shard) || lost.has(shard),
+  );
   if (missingShards.length > 0 && options.allowMissingShards !== true) {
     throw refusal(
       `the folders have no readable copy of ${shardsText(missingShards)} (of ${shardCount}); add the folders of other nodes with --data-dir, or save the rest with --allow-missing-shards`,
@@ -81,8 +87,9 @@ export async function rescue(folders: readonly StoppedFolder[], options: RescueO
       `the replicas of shard ${copy.shard} differed, and no operator had named the right copy; the backup has the rows of ${folder.nodeId}, which may be wrong; to use another node's rows, leave out ${folder.name}`,
     );
   }
-  const tears = await findTears(copies);
+  const tears = await findTears(copies, orderedShard);
   const inDoubt = await resolveInDoubt(copies);
+  if (orderedShard !== undefined) divideSpans(copies, orderedShard);
   const rollback = options.allowPartialTransactions === true ? undefined : await rollbackFor(tears, copies);
   const described = best.map((each) => ({ copy: each.copy, report: describe(each, tears) }));
   return {
@@ -119,18 +126,26 @@ export function shardsText(shards: readonly ShardId[]): string {
 
 async function bestCopiesIn(
   folders: readonly StoppedFolder[],
+  orderedShard: ShardId | undefined,
   { shardCount, warn, onProgress }: RescueOptions,
 ): Promise<{ best: BestCopy[]; shardCount: number }> {
   const copies = await BestCopies.open(folders, warn);
   const { highestShard, areLogsWhole } = copies;
   const best: BestCopy[] = [];
-  for (let shard = 0; shard < (areLogsWhole ? highestShard + 1 : SLOT_COUNT); shard++) {
+  for (let shard = 0; shard < (areLogsWhole ? highestShard + 1 : SLOT_COUNT + 1); shard++) {
     if (shard <= highestShard) onProgress?.(shard / (highestShard + 1));
     const found = await copies.replayed(shard);
     if (found !== undefined) best.push(found);
   }
   const last = best.at(-1);
   if (last === undefined) throw refusal('the folders have no readable copy of any shard');
+  if (orderedShard !== undefined) {
+    // The ordered root follows the hashed ones, and the children of splits follow it.
+    const named = best.flatMap(({ copy }) => copy.machine.ownership.owner?.children.at(-1) ?? []);
+    const highest = Math.max(orderedShard, highestShard, last.copy.shard, ...named);
+    if ((shardCount ?? orderedShard) === orderedShard) return { best, shardCount: highest + 1 };
+    throw refusal(`--shards is ${shardCount}, but the number of hashed shards in these folders is ${orderedShard}`);
+  }
   const found = best.map(({ copy }) => copy);
   return { best, shardCount: await shardCountOf(found, Math.max(highestShard, last.copy.shard), shardCount) };
 }

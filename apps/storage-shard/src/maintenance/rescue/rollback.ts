@@ -1,4 +1,4 @@
-import { TIMESTAMP_MAX } from '@synod/messages';
+import { isOrderedKey, TIMESTAMP_MAX } from '@synod/messages';
 import type { ScanEntry } from '@synod/store';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { earlier } from '../../state/rows/timestamps';
@@ -13,7 +13,7 @@ const PAGE_BYTES = 1 << 20;
  * which all keys of a transaction share.
  *
  * Reads leave no trace, so any later transaction may depend on a torn one, and is left out too. A write of a single key depends only on that
- * key's earlier versions, and stays if they all stay.
+ * key's earlier versions, and stays if they all stay. A write to a collection has checked other keys, and counts as a transaction.
  */
 export class Rollback {
   private readonly dropped = new Set<Timestamp>();
@@ -75,6 +75,7 @@ export class Rollback {
     let found = rows.newest(key);
     for (; found !== undefined && found.version > this.afterTs; found = await rows.readAt(key, found.version - 1n))
       newestFirst.push(found.version);
+    if (isOrderedKey(key)) return newestFirst.reverse();
     const first = newestFirst.findLastIndex((ts) => ts > this.blindAfterTs || this.dropped.has(ts));
     return newestFirst.slice(0, first + 1).reverse();
   }

@@ -2,7 +2,7 @@ import { slotPrefix, type SurvivingLog } from '@synod/groups';
 import { InvariantViolation } from '@synod/invariant';
 import { TIMESTAMP_MAX } from '@synod/messages';
 import { type PointStore, type PointTransaction, prefixEnd, readRange, SynodError, withSnapshot } from '@synod/runtime';
-import type { ScanEntry } from '@synod/store';
+import type { KeyWindow, ScanEntry } from '@synod/store';
 import {
   beganBefore,
   type Decision,
@@ -42,6 +42,8 @@ export class ShardCopy {
   unconfirmedCount = 0;
   /** State before the first unconfirmed entry. The shard's real log certainly begins with the entries up to there. */
   private certain: { readonly highestTs: Timestamp; readonly limits: GcLimits } = { highestTs: 0n, limits: NO_LIMITS };
+  /** Children that the shard had before the first unconfirmed entry. */
+  certainChildren: readonly ShardId[] = [];
   /** Names of the transactions whose commit was replayed without their prepare. The copy has their outcome, but not their writes. */
   private readonly hollow = new Set<string>();
   readonly machine: ShardStateMachine;
@@ -92,7 +94,7 @@ export class ShardCopy {
   async replay(): Promise<void> {
     const digesting = new DigestingMachine(this.machine);
     await this.load(digesting);
-    this.certain = { highestTs: this.machine.highestTs, limits: this.machine.limits };
+    this.noteCertain();
     for (const { instance, commands, learned } of this.log.entries) {
       const isCertain = this.log.hasQuorum || (learned && this.unconfirmedCount === 0);
       try {
@@ -111,7 +113,7 @@ export class ShardCopy {
       // `digesting.committed` would start to hash rows.
       this.machine.committed();
       this.replayedCount++;
-      if (isCertain) this.certain = { highestTs: this.machine.highestTs, limits: this.machine.limits };
+      if (isCertain) this.noteCertain();
       else this.unconfirmedCount++;
       if (this.store.pendingBytes >= FLUSH_BYTES) await this.store.flush();
     }
@@ -166,6 +168,11 @@ export class ShardCopy {
     }
   }
 
+  /** Limits the keys that `pages` and `keysChangedAfter` yield. Call it after the last change of the copy. */
+  showOnly(window: KeyWindow): void {
+    this.keys.versions.window = this.machine.rows.keys.versions.window = window;
+  }
+
   keysChangedAfter(ts: Timestamp): AsyncGenerator<Buffer> {
     return this.keys.versions.keysChangedAfter(this.store, ts);
   }
@@ -177,6 +184,12 @@ export class ShardCopy {
       yield entries;
       start = resume;
     }
+  }
+
+  private noteCertain(): void {
+    const { highestTs, limits, ownership } = this.machine;
+    this.certain = { highestTs, limits };
+    this.certainChildren = ownership.owner?.children ?? [];
   }
 
   private async load(machine: DigestingMachine): Promise<void> {

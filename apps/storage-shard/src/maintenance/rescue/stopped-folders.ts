@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { TableStore } from '@synod/store';
 import { isDamage, type StoppedFolder, refusal } from './best-copies';
 import { convertStore, LEVEL_FOLDER, LMDB_FOLDER } from '../older-formats/convert-store';
-import { tablesIn } from '../folders';
+import { TABLES_FORMAT, tablesIn } from '../folders';
 
 const SERVICE = 'storage-shard';
 
@@ -33,10 +33,10 @@ export class StoppedFolders {
     const opened = new StoppedFolders(clusterId, folders);
     try {
       for (const { folder, version } of members) {
-        const { nodeId, incarnation, harm } = version;
+        const { nodeId, incarnation, harm, orderedShard } = version;
         if (harm !== undefined) warn(`${nodeId} had found corruption in ${folder}, so other copies go first: ${harm}`);
         const store = await storeOf(folder, version.format, warn);
-        folders.push({ name: folder, nodeId, incarnation, harm, disk: openDisk(folder), store });
+        folders.push({ name: folder, nodeId, incarnation, harm, orderedShard, disk: openDisk(folder), store });
       }
       return opened;
     } catch (error) {
@@ -158,7 +158,7 @@ async function storeOf(
  * @throws {SynodError} `corrupt` if the store is missing or damaged
  */
 export async function openStoppedStore(dataFolder: string, format: number): Promise<PointStore> {
-  if (format === FORMATS.storageFolder) return TableStore.open({ ...tablesIn(dataFolder), mode: 'read-only' });
+  if (format >= TABLES_FORMAT) return TableStore.open({ ...tablesIn(dataFolder), mode: 'read-only' });
   const scratch = await mkdtemp(path.join(tmpdir(), 'synod-stopped-'));
   const discard = (): Promise<void> => rm(scratch, { recursive: true, force: true });
   try {

@@ -31,8 +31,17 @@ export interface Tears {
 }
 
 /** Compares the records of all recent commits with the copies of their participants. Shards without a copy are ignored. */
-export async function findTears(copies: Copies): Promise<Tears> {
+export async function findTears(copies: Copies, orderedShard?: ShardId): Promise<Tears> {
   const blind = blindSpots(copies);
+  // A shard that was just founded lies below the horizon without lacking anything.
+  for (const { shard, log } of copies.values())
+    if (shard >= (orderedShard ?? Infinity) && log.hasQuorum) blind.delete(shard);
+  // A child has inherited writes without their records. If its parent's copy is from before the split, it may lack their other halves.
+  for (const { shard, machine } of copies.values()) {
+    const parent = copies.get(machine.ownership.owner?.origin?.parent ?? -1);
+    if (parent === undefined || parent.certainChildren.includes(shard)) continue;
+    blind.set(parent.shard, earlier(parent.completeThroughTs, blind.get(parent.shard) ?? parent.completeThroughTs));
+  }
   const behind = new Set(blind.keys());
   const named = new Map<string, TornTransaction>();
   let firstTornTs: Timestamp | undefined;

@@ -10,8 +10,10 @@ export const changes: NodeRequest<'changes'> = {
   },
   cost: PAGE,
   async runAtNode(node, request, work) {
-    node.hostOf(request.shard);
-    return { kind: 'changes', ...(await node.watches.changes(request, work)) };
+    node.hostOf(request.shard).checkHasSpan();
+    const result = await node.watches.changes(request, work);
+    await node.dispatch.checkWatch(request);
+    return { kind: 'changes', ...result };
   },
 };
 

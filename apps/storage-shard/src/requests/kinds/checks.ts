@@ -1,5 +1,5 @@
 import { checkKey, SCAN_ROWS_MAX } from '@synod/messages';
-import { checkScanBounds } from '@synod/routing';
+import { checkScanBounds, type ScanRange } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
 import type { ShardHost } from '../../leader/shard-host';
@@ -12,6 +12,15 @@ export function checkOwn({ parts }: ShardHost, key: Buffer, list: string, index:
   throw new SynodError(
     'wrong-shard',
     `${list}[${index}] ${printableKey(keyText(key))} does not belong to shard ${parts.shard}`,
+  );
+}
+
+/** @throws {SynodError} `wrong-shard` unless the shard may own a key of the range at `list[index]` */
+export function checkOverlap({ parts }: ShardHost, range: ScanRange, list: string, index: number): void {
+  if (parts.overlaps(range)) return;
+  throw new SynodError(
+    'wrong-shard',
+    `${list}[${index}] ${printableKey(keyText(range.start))} does not belong to shard ${parts.shard}`,
   );
 }
 

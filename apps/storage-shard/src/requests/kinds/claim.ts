@@ -1,10 +1,9 @@
 import { checkClaims } from '@synod/messages';
-import { checkRangeTags } from '@synod/routing';
 import type { ShardRequest } from '../declaration';
-import { checkOwn } from './checks';
+import { checkOverlap, checkOwn } from './checks';
 
 export const claim: ShardRequest<'claim'> = {
-  callers: ['store-user', 'txn-coordinator'],
+  callers: ['store-user', 'txn-coordinator', 'storage-shard'],
   keys: {},
   // A claim may wait for long, and costs nothing meanwhile. The shard limits the number of waiting claims.
   cost: { lane: 'read', bytes: 0 },
@@ -16,8 +15,11 @@ export const claim: ShardRequest<'claim'> = {
   }),
   validate(request, host) {
     checkClaims(request);
-    request.claims.forEach(({ key }, index) => checkOwn(host, key, 'claims', index));
-    checkRangeTags(request.claims.flatMap(({ key, end }) => (end === undefined ? [] : { start: key, end })));
+    request.claims.forEach(({ key, end }, index) =>
+      end === undefined
+        ? checkOwn(host, key, 'claims', index)
+        : checkOverlap(host, { start: key, end }, 'claims', index),
+    );
   },
   run: ({ gate }, request, work) =>
     gate.claims.claim(request, work.deadlineUs).then((granted) => ({ kind: 'claimed', granted })),

@@ -1,7 +1,14 @@
-import { checkBatchLength, checkTimestamp, TRANSACTION_KEYS_MAX, type Attestation } from '@synod/messages';
+import {
+  type Attestation,
+  checkBatchLength,
+  checkTimestamp,
+  type StorageResponse,
+  TRANSACTION_KEYS_MAX,
+} from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { ShardRequest, NodeRequest } from '../declaration';
+import type { NodeRequest, RequestOf, ShardRequest } from '../declaration';
 import { checkKeys } from './checks';
+import type { ShardHost } from '../../leader/shard-host';
 
 const NEWEST: Pick<ShardRequest<'get' | 'get-recent'>, 'callers' | 'keys' | 'cost' | 'countsAs' | 'validate'> = {
   callers: ['store-user', 'storage-shard'],
@@ -30,7 +37,7 @@ export const readIndex: ShardRequest<'read-index'> = {
 
 export const read: ShardRequest<'read'> = {
   // A read of no keys finds the shard's leader for `synod status`, and needs no right.
-  callers: ['user', 'job', 'txn-coordinator'],
+  callers: ['user', 'job', 'txn-coordinator', 'storage-shard'],
   keys: { reads: ({ keys }) => keys },
   cost: 'read',
   countsAs: 'read',
@@ -40,8 +47,28 @@ export const read: ShardRequest<'read'> = {
     checkKeys(keys);
     checkTimestamp(readTs, 'readTs');
   },
-  run: (host, request, work) => host.reads.read(request, work).finally(() => host.reads.checkNotRetired()),
+  run(host, request, work) {
+    const answer = (): Promise<StorageResponse> =>
+      host.reads.read(request, work).finally(() => host.reads.checkNotRetired());
+    return beginsOlderBackup(request) ? checkNoCollections(host).then(answer) : answer();
+  },
 };
+
+const RESTORE_MARKER = Buffer.from('\0synod/restore');
+
+/** Recognizes `synod backup` of store versions up to 4 by its first read. Its scans look like those of applications, which must go on. */
+function beginsOlderBackup({ keys }: RequestOf<'read'>): boolean {
+  const [key] = keys;
+  return keys.length === 1 && key?.[0] === 0 && key.equals(RESTORE_MARKER);
+}
+
+async function checkNoCollections({ parts }: ShardHost): Promise<void> {
+  if (!(await parts.hasOrderedSpan())) return;
+  throw new SynodError(
+    'failed-precondition',
+    'the cluster has collections, which this "synod backup" would leave out; use the release of the cluster',
+  );
+}
 
 /**
  * Request for the highest ballots that this node's replicas have promised. The answer need not wait for the disk: a promise in memory only

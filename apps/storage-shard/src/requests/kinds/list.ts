@@ -1,17 +1,36 @@
-import { checkTimestamp, isJobRowKey, type ListRequest, type StorageResponse } from '@synod/messages';
-import type { Work } from '@synod/runtime';
+import {
+  checkTimestamp,
+  definitionKeyOf,
+  isJobRowKey,
+  type Row,
+  type ListRequest,
+  type ShardLead,
+  type StorageResponse,
+} from '@synod/messages';
+import { linkedKey } from '@synod/records';
+import { prefixEnd, SynodError, type Work } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { type RangeRead, readPage } from '../../leader/reads/reads';
 import type { ShardHost } from '../../leader/shard-host';
 import { type NodeRequest, PAGE, type ShardRequest } from '../declaration';
 import { checkPage } from './checks';
 
+/** Maximum number of records that come along with one page of an index. */
+const LINKED_MAX = 128;
+
 export const list: NodeRequest<'list'> = {
   callers: ['store-user', 'storage-shard'],
   keys: { scans: (range) => [range] },
   cost: PAGE,
+  forUser(request, permit) {
+    const prefix = request.withLinked && definitionKeyOf(request.start);
+    if (prefix !== undefined) permit.checkScan(prefix, prefixEnd(prefix) as Buffer);
+    return request;
+  },
   runAtNode(node, request, work) {
-    node.hostOf(request.shard);
+    const host = node.hostOf(request.shard);
+    host.checkHasSpan();
+    host.load.record(request);
     checkPage(request);
     checkTimestamp(request.readTs, 'readTs');
     return listAtNode(node.replicas.hosts, request, work);
@@ -31,15 +50,48 @@ async function listAtNode(
   const { shard, otherShards, start, readTs, limit, reverse, keysOnly } = request;
   const end = request.end.length === 0 ? undefined : request.end;
   const reads = new Map<ShardId, RangeRead>();
-  for (const each of [shard, ...otherShards]) {
+  const leads: ShardLead[] | undefined = request.attested && [];
+  for (const [at, each] of [shard, ...otherShards].entries()) {
     const host = hosts.get(each);
-    if (host !== undefined && (each === shard || host.leads)) reads.set(each, host.reads.range(start, end, readTs));
+    if (host !== undefined && (each === shard || host.serves))
+      reads.set(each, host.reads.range(start, end, readTs, leads, request.epochs?.[at]));
   }
   const { entries, resume } = await readPage(reads, { start, end, reverse }, work, ([first, ...others]) =>
     first.pageWith(others, { start, end, timestamp: readTs, limit, reverse, keysOnly }),
   );
   const rows = isJobRowKey(start) ? entries : entries.filter(({ key }) => !isJobRowKey(key));
-  return { kind: 'listed', rows, resume, skippedShards: otherShards.filter((each) => !reads.has(each)) };
+  const linked = request.withLinked && (await readLinked(hosts.get(shard), request, rows, work, leads));
+  return { kind: 'listed', rows, linked, resume, skippedShards: otherShards.filter((each) => !reads.has(each)), leads };
+}
+
+/** Reads the rows for `ListRequest.withLinked`, as the client's next request would. That saves a page of an index a round trip. */
+async function readLinked(
+  host: ShardHost | undefined,
+  { shard, start, readTs, attested }: ListRequest,
+  entries: readonly Row[],
+  work: Work,
+  leads: ShardLead[] | undefined,
+): Promise<Row[] | undefined> {
+  const prefix = definitionKeyOf(start);
+  if (host === undefined || prefix === undefined) return undefined;
+  const keys = [prefix, ...entries.slice(0, LINKED_MAX).map((entry) => linkedKey(prefix, entry))].filter(
+    (key): key is Buffer => key !== undefined && host.parts.owns(key) && host.stateMachine.ownership.holds(key),
+  );
+  try {
+    const { values, lead } = (await host.reads.read(
+      { kind: 'read', shard, keys, readTs, attested },
+      work,
+    )) as StorageResponse & { kind: 'read' };
+    host.reads.checkNotRetired();
+    if (lead !== undefined) leads?.push({ shard, ...lead });
+    return values
+      .map(({ value, version, deadline }, at) => value && { key: keys[at] as Buffer, value, version, deadline })
+      .filter((row) => row !== undefined);
+  } catch (error) {
+    // The records are too large for one answer.
+    if (error instanceof SynodError && error.kind === 'invalid-argument') return undefined;
+    throw error;
+  }
 }
 
 export const scan: ShardRequest<'scan'> = {

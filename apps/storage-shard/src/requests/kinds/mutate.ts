@@ -1,15 +1,16 @@
 import { ownerIdOf } from '@synod/access';
-import { checkMutations, checkTimestamp } from '@synod/messages';
+import { checkedKeysOf, checkMutations, checkTimestamp, writesOf } from '@synod/messages';
 import type { ShardRequest } from '../declaration';
 
 export const mutate: ShardRequest<'mutate'> = {
   callers: ['store-user', 'storage-shard'],
-  keys: { writes: ({ mutations }) => mutations },
+  keys: { reads: ({ mutations }) => checkedKeysOf(mutations), writes: ({ mutations }) => writesOf(mutations) },
   cost: 'write',
   countsAs: 'write',
   needs({ mutations }) {
     let feature: 'time-to-live' | undefined;
     for (const { kind, ttlMs } of mutations) {
+      if (kind === 'conditional') return 'ordered-span';
       if (kind === 'renew') return 'key-deadlines';
       if (ttlMs !== undefined) feature = 'time-to-live';
     }

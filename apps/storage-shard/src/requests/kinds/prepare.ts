@@ -1,10 +1,9 @@
 import { checkTransaction, expires, type StorageResponse } from '@synod/messages';
-import { checkRangeTags } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardHost } from '../../leader/shard-host';
 import type { RequestOf, ShardRequest } from '../declaration';
-import { checkAnchor, checkOwn } from './checks';
+import { checkAnchor, checkOverlap } from './checks';
 
 type Vote = 'prepare' | 'commit-one-phase';
 
@@ -25,14 +24,15 @@ const VOTE: Pick<ShardRequest<Vote>, 'keys' | 'cost' | 'countsAs' | 'needs'> = {
 export const prepare: ShardRequest<'prepare'> = {
   ...VOTE,
   callers: ['txn-coordinator'],
+  otherShards: ({ attempt }) => [attempt.txn.anchor],
   validate(request, host) {
     const bytes = checkVote(request, host);
     const { anchor } = request.attempt.txn;
     // No shard could decide such a transaction, so its locks would never be released.
-    if (anchor >= host.parts.shardCount)
+    if (anchor >= host.parts.shardCount())
       throw new SynodError(
         'invalid-argument',
-        `txn.anchor is ${anchor}: the cluster has ${host.parts.shardCount} shards`,
+        `txn.anchor is ${anchor}: the cluster has ${host.parts.shardCount()} shards`,
       );
     return bytes;
   },
@@ -41,7 +41,8 @@ export const prepare: ShardRequest<'prepare'> = {
 
 export const commitOnePhase: ShardRequest<'commit-one-phase'> = {
   ...VOTE,
-  callers: ['store-user', 'txn-coordinator'],
+  callers: ['store-user', 'txn-coordinator', 'storage-shard'],
+  otherShards: ({ otherShards = [] }) => otherShards,
   // The other shards of the transaction hold their locks until its anchor commits.
   isUrgent: ({ alone }) => !alone,
   forUser(request, permit) {
@@ -51,7 +52,7 @@ export const commitOnePhase: ShardRequest<'commit-one-phase'> = {
   validate(request, host) {
     const bytes = checkVote(request, host);
     checkAnchor(host, request.attempt.txn);
-    const { shard, shardCount } = host.parts;
+    const [shard, shardCount] = [host.parts.shard, host.parts.shardCount()];
     const { otherShards = [] } = request;
     if (otherShards.length >= shardCount || otherShards.some((other) => other === shard || other >= shardCount))
       throw new SynodError(
@@ -69,17 +70,23 @@ export const commitOnePhase: ShardRequest<'commit-one-phase'> = {
 /** Returns the size of the transaction's part. */
 function checkVote(request: RequestOf<Vote>, host: ShardHost): number {
   const bytes = checkTransaction(request);
-  request.ranges.forEach(({ start }, index) => checkOwn(host, start, 'ranges', index));
-  checkRangeTags(request.ranges);
+  request.ranges.forEach((range, index) => checkOverlap(host, range, 'ranges', index));
   return bytes;
 }
 
 async function vote(
-  { gc, prepares }: ShardHost,
+  { gc, prepares, stateMachine, parts }: ShardHost,
   request: RequestOf<Vote>,
   otherShards?: readonly ShardId[],
 ): Promise<StorageResponse> {
-  const { txn } = request.attempt;
+  const { txn, priority } = request.attempt;
   if (gc.mayBeFromFuture(txn)) await gc.checkNotFromFuture(txn);
+  const { row } = stateMachine.ownership;
+  // Invariant `repeats-keep-their-outcome`: this may be a repeat of a commit that the parent has applied. Without the parent's record,
+  // this shard would take the commit's own writes for a conflict, and answer with a final no.
+  if (row?.kind === 'owner' && priority <= (row.origin?.ts ?? -1n) && txn.anchor !== parts.shard) {
+    const status = await parts.router.request(txn.anchor, { kind: 'status', shard: txn.anchor, txn });
+    if (status.kind === 'record' && status.record.state === 'committed') return status;
+  }
   return await prepares.prepare(request, otherShards);
 }

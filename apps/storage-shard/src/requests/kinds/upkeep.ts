@@ -1,3 +1,7 @@
+import { isDefinitionKey } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import { decodeCommand } from '../../state/commands';
+import { encodeSpanRow, NOTHING_RECEIVED } from '../../state/splits/span-row';
 import { type NodeRequest, PAGE, type ShardRequest } from '../declaration';
 import { checkKeys, checkOwn } from './checks';
 
@@ -10,6 +14,18 @@ export const identify: NodeRequest<'identify'> = {
   cost: 'urgent',
   needsNoData: true,
   runAtNode: (_node, _request, _work, permit) => ({ kind: 'identity', user: permit.user?.name }),
+};
+
+export const foundSpan: NodeRequest<'found-span'> = {
+  callers: ['store-user'],
+  keys: { writes: ({ key }) => [{ key, value: undefined }] },
+  cost: PAGE,
+  needs: () => 'ordered-span',
+  async runAtNode(node, { key }) {
+    if (!isDefinitionKey(key)) throw new SynodError('invalid-argument', 'key is not the prefix of a collection');
+    await node.foundSpan();
+    return { kind: 'span-founded' };
+  },
 };
 
 export const ping: NodeRequest<'ping'> = {
@@ -38,10 +54,24 @@ export const hold: ShardRequest<'hold'> = {
 
 export const raiseFloor: ShardRequest<'raise-floor'> = {
   ...AMONG_NODES,
-  async run({ gc, collector }, request) {
-    const report = await gc.raise(request);
+  async run({ gc, collector, parts, stateMachine }, request) {
+    // A new shard must first reject old transactions and report its locks. Only then may it adopt a horizon.
+    const isBehind = parts.isFoundedLate && stateMachine.limits.safePoint < request.horizon;
+    const report = await gc.raise(isBehind ? { ...request, horizon: 0n } : request);
     collector.setClock(request.clockTs);
     return report;
+  },
+};
+
+export const inherit: ShardRequest<'inherit'> = {
+  ...AMONG_NODES,
+  needs: () => 'splits',
+  async run({ parts, leadership, pipeline, stateMachine }, { command: bytes }) {
+    const command = bytes.length === 0 ? undefined : decodeCommand(bytes);
+    if (!parts.isChild || (command !== undefined && (command.kind !== 'split' || command.step.kind !== 'inherit')))
+      throw new SynodError('invalid-argument', 'command must hand rows to the child of a split');
+    await (command === undefined ? leadership.barrier() : pipeline.append(command, bytes.length));
+    return { kind: 'inherited', spanRow: encodeSpanRow(stateMachine.ownership.row ?? NOTHING_RECEIVED) };
   },
 };
 

@@ -5,6 +5,7 @@ import {
   checkTimestamp,
   checkWatchedKeys,
   isJobRowKey,
+  type ShardLead,
   watchedRange,
   withPacked,
 } from '@synod/messages';
@@ -118,10 +119,12 @@ export class NodeWatches implements WatchHooks {
     checkTimestamp(throughTs, 'throughTs');
     const { start, end } = watchedRange(keys);
     const bounds = { start, end: end.length === 0 ? undefined : end };
-    const reads = [...new Set([shard, ...otherShards])].flatMap((each) => {
+    const leads: ShardLead[] | undefined = request.attested && [];
+    const epochs = new Map([shard, ...otherShards].map((each, at) => [each, request.epochs?.[at]]));
+    const reads = [...epochs].flatMap(([each, epoch]) => {
       const host = this.hosts().get(each);
-      if (host === undefined || (each !== shard && !host.leads)) return [];
-      return { source: host.changes, read: host.reads.range(start, bounds.end, afterTs) };
+      if (host === undefined || (each !== shard && !host.serves)) return [];
+      return { source: host.changes, read: host.reads.range(start, bounds.end, afterTs, leads, epoch) };
     });
     const skipped = (kept: readonly { source: ShardChanges }[]): ShardId[] =>
       otherShards.filter((each) => !kept.some(({ source }) => source.shard === each));
@@ -148,7 +151,7 @@ export class NodeWatches implements WatchHooks {
     await work.slice();
     // No `await` lies between this check of the safe point and the reads of the values.
     for (const { read } of parts) read.finish(start, bounds.end);
-    return { ...this.merge(feed, parts, request), skippedShards: skipped(parts) };
+    return { ...this.merge(feed, parts, request), skippedShards: skipped(parts), leads };
   }
 
   /** Returns a log of the shard's changes that follow the request's position. It ends at that position if a scan takes too long. */
@@ -176,7 +179,7 @@ export class NodeWatches implements WatchHooks {
     for (const { source, log, completeTs: resolvedTs } of parts) {
       const found = log.read(afterTs, resolvedTs, this.limits.shardChanges);
       if (found.completeTs < completeTs) completeTs = found.completeTs;
-      for (const id of found.ids) ids.push({ id, source });
+      for (const id of found.ids) if (source.owns(id)) ids.push({ id, source });
     }
     const changes: Change[] = [];
     let bytes = 0;

@@ -1,10 +1,11 @@
-import { addToCounter, type Mutation, type MutationResult, VALUE_BYTES_MAX } from '@synod/messages';
+import { addToCounter, type KeyMutation, type Mutation, type MutationResult, VALUE_BYTES_MAX } from '@synod/messages';
 import { deadlineAt } from '@synod/metadata';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import { keyText } from '../rows/key-text';
 import type { LockTable } from '../rows/lock-table';
 import type { Value } from '../rows/row-codec';
 import type { ShardRowsWriter } from '../rows/shard-rows';
+import { writeConditionally } from './conditional-write';
 
 /**
  * Maximum number of bytes that a mutation batch may read. The limit also bounds the bytes that appends write, because an append reads the
@@ -39,7 +40,7 @@ export function mutate(
   // Values that this batch has read and updated. Many increments of one key need only one read.
   const current = new Map<Key, KeyState>();
   let readBytes = 0;
-  const run = (mutation: Mutation, ts: Timestamp): Evaluated => {
+  const run = (mutation: KeyMutation, ts: Timestamp): Evaluated => {
     if (!locks.isEmpty && locks.blocksWrite(keyText(mutation.key)) !== undefined) return refused('locked', undefined);
     if (claimed?.has(keyText(mutation.key))) return refused('locked', undefined);
     if (mutation.kind === 'put') {
@@ -57,6 +58,10 @@ export function mutate(
   };
   for (const mutation of mutations) {
     const ts = firstTs + BigInt(results.length);
+    if (mutation.kind === 'conditional') {
+      results.push(writeConditionally(rows, locks, mutation, ts, claimed));
+      continue;
+    }
     const { result, value, deadline } = run(mutation, ts);
     if (result.outcome === 'written') rows.putVersion(mutation.key, ts, value, deadline);
     results.push(result);
@@ -66,13 +71,13 @@ export function mutate(
 }
 
 /** Returns the expiry timestamp of the version that a mutation writes at `ts`. */
-function deadlineOf(mutation: Mutation, ts: Timestamp, before?: KeyState): Timestamp | undefined {
+function deadlineOf(mutation: KeyMutation, ts: Timestamp, before?: KeyState): Timestamp | undefined {
   const asked = deadlineAt(ts, mutation);
   if (mutation.kind === 'increment' || mutation.kind === 'append') return before?.deadline ?? asked;
   return mutation.kind !== 'renew' && mutation.value === undefined ? undefined : asked;
 }
 
-function evaluate(mutation: Exclude<Mutation, { kind: 'put' }>, before: Value): Evaluated {
+function evaluate(mutation: Exclude<KeyMutation, { kind: 'put' }>, before: Value): Evaluated {
   switch (mutation.kind) {
     case 'compare-and-set': {
       const { expected, value } = mutation;
@@ -102,17 +107,24 @@ function refused(outcome: MutationResult['outcome'], value: Value): Evaluated {
 /**
  * Applies an `expire` command. Checks each deadline again, because a write may have renewed the key after the leader proposed the command.
  * Invariant `keys-live-until-their-deadline`: a key is deleted only if its newest version has a deadline at or below `ts`.
- * @returns the expired keys that were not deleted because a transaction has locked them
+ * @returns the expired keys that were not deleted because a transaction has locked them, or because their dependents have changed
  */
 export function expire(rows: ShardRowsWriter, locks: LockTable, keys: readonly Buffer[], ts: Timestamp): Buffer[] {
   const locked: Buffer[] = [];
+  // Only the keys of the command are latched, so only they may be written.
+  const latched = new Set(keys.map(keyText));
+  const isFree = (key: Buffer): boolean => latched.has(keyText(key)) && locks.blocksWrite(keyText(key)) === undefined;
   for (const key of keys) {
     const deadline = rows.newestDeadline(key);
     if (deadline === undefined) rows.dropDeadline(key);
     else if (deadline > ts) continue;
-    else if (locks.blocksWrite(keyText(key)) !== undefined) locked.push(key);
     else {
-      rows.putVersion(key, ts, undefined);
+      const leaving = [key, ...rows.dependents(key)];
+      if (!leaving.every(isFree)) {
+        locked.push(key);
+        continue;
+      }
+      for (const each of leaving) if (rows.liveVersion(each) !== 0n) rows.putVersion(each, ts, undefined);
       rows.dropDeadline(key);
     }
   }

@@ -1,4 +1,4 @@
-import type { Ruling } from '@synod/messages';
+import { checkedKeysOf, type Ruling, writesOf } from '@synod/messages';
 import { ByteReader, ByteWriter, FORMATS, SynodError } from '@synod/runtime';
 import type { Key, ShardId, TxnHandle, Work } from '@synod/two-phase-commit';
 import type { ShardCommand } from '../commands';
@@ -121,7 +121,8 @@ export class Dispute {
     switch (command.kind) {
       case 'mutate': {
         const { session: id, owner, mutations } = command.batch;
-        this.checkKeys(mutations.map(({ key }) => keyText(key)));
+        this.checkKeys(writesOf(mutations).map(({ key }) => keyText(key)));
+        this.checkKeys(checkedKeysOf(mutations).map(keyText));
         // As after the expiry of a session, the client opens another session.
         if (this.subjects.covers(sessionSubject({ id, owner })))
           throw new SynodError(
@@ -150,6 +151,8 @@ export class Dispute {
           versions: command.versions.filter(({ key }) => isFree(key)),
           txns: command.txns.filter((txn) => !this.subjects.covers(txnSubject(txn))),
         };
+      case 'split':
+        throw this.error('a row of the split');
       case 'hold':
       case 'raise-floor':
         return command;

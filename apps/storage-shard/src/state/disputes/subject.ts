@@ -10,7 +10,7 @@ import { RowKeys, ROWS } from '../rows/shard-rows';
  */
 export type Subject = string;
 
-/** Subject of the rows that every request depends on: locks and the shard's timestamps. */
+/** Subject of the rows that every request depends on: locks, and the shard's timestamps and span. */
 export const WHOLE_SHARD: Subject = '*';
 /** Subject of the rows that no request reads. */
 const UNUSED: Subject = '?';
@@ -62,6 +62,9 @@ export function meaningOf(row: Buffer): Pick<DisputedRow, 'kind' | 'key'> & { re
     case ROWS.watermarks:
     case ROWS.limits:
       return { kind: 'timestamps', key: row, subject: WHOLE_SHARD };
+    case ROWS.span:
+    case ROWS.journal:
+      return { kind: 'unknown', key: row, subject: WHOLE_SHARD };
   }
   return { kind: 'unknown', key: row, subject: UNUSED };
 }

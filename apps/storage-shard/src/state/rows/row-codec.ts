@@ -1,4 +1,4 @@
-import { type Expiry, MUTATION_OUTCOMES } from '@synod/messages';
+import { expires, type Expiry, MUTATION_OUTCOMES, type Write } from '@synod/messages';
 import { ByteReader, ByteWriter, SynodError } from '@synod/runtime';
 import type {
   Decision,
@@ -57,6 +57,12 @@ export interface StoredDecision {
    * are unknown: store versions before 4 write that list for every commit.
    */
   readonly participants: readonly ShardId[];
+}
+
+export function updateOf(write: Write): Update {
+  const { value, by, ttlMs, deadline } = write;
+  const change = by ?? value;
+  return change !== undefined && expires(write) ? { change, ttlMs, deadline } : change;
 }
 
 export function writeHandle(to: ByteWriter, txn: TxnHandle): ByteWriter {

@@ -1,4 +1,5 @@
 import { invariant } from '@synod/invariant';
+import { dependentsOf, isOrderedKey } from '@synod/messages';
 import { deadlineAt } from '@synod/metadata';
 import {
   type GarbagePage,
@@ -80,6 +81,8 @@ import type { Session, SessionName } from './sessions';
  * | 14 | user key | deadline of the key's row of kind 13 |
  * | 15 | nothing | open dispute; see `Dispute` |
  * | 16 | key of a disputed row | the row on each replica; see `Evidence` |
+ * | 17 | nothing | span and unfinished split; see `SpanRow` |
+ * | 18 | index of the entry | key of a row that has changed during a split |
  * | 32 | see `Versions` | committed values and deletions |
  */
 export const ROWS = {
@@ -95,6 +98,8 @@ export const ROWS = {
   deadlinesByKey: 14,
   dispute: 15,
   evidence: 16,
+  span: 17,
+  journal: 18,
   versions: 32,
 } as const;
 
@@ -107,6 +112,7 @@ export class RowKeys {
   readonly versions: Versions;
   readonly watermarks: Buffer;
   readonly limits: Buffer;
+  readonly span: Buffer;
 
   /** @param prefix prefix of all keys of the shard in the store */
   constructor(private readonly prefix: Buffer) {
@@ -117,11 +123,17 @@ export class RowKeys {
     this.versions = new Versions(this.start(ROWS.versions).finish());
     this.watermarks = this.start(ROWS.watermarks).finish();
     this.limits = this.start(ROWS.limits).finish();
+    this.span = this.start(ROWS.span).finish();
   }
 
   /** Returns the store key of a row. `inShard` begins with the row's kind. */
   row(inShard: Buffer): Buffer {
     return Buffer.concat([this.prefix, inShard]);
+  }
+
+  /** Returns a store key without the shard's prefix. */
+  inShard(stored: Buffer): Buffer {
+    return stored.subarray(this.prefix.length);
   }
 
   intent(key: Key): Buffer {
@@ -236,6 +248,17 @@ export class ShardRows implements ShardView {
   /** Returns the timestamp at which a key expires; undefined for a permanent or missing key. */
   newestDeadline(key: Uint8Array): Timestamp | undefined {
     return this.keys.versions.newestDeadline(this.reader, key);
+  }
+
+  /** Returns the version of a key's value; 0 if the key does not exist. */
+  liveVersion(key: Uint8Array): Timestamp {
+    return this.keys.versions.liveTimestamp(this.reader, key) ?? 0n;
+  }
+
+  /** Returns the keys that expire together with a key. Only expiring rows of collections have any. */
+  dependents(key: Buffer): Buffer[] {
+    const row = isOrderedKey(key) ? this.newest(key) : undefined;
+    return row?.deadline === undefined ? [] : (dependentsOf({ key, value: row.value }) ?? []);
   }
 
   storedLimits(): GcLimits {

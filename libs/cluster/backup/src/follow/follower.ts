@@ -132,7 +132,8 @@ class Follower {
     const { signal } = this.ending;
     // An earlier watch may have read changes that it did not save.
     this.readTs = undefined;
-    const watch = this.client.watches.open(ALL_KEYS, { after: this.savedTs, progress: true, signal });
+    const { roots, hasOrderedSpan } = this.client.routing.map;
+    const watch = this.client.watches.open(ALL_KEYS, { after: this.savedTs, progress: true, roots, signal });
     if (this.savedTs !== undefined) this.advanceTo(this.savedTs);
     let [pages, bytes, isDue] = [[] as Buffer[], 0, false];
     const tick = (): void => {
@@ -143,6 +144,8 @@ class Follower {
     let cancelTick = this.ports.timers.after(this.options.intervalMs * 1_000, tick);
     try {
       for await (const { changes, ts } of watch.batches) {
+        // The watch lacks a shard that was founded since its start. The next watch reads this batch again.
+        if (!hasOrderedSpan && (await this.mayHaveSpan())) break;
         // The first batch of a watch in the present is empty, and gives its starting point.
         if (this.savedTs === undefined) this.unbrokenSinceTs = ts;
         const afterTs = this.savedTs ?? this.advanceTo(ts);
@@ -161,6 +164,14 @@ class Follower {
     } finally {
       cancelTick();
     }
+  }
+
+  private mayHaveSpan(): Promise<boolean> {
+    const { signal } = this.ending;
+    return this.client.spans.exists({ ...UNLIMITED, signal }).catch((error: unknown) => {
+      if (signal.aborted) return true;
+      throw error;
+    });
   }
 
   private async save(afterTs: Timestamp, throughTs: Timestamp, pages: readonly Buffer[]): Promise<void> {

@@ -20,5 +20,5 @@ export async function restoreMoment(
       yield { keyCount: rows.length, fraction, read: () => Promise.resolve(rows.values()) };
   }
   const marker = new RestoreMarker(client, full.manifest, timestamp);
-  return writeParts(client, { timestamp, marker, parts: parts(), restoreRest }, options.onProgress);
+  return writeParts(client, { timestamp, marker, parts, restoreRest }, options.onProgress);
 }

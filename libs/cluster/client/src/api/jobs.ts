@@ -2,7 +2,7 @@ import type { CallOptions } from './options';
 
 /** Input and output of a job. An option that is set overrides the program's default. */
 export interface JobOptions extends CallOptions {
-  /** Input: a folder, a glob pattern for files, a list of those, or `store:PREFIX` for keys of the store. Files may be `s3://BUCKET/KEY`. */
+  /** Input: a folder, a glob pattern for files, a list of those, `store:PREFIX` or `collection:NAME`. Files may be `s3://BUCKET/KEY`. */
   readonly input?: string | readonly string[];
   /** Places of a job's named inputs, each in the form of `input`. */
   readonly inputs?: Readonly<Record<string, NonNullable<JobOptions['input']>>>;

@@ -43,4 +43,10 @@ export interface MessageOptions extends StartOptions {
    * waits for a retry holds up its group; a dead letter does not.
    */
   readonly group?: string | undefined;
+  /** Rank among the due messages: the lowest number starts first, as in BullMQ. The default is 0, so an urgent message needs a negative one. */
+  readonly priority?: number | undefined;
+  /** Key for the queue's `perKey` limits, such as a tenant; at most 200 bytes. */
+  readonly limitKey?: string | undefined;
+  /** Time for which the handler's result is kept for `queues.result`; at least 1,000. By default it is not kept. */
+  readonly resultTtlMs?: number | undefined;
 }

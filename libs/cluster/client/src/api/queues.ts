@@ -80,20 +80,60 @@ export interface StoredMessage<T = unknown> {
   readonly dueAtMs: number;
   /** Error of the last failed attempt, with its stack and its causes; at most 2,000 characters. */
   readonly error: string | undefined;
+  readonly priority?: number | undefined;
+  readonly limitKey?: string | undefined;
 }
 
 /** Number of messages of a queue in each state, at one moment. */
 export interface QueueCounts extends Readonly<Record<MessageState, number>> {
   readonly name: string;
-  /** Whether counting stopped at `countMax`, so that the numbers are lower bounds. */
+  /** Whether counting stopped at `countMax` or at the memory of the queue's dispatcher, so that the numbers are lower bounds. */
   readonly capped: boolean;
   /** Time for which the oldest waiting message has been due, also behind others of its group; 0 if none waits. */
   readonly lagMs: number;
+  readonly paused: boolean;
+}
+
+/** At most `max` attempts start within any `perMs` milliseconds. `max` is at most 100,000, and `perMs` at most a day. */
+export interface Rate {
+  readonly max: number;
+  readonly perMs: number;
+}
+
+/** Limits over all workers. */
+export interface QueueLimits {
+  /** Maximum number of messages that run at a time. */
+  readonly concurrency?: number | undefined;
+  readonly rate?: Rate | undefined;
+}
+
+/** Settings of a queue as the store has them. */
+export interface QueueSettings extends QueueLimits {
+  readonly paused: boolean;
+  /** Limits for the messages of each `limitKey`. They do not apply to messages without one. */
+  readonly perKey?: QueueLimits | undefined;
+  /** Age at which workers delete a dead letter. By default it stays. */
+  readonly deadLetterTtlMs?: number | undefined;
+}
+
+/** Changes of `QueueLimits`. A missing field keeps its limit, and null removes it. */
+export interface LimitChanges {
+  readonly concurrency?: number | null | undefined;
+  readonly rate?: Rate | null | undefined;
+}
+
+/** Changes of `QueueSettings`. A missing field keeps its setting, and null removes it. Unknown fields are refused. */
+export interface QueueChanges extends LimitChanges, CallOptions {
+  readonly perKey?: LimitChanges | null | undefined;
+  readonly deadLetterTtlMs?: number | null | undefined;
 }
 
 /** Options of `Queues.list` and `Queues.counts`. */
 export interface CountOptions extends CallOptions {
-  /** Number of live messages, and of dead letters, at which counting stops; 10,000 by default. May be `Infinity`. */
+  /**
+   * Number of live messages, and of dead letters, up to which the call reads the rows. By default it asks the queue's dispatcher instead.
+   * With `Infinity`, it reads the rows only if that answer is capped.
+   */
   readonly countMax?: number | undefined;
 }
 
@@ -178,6 +218,18 @@ export interface Queues {
   get<T = unknown>(queue: string, id: string, options?: CallOptions): Promise<StoredMessage<T> | undefined>;
   /** Deletes the latest message with an id, and frees the id. Returns false if the message runs, is a dead letter or is gone. */
   cancel(queue: string, id: string, options?: CallOptions): Promise<boolean>;
+  /**
+   * Waits until the latest message with an id is done, by default without a time limit. Returns the value of the handler's `transaction` if
+   * that acknowledged the message, and otherwise that of the handler. The enqueue must have set `resultTtlMs`.
+   * @throws {SynodError} `failed-precondition` with the handler's error for a dead letter; `not-found` if there is no such message or result
+   */
+  result<T = unknown>(queue: string, id: string, options?: CallOptions): Promise<T>;
+  /** Changes the settings of a queue for all its workers, and returns them. The call is safe to repeat. */
+  configure(queue: string, changes: QueueChanges): Promise<QueueSettings>;
+  settings(queue: string, options?: CallOptions): Promise<QueueSettings>;
+  /** Lets no worker take a message until `resume`. Running messages, enqueues and schedules go on. */
+  pause(queue: string, options?: CallOptions): Promise<void>;
+  resume(queue: string, options?: CallOptions): Promise<void>;
   /** Starts a worker, which runs until it or the connection is closed. */
   work<T = unknown>(queue: string, options: WorkOptions, handler: Handler<T>): Worker;
   work<T = unknown>(queue: string, handler: Handler<T>): Worker;

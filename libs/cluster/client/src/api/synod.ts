@@ -1,3 +1,4 @@
+import type { Collections } from './collections';
 import type { Coordination } from './coordination';
 import type { Jobs } from './jobs';
 import type { KeyValues } from './key-values';
@@ -41,6 +42,11 @@ export interface ConnectOptions extends CallOptions {
   readonly credentials?: { readonly user: string; readonly password: string };
   /** Certificate files for a cluster in which only the consensus service uses TLS. `cert` and `key` identify this client. */
   readonly tls?: { readonly ca: string; readonly cert?: string; readonly key?: string };
+  /**
+   * Zone in which this process runs, as the nodes' `--zone` names it; by default SYNOD_ZONE. Where several nodes could answer, the client
+   * asks one in this zone.
+   */
+  readonly zone?: string;
   /** Memory for the cache that serves gets with `maxAgeMs`, in bytes; 16 MiB by default. 0 turns the cache off. */
   readonly cacheBytes?: number;
   /**
@@ -86,7 +92,7 @@ export interface ClusterStatus {
 }
 
 /** Connection to a cluster. While it is open, the Node process keeps running. */
-export interface Synod extends AsyncDisposable {
+export interface Synod extends Collections, AsyncDisposable {
   readonly kv: KeyValues;
   readonly queues: Queues;
   readonly locks: Locks;

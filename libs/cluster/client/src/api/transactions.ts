@@ -84,7 +84,7 @@ export interface SnapshotOptions extends CallOptions {
    * Timestamp at which to read; by default the present. Pass the `timestamp` of an earlier snapshot or transaction. Reads may fail with
    * `expired` if the timestamp is older than the store's retention time.
    */
-  readonly at?: bigint;
+  readonly at?: bigint | undefined;
 }
 
 /** Condition on one key in a one-shot transaction (see `Synod.execute`). */

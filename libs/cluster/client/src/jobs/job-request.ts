@@ -9,6 +9,7 @@ import {
 import { resolvePlace } from '@synod/files';
 import { escapeGlob } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
+import { recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 
 const BUILT_INS = {
@@ -18,6 +19,7 @@ const BUILT_INS = {
   sort: 'BUILT_IN_PROGRAM_SORT',
 } as const;
 const STORE = 'store:';
+const COLLECTION = 'collection:';
 
 type BuiltInProgram = keyof typeof BUILT_INS;
 
@@ -27,7 +29,7 @@ type BuiltInProgram = keyof typeof BUILT_INS;
  */
 export interface JobRequest {
   readonly program: BuiltInProgram | (Partial<PreparedProgram> & Pick<PreparedProgram, 'name' | 'bundle'>);
-  /** Glob pattern for files, a folder, a list of those, or `store:PREFIX`. */
+  /** Glob pattern for files, a folder, a list of those, `store:PREFIX` or `collection:NAME`. */
   readonly input?: string | readonly string[] | undefined;
   /** Places of the program's named inputs, in the form of `input`. */
   readonly inputs?: Readonly<Record<string, NonNullable<JobRequest['input']>>> | undefined;
@@ -67,6 +69,8 @@ export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
   // An empty text is usually an unset variable, and must not select the program's own choice.
   if (output === undefined || request.output === '')
     throw new SynodError('invalid-argument', 'the job has no output; name a new folder or store:PREFIX');
+  if (request.output?.startsWith(COLLECTION) === true)
+    throw new SynodError('invalid-argument', 'a job cannot write a collection; name a new folder or store:PREFIX');
   if (request.output === STORE)
     throw new SynodError(
       'invalid-argument',
@@ -139,5 +143,6 @@ function fileInput(files: string | readonly string[]): mapreduceV1.FileInput {
 }
 
 function storeIn(place: string): { store: string } | undefined {
+  if (place.startsWith(COLLECTION)) return { store: recordsPrefix(place.slice(COLLECTION.length)) };
   return place.startsWith(STORE) ? { store: place.slice(STORE.length) } : undefined;
 }

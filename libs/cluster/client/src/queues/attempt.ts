@@ -1,11 +1,14 @@
-import { type Cancel, SynodError } from '@synod/runtime';
+import type { Fence } from '@synod/messages';
+import { encodeRow, type QueueKeys, type Row } from '@synod/queues';
+import { type Cancel, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Handler, Message } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
-import { encodeRow, type QueueKeys, type Row } from './layout';
 import { fail, finish } from './moves';
 import type { QueuePorts, Store, StoreTransaction } from './ports';
 import type { Producer } from './producer';
+import { keepResult, resultOf } from './results';
 import type { Failure } from './retries';
+import type { Offered } from './supply';
 
 /** Number of renewals within the time of a lease. */
 const RENEWALS = 3;
@@ -34,31 +37,36 @@ export class Attempt {
   readonly row: Row;
   /** Whether the handler's transaction has committed. */
   isAcknowledged = false;
+  private readonly key: Buffer;
   private readonly value: string;
+  /** JSON of the handler's return value, if the message keeps it. */
+  private result: string | undefined;
   private readonly aborter = new AbortController();
   private ending: Ending | undefined;
   private onEnd: ((ending: Ending) => void) | undefined;
   /** Moment before the last successful write of the lease was sent. */
   private heldUs = 0;
+  /** Version of the first write of the lease of a sole message, until a renewal. */
+  private soleVersion: bigint | undefined;
   private cancelRenewal: Cancel | undefined;
   /** Transaction of the handler that is in progress. */
   private committing: Promise<unknown> | undefined;
 
   constructor(
     private readonly parts: AttemptParts,
-    private readonly key: Uint8Array,
-    private readonly waiting: { readonly row: Row; readonly value: string },
+    private readonly waiting: Offered & { readonly row: Row },
     readonly token: string,
   ) {
+    this.key = waiting.key;
     this.row = { ...waiting.row, attempts: waiting.row.attempts + 1, lease: { token, ms: parts.leaseMs } };
     this.value = encodeRow(this.row);
   }
 
-  /** Takes the lease. Returns false if another worker was faster. */
+  /** Takes the lease. Returns false if the offer is out of date. */
   async take(): Promise<boolean> {
     const { abandoned: signal } = this.parts;
     try {
-      if (!(await this.hold(this.waiting.value, { signal }))) return false;
+      if (!(await this.holdFirst())) return false;
       // After an outage, the answer may come when the lease is nearly over.
       return this.leftUs() > this.parts.leaseMs * 500 || (await this.hold(this.value, { signal }));
     } catch (error) {
@@ -96,12 +104,16 @@ export class Attempt {
   }
 
   /** Deletes the message. Returns false if the lease is lost. */
-  acknowledge(): Promise<boolean> {
+  async acknowledge(): Promise<boolean> {
     const { store, keys, abandoned: signal } = this.parts;
     const { key, row, value } = this;
     if (row.group === undefined && row.data !== undefined && row.indexed !== true)
       return store.kv.compareAndSet(key, value, undefined, { signal });
-    return this.ifHeld((tx) => finish(tx, keys, key, row));
+    if (this.soleVersion !== undefined) {
+      const place = { key: Buffer.from(keys.place(row.id)), version: this.waiting.version };
+      if (await store.sole.finish({ key, version: this.soleVersion }, place, { ...UNLIMITED, signal })) return true;
+    }
+    return this.ifHeld((tx) => this.finish(tx));
   }
 
   /** Records a failure. Returns false if the lease is lost. */
@@ -121,9 +133,18 @@ export class Attempt {
     const data = this.row.data ?? (await store.kv.get(keys.data(name), { signal: aborter.signal }));
     if (data === undefined) throw new Error(`the data of the message is missing: somebody deleted ${keys.data(name)}`);
     const transaction: Message['transaction'] = (work, options) => this.transaction(work, options);
-    await handler({ id, data: JSON.parse(data), group, attempt, enqueuedAtMs, signal: aborter.signal, transaction });
+    const returned = await handler({
+      id,
+      data: JSON.parse(data),
+      group,
+      attempt,
+      enqueuedAtMs,
+      signal: aborter.signal,
+      transaction,
+    });
     // A handler that forgot to await its transaction must not be acknowledged without it.
     await this.committing;
+    if (!this.isAcknowledged) this.result = resultOf(this.row, returned);
   }
 
   private transaction<R>(work: (tx: Transaction) => R | Promise<R>, options?: TransactionOptions): Promise<R> {
@@ -136,18 +157,22 @@ export class Attempt {
   }
 
   private async commit<R>(work: (tx: Transaction) => R | Promise<R>, options?: TransactionOptions): Promise<R> {
-    const { producer, keys } = this.parts;
-    const result = await producer.transaction(work, options, {
+    const result = await this.parts.producer.transaction(work, options, {
       before: async (tx) => {
         if (!(await this.isHeld(tx))) throw this.lose();
       },
-      after: async (tx) => {
+      after: async (tx, returned) => {
         if (this.ending !== undefined) throw over();
-        await finish(tx, keys, this.key, this.row);
+        await this.finish(tx, resultOf(this.row, returned));
       },
     });
     this.isAcknowledged = true;
     return result;
+  }
+
+  private async finish(tx: StoreTransaction, result = this.result): Promise<void> {
+    await keepResult(tx, this.parts.keys, this.row, result);
+    await finish(tx, this.parts.keys, this.key, this.row);
   }
 
   private ifHeld(move: (tx: StoreTransaction) => Promise<void>): Promise<boolean> {
@@ -166,11 +191,36 @@ export class Attempt {
     return entry?.value === this.value;
   }
 
+  private async holdFirst(): Promise<boolean> {
+    const { store, ports, abandoned: signal } = this.parts;
+    const { fence, value, row } = this.waiting;
+    if (fence !== undefined) return this.holdUnder(fence);
+    if (row.sole !== true || !store.sole.areSupported) return this.hold(value, { signal });
+    this.heldUs = ports.clock.monotonicUs();
+    this.soleVersion = await store.sole.lease(this.waiting, this.value, { ...UNLIMITED, signal });
+    return this.soleVersion !== undefined;
+  }
+
   private async hold(expected: string, options: TransactionOptions): Promise<boolean> {
     const sentUs = this.parts.ports.clock.monotonicUs();
+    this.soleVersion = undefined;
     const isHeld = await this.parts.store.kv.compareAndSet(this.key, expected, this.value, options);
     if (isHeld) this.heldUs = sentUs;
     return isHeld;
+  }
+
+  /** Takes the lease in a queue with limits. The dispatcher counts the offer only while both rows keep their versions. */
+  private holdUnder({ version, rememberMs }: Fence): Promise<boolean> {
+    const { store, keys, ports, abandoned: signal } = this.parts;
+    const work = async (tx: StoreTransaction): Promise<boolean> => {
+      const [settings, message] = await Promise.all([tx.getEntry(keys.settings), tx.getEntry(this.key)]);
+      if (settings?.version !== version || message?.version !== this.waiting.version) return false;
+      this.heldUs = ports.clock.monotonicUs();
+      tx.put(this.key, this.value);
+      if (rememberMs > 0) tx.put(keys.start(this.token, this.row.name), this.row.limitKey ?? '', { ttlMs: rememberMs });
+      return true;
+    };
+    return store.transaction(work, { signal });
   }
 
   private leftUs(): number {

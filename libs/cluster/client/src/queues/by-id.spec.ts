@@ -1,5 +1,5 @@
+import { encodeRow, QueueKeys } from '@synod/queues';
 import { aQueue } from '../testing/memory-queues';
-import { encodeRow, QueueKeys } from './layout';
 
 const keys = new QueueKeys('mail');
 
@@ -125,4 +125,20 @@ describe('a message that the index does not track', () => {
     await settle(queues.purge('mail'));
     expect(await settle(synod.kv.entries(keys.places).toArray())).toEqual([]);
   });
+});
+
+it('a message with a new id needs no transaction, and its acknowledgement spares the place of a replacement', async () => {
+  const { client, synod, queues, settle, pass, sleep } = aQueue();
+  queues.work('mail', () => sleep(300));
+  await pass(100);
+  await settle(queues.enqueue('mail', 'x'.repeat(2_000), { id: 'a' }));
+  await pass();
+  expect(await settle(synod.kv.get('synod/queues/mail/places/{ia}'))).toBeUndefined();
+  expect(client.requests.filter((request) => request?.kind === 'commit-one-phase')).toEqual([]);
+  await settle(queues.enqueue('mail', 1, { id: 'b' }));
+  await pass(100);
+  await settle(queues.enqueue('mail', 2, { id: 'b', replace: true, delayMs: 9_000 }));
+  await pass();
+  expect(await settle(queues.get('mail', 'b'))).toMatchObject({ data: 2 });
+  expect(await settle(queues.counts('mail'))).toMatchObject({ running: 0, delayed: 1 });
 });

@@ -1,7 +1,7 @@
+import type { QueueKeys, Row } from '@synod/queues';
 import type { CallOptions } from '../api/options';
 import type { Snapshot } from '../api/transactions';
 import { ALL_RANGES, type Found, readAt, remove, scan } from './found';
-import type { QueueKeys, Row } from './layout';
 import { ID_BYTES_MAX } from './names';
 import { type Place, readPlace } from './places';
 import type { Store, StoreTransaction } from './ports';

@@ -1,8 +1,8 @@
+import { decodeRow, type QueueKeys, type Row, timeIn } from '@synod/queues';
 import type { Entry } from '../api/key-values';
 import type { MessageState, StoredMessage } from '../api/queues';
 import type { Snapshot } from '../api/transactions';
 import { timeOf } from '../store/time';
-import { decodeRow, type QueueKeys, type Row, timeIn } from './layout';
 import { erase, finish } from './moves';
 import type { StoreTransaction } from './ports';
 
@@ -40,7 +40,18 @@ export async function messageOf(now: Snapshot, keys: QueueKeys, found: Found): P
   const { entry, row, id, state, dueAtMs } = found;
   const { group, attempts = 0, enqueuedAtMs = dueAtMs, error } = row ?? { error: UNREADABLE };
   const data = row === undefined ? entry.value : parsed(row.data ?? (await now.getEntry(keys.data(row.name)))?.value);
-  return { id, state, data, group, attempts, enqueuedAtMs, dueAtMs, error };
+  return {
+    id,
+    state,
+    data,
+    group,
+    attempts,
+    enqueuedAtMs,
+    dueAtMs,
+    error,
+    priority: row?.priority,
+    limitKey: row?.limitKey,
+  };
 }
 
 /** Deletes a row that the transaction has read. */

@@ -1,11 +1,10 @@
-import { prefixEnd } from '@synod/runtime';
+import { decodeSettings, idTag, type QueueKeys } from '@synod/queues';
 import type { CallOptions } from '../api/options';
 import type { MessageState, QueueCounts, Selection, StoredMessage } from '../api/queues';
 import type { Snapshot } from '../api/transactions';
 import { timeOf } from '../store/time';
 import { findOnly } from './by-id';
 import { ALL_RANGES, type Found, messageOf, type Range, remove, scan } from './found';
-import { idTag, QueueKeys, QUEUES_PREFIX, unescaped } from './layout';
 import { add } from './moves';
 import type { Store, StoreTransaction } from './ports';
 
@@ -23,21 +22,7 @@ const RANGES: Readonly<Record<MessageState, readonly Range[]>> = {
   dead: ['dead'],
 };
 
-/** Returns the names of the queues. Reads one key of each. */
-export async function queueNames(now: Snapshot): Promise<string[]> {
-  const names: string[] = [];
-  const end = endOf(QUEUES_PREFIX);
-  for (let start: Uint8Array = Buffer.from(QUEUES_PREFIX); ;) {
-    const [first] = await now.entries({ start, end }, { limit: 1, keysOnly: true }).toArray();
-    if (first === undefined) return names;
-    const name = unescaped(first.key.slice(QUEUES_PREFIX.length).split('/', 1)[0] ?? '');
-    const { prefix } = new QueueKeys(name);
-    const isQueue = name !== '' && Buffer.from(first.keyBytes).indexOf(prefix) === 0;
-    if (isQueue) names.push(name);
-    start = isQueue ? endOf(prefix) : Buffer.concat([first.keyBytes, Buffer.of(0)]);
-  }
-}
-
+/** Counts by reading the rows, for a queue whose dispatcher cannot. */
 export async function countMessages(now: Snapshot, keys: QueueKeys, countMax: number): Promise<QueueCounts> {
   const counts = { name: keys.queue, waiting: 0, delayed: 0, running: 0, dead: 0, capped: false, lagMs: 0 };
   const count = async (ranges: readonly Range[]): Promise<void> => {
@@ -52,8 +37,8 @@ export async function countMessages(now: Snapshot, keys: QueueKeys, countMax: nu
         counts.lagMs = Math.max(counts.lagMs, timeOf(now.timestamp) - dueAtMs);
     }
   };
-  await Promise.all([count(['due', 'held']), count(['dead'])]);
-  return counts;
+  const [settings] = await Promise.all([now.get(keys.settings), count(['due', 'held']), count(['dead'])]);
+  return { ...counts, paused: decodeSettings(settings).paused };
 }
 
 export async function peek(now: Snapshot, keys: QueueKeys, choice: Choice, limit: number): Promise<StoredMessage[]> {
@@ -175,8 +160,4 @@ function change(
 
 function isChosen(found: Found, { state = found.state, id = found.id }: Choice): boolean {
   return found.state === state && found.id === id;
-}
-
-function endOf(prefix: string): Buffer {
-  return prefixEnd(Buffer.from(prefix)) as Buffer;
 }

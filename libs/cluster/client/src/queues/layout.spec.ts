@@ -1,5 +1,5 @@
 import { KEY_BYTES_MAX } from '@synod/messages';
-import { decodeRow, encodeRow, escaped, groupTag, QueueKeys, unescaped } from './layout';
+import { decodeRow, encodeRow, escaped, groupTag, QueueKeys, unescaped } from '@synod/queues';
 import { decodePlace, encodePlace } from './places';
 import { decodeSchedule, encodeSchedule } from './scheduler';
 

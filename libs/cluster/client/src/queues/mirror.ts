@@ -4,11 +4,9 @@ import type { ClusterClock } from './cluster-clock';
 import type { QueuePorts, Store } from './ports';
 
 /** Number of rows that one read adds. */
-export const PAGE_ROWS = 500;
+const PAGE_ROWS = 500;
 /** Number of rows that the watch may add before the mirror drops its last ones. */
 const GROWTH_ROWS_MAX = 4 * PAGE_ROWS;
-/** Pause between two batches of the watch while the owner has enough to do. A batch costs a request to every node, whatever it holds. */
-const REST_US = 50_000;
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 5_000;
 
@@ -42,8 +40,6 @@ export class Mirror<T extends object> {
   private session: AbortController | undefined;
   private reading: Promise<void> | undefined;
   private pauseMs = PAUSE_MS_MIN;
-  private pace: 'eager' | 'relaxed' = 'eager';
-  private endRest: (() => void) | undefined;
 
   constructor(
     private readonly prefix: string,
@@ -64,12 +60,6 @@ export class Mirror<T extends object> {
       this.rows = [];
       await this.pauseAfter(session.signal.reason);
     }
-  }
-
-  /** Chooses whether the watch reports changes at once, or in larger batches. */
-  setPace(pace: 'eager' | 'relaxed'): void {
-    this.pace = pace;
-    if (pace === 'eager') this.endRest?.();
   }
 
   /** Starts to read further rows, if there are any. */
@@ -117,19 +107,7 @@ export class Mirror<T extends object> {
         else if (this.covers(order)) this.insert({ ...this.owner.parse(change), order });
       }
       changed();
-      if (this.pace === 'relaxed') await this.rest();
     }
-  }
-
-  private rest(): Promise<void> {
-    return new Promise((resolve) => {
-      const cancel = this.owner.ports.timers.after(REST_US, () => this.endRest?.());
-      this.endRest = () => {
-        this.endRest = undefined;
-        cancel();
-        resolve();
-      };
-    });
   }
 
   private async read(bound: string, signal: AbortSignal): Promise<void> {

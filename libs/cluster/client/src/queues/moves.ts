@@ -1,6 +1,6 @@
+import { decodeRow, encodeRow, INLINE_BYTES_MAX, type QueueKeys, type Row } from '@synod/queues';
 import type { Bytes } from '../api/options';
 import { timeOf } from '../store/time';
-import { decodeRow, encodeRow, INLINE_BYTES_MAX, type QueueKeys, type Row } from './layout';
 import { dropPlace, movePlace } from './places';
 import type { StoreTransaction } from './ports';
 import type { Failure } from './retries';
@@ -61,7 +61,7 @@ export async function fail(
 }
 
 async function putRow(tx: StoreTransaction, keys: QueueKeys, key: string, row: Row): Promise<void> {
-  tx.put(key, encodeRow(row));
+  tx.put(key, encodeRow({ ...row, sole: undefined }));
   await movePlace(tx, keys, row, key);
 }
 

@@ -1,8 +1,6 @@
+import { QUEUE_BYTES_MAX, QueueKeys } from '@synod/queues';
 import { checkText, invalid } from '../arguments';
-import { QueueKeys } from './layout';
 
-// With every byte escaped, a queue's name and one id or group still fit into a key.
-const QUEUE_BYTES_MAX = 100;
 export const ID_BYTES_MAX = 200;
 
 /** @throws {SynodError} `invalid-argument` unless `given` is text of 1 to `bytesMax` bytes */

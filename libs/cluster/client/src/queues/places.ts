@@ -1,7 +1,7 @@
+import { parseRecord, type QueueKeys, type Row } from '@synod/queues';
 import { FORMATS } from '@synod/runtime';
 import type { Snapshot } from '../api/transactions';
-import { parseRecord, type QueueKeys, type Row } from './layout';
-import type { StoreTransaction } from './ports';
+import type { StoreTransaction } from '../store/transactions';
 
 // The index from an id to the key of its message. A worker of an earlier release moves and deletes messages without it, so a reader must
 // verify the place that it gets.

@@ -3,13 +3,15 @@ import type { KeyValues } from '../api/key-values';
 import type { Synod } from '../api/synod';
 import type { TransactionOptions } from '../api/transactions';
 import type { StoreTransaction } from '../store/transactions';
+import type { SoleMessages } from './sole-messages';
 import type { Suspects } from './suspects';
 
 export type { StoreTransaction };
 
-/** Calls on which queues are built. Each is public, so a queue can do nothing that an application could not. */
+/** Calls with which queues read and write their rows. */
 export interface Store extends Pick<Synod, 'snapshot'> {
   readonly kv: KeyValues;
+  readonly sole: SoleMessages;
   transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
 }
 

@@ -1,5 +1,6 @@
 import { VALUE_BYTES_MAX } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { type DispatchClient, encodeRow, groupTag, idTag, type QueueKeys, type Row } from '@synod/queues';
+import { SynodError, UNLIMITED } from '@synod/runtime';
 import type { CallOptions, MessageOptions } from '../api/options';
 import type { Enqueued } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
@@ -12,7 +13,6 @@ import { checkReadsEnded } from '../store/transactions';
 import { toJson } from '../store/values';
 import { ById } from './by-id';
 import type { ClusterClock } from './cluster-clock';
-import { encodeRow, groupTag, idTag, type QueueKeys, type Row } from './layout';
 import { add, isInline, withDataStored } from './moves';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
 import { INDEXED, withPlace } from './places';
@@ -20,15 +20,30 @@ import type { QueuePorts, Store, StoreTransaction } from './ports';
 import { DAY_MS, DELAY_MS_MAX, dueTime, type StartTime, startTimeOf } from './start-time';
 
 /** Number of consecutive messages that share a hash tag. Their enqueues, leases and acknowledgements then share batches. */
-const RUN_LENGTH = 64;
-const OPTIONS = ['delayMs', 'runAt', 'attemptsMax', 'backoffMs', 'id', 'idTtlMs', 'replace', 'group'];
+const RUN_LENGTH = 1_024;
+const OPTIONS = [
+  'delayMs',
+  'runAt',
+  'attemptsMax',
+  'backoffMs',
+  'id',
+  'idTtlMs',
+  'replace',
+  'group',
+  'priority',
+  'limitKey',
+  'resultTtlMs',
+];
+const PRIORITY_MAX = 2 ** 31 - 1;
+/** Average number of enqueues after which a client makes sure that the queue has a dispatcher, so that no worker must wait for it to load. */
+const WAKE_EVERY = 997;
 
 /** Checked arguments of an enqueue. */
 interface Request {
   readonly keys: QueueKeys;
   readonly data: string;
   readonly start: StartTime;
-  readonly policy: Pick<Row, 'attemptsMax' | 'backoffMs'>;
+  readonly policy: Pick<Row, 'attemptsMax' | 'backoffMs' | 'priority' | 'limitKey' | 'resultTtlMs'>;
   readonly id: string | undefined;
   readonly idTtlMs: number;
   readonly replace: boolean;
@@ -41,7 +56,7 @@ interface Request {
 /** Steps of a transaction around the application's function. */
 interface Frame {
   before(tx: StoreTransaction): Promise<void>;
-  after(tx: StoreTransaction): Promise<void>;
+  after(tx: StoreTransaction, result: unknown): Promise<void>;
 }
 
 /** Implements `enqueue`, alone and in transactions. */
@@ -54,6 +69,7 @@ export class Producer {
 
   constructor(
     private readonly store: Store,
+    private readonly dispatch: DispatchClient,
     private readonly ports: QueuePorts,
     private readonly clock: ClusterClock,
     private readonly calls: Calls,
@@ -62,18 +78,10 @@ export class Producer {
   async enqueue(queue: string, data: unknown, options: unknown): Promise<Enqueued> {
     const request = this.request(queue, data, options);
     const limits = this.calls.steps(options);
-    const { keys, start, id = request.uid } = request;
-    if (hasReads(request) || !isInline(request.data))
-      return {
-        id,
-        duplicate: (await this.store.transaction((tx) => this.writeAll(tx, [request], limits), limits())) === 0,
-      };
-    const isDelayed = start.delayMs > 0 || start.runAtMs > 0;
-    const nowMs = (isDelayed ? undefined : this.clock.recentMs()) ?? (await this.clock.read(limits()));
-    const dueAtMs = isDelayed ? dueTime(start, nowMs) : (this.latestMs = Math.max(this.latestMs, nowMs));
-    const row = rowOf(request, nowMs);
-    await this.store.kv.put(keys.dueAt(dueAtMs, row.name), encodeRow(row), limits());
-    return { id, duplicate: false };
+    const isAdded =
+      (await this.writeAlone(request, limits)) ||
+      (await this.store.transaction((tx) => this.writeAll(tx, [request], limits), limits())) > 0;
+    return { id: request.id ?? request.uid, duplicate: !isAdded };
   }
 
   /** Runs a transaction of the store that also has `enqueue` and `cancel`. */
@@ -119,7 +127,7 @@ export class Producer {
         checkReadsEnded(tx);
         // A cancel that failed may have written a part, so the transaction fails even if its function caught the error.
         if (cancelling !== undefined) await cancelling;
-        if (frame !== undefined) await frame.after(tx);
+        if (frame !== undefined) await frame.after(tx, result);
         while (deferred.length > 0) await this.writeAll(tx, deferred.splice(0), limits);
         return result;
       } finally {
@@ -132,6 +140,22 @@ export class Producer {
   name(group: string | undefined): string {
     const { uid, tag } = this.next();
     return uid + (group === undefined ? tag : groupTag(group));
+  }
+
+  /** Adds a message with one write. Returns false, and writes nothing, if it needs a transaction. */
+  private async writeAlone(request: Request, limits: () => CallOptions): Promise<boolean> {
+    const { kv, sole } = this.store;
+    const { keys, start, id, group, replace, policy } = request;
+    if (group !== undefined || !isInline(request.data)) return false;
+    if (id !== undefined && (replace || policy.resultTtlMs !== undefined || !sole.areSupported)) return false;
+    const isDelayed = start.delayMs > 0 || start.runAtMs > 0;
+    const nowMs = (isDelayed ? undefined : this.clock.recentMs()) ?? (await this.clock.read(limits()));
+    const dueAtMs = isDelayed ? dueTime(start, nowMs) : (this.latestMs = Math.max(this.latestMs, nowMs));
+    const row = rowOf(request, nowMs);
+    if (id !== undefined)
+      return sole.add(keys, row, dueAtMs, idTtlOf(request, dueAtMs - nowMs), this.calls.begin(limits()));
+    await kv.put(keys.dueAt(dueAtMs, row.name), encodeRow(row), limits());
+    return true;
   }
 
   /** Writes messages in their order, after one round of reads for all of them. Returns the number that were no duplicates. */
@@ -148,14 +172,15 @@ export class Producer {
 
   /** Writes a message. Returns false, and writes nothing, if it is a duplicate. */
   private async write(tx: StoreTransaction, request: Request, limits: () => CallOptions): Promise<boolean> {
-    const { keys, id, idTtlMs, replace } = request;
+    const { keys, id, replace } = request;
     const nowMs = timeOf(tx.timestamp);
     const dueAtMs = dueTime(request.start, nowMs);
     let row = rowOf(request, nowMs);
     if (id !== undefined) {
       if (replace) await new ById(this.store, keys, limits).cancel(tx, id);
       else if ((await tx.get(keys.id(id))) !== undefined) return false;
-      tx.put(keys.id(id), INDEXED, { ttlMs: Math.min(dueAtMs - nowMs, DELAY_MS_MAX) + idTtlMs });
+      tx.put(keys.id(id), INDEXED, { ttlMs: idTtlOf(request, dueAtMs - nowMs) });
+      if (row.resultTtlMs !== undefined) tx.delete(keys.result(id));
       row = await withPlace(tx, keys, row);
     }
     await add(tx, keys, withDataStored(tx, keys, row), dueAtMs);
@@ -172,37 +197,53 @@ export class Producer {
   private request(queue: unknown, value: unknown, options: unknown = {}): Request {
     const keys = keysOf(queue);
     this.calls.check(options, NOT_FOR_MESSAGES, OPTIONS);
-    const { id, idTtlMs = DAY_MS, replace = false, group } = options as MessageOptions;
+    const { id: given, idTtlMs = DAY_MS, replace = false, group } = options as MessageOptions;
     const [start, policy] = [startTimeOf(options as MessageOptions), policyOf(options as MessageOptions)];
     checkInteger(idTtlMs, 'idTtlMs', 1, DELAY_MS_MAX);
-    if (id !== undefined) checkName(id, 'id', ID_BYTES_MAX);
+    if (given !== undefined) checkName(given, 'id', ID_BYTES_MAX);
     if (typeof replace !== 'boolean') throw wrong(replace, 'replace', 'true or false');
-    if (replace && id === undefined) throw invalid('replace needs the id of the message');
+    if (replace && given === undefined) throw invalid('replace needs the id of the message');
     if (group !== undefined) checkName(group, 'group', ID_BYTES_MAX);
     const data = dataOf(value, VALUE_BYTES_MAX);
     this.losses.check(value, data);
     const { uid, tag: runTag } = this.next();
+    if (this.count % WAKE_EVERY === 0) this.dispatch.count(keys, UNLIMITED).catch(() => undefined);
+    // A result is awaited through the index of ids.
+    const id = given ?? (policy.resultTtlMs === undefined ? undefined : uid);
     const tag = group !== undefined ? groupTag(group) : id !== undefined ? idTag(id) : runTag;
     return { keys, data, start, policy, id, idTtlMs, replace, group, uid, tag };
   }
 }
 
 /** Converts the data of a message to JSON. Undefined becomes null. */
-export function dataOf(value: unknown, bytesMax: number): string {
+export function dataOf(value: unknown, bytesMax: number, name = 'the message'): string {
   if (typeof value === 'function' || typeof value === 'symbol')
-    throw invalid(`the message is a ${typeof value}, which JSON cannot represent`);
+    throw invalid(`${name} is a ${typeof value}, which JSON cannot represent`);
   const data = toJson(value ?? null);
   if (data.length * 3 <= bytesMax || Buffer.byteLength(data) <= bytesMax) return data;
   const advice = 'store the data elsewhere, and send its key';
-  throw invalid(`the message has ${Buffer.byteLength(data)} bytes as JSON: at most ${bytesMax}; ${advice}`);
+  throw invalid(`${name} has ${Buffer.byteLength(data)} bytes as JSON: at most ${bytesMax}; ${advice}`);
 }
 
-function policyOf({ attemptsMax, backoffMs }: MessageOptions): Request['policy'] {
+function policyOf({
+  attemptsMax: attempts,
+  backoffMs,
+  priority,
+  limitKey,
+  resultTtlMs,
+}: MessageOptions): Request['policy'] {
   // JSON has no `Infinity`.
-  if (attemptsMax === Infinity) return policyOf({ attemptsMax: Number.MAX_SAFE_INTEGER, backoffMs });
+  const attemptsMax = attempts === Infinity ? Number.MAX_SAFE_INTEGER : attempts;
   if (attemptsMax !== undefined) checkInteger(attemptsMax, 'attemptsMax', 1);
   if (backoffMs !== undefined) checkInteger(backoffMs, 'backoffMs', 0, DAY_MS);
-  return { attemptsMax, backoffMs };
+  if (priority !== undefined) checkInteger(priority, 'priority', -PRIORITY_MAX, PRIORITY_MAX);
+  if (limitKey !== undefined) checkName(limitKey, 'limitKey', ID_BYTES_MAX);
+  if (resultTtlMs !== undefined) checkInteger(resultTtlMs, 'resultTtlMs', 1_000, DELAY_MS_MAX);
+  return { attemptsMax, backoffMs, priority, limitKey, resultTtlMs };
+}
+
+function idTtlOf({ idTtlMs }: Request, delayMs: number): number {
+  return Math.min(delayMs, DELAY_MS_MAX) + idTtlMs;
 }
 
 function hasReads({ id, group }: Request): boolean {

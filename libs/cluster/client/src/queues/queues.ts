@@ -1,11 +1,14 @@
+import { decodeSettings, type DispatchClient, QUEUE_BYTES_MAX, QueueKeys, queueNames } from '@synod/queues';
 import type { CallOptions, MessageOptions } from '../api/options';
 import type {
   CountOptions,
   Enqueued,
   Handler,
+  QueueChanges,
   QueueCounts,
   QueueMetrics,
   Queues,
+  QueueSettings,
   Schedule,
   ScheduleOptions,
   Selection,
@@ -16,15 +19,16 @@ import type {
 import type { Synod } from '../api/synod';
 import { checkFields, checkFunction, checkInteger, checkText, invalid, wrong } from '../arguments';
 import type { Calls } from '../calls';
-import { NOT_FOR_SCHEDULES, NOT_FOR_WHOLE_LISTS } from '../refused-options';
+import { NOT_FOR_QUEUES, NOT_FOR_SCHEDULES, NOT_FOR_WHOLE_LISTS } from '../refused-options';
 import { ById } from './by-id';
 import { ClusterClock } from './cluster-clock';
+import { changeOf, changeSettings } from './configuration';
 import { messageOf } from './found';
-import { countMessages, peek, purge, queueNames, retry } from './inspection';
-import { QueueKeys } from './layout';
+import { countMessages, peek, purge, retry } from './inspection';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
 import type { QueuePorts, Store } from './ports';
 import { Producer } from './producer';
+import { awaitResult } from './results';
 import { jobHandler, type JobStarter } from './scheduled-jobs';
 import { Scheduler } from './scheduler';
 import {
@@ -53,10 +57,16 @@ export interface OpenQueues {
   close(): Promise<unknown> | undefined;
 }
 
-export function openQueues(store: Store, jobs: JobStarter, ports: QueuePorts, calls: Calls): OpenQueues {
+export function openQueues(
+  store: Store,
+  dispatch: DispatchClient,
+  jobs: JobStarter,
+  ports: QueuePorts,
+  calls: Calls,
+): OpenQueues {
   const clock = new ClusterClock(store, ports);
-  const producer = new Producer(store, ports, clock, calls);
-  const background = new Background({ calls, store, ports, clock, producer }, jobs);
+  const producer = new Producer(store, dispatch, ports, clock, calls);
+  const background = new Background({ calls, store, dispatch, ports, clock, producer }, jobs);
   return {
     queues: new StoredQueues(background, jobs, calls),
     transaction: (work, options) => producer.transaction(work, options),
@@ -154,6 +164,39 @@ class StoredQueues implements Queues {
     return this.store.transaction((tx) => new ById(this.store, keys, limits).cancel(tx, id), limits());
   }
 
+  async result<T>(queue: string, id: string, options?: CallOptions): Promise<T> {
+    const [call, keys] = [this.calls.begin(options), keysOf(queue)];
+    checkName(id, 'id', ID_BYTES_MAX);
+    return (await awaitResult(this.background.shared, keys, id, call)) as T;
+  }
+
+  async configure(queue: string, changes: QueueChanges): Promise<QueueSettings> {
+    const limits = this.calls.steps(changes, NOT_FOR_QUEUES);
+    return changeSettings(this.background.shared, keysOf(queue), changeOf(changes), limits);
+  }
+
+  async settings(queue: string, options?: CallOptions): Promise<QueueSettings> {
+    return decodeSettings(await this.store.kv.get(keysOf(queue).settings, this.calls.steps(options)()));
+  }
+
+  async pause(queue: string, options?: CallOptions): Promise<void> {
+    await changeSettings(
+      this.background.shared,
+      keysOf(queue),
+      (old) => ({ ...old, paused: true }),
+      this.calls.steps(options),
+    );
+  }
+
+  async resume(queue: string, options?: CallOptions): Promise<void> {
+    await changeSettings(
+      this.background.shared,
+      keysOf(queue),
+      (old) => ({ ...old, paused: false }),
+      this.calls.steps(options),
+    );
+  }
+
   work<T>(queue: string, given: WorkOptions | Handler<T>, last?: Handler<T>): Worker {
     const [options, handler] = typeof given === 'function' && last === undefined ? [{}, given] : [given, last];
     const settings = settingsOf(this.calls, options);
@@ -191,16 +234,17 @@ class StoredQueues implements Queues {
 
   async list(options?: CountOptions): Promise<QueueCounts[]> {
     const [limits, countMax] = [this.calls.steps(options, NOT_FOR_WHOLE_LISTS), countMaxOf(options)];
-    return this.store.snapshot(async (now) => {
-      const all: QueueCounts[] = [];
-      for (const name of await queueNames(now)) all.push(await countMessages(now, new QueueKeys(name), countMax));
-      return all;
-    }, limits());
+    const firstKey = async (start: Buffer, end: Buffer): Promise<Uint8Array | undefined> =>
+      (await this.store.kv.entries({ start, end }, { limit: 1, keysOnly: true, ...limits() }).toArray())[0]?.keyBytes;
+    const all: QueueCounts[] = [];
+    for (const name of await queueNames(firstKey))
+      all.push(await countOf(this.background.shared, new QueueKeys(name), countMax, limits));
+    return all;
   }
 
   async counts(queue: string, options?: CountOptions): Promise<QueueCounts> {
     const [limits, keys, countMax] = [this.calls.steps(options), keysOf(queue), countMaxOf(options)];
-    return this.store.snapshot((now) => countMessages(now, keys, countMax), limits());
+    return countOf(this.background.shared, keys, countMax, limits);
   }
 
   async peek<T>(queue: string, options: Parameters<Queues['peek']>[1] = {}): Promise<StoredMessage<T>[]> {
@@ -224,9 +268,22 @@ class StoredQueues implements Queues {
   }
 }
 
-function countMaxOf({ countMax = COUNT_MAX }: CountOptions = {}): number {
-  if (countMax !== Infinity) checkInteger(countMax, 'countMax', 1);
+function countMaxOf({ countMax }: CountOptions = {}): number | undefined {
+  if (countMax !== undefined && countMax !== Infinity) checkInteger(countMax, 'countMax', 1);
   return countMax;
+}
+
+async function countOf(
+  { store, dispatch, calls }: Shared,
+  keys: QueueKeys,
+  countMax: number | undefined,
+  limits: () => CallOptions,
+): Promise<QueueCounts> {
+  // A name that no enqueue accepts can still lie in the store.
+  const asks = (countMax ?? Infinity) === Infinity && Buffer.byteLength(keys.queue) <= QUEUE_BYTES_MAX;
+  const counts = asks ? (await dispatch.count(keys, calls.begin(limits()))).counts : undefined;
+  if (counts !== undefined && !(counts.capped && countMax === Infinity)) return { name: keys.queue, ...counts };
+  return store.snapshot((now) => countMessages(now, keys, countMax ?? COUNT_MAX), limits());
 }
 
 /** Checks a choice of messages. A mistake must not widen it. */

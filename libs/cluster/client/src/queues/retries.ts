@@ -1,6 +1,6 @@
+import type { Row } from '@synod/queues';
 import type { Random } from '@synod/runtime';
 import { PermanentError, RetryLaterError } from './handler-errors';
-import type { Row } from './layout';
 import { type StartTime, startTimeOf } from './start-time';
 import { describe } from './warnings';
 import type { WorkSettings } from './work-options';

@@ -1,3 +1,4 @@
+import { parseRecord, type QueueKeys } from '@synod/queues';
 import { FORMATS, SynodError } from '@synod/runtime';
 import type { Entry } from '../api/key-values';
 import type { CallOptions } from '../api/options';
@@ -6,7 +7,6 @@ import { timeOf } from '../store/time';
 import { ById } from './by-id';
 import { Alarm } from './cluster-clock';
 import { DueTimes } from './due-times';
-import { parseRecord, type QueueKeys } from './layout';
 import { Mirror } from './mirror';
 import { add, withDataStored } from './moves';
 import { readPlace, withPlace } from './places';

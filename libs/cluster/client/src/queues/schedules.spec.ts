@@ -1,5 +1,5 @@
+import { QueueKeys } from '@synod/queues';
 import { aQueue } from '../testing/memory-queues';
-import { QueueKeys } from './layout';
 import { encodeSchedule } from './scheduler';
 
 const HOUR_MS = 3_600_000;

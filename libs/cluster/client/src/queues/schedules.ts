@@ -1,10 +1,10 @@
+import { escaped, QueueKeys, SCHEDULES_PREFIX, unescaped } from '@synod/queues';
 import { SynodError } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { Schedule, ScheduleOptions } from '../api/queues';
 import { checkFields, checkObject, checkText, invalid, wrong } from '../arguments';
 import { timeOf } from '../store/time';
 import { DueTimes } from './due-times';
-import { escaped, QueueKeys, SCHEDULES_PREFIX, unescaped } from './layout';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
 import type { Store, StoreTransaction } from './ports';
 import { dataOf } from './producer';

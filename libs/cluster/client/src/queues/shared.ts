@@ -1,3 +1,4 @@
+import type { DispatchClient } from '@synod/queues';
 import type { Calls } from '../calls';
 import type { ClusterClock } from './cluster-clock';
 import type { QueuePorts, Store } from './ports';
@@ -7,6 +8,7 @@ import type { Producer } from './producer';
 export interface Shared {
   readonly calls: Calls;
   readonly store: Store;
+  readonly dispatch: DispatchClient;
   readonly ports: QueuePorts;
   readonly clock: ClusterClock;
   readonly producer: Producer;

@@ -1,5 +1,5 @@
+import { encodeRow, QueueKeys } from '@synod/queues';
 import { aQueue } from '../testing/memory-queues';
-import { encodeRow, QueueKeys } from './layout';
 
 it('a worker runs waiting and new messages in their order, and none runs again', async () => {
   const { time, synod, enqueue, pass } = aQueue();

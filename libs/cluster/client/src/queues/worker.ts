@@ -1,3 +1,4 @@
+import type { QueueKeys, Row } from '@synod/queues';
 import { type Cancel, FORMATS, onAbort } from '@synod/runtime';
 import type { Entry } from '../api/key-values';
 import type { CallOptions } from '../api/options';
@@ -6,13 +7,12 @@ import { checkInteger } from '../arguments';
 import { NOT_FOR_CLOSE } from '../refused-options';
 import { timeOf } from '../store/time';
 import { Attempt, type AttemptParts, type Ending, leaseLost } from './attempt';
-import { Alarm } from './cluster-clock';
-import { decodeRow, type QueueKeys, type Row, timeIn } from './layout';
-import { Mirror, type Mirrored, PAGE_ROWS } from './mirror';
-import { fail } from './moves';
+import { erase, fail } from './moves';
+import type { StoreTransaction } from './ports';
 import { attemptsMaxOf, type Failure, failureOf, givesBack } from './retries';
 import { Scheduler } from './scheduler';
 import type { Shared } from './shared';
+import { type Offered, Supply } from './supply';
 import type { Suspicion } from './suspects';
 import { Warnings } from './warnings';
 import type { WorkSettings } from './work-options';
@@ -20,39 +20,21 @@ import type { WorkSettings } from './work-options';
 const DRAIN_MS = 30_000;
 /** Time for which a worker that has stopped its handlers waits for its writes. After that, the leases run out instead. */
 const LAST_WRITES_MS = 5_000;
-/** Steps by which `spread` follows lost and won races. It settles where one race in seventeen is lost. */
-const SPREAD_UP = 4;
-const SPREAD_DOWN = 0.25;
-/** Limit of `spread` for each slot that competes for messages. It bounds how far a message starts from its place. */
-const SPREAD_PER_SLOT = 4;
 
 export type Counters = { -readonly [Name in keyof QueueMetrics]: number };
 
-/** Row of `due`. */
-interface Due {
-  readonly key: Uint8Array;
-  /** Time from which a worker has something to do: the due time, or the end of the lease. */
-  readonly atMs: number;
-  readonly version: bigint;
-  /** Message; undefined if the row is none. */
-  readonly message: { readonly row: Row; readonly value: string } | undefined;
-}
-
-/** Takes the due messages of one queue, runs their handlers, and ends the leases of workers that have fallen silent. */
+/** Leases the messages that a queue's dispatcher offers, runs their handlers, and ends the leases of workers that have fallen silent. */
 export class QueueWorker implements Worker {
   private readonly closing = new AbortController();
   private readonly abandoning = new AbortController();
   private readonly parts: AttemptParts;
-  private readonly mirror: Mirror<Due>;
-  private readonly alarm: Alarm;
+  private readonly supply: Supply;
   private readonly warnings: Warnings;
   /** Attempts from the request for their lease to their acknowledgement, by token. */
   private readonly attempts = new Map<string, Attempt>();
   private readonly tasks = new Set<Promise<void>>();
   /** Number of used slots. A message frees its slot before its acknowledgement, which then shares a batch with the next lease. */
   private busy = 0;
-  /** Number of due messages that the worker may skip at random, so that it does not race other workers for the same ones. */
-  private spread = 0;
   private readonly origin: string;
   private taken = 0;
   /** Resolves when the worker has closed. */
@@ -65,21 +47,28 @@ export class QueueWorker implements Worker {
     private readonly handler: Handler,
     private readonly counters: Counters,
   ) {
-    const { ports, clock, store } = shared;
+    const { ports, store } = shared;
     const { signal } = this.closing;
     const report = (error: unknown): void => this.report(error);
     this.origin = ports.random.bytes(9).toString('base64url');
     this.warnings = new Warnings(ports, keys.queue);
     this.parts = { ...shared, ...settings, keys, abandoned: this.abandoning.signal };
-    this.alarm = new Alarm(clock, ports, () => this.pump());
-    const parse = (entry: Entry): Due => dueOf(keys, entry);
-    this.mirror = new Mirror(keys.due, { ...shared, signal, parse, changed: () => this.pump(), report });
-    // The row only lets `list` show a queue that is empty. The mirror reports what keeps it from being written.
+    const admits = (offered: Offered): boolean => ports.suspects.admits(this.suspicionOf(offered));
+    const arrived = (): void => this.fillSlots();
+    this.supply = new Supply(shared, keys, {
+      id: this.origin,
+      leaseMs: settings.leaseMs,
+      signal,
+      admits,
+      arrived,
+      report,
+    });
+    // The row only lets `list` show a queue that is empty. The supply reports what keeps it from being written.
     const about = JSON.stringify({ format: FORMATS.queueRows });
     store.kv.insert(keys.about, about, { signal }).catch(() => undefined);
     const cancel = onAbort(settings.signal, () => void this.close());
-    const stopListening = ports.suspects.onLeave(() => this.pump());
-    this.closed = Promise.all([this.mirror.run(), new Scheduler(shared, keys, signal, report).run()]).then(async () => {
+    const stopListening = ports.suspects.onLeave(arrived);
+    this.closed = Promise.all([this.supply.run(), new Scheduler(shared, keys, signal, report).run()]).then(async () => {
       cancel();
       stopListening();
       await Promise.all(this.tasks);
@@ -91,8 +80,6 @@ export class QueueWorker implements Worker {
     const { timeoutMs = DRAIN_MS } = options ?? {};
     if (timeoutMs !== Infinity) checkInteger(timeoutMs, 'timeoutMs', 0);
     this.closing.abort();
-    this.alarm.set(Infinity);
-    this.mirror.setPace('eager');
     const { timers } = this.shared.ports;
     let cancel: Cancel | undefined;
     const stopHandlers = (): void => {
@@ -109,88 +96,72 @@ export class QueueWorker implements Worker {
     return this.close();
   }
 
-  /** Fills the free slots with the first rows that need work, and sets the alarm for the next. */
-  private pump(): void {
+  private fillSlots(): void {
+    if (this.closing.signal.aborted) return;
+    while (this.freeSlots > 0) {
+      const offered = this.supply.next();
+      if (offered === undefined) break;
+      this.start(offered);
+    }
+    this.supply.request(this.freeSlots);
+  }
+
+  private get freeSlots(): number {
     const { concurrency } = this.settings;
-    const free = Math.min(concurrency - this.busy, 2 * concurrency - this.tasks.size);
-    if (free <= 0 || this.closing.signal.aborted) return;
-    const { rows } = this.mirror;
-    const { reachedMs } = this.shared.clock;
-    const ready: Mirrored<Due>[] = [];
-    let wakeMs = Infinity;
-    let index = 0;
-    let rivalSlots = 0;
-    for (; index < rows.length && ready.length < free + Math.floor(this.spread); index++) {
-      const due = rows[index] as Mirrored<Due>;
-      const lease = due.message?.row.lease;
-      if ((lease !== undefined && this.attempts.has(lease.token)) || this.mustWait(due)) continue;
-      if (due.atMs <= reachedMs) ready.push(due);
-      else wakeMs = Math.min(wakeMs, due.atMs);
-      if (due.atMs > reachedMs && lease === undefined) break;
-      if (lease !== undefined) rivalSlots++;
-    }
-    // Without a backlog, workers race for the same message whatever they skip. Such races say nothing about the next burst.
-    this.spread = ready.length < free ? 0 : Math.min(this.spread, SPREAD_PER_SLOT * (concurrency + rivalSlots));
-    if (rows.length - index < PAGE_ROWS / 2) this.mirror.extend();
-    this.alarm.set(ready.length < free ? wakeMs : Infinity);
-    this.mirror.setPace(ready.length < free ? 'eager' : 'relaxed');
-    const first = ready.length > free ? this.shared.ports.random.below(ready.length - free + 1) : 0;
-    const chosen = ready.slice(first, first + free);
-    let startedCount = 0;
-    for (const due of chosen) {
-      if (this.mustWait(due)) continue;
-      this.start(due);
-      startedCount++;
-    }
-    if (startedCount < chosen.length) this.pump();
+    return Math.min(concurrency - this.busy, 2 * concurrency - this.tasks.size);
   }
 
-  private suspicionOf({ message }: Due): Suspicion {
-    if (message?.row.lapsed !== true || message.row.lease !== undefined) return 'none';
-    return message.row.attempts + 1 >= attemptsMaxOf(message.row, this.settings) ? 'last-chance' : 'suspect';
+  private suspicionOf({ key, row }: Offered): Suspicion {
+    if (row?.lapsed !== true || row.lease !== undefined || this.isDeadLetter(key)) return 'none';
+    return row.attempts + 1 >= attemptsMaxOf(row, this.settings) ? 'last-chance' : 'suspect';
   }
 
-  private mustWait(due: Due): boolean {
-    return !this.shared.ports.suspects.admits(this.suspicionOf(due));
+  private isDeadLetter(key: Buffer): boolean {
+    return key.indexOf(this.keys.dead) === 0;
   }
 
-  private start(due: Mirrored<Due>): void {
+  private start(offered: Offered): void {
     const { suspects } = this.shared.ports;
-    const suspicion = this.suspicionOf(due);
+    const suspicion = this.suspicionOf(offered);
     suspects.enter(suspicion);
     this.busy++;
     let hasSlot = true;
     const freeSlot = (): void => {
       if (hasSlot) this.busy--;
       hasSlot = false;
-      this.pump();
+      this.fillSlots();
     };
-    const { message } = due;
-    const work = (): Promise<void> =>
-      message === undefined
-        ? this.bury(due)
-        : message.row.lease === undefined
-          ? this.process(due.key, message, freeSlot)
-          : this.endLease(due, message.row);
-    const task = this.mirror.attend(due, work).then(() => {
-      this.tasks.delete(task);
-      suspects.leave(suspicion);
-      freeSlot();
-    });
+    // After an error, the dispatcher offers the row again.
+    const task = this.handle(offered, freeSlot)
+      .catch((error: unknown) => this.supply.pauseAfter(error))
+      .then(() => {
+        this.tasks.delete(task);
+        suspects.leave(suspicion);
+        freeSlot();
+      });
     this.tasks.add(task);
   }
 
-  private async process(key: Uint8Array, message: NonNullable<Due['message']>, freeSlot: () => void): Promise<void> {
-    const attempt = new Attempt(this.parts, key, message, this.origin + (this.taken++).toString(36));
+  private handle(offered: Offered, freeSlot: () => void): Promise<unknown> {
+    const { keys } = this;
+    const { key, row } = offered;
+    if (this.isDeadLetter(key))
+      return this.ifUnchanged(offered, (tx) => (row === undefined ? tx.delete(key) : erase(tx, keys, key, row)));
+    if (row === undefined) return this.deadLetterForeignRow(offered);
+    return row.lease === undefined ? this.process({ ...offered, row }, freeSlot) : this.endLease(offered, row);
+  }
+
+  private async process(message: Offered & { readonly row: Row }, freeSlot: () => void): Promise<void> {
+    const attempt = new Attempt(this.parts, message, this.origin + (this.taken++).toString(36));
+    const startedUs = this.shared.ports.clock.monotonicUs();
     this.attempts.set(attempt.token, attempt);
     try {
-      const isTaken = await attempt.take();
-      this.spread = Math.max(0, Math.min(PAGE_ROWS / 2, this.spread + (isTaken ? -SPREAD_DOWN : SPREAD_UP)));
-      if (!isTaken) return;
+      if (!(await attempt.take())) return;
       if (this.closing.signal.aborted) return await attempt.release();
       this.counters.started++;
       const ending = await attempt.run(this.handler);
       const settled = this.settle(attempt, ending);
+      this.supply.finished(startedUs);
       freeSlot();
       // After an error the lease runs out, and the message runs again.
       await settled.catch((error: unknown) => this.abandoning.signal.aborted || this.report(error));
@@ -230,33 +201,36 @@ export class QueueWorker implements Worker {
   }
 
   /** Fails the attempt of a silent worker, unless that has renewed its lease. */
-  private async endLease({ key, version }: Due, row: Row): Promise<void> {
+  private async endLease(offered: Offered, row: Row): Promise<void> {
+    if (this.attempts.has(row.lease?.token ?? '')) return;
     const error = `the worker did not renew its lease within ${row.lease?.ms} ms: its process died, was blocked or was cut off`;
     const failure = failureOf(row, error, this.settings, this.shared.ports.random);
-    const hasEnded = await this.shared.store.transaction(
-      async (tx) => {
-        const isUnchanged = (await tx.getEntry(key))?.version === version;
-        if (isUnchanged) await fail(tx, this.keys, key, { ...row, lapsed: true }, failure);
-        return isUnchanged;
-      },
-      { signal: this.closing.signal },
-    );
-    if (!hasEnded) return;
+    if (!(await this.ifUnchanged(offered, (tx) => fail(tx, this.keys, offered.key, { ...row, lapsed: true }, failure))))
+      return;
     this.report(new Error(error), row);
     this.count(row, failure);
   }
 
   /** Moves a row that is no message to the dead letters, unchanged. */
-  private async bury({ key, version }: Due): Promise<void> {
-    await this.shared.store.transaction(
-      async (tx) => {
-        const entry = await tx.getEntry(key);
-        if (entry?.version !== version) return;
-        tx.delete(key);
-        tx.put(this.keys.deadAt(timeOf(tx.timestamp), this.shared.producer.name(undefined)), entry.bytes);
-      },
-      { signal: this.closing.signal },
-    );
+  private deadLetterForeignRow(offered: Offered): Promise<boolean> {
+    return this.ifUnchanged(offered, (tx, { bytes }) => {
+      tx.delete(offered.key);
+      tx.put(this.keys.deadAt(timeOf(tx.timestamp), this.shared.producer.name(undefined)), bytes);
+    });
+  }
+
+  /** Runs a transaction on a row that is still as it was offered. Returns whether it was. */
+  private ifUnchanged(
+    { key, version }: Offered,
+    move: (tx: StoreTransaction, entry: Entry) => unknown,
+  ): Promise<boolean> {
+    const work = async (tx: StoreTransaction): Promise<boolean> => {
+      const entry = await tx.getEntry(key);
+      if (entry?.version !== version) return false;
+      await move(tx, entry);
+      return true;
+    };
+    return this.shared.store.transaction(work, { signal: this.closing.signal });
   }
 
   private count({ id }: Row, failure: Failure): void {
@@ -272,12 +246,4 @@ export class QueueWorker implements Worker {
     // A faulty listener must not keep a message from its next step.
     new Promise((resolve) => resolve(onError(error, message))).catch((fault: unknown) => this.warnings.error(fault));
   }
-}
-
-function dueOf(keys: QueueKeys, entry: Entry): Due {
-  const { keyBytes: key, value, version } = entry;
-  const row = decodeRow(entry);
-  if (row === undefined) return { key, version, atMs: 0, message: undefined };
-  const atMs = row.lease === undefined ? timeIn(entry.key, keys.due) : timeOf(version) + row.lease.ms;
-  return { key, version, atMs, message: { row, value } };
 }

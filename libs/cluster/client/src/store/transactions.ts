@@ -95,15 +95,15 @@ export function checkReadsEnded(tx: StoreTransaction): void {
 }
 
 /** One attempt of a transaction, as its function sees it. */
-class OpenTransaction implements StoreTransaction {
+export class OpenTransaction implements StoreTransaction {
   /** Number of reads in progress. */
   reading = 0;
   /** End of the queue of reads that are sent one at a time. */
   private singleReads: Promise<unknown> | undefined;
 
   constructor(
-    private readonly buffered: BufferedTransaction,
-    private readonly calls: Calls,
+    readonly buffered: BufferedTransaction,
+    readonly calls: Calls,
     private readonly pageRows: number,
     private readonly losses: JsonLosses,
     /** Throws if a node may leave out the deadline of a key. */

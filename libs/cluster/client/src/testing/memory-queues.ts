@@ -1,15 +1,25 @@
+import { dispatchProtocol, type QueueRequest } from '@synod/messages';
+import { type Budget, Dispatchers } from '@synod/queues';
+import { StoreClient } from '@synod/routing';
+import { ORACLE_NODES, STORAGE_NODES, storageAddress } from '@synod/routing/testing';
+import { serveRequests } from '@synod/runtime';
 import { timeOf } from '../store/time';
 import { MemoryClient } from './memory-client';
 
 /** Returns a client whose cluster supports queues, with shorthands for the queue `mail`. */
-export function aQueue() {
+export function aQueue(budget?: Budget) {
   const client = new MemoryClient();
   const { cluster, time, synod, warnings } = client;
   cluster.finalizeUpgrade();
   cluster.oracleHasClock = true;
+  const ports = cluster.ports('dispatcher:0');
+  const dispatchers = new Dispatchers(new StoreClient(cluster.coordination, () => ORACLE_NODES, ports), ports, budget);
+  const handle = (request: QueueRequest) => dispatchers.handle(request, () => false);
+  for (const node of STORAGE_NODES)
+    serveRequests(cluster.ports(storageAddress(node)), dispatchProtocol(), handle, { inflightMax: 1_000 });
   const settle = <T>(call: Promise<T>): Promise<T> => time.until(call, 600_000_000);
   return {
-    ...{ client, time, synod, warnings, settle },
+    ...{ client, time, synod, warnings, settle, dispatchers },
     queues: synod.queues,
     enqueue: async (...all: unknown[]) => {
       for (const data of all) await settle(synod.queues.enqueue('mail', data));

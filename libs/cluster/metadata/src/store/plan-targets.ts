@@ -1,4 +1,4 @@
-import { planPlacement, spreadLeaders } from '@synod/consistent-hashing';
+import { planPlacement, planSwaps, relieveLeaders, spreadLeaders } from '@synod/consistent-hashing';
 import { invariant } from '@synod/invariant';
 import { storeSupports } from '@synod/runtime';
 import { isSameFolder, nextStep } from './move';
@@ -48,9 +48,11 @@ export function planTargets(state: StoreState): ShardTarget[] {
   const mayMove = storeSupports(state.settings.storeVersion, 'moves') && !state.settings.paused;
   const started = mayMove ? startMoves(gaps, roster, wantedReplicas(state)) : undefined;
   const moves = gaps.map((gap) => gap.running ?? started?.get(gap));
-  const candidates = gaps.map((gap) => leaderCandidates(gap, moves[gap.shard], roster));
+  const candidates = gaps.map((gap) => leaderCandidates(gap, moves[gap.shard], roster, state.settings.leaderZone));
   const incumbents = gaps.map((gap) => incumbentOf(gap, candidates[gap.shard] ?? []));
-  return spreadLeaders(candidates, incumbents).map((leader, shard) => ({ shard, leader, move: moves[shard] }));
+  const rates = gaps.map(({ report }) => report.load ?? 0);
+  const leaders = relieveLeaders(candidates, spreadLeaders(candidates, incumbents), rates);
+  return leaders.map((leader, shard) => ({ shard, leader, move: moves[shard] }));
 }
 
 /** Returns the replica moves that are still needed to reach the target placement. */
@@ -80,7 +82,8 @@ function findGaps(state: StoreState, roster: Roster): Gap[] {
     return { report, target, voters, running, staying, holders };
   });
   const present = shards.map(({ holders }) => holders);
-  const placement = wantedPlacement(state, roster, present);
+  const byCount = wantedPlacement(state, roster, present);
+  const placement = shards.some(({ running }) => running !== undefined) ? byCount : withSwaps(state, roster, byCount);
   const health = (voter: ShardMember): number => Number(roster.isUp(voter)) - Number(roster.isLost(voter));
   return shards.map(({ report, target, voters, running, staying, holders }, shard) => {
     const wanted = placement[shard] ?? [];
@@ -150,6 +153,32 @@ function wantedPlacement(
   return planPlacement({ shardCount: present.length, replicas, nodes, present }).replicas;
 }
 
+/** Adds the swaps that even out the bytes, if the cluster is healthy and nothing else has to move. */
+function withSwaps(
+  state: StoreState,
+  roster: Roster,
+  placement: readonly (readonly string[])[],
+): readonly (readonly string[])[] {
+  const isInPlace = ({ report: { shard, members, dispute } }: ShardState): boolean =>
+    dispute === undefined &&
+    members.length === placement[shard]?.length &&
+    members.every((member) => roster.canReceive(member) && placement[shard]?.includes(member.nodeId));
+  if (!state.shards.every(isInPlace)) return placement;
+  const moves = planSwaps({
+    replicas: wantedReplicas(state),
+    nodes: state.nodes
+      .filter((node) => roster.canReceive(node))
+      .map(({ nodeId, weight, zone }) => ({ id: nodeId, weight, zone })),
+    present: placement,
+    bytes: state.shards.map(({ report }) => report.bytes),
+  });
+  const swapped = [...placement];
+  // Both halves of a swap must start in this plan, even if one node leads all their shards.
+  for (const { shard, from, to } of moves.slice(0, 2 * Math.floor(COPIES_PER_NODE_MAX / 2)))
+    swapped[shard] = (placement[shard] ?? []).map((id) => (id === from ? to : id));
+  return swapped;
+}
+
 /** Chooses which replica moves to start now. Shards with the fewest running voters have priority. */
 function startMoves(gaps: readonly Gap[], roster: Roster, replicas: number): Map<Gap, ShardMove> {
   const receiving = new Map<string, number>();
@@ -212,13 +241,20 @@ function mayRemove(voters: readonly ShardMember[], replicaId: number | undefined
   return up.length === voters.length || up.every((voter) => voter.replicaId !== replicaId);
 }
 
-function leaderCandidates(gap: Gap, move: ShardMove | undefined, roster: Roster): string[] {
+function leaderCandidates(
+  gap: Gap,
+  move: ShardMove | undefined,
+  roster: Roster,
+  leaderZone: string | undefined,
+): string[] {
   const candidates = gap.voters
     .filter((voter) => roster.isUp(voter) && roster.isActive(voter) && voter.replicaId !== move?.remove)
     .map(({ nodeId }) => nodeId);
   // A new leader would start a running copy from the beginning.
   const pinned = gap.running?.add && incumbentOf(gap, candidates);
-  return pinned === undefined ? candidates : [pinned];
+  if (pinned !== undefined) return [pinned];
+  const inZone = leaderZone === undefined ? [] : candidates.filter((id) => roster.node(id)?.zone === leaderZone);
+  return inZone.length > 0 ? inZone : candidates;
 }
 
 /**

@@ -58,6 +58,8 @@ export class Rebalancer {
   private readonly absences = new Absences();
   private readonly cancels: Cancel[];
   private placements: readonly ShardPlacement[] | undefined;
+  /** Number of shards in the latest plan. */
+  private shardCount = 0;
   private cancelTimer: Cancel = () => undefined;
   /** Time at which the planner runs next; Infinity if no run is scheduled. */
   private dueAtUs = Infinity;
@@ -88,7 +90,7 @@ export class Rebalancer {
   }
 
   private get delayUs(): number {
-    return Math.max(DELAY_US_MIN, DELAY_US_PER_SHARD * (this.placements?.length ?? 0));
+    return Math.max(DELAY_US_MIN, DELAY_US_PER_SHARD * this.shardCount);
   }
 
   private planWithin(delayUs: number): void {
@@ -109,6 +111,7 @@ export class Rebalancer {
       this.placements ??= this.bootstrap.bootstrapped()?.placements;
       if (this.placements === undefined || !this.store.ready) return;
       const state = storeStateOf(this.store, this.placements, this.directory.nodes());
+      this.shardCount = state.shards.length;
       const { nodes, nextInUs } = this.absences.observe(state, this.ports.clock.monotonicUs());
       this.planWithin(nextInUs);
       await this.write([...this.changedNodes(nodes), ...this.changedTargets({ ...state, nodes })]);

@@ -1,8 +1,10 @@
 import { PlannerBench } from '../testing/planner-bench';
 import { DEFAULT_SETTINGS, STORE_VERSION } from '../store-records';
+import { publishSplit } from './split-orders';
+import { readStoreState } from './store-state';
 
 /** Checks that a command fails with the given message and writes nothing. */
-async function expectRefusal(bench: PlannerBench, command: Promise<void>, message: RegExp): Promise<void> {
+async function expectRefusal(bench: PlannerBench, command: Promise<unknown>, message: RegExp): Promise<void> {
   const revision = bench.coordination.currentRevision;
   await expect(command).rejects.toThrow(message);
   expect(bench.coordination.currentRevision).toBe(revision);
@@ -107,4 +109,26 @@ it('finalizeUpgrade waits until every node is upgraded or removed', async () => 
   bench.start('s2', { incarnation: 'blank' });
   await admin.finalizeUpgrade(['c1']);
   expect((await bench.state()).settings.storeVersion).toBe(STORE_VERSION);
+});
+
+describe('split', () => {
+  it('a repeat returns the same child, during the split and after it', async () => {
+    const bench = await PlannerBench.bootstrapped(3);
+    const { admin, coordination } = bench;
+    expect(await Promise.all([admin.split(0, 100), admin.split(0, 100)])).toEqual([9, 9]);
+    await expectRefusal(bench, admin.split(0, 50), /splitting already/);
+    await publishSplit(coordination, (await readStoreState(coordination)).descriptors[1]!);
+    expect(await admin.split(0, 100)).toBe(9);
+    expect((await bench.state()).shards).toHaveLength(10);
+  });
+
+  it.each([
+    [8, 1, /does not exist/],
+    [0, 0, /does not lie inside/],
+    [1, 1, /does not lie inside/],
+    [4, 100_000, /must be below/],
+  ])('is refused for shard %i at slot %i', async (shard, slot, message) => {
+    const bench = await PlannerBench.bootstrapped(3);
+    await expectRefusal(bench, bench.admin.split(shard, slot), message);
+  });
 });

@@ -1,3 +1,5 @@
+import { SLOT_COUNT } from '@synod/consistent-hashing';
+import { placeOfSlot } from '@synod/messages';
 import { storeSupports, SynodError } from '@synod/runtime';
 import type { Coordination, Operation } from '../port';
 import {
@@ -10,6 +12,7 @@ import {
   type StoreSettings,
 } from '../store-records';
 import { Roster, votersOf } from './roster';
+import { orderSplit } from './split-orders';
 import { readStoreState, type StoreSnapshot, type StoreState, wantedReplicas } from './store-state';
 
 export type SettingsChange = Partial<Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade'>>;
@@ -27,6 +30,8 @@ const RANGES = [
   { field: 'moveBytesPerSecond', min: 1_000, max: 2 ** 40, rule: 'the move rate must be from 1 kB to 1 TB a second' },
   { field: 'graceMs', min: 1_000, max: 7 * DAY_MS, rule: 'the grace time must be from 1 second to 7 days' },
   { field: 'retentionMs', min: 1_000, max: 365 * DAY_MS, rule: 'the retention must be from 1 second to 365 days' },
+  { field: 'splitBytes', min: 1_000, max: 2 ** 40, rule: 'the split size must be from 1 kB to 1 TB' },
+  { field: 'splitLoad', min: 1, max: 1e9, rule: 'the split load must be from 1 to a billion operations a second' },
 ] as const;
 
 /**
@@ -78,10 +83,27 @@ export class StoreAdmin {
   }
 
   changeSettings(settings: SettingsChange): Promise<void> {
-    return this.change(() => {
+    return this.change((state) => {
       checkSettings(settings);
+      if (settings.leaderZone !== undefined) checkLeaderZone(state, settings.leaderZone);
       return { settings };
     });
+  }
+
+  /**
+   * Orders a hashed shard to split. The caller names the cut, so a repeated request cannot split the shard again.
+   * @param slot first slot of the child
+   * @returns the number of the child
+   */
+  async split(shard: number, slot: number): Promise<number> {
+    if (slot >= SLOT_COUNT) throw new SynodError('invalid-argument', `the slot must be below ${SLOT_COUNT}`);
+    const cut = placeOfSlot(slot);
+    const { descriptors } = await readStoreState(this.coordination);
+    const child =
+      descriptors.find(({ parent, start }) => parent === shard && start === cut) ??
+      (await orderSplit(this.coordination, shard, cut));
+    if (child.start !== cut) refuse(`shard ${shard} is splitting already; see \`synod shards\``);
+    return child.shard;
   }
 
   /** @param consensusMembers node ids of the consensus members, which must all be running */
@@ -164,4 +186,11 @@ function checkSettings(settings: SettingsChange): void {
 
 function refuse(message: string): never {
   throw new SynodError('failed-precondition', message);
+}
+
+function checkLeaderZone({ nodes }: StoreState, wanted: string): void {
+  const zones = new Set(nodes.flatMap(({ zone, state }) => (state === 'active' ? (zone ?? []) : [])));
+  if (zones.has(wanted)) return;
+  const advice = zones.size === 0 ? 'start the nodes with --zone' : `choose one of ${[...zones].sort().join(', ')}`;
+  refuse(`no storage node is in the zone ${JSON.stringify(wanted)}; ${advice}`);
 }

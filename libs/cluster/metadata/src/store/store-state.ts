@@ -29,6 +29,7 @@ import {
   targetKey,
 } from '../store-records';
 import type { StoreView } from './store-view';
+import { spanCodec, spanKey, type SpanPlacement, spansAfter } from './spans';
 
 export interface ShardState {
   readonly report: ShardReport;
@@ -48,6 +49,7 @@ export interface StoreState {
 
 /** State of the store at one revision. */
 export interface StoreSnapshot extends StoreState {
+  readonly descriptors: readonly SpanPlacement[];
   /** Registrations of the running nodes of all services. */
   readonly registrations: readonly NodeRegistration[];
   /** Returns the revision of a record's last change; 0n if the record is absent. */
@@ -65,11 +67,11 @@ export function wantedReplicas({ settings, nodes }: Pick<StoreState, 'settings' 
 
 /** Combines the stored records with the initial placements and the registrations of storage nodes. */
 export function storeStateOf(
-  records: Pick<StoreView, 'settings' | 'nodes' | 'reportOf' | 'targetOf'>,
+  records: Pick<StoreView, 'settings' | 'nodes' | 'reportOf' | 'targetOf' | 'spanOf'>,
   placements: readonly ShardPlacement[],
   running: readonly NodeRegistration[],
 ): StoreState {
-  const shards = placements.map((placement) => ({
+  const shards = [...placements, ...spansAfter(placements.length, records)].map((placement) => ({
     report: records.reportOf(placement.shard) ?? initialReport(placement),
     target: records.targetOf(placement.shard),
   }));
@@ -101,17 +103,24 @@ export async function readStoreState(coordination: Coordination, call?: Call): P
     return node !== undefined && entry.key.equals(nodeKey(node.service, node.nodeId)) ? [node] : [];
   });
   const settings = get(settingsKey());
+  const spanOf = (shard: number): SpanPlacement | undefined => decodeIfValid(spanCodec, get(spanKey(shard)));
   const state = storeStateOf(
     {
       settings: settings === undefined ? DEFAULT_SETTINGS : settingsCodec.decode(settings),
       nodes: () => nodes.flatMap((entry) => decodeIfValid(storeNodeCodec, entry) ?? []),
       reportOf: (shard) => decodeIfValid(reportCodec, get(reportKey(shard))),
+      spanOf,
       targetOf: (shard) => decodeIfValid(targetCodec, get(targetKey(shard))),
     },
     placed.map((entry) => placementCodec.decode(entry)),
     registrations.filter(({ service }) => service === 'storage-shard'),
   );
-  return { ...state, registrations, revisionOf: (key) => get(key)?.modRevision ?? 0n };
+  return {
+    ...state,
+    descriptors: spansAfter(placed.length, { spanOf }),
+    registrations,
+    revisionOf: (key) => get(key)?.modRevision ?? 0n,
+  };
 }
 
 /** Builds the record of a running node from its registration. A removed node that returns with a new data folder is treated as a new node. */

@@ -27,6 +27,18 @@ import {
   targetCodec,
   targetKey,
 } from '../store-records';
+import { spanCodec, spanKey, type SpanPlacement, spansPrefix } from './spans';
+
+/** Extent of a change of the store's metadata. */
+export interface StoreChange {
+  /** Shards with a new report, target or descriptor, in order. Undefined if any shard may be concerned, as by new settings. */
+  readonly shards: readonly number[] | undefined;
+  /** Whether a descriptor may have changed. */
+  readonly hasSpans: boolean;
+}
+
+const ANY_CHANGE: StoreChange = { shards: undefined, hasSpans: true };
+const KEY_OF_SHARD = /\/store\/(shards|targets|spans)\/(\d{5})$/;
 
 /**
  * Cache of the sharded store's metadata: settings, node records, shard reports and shard targets. The cache may be stale. Invalid records
@@ -38,6 +50,7 @@ export class StoreView {
   private readonly settingsKey = settingsKey();
   /** Settings as of the latest change. Most requests ask for a feature. */
   private current: StoreSettings | undefined;
+  private latestChange = ANY_CHANGE;
   private versionRead: Promise<number> | undefined;
 
   constructor(
@@ -49,7 +62,10 @@ export class StoreView {
     },
   ) {
     this.mirror = new RangeMirror(ports, prefixRange(storePrefix()));
-    this.mirror.onChange(() => (this.current = undefined));
+    this.mirror.onChange((keys) => {
+      this.current = undefined;
+      this.latestChange = this.changeOf(keys);
+    });
   }
 
   /** Whether the records have been read at least once. */
@@ -96,13 +112,24 @@ export class StoreView {
     return this.read(this.mirror.get(targetKey(shard)), targetCodec);
   }
 
+  spanOf(shard: number): SpanPlacement | undefined {
+    return this.read(this.mirror.get(spanKey(shard)), spanCodec);
+  }
+
+  /** Reads all descriptors with a linearizable request. */
+  async readSpans(): Promise<SpanPlacement[]> {
+    const { key, rangeEnd } = prefixRange(spansPrefix());
+    const { entries } = await this.ports.coordination.range(key, rangeEnd);
+    return entries.map((entry) => spanCodec.decode(entry));
+  }
+
   /** Returns the revision of a key's last change, for a compare-and-set; 0n if the key is absent. */
   revisionOf(key: Buffer): bigint {
     return this.mirror.get(key)?.modRevision ?? 0n;
   }
 
-  onChange(listener: () => void): Cancel {
-    return this.mirror.onChange(listener);
+  onChange(listener: (change: StoreChange) => void): Cancel {
+    return this.mirror.onChange(() => listener(this.latestChange));
   }
 
   /** Waits until the records have been read and `find` returns a value. Calls `find` after every change. */
@@ -112,6 +139,13 @@ export class StoreView {
 
   close(): void {
     this.mirror.close();
+  }
+
+  private changeOf(keys: readonly Buffer[] | undefined): StoreChange {
+    if (keys === undefined || keys.some((key) => key.equals(this.settingsKey))) return ANY_CHANGE;
+    const matches = keys.map((key) => KEY_OF_SHARD.exec(key.toString('latin1'))).filter((match) => match !== null);
+    const shards = [...new Set(matches.map((match) => Number(match[2])))].sort((a, b) => a - b);
+    return { shards, hasSpans: matches.some((match) => match[1] === 'spans') };
   }
 
   private read<T>(entry: CoordinationEntry | undefined, codec: MetadataCodec<T>): T | undefined {

@@ -202,8 +202,10 @@ export class MemoryCoordination implements Coordination {
   }
 
   private select(key: Buffer, rangeEnd?: Buffer): CoordinationEntry[] {
-    return [...this.entries.values()]
-      .filter((entry) => within(text(entry.key), text(key), rangeEnd === undefined ? undefined : text(rangeEnd)))
+    const [start, end] = [text(key), rangeEnd && text(rangeEnd)];
+    return [...this.entries]
+      .filter(([name]) => within(name, start, end))
+      .map(([, entry]) => entry)
       .sort((a, b) => a.key.compare(b.key));
   }
 

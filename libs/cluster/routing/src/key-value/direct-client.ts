@@ -1,5 +1,6 @@
 import {
   addsData,
+  checkHashedKey,
   type Mutation,
   mutationBytes,
   type MutationResult,
@@ -12,6 +13,7 @@ import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
 import { type Batch, ShardBatcher } from '../routing/shard-batcher';
 import type { ShardRouter } from '../routing/shard-router';
+import { divide } from '../routing/divide';
 import type { VersionedValue } from './versioned-value';
 import type { TimestampClient } from '../timestamp-client';
 
@@ -27,6 +29,8 @@ interface Session {
 }
 
 const SEQUENCE_MAX = 0xffff_ffff;
+/** Number of session ids that one request to the oracle fetches. Each further batch in flight would otherwise cost a round trip. */
+const SESSION_IDS = 256;
 /** Time limits for calls that have none. */
 export const GET_TIMEOUT_US = 10_000_000;
 const MUTATE_TIMEOUT_US = 30_000_000;
@@ -37,6 +41,8 @@ export class DirectClient {
   private readonly mutations: ShardBatcher<Mutation, Mutated>;
   /** Sessions that have no batch in flight, by shard. */
   private readonly idleSessions = new Map<ShardId, Session[]>();
+  /** Timestamps that no session has as its id yet. */
+  private spareIds = { first: 0n, count: 0 };
 
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'tracer'>,
@@ -51,12 +57,21 @@ export class DirectClient {
       router,
       (batch) => this.sendMutations(batch),
       addsData,
+      (mutation) => this.isSpread(mutation),
     );
   }
 
   /** Returns the newest value of a key. The caller must have validated the key. */
   get(key: Buffer, call = UNLIMITED): Promise<VersionedValue> {
     return this.gets.run(key, key, key.length, orWithin(call, this.ports.clock, GET_TIMEOUT_US));
+  }
+
+  /** Reports whether the keys of a conditional write lie on several shards. `mutate` then fails with `wrong-shard`. */
+  isSpread(mutation: Mutation): boolean {
+    const { routing } = this;
+    if (mutation.kind !== 'conditional' || routing.cluster === undefined || !routing.map.hasSplits) return false;
+    const parts = divide(routing.map, { reads: mutation.checks, ranges: [], writes: mutation.writes });
+    return parts.size > 1 || !parts.has(routing.shardOf(mutation.key));
   }
 
   /**
@@ -66,6 +81,8 @@ export class DirectClient {
    */
   async mutate(mutation: Mutation, given = UNLIMITED): Promise<Mutated> {
     const call = orWithin(given, this.ports.clock, MUTATE_TIMEOUT_US);
+    // The shard would reject the whole batch.
+    if (mutation.kind !== 'conditional') checkHashedKey(mutation.key, 'the key');
     if (mutation.kind === 'renew') await this.router.require('key-deadlines', 'a renewal', { call });
     if (mutation.ttlMs !== undefined && !this.routing.store.supports('time-to-live')) await this.checkUpgraded(call);
     const result = await this.mutations.run(mutation.key, mutation, mutationBytes(mutation), call);
@@ -103,7 +120,7 @@ export class DirectClient {
   private async sendMutations(batch: Batch<Mutation>): Promise<(Mutated | 'locked')[]> {
     const { shard, operations: mutations, wait, call, delivery } = batch;
     const idle = this.idleSessionsOf(shard);
-    const session = idle.pop() ?? { id: await this.timestamps.nextFor(call), sequence: 0 };
+    const session = idle.pop() ?? { id: await this.newSessionId(call), sequence: 0 };
     const request = {
       kind: 'mutate',
       shard,
@@ -128,9 +145,16 @@ export class DirectClient {
       if (error.kind !== 'failed-precondition') throw error;
       // The session has expired. No copy of the batch ran, or the router would have reported an unknown outcome. So the batcher may send
       // the mutations again, in a new session.
-      idle.length = 0;
+      idle.length = this.spareIds.count = 0;
       return [];
     }
+  }
+
+  private async newSessionId(call: Call): Promise<Timestamp> {
+    if (this.spareIds.count === 0)
+      this.spareIds = { first: await this.timestamps.nextFor(call, SESSION_IDS), count: SESSION_IDS };
+    this.spareIds.count--;
+    return this.spareIds.first++;
   }
 
   private idleSessionsOf(shard: ShardId): Session[] {

@@ -13,6 +13,8 @@ async function readerOf(atReplica: NewestValue) {
   const sent: StorageRequest[] = [];
   const reader = new RecentReader(cluster.ports('client:1'), routing, {
     closed: router.closed,
+    followSplit: () => Promise.reject(new Error('no shard splits')),
+    roundTripUs: () => 0,
     ready: () => routing.ready(),
     request: async (_, request) => {
       sent.push(request);

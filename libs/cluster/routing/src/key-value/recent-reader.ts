@@ -33,7 +33,7 @@ export class RecentReader {
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'timers'>,
     routing: Routing,
-    private readonly router: Pick<ShardRouter, 'request' | 'ready' | 'closed'>,
+    private readonly router: Pick<ShardRouter, 'request' | 'ready' | 'closed' | 'roundTripUs' | 'followSplit'>,
     { cacheBytes = CACHE_BYTES_DEFAULT }: CacheOptions = {},
   ) {
     this.cache = new ValueCache(cacheBytes);

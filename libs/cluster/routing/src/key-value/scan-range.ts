@@ -1,4 +1,3 @@
-import { hashTag } from '@synod/consistent-hashing';
 import { KEY_BYTES_MAX, SCAN_ROWS_MAX } from '@synod/messages';
 import { prefixEnd, successor, SynodError } from '@synod/runtime';
 import type { Bytes } from '../limits';
@@ -82,25 +81,10 @@ export function contains({ start, end }: ScanRange, key: Buffer): boolean {
   return key.compare(start) >= 0 && (end.length === 0 || key.compare(end) < 0);
 }
 
-/**
- * Reports whether a range lies within one hash tag: all its keys share a prefix with a complete tag, such as `cart/{ada}`. Such a range is
- * stored in a single shard.
- */
-export function isWithinOneTag({ start, end }: ScanRange): boolean {
-  if (hashTag(start).length === start.length || end.length === 0) return false;
-  const tagEnd = prefixEnd(start.subarray(0, start.indexOf('}', start.indexOf('{')) + 1));
-  return tagEnd !== undefined && end.compare(tagEnd) <= 0;
-}
+const FIRST_KEY = Buffer.of(0);
+const AFTER_LAST_KEY = Buffer.alloc(KEY_BYTES_MAX + 1, 0xff);
 
-/**
- * Checks the ranges that a read-write transaction has scanned. Each range must lie within one hash tag, so that a single shard can lock it.
- * @throws {SynodError} `invalid-argument` if a range spans several hash tags
- */
-export function checkRangeTags(ranges: readonly ScanRange[]): void {
-  const index = ranges.findIndex((range) => !isWithinOneTag(range));
-  if (index < 0) return;
-  throw new SynodError(
-    'invalid-argument',
-    `ranges[${index}] spans several hash tags: a transaction that writes can scan only within one tag, such as the prefix "{cart}/"`,
-  );
+/** Returns a range with the same keys and no open end. Locks and claims need both bounds. */
+export function bounded({ start, end }: ScanRange): ScanRange {
+  return { start: start.length === 0 ? FIRST_KEY : start, end: end.length === 0 ? AFTER_LAST_KEY : end };
 }

@@ -1,6 +1,8 @@
 import type { StorageRequest, Attestation } from '@synod/messages';
+import { ManualTime } from '@synod/metadata/testing';
 import { SynodError } from '@synod/runtime';
 import { type ReadRequest, AttestedReads } from './attested-reads';
+import { Zones } from './zones';
 
 const NODES = ['a', 'b', 'c'];
 const LEAD = { round: 5, replica: 2, attesters: [1, 3] };
@@ -12,9 +14,10 @@ const LEAD = { round: 5, replica: 2, attesters: [1, 3] };
 async function read(shards: number[], attest: (shard: number) => Attestation[], voters = NODES) {
   const asked: [string, StorageRequest][] = [];
   const routing = {
+    zones: new Zones({ nodes: () => [], onChange: () => () => undefined }, undefined),
     shard: (shard: number) => ({ name: '', led: true, leader: NODES[shard % 3], candidates: () => voters }),
   };
-  const reads = new AttestedReads(routing, async (address, request) => {
+  const reads = new AttestedReads({ clock: new ManualTime() }, routing, async (address, request) => {
     asked.push([address, request]);
     return { kind: 'attestations', attestations: request.kind === 'attest' ? request.shards.flatMap(attest) : [] };
   });
@@ -63,8 +66,11 @@ describe('AttestedReads', () => {
     expect((await read([0, 1], attest)).versions).toEqual([2n, 2n]);
   });
 
-  it('wakes no further node for reads of one node', async () => {
-    expect(await read([0, 3], promised(5, 2))).toEqual({ asked: [], versions: [2n, 2n] });
+  it('wakes one further node for reads of one node', async () => {
+    expect(await read([0, 3], promised(5, 2))).toEqual({
+      asked: [['b', { kind: 'attest', shard: 0, shards: [0, 3] }]],
+      versions: [1n, 1n],
+    });
   });
 
   it('asks no attester of a shard with five voters', async () => {

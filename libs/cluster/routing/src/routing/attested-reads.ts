@@ -1,13 +1,12 @@
-import { confirms, type StorageRequest, type StorageResponse, type Attestation } from '@synod/messages';
-import { type ErrorResponse, SynodError, type Traced, type Tracer } from '@synod/runtime';
+import { type Attestation, confirms, type Lead, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { type ErrorResponse, pipelineDepth, SynodError, type Traced } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
+import type { ClientPorts } from '../ports';
+import { Attesters } from './attesters';
 import type { Routing } from './routing';
 
-export type ReadRequest = StorageRequest & { readonly kind: 'get' | 'read' };
+export type ReadRequest = StorageRequest & { readonly kind: 'get' | 'read' | 'list' | 'changes' };
 type Answer = Exclude<StorageResponse, ErrorResponse>;
-
-/** Number of voters with which the leader and any one follower form a quorum. */
-const VOTERS = 3;
 
 interface Read extends Traced {
   readonly request: ReadRequest;
@@ -15,90 +14,176 @@ interface Read extends Traced {
   readonly resolve: (answer: Promise<Answer>) => void;
 }
 
+/** Request to one attester, for all reads that leave together. */
+interface Inquiry {
+  readonly shards: ShardId[];
+  /** Undefined until the request is sent. Its value is undefined if the attester has failed. */
+  answer?: Promise<Answer | undefined>;
+}
+
+const PROBE: StorageRequest = { kind: 'attest', shard: 0, shards: [] };
+const PROBE_TIMEOUT_US = 2_000_000;
+/** Pause between two measurements by a client that only writes. A long round trip is measured sooner, because it may be wrong. */
+const MEASURE_PAUSE = { usMax: 1_000_000, roundTrips: 8 } as const;
+
+/** Reports whether the asker of a request should confirm the leader. */
+export function wantsAttester(request: StorageRequest): request is ReadRequest {
+  // The watch of one shard asks only for a change that the shard has announced, which needs no confirmation at all.
+  if (request.kind === 'changes') return request.otherShards.length > 0 && request.throughTs > 0n;
+  return request.kind === 'get' || request.kind === 'read' || request.kind === 'list';
+}
+
 /**
- * Confirms the leaders of reads that go to several nodes at once. Each node then attests for the shards that another one leads, so no
- * leader has to ask its followers, and the reads take one round trip.
+ * Confirms the leaders of reads. The reader asks the leader and one more voter, the _attester_, at the same time. So no leader has to ask
+ * its followers, and a read takes one round trip.
  * Source: Ongaro, "Consensus: Bridging Theory and Practice", §6.4 (ReadIndex). Differs from the thesis: the reader collects the quorum.
  *
  * Invariant `attester-follows-the-read`: an attester is asked after the read began. If neither it nor the leader has promised a higher
  * ballot, no other leader had been elected at that time. No clock takes part.
  */
 export class AttestedReads {
+  readonly attesters: Attesters;
   private gathered: Read[] = [];
+  private nextMeasurementUs = 0;
 
   constructor(
-    private readonly routing: Pick<Routing, 'shard'>,
-    /** Sends a `attest` request to one node, once and with a short time limit. */
-    private readonly ask: (address: string, request: StorageRequest) => Promise<Answer>,
-    private readonly tracer?: Tracer,
-  ) {}
+    private readonly ports: Pick<ClientPorts, 'clock' | 'tracer'>,
+    private readonly routing: Pick<Routing, 'shard' | 'zones'>,
+    /** Sends a request to one node, once. */
+    private readonly ask: (address: string, request: StorageRequest, timeoutUs: number) => Promise<Answer>,
+  ) {
+    this.attesters = new Attesters(ports.clock, routing.zones.isNear, (address) =>
+      this.probe(address, this.attesters.timeoutUs),
+    );
+  }
 
   /**
-   * Returns an answer whose leader is confirmed.
+   * Returns an answer whose leaders are confirmed.
    * @param send sends a request to the leader of the shard
    */
   read(request: ReadRequest, send: Read['send']): Promise<Answer> {
     return new Promise((resolve) => {
-      const count = this.gathered.push({ request, send, resolve, span: this.tracer?.active() });
+      const count = this.gathered.push({ request, send, resolve, span: this.ports.tracer?.active() });
       if (count === 1) void Promise.resolve().then(() => this.sendGathered());
     });
   }
 
+  /** Measures the round trip to a quorum of a shard from time to time. The duration of a write would include the disks. */
+  measure(shard: ShardId): void {
+    const nowUs = this.ports.clock.monotonicUs();
+    if (nowUs >= this.nextMeasurementUs) void this.measureNow(shard, nowUs);
+  }
+
+  private async measureNow(shard: ShardId, sentUs: number): Promise<void> {
+    const target = this.routing.shard(shard);
+    if (target.leader === undefined) return;
+    const { roundTrip } = this.attesters;
+    const quorum = [target.leader, this.attesters.choose(target.candidates(), target.leader) ?? []].flat();
+    this.nextMeasurementUs = sentUs + MEASURE_PAUSE.usMax;
+    try {
+      await Promise.all(quorum.map((address) => this.probe(address, PROBE_TIMEOUT_US)));
+    } catch (error) {
+      if (error instanceof SynodError) return;
+      throw error;
+    }
+    roundTrip.record(sentUs, this.ports.clock.monotonicUs());
+    if (!roundTrip.isKnown || pipelineDepth(roundTrip.us) > 1)
+      this.nextMeasurementUs = sentUs + Math.min(MEASURE_PAUSE.usMax, MEASURE_PAUSE.roundTrips * roundTrip.us);
+  }
+
+  private probe(address: string, timeoutUs: number): Promise<Answer> {
+    const ask = (): Promise<Answer> =>
+      this.ask(address, PROBE, timeoutUs).catch((error: unknown) => {
+        this.attesters.failed(address, error);
+        throw error;
+      });
+    return this.ports.tracer?.within(undefined, ask) ?? ask();
+  }
+
   private sendGathered(): void {
-    const { gathered, routing } = this;
+    const { gathered } = this;
+    const sentUs = this.ports.clock.monotonicUs();
     this.gathered = [];
-    /** Reads by the address of their attester. Only a node that gets a read anyway is an attester. */
-    const byAttester = new Map<string | undefined, Read[]>();
-    for (const { request } of gathered) byAttester.set(routing.shard(request.shard).leader, []);
-    byAttester.delete(undefined);
-    for (const read of gathered) {
-      const target = routing.shard(read.request.shard);
-      const voters = byAttester.size > 1 ? target.candidates() : [];
-      const attester = voters.find((voter) => voter !== target.leader && byAttester.has(voter));
-      if (attester !== undefined && voters.length === VOTERS) byAttester.get(attester)?.push(read);
-      else read.resolve(this.send(read, read.request));
-    }
-    for (const [address, reads] of byAttester) {
-      if (address === undefined || reads.length === 0) continue;
-      const attestations = this.attestations(address, reads);
-      for (const read of reads) read.resolve(this.attested(read, attestations));
-    }
+    /** Inquiries by address. Every node that gets a read has an entry, so that the choice wakes as few further nodes as it can. */
+    const inquiries = new Map<string, Inquiry>();
+    for (const { request } of gathered) inquiries.set(this.leaderOf(request.shard), { shards: [] });
+    const byShard = new Map<ShardId, Inquiry>();
+    const isAttested = gathered.map(({ request }) => this.assign(request, inquiries, byShard));
+    for (const [address, inquiry] of inquiries)
+      if (inquiry.shards.length > 0) inquiry.answer = this.inquire(address, inquiry.shards, gathered);
+    gathered.forEach((read, index) => {
+      const request = isAttested[index] === true ? withAttester(read.request) : read.request;
+      read.resolve(this.confirmed(read, request, byShard, sentUs));
+    });
   }
 
-  private async attested(read: Read, attestations: Promise<readonly Attestation[]>): Promise<Answer> {
-    const { request } = read;
-    const answer = await this.send(read, withAttester(request));
-    const lead = answer.kind === 'got' || answer.kind === 'read' ? answer.lead : undefined;
-    if (lead === undefined) return answer; // The leader has asked its followers itself.
-    const attestation = (await attestations).find(({ shard }) => shard === request.shard);
-    return attestation !== undefined && confirms(attestation, lead) ? answer : this.send(read, request);
+  /** Chooses an attester for each shard of a request. Reports whether all have one. */
+  private assign(request: ReadRequest, inquiries: Map<string, Inquiry>, byShard: Map<ShardId, Inquiry>): boolean {
+    const leader = this.leaderOf(request.shard);
+    for (const shard of 'otherShards' in request ? [request.shard, ...request.otherShards] : [request.shard]) {
+      if (byShard.has(shard)) continue;
+      const attester = this.attesters.choose(this.routing.shard(shard).candidates(), leader, inquiries);
+      if (attester === undefined) return false;
+      const inquiry = inquiries.get(attester) ?? { shards: [] };
+      inquiry.shards.push(shard);
+      inquiries.set(attester, inquiry);
+      byShard.set(shard, inquiry);
+    }
+    return true;
   }
 
-  /** Returns no attestations if the node fails to answer. */
-  private attestations(address: string, reads: readonly Read[]): Promise<readonly Attestation[]> {
-    const shards: ShardId[] = [];
-    for (const { request } of reads) if (!shards.includes(request.shard)) shards.push(request.shard);
-    const ask = (): Promise<Answer> => this.ask(address, { kind: 'attest', shard: 0, shards });
-    return (this.tracer?.shared(reads, ask) ?? ask()).then(attestationsIn, noAttestations);
+  private leaderOf(shard: ShardId): string {
+    const target = this.routing.shard(shard);
+    return target.leader ?? target.candidates()[0] ?? '';
+  }
+
+  private inquire(address: string, shards: ShardId[], reads: readonly Read[]): Promise<Answer | undefined> {
+    const { attesters } = this;
+    const ask = (): Promise<Answer> => this.ask(address, { kind: 'attest', shard: 0, shards }, attesters.timeoutUs);
+    return (this.ports.tracer?.shared(reads, ask) ?? ask()).catch((error: unknown) => attesters.failed(address, error));
+  }
+
+  private async confirmed(
+    read: Read,
+    request: ReadRequest,
+    byShard: ReadonlyMap<ShardId, Inquiry>,
+    sentUs: number,
+  ): Promise<Answer> {
+    let answer = await this.send(read, request);
+    // A leader without a lead has asked its followers itself.
+    for (const lead of leadsIn(answer)) {
+      const { shard = request.shard } = lead;
+      const attestation = attestationIn(await byShard.get(shard)?.answer, shard);
+      if (attestation !== undefined && confirms(attestation, lead)) continue;
+      answer = await this.send(read, read.request);
+      break;
+    }
+    // The answer to a watch may have needed no quorum.
+    if (request.kind !== 'changes') this.attesters.roundTrip.record(sentUs, this.ports.clock.monotonicUs());
+    return answer;
   }
 
   private send({ send, span }: Read, request: ReadRequest): Promise<Answer> {
-    return this.tracer === undefined ? send(request) : this.tracer.within(span, () => send(request));
+    const { tracer } = this.ports;
+    return tracer === undefined ? send(request) : tracer.within(span, () => send(request));
   }
 }
 
 function withAttester(request: ReadRequest): ReadRequest {
-  const { shard, keys } = request;
-  return request.kind === 'get'
-    ? { kind: 'get', shard, keys, wait: request.wait, attested: true }
-    : { kind: 'read', shard, keys, readTs: request.readTs, attested: true };
+  const { kind, shard } = request;
+  // A literal is quicker than a copy.
+  if (kind === 'get') return { kind, shard, keys: request.keys, wait: request.wait, attested: true };
+  if (kind === 'read') return { kind, shard, keys: request.keys, readTs: request.readTs, attested: true };
+  return { ...request, attested: true };
 }
 
-function attestationsIn(answer: Answer): readonly Attestation[] {
-  return answer.kind === 'attestations' ? answer.attestations : [];
+function leadsIn(answer: Answer): readonly (Lead & { readonly shard?: ShardId })[] {
+  if (answer.kind === 'listed' || answer.kind === 'changes') return answer.leads ?? [];
+  return (answer.kind === 'got' || answer.kind === 'read') && answer.lead !== undefined ? [answer.lead] : [];
 }
 
-function noAttestations(error: unknown): readonly Attestation[] {
-  if (error instanceof SynodError) return [];
-  throw error;
+function attestationIn(answer: Answer | undefined, shard: ShardId): Attestation | undefined {
+  if (answer?.kind !== 'attestations') return undefined;
+  for (const attestation of answer.attestations) if (attestation.shard === shard) return attestation;
+  return undefined;
 }

@@ -9,20 +9,27 @@ import {
 } from '@synod/runtime';
 import type { ClientPorts } from '../ports';
 
+/** Time limit of a probe. It outlasts the stream's check for silence. */
+const PROBE_TIMEOUT_US = 2_000_000;
+
 /** Sends the requests of one protocol through a `Failover`, over one stream for each node. */
 export class FailoverClient<Req, Res extends { readonly kind: string }> {
   private readonly failover: Failover;
   private readonly streams = new Map<string, RequestStream<Req, Res>>();
   /** Streams that were opened with a previous access token. Each stream stays open until its pending requests are answered. */
   private readonly retired = new Set<RequestStream<Req, Res>>();
+  /** Addresses with a probe in flight. */
+  private readonly probed = new Set<string>();
 
   constructor(
     private readonly ports: ClientPorts,
     private readonly protocol: RequestProtocol<Req, Res>,
     /** Returns the id of the cluster that this client belongs to. Nodes of other clusters must not execute the client's requests. */
     private readonly clusterId?: () => string | undefined,
+    /** Request without an effect. It finds out whether a leader that was down is back, while no call has to wait for that node. */
+    probe?: Req,
   ) {
-    this.failover = new Failover(ports);
+    this.failover = new Failover(ports, probe === undefined ? undefined : (address) => void this.probe(address, probe));
   }
 
   get closed(): AbortSignal {
@@ -59,6 +66,14 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
   close(): void {
     this.failover.close();
     for (const stream of [...this.streams.values(), ...this.retired]) stream.close();
+  }
+
+  private async probe(address: string, request: Req): Promise<void> {
+    if (this.probed.has(address)) return;
+    this.probed.add(address);
+    // Any answer marks the node as up, even an error.
+    await Promise.allSettled([this.askAt(address, request, PROBE_TIMEOUT_US)]);
+    this.probed.delete(address);
   }
 
   private stream(address: string): RequestStream<Req, Res> {

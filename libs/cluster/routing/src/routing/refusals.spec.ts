@@ -12,7 +12,8 @@ function served(login: () => string) {
   serveRequests<TimestampRequest, TimestampResponse>(
     cluster.ports('server:1'),
     oracleProtocol(),
-    async ({ count }, caller) => {
+    async (request, caller) => {
+      const count = request.kind === 'timestamps' ? request.count : 0;
       if (caller?.token !== valid.token) throw new SynodError('unauthenticated', 'expired');
       await new Promise<void>((resolve) => time.after(count * 1_000, resolve));
       return { kind: 'timestamps', first: 1n, count };

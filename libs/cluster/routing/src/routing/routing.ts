@@ -1,4 +1,4 @@
-import { shardOf, SLOT_HASH } from '@synod/consistent-hashing';
+import { SLOT_HASH } from '@synod/consistent-hashing';
 import {
   type ClusterRecord,
   type Coordination,
@@ -10,16 +10,22 @@ import {
   type Service,
   type ShardPlacement,
   type ShardReport,
+  type SpanPlacement,
+  spansAfter,
+  type StoreChange,
   type StoreState,
   storeStateOf,
   StoreView,
 } from '@synod/metadata';
 import { type Cancel, type Log, type Random, SynodError, type Target, type Timers } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
+import { Zones } from './zones';
+import { ShardMap } from './shard-map';
 
 /** The client's view of the cluster: nodes, shards, and the probable leader of each shard. All information may be outdated. */
 export class Routing {
   readonly store: StoreView;
+  readonly zones: Zones;
   private readonly directory: NodeDirectory;
   private readonly view: PlacementView;
   private readonly shards = new Map<ShardId, Target>();
@@ -30,18 +36,24 @@ export class Routing {
   /** Ids of the running storage nodes with a full disk. Cached, because every write checks this list. */
   private fullNodes: readonly string[] | undefined;
   private known: ClusterRecord | undefined;
+  private readonly descriptors: SpanPlacement[] = [];
+  /** Map of `descriptors`. It is built at its first use, so that splits cost an idle client next to nothing. */
+  private knownMap: ShardMap | undefined;
 
   constructor(ports: {
     readonly coordination: Coordination;
     readonly timers: Timers;
     readonly random: Random;
     readonly log: Log;
+    readonly zone?: string | undefined;
   }) {
     this.directory = new NodeDirectory(ports);
     this.directory.onChange(() => (this.fullNodes = undefined));
+    this.zones = new Zones(this.directory, ports.zone);
     this.view = new PlacementView(ports);
     this.store = new StoreView(ports);
-    for (const source of [this.directory, this.view, this.store]) source.onChange(() => this.voters.clear());
+    for (const source of [this.directory, this.view]) source.onChange(() => this.voters.clear());
+    this.store.onChange((change) => this.follow(change));
     this.bootstrap = this.learnCluster();
     // Callers of `ready` receive the error from the same promise. This handler only prevents an unhandled rejection.
     this.bootstrap.catch(() => undefined);
@@ -61,17 +73,33 @@ export class Routing {
   }
 
   /**
-   * Number of shards in the cluster.
+   * Last known owners of all keys.
    * @throws {SynodError} `unavailable` until `ready` has resolved
    */
-  get shardCount(): number {
+  get map(): ShardMap {
     if (this.known === undefined)
       throw new SynodError('unavailable', 'the cluster is not bootstrapped yet, or not known here');
-    return this.known.shardCount;
+    return (this.knownMap ??= new ShardMap(this.known.shardCount, [...this.descriptors]));
+  }
+
+  /** Returns a map with every shard that was founded before this call. */
+  async readMap(): Promise<ShardMap> {
+    this.learnSpans(await this.store.readSpans());
+    return this.map;
+  }
+
+  /** Number of known shards, hashed and ordered. */
+  get shardCount(): number {
+    return (this.known?.shardCount ?? this.map.hashedCount) + this.descriptors.length;
+  }
+
+  /** Reports whether a shard may have been founded since the map was last updated. */
+  mayBeNew(shard: ShardId): boolean {
+    return shard >= (this.known?.shardCount ?? Infinity) + this.descriptors.length;
   }
 
   shardOf(key: Uint8Array): ShardId {
-    return shardOf(key, this.shardCount);
+    return this.map.shardOf(key);
   }
 
   /**
@@ -89,10 +117,14 @@ export class Routing {
 
   /**
    * Returns the destination for one request to any replica of a shard. The replica may redirect the request to the leader.
-   * @param salt random number that selects the first replica to try
+   * @param salt random number that selects the first of the nearest replicas
    */
   anyReplica(shard: ShardId, salt: number): Target {
-    return { ...this.shard(shard), candidates: () => rotated(this.addressesOf(shard), salt), leader: undefined };
+    return {
+      ...this.shard(shard),
+      candidates: () => this.zones.nearestFirst(rotated(this.addressesOf(shard), salt)),
+      leader: undefined,
+    };
   }
 
   /**
@@ -113,7 +145,7 @@ export class Routing {
 
   /** Returns the initial members of a shard; undefined while they are unknown. */
   placementOf(shard: ShardId): ShardPlacement | undefined {
-    return this.view.placementOf(shard);
+    return this.view.placementOf(shard) ?? (this.known && this.descriptors[shard - this.known.shardCount]);
   }
 
   /** Returns the last known members of a shard, learners included. */
@@ -175,7 +207,30 @@ export class Routing {
       );
     }
     this.known = cluster;
+    this.learnSpans(spansAfter(cluster.shardCount, this.store));
     return cluster;
+  }
+
+  private follow({ shards, hasSpans }: StoreChange): void {
+    if (shards === undefined) this.voters.clear();
+    else for (const shard of shards) this.voters.delete(shard);
+    if (!hasSpans || this.known === undefined) return;
+    this.learnSpans(
+      shards?.flatMap((shard) => this.store.spanOf(shard) ?? []) ?? spansAfter(this.known.shardCount, this.store),
+    );
+  }
+
+  /** Adopts the descriptors that are news. Descriptors are only ever added, in order, and change once, when their split ends. */
+  private learnSpans(descriptors: readonly SpanPlacement[]): void {
+    if (this.known === undefined) return;
+    for (const descriptor of descriptors) {
+      const index = descriptor.shard - this.known.shardCount;
+      const endsSplit = this.descriptors[index]?.pending === true && descriptor.pending !== true;
+      if (index !== this.descriptors.length && !endsSplit) continue;
+      this.descriptors[index] = descriptor;
+      this.knownMap = undefined;
+      this.voters.delete(descriptor.shard);
+    }
   }
 
   /** Returns the last known address of each voter of a shard. The reported leader comes first. */

@@ -7,6 +7,7 @@ import {
   type Delivery,
   gaveUp,
   onAbort,
+  pipelineDepth,
   ServiceTime,
   SynodError,
   type Timers,
@@ -35,7 +36,7 @@ export type SendBatch<Op, Result> = (batch: Batch<Op>) => Promise<readonly (Resu
 
 /** Operation of one caller, from the call until its result. */
 interface Entry<Op, Result> extends Traced {
-  readonly shard: ShardId;
+  shard: ShardId;
   readonly key: Buffer;
   readonly operation: Op;
   readonly bytes: number;
@@ -52,6 +53,15 @@ interface Entry<Op, Result> extends Traced {
 
 /** Queue identifier: either a shard number, or a locked key that has its own queue. */
 type QueueName = ShardId | string;
+
+interface Queue<Op, Result> {
+  readonly name: QueueName;
+  readonly shard: ShardId;
+  readonly entries: Entry<Op, Result>[];
+  inflight: number;
+  /** Whether the next batch waits for the end of the event-loop turn, or for its wave. */
+  isForming: boolean;
+}
 
 /** Size at which a batch is closed, in bytes. */
 const BATCH_BYTES = 512 << 10;
@@ -72,14 +82,14 @@ const BUSY_CALLS = 8;
 const UNSENT = { inDoubt: false };
 
 /**
- * Collects single-key operations into batches. Each shard has one queue and at most one batch in flight, so batches grow with the load. A
- * locked key gets its own queue, so it does not delay other keys.
+ * Collects single-key operations into batches. Each shard has one queue and few batches in flight (`pipelineDepth`), so batches grow
+ * with the load. A locked key gets its own queue, so it does not delay other keys.
  *
  * Each call ends at its own deadline or abort, whatever becomes of its batch. Its operation is then not sent any more, unless a copy of the
  * batch may already have run (invariant `ended-calls-send-nothing`).
  */
 export class ShardBatcher<Op, Result> {
-  private readonly queues = new Map<QueueName, Entry<Op, Result>[]>();
+  private readonly queues = new Map<QueueName, Queue<Op, Result>>();
   /** Operations that have left their queues, by request. */
   private readonly sent = new Set<readonly Entry<Op, Result>[]>();
   private readonly waves: Waves;
@@ -93,12 +103,14 @@ export class ShardBatcher<Op, Result> {
   constructor(
     private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly tracer?: Tracer | undefined },
     private readonly routing: Routing,
-    private readonly router: Pick<ShardRouter, 'ready' | 'closed'>,
+    private readonly router: Pick<ShardRouter, 'ready' | 'closed' | 'roundTripUs' | 'followSplit'>,
     private readonly send: SendBatch<Op, Result>,
     /** Reports whether an operation needs free disk space. */
     private readonly addsData: (operation: Op) => boolean = () => false,
+    /** Reports whether splits have spread the keys of an operation over several shards. Its call then fails with `wrong-shard`. */
+    private readonly isSpread: (operation: Op) => boolean = () => false,
   ) {
-    this.waves = new Waves(ports.timers);
+    this.waves = new Waves(ports, router.roundTripUs);
     onAbort(router.closed, () => this.alarm?.cancel());
   }
 
@@ -134,29 +146,39 @@ export class ShardBatcher<Op, Result> {
   }
 
   private enqueue(name: QueueName, entry: Entry<Op, Result>): void {
-    const queue = this.queues.get(name);
-    if (queue === undefined) void this.drain(name, entry.shard, [entry]);
-    else queue.push(entry);
+    let queue = this.queues.get(name);
+    if (queue === undefined)
+      this.queues.set(name, (queue = { name, shard: entry.shard, entries: [], inflight: 0, isForming: false }));
+    queue.entries.push(entry);
+    if (!queue.isForming) this.formBatch(queue);
   }
 
-  private async drain(name: QueueName, shard: ShardId, queue: Entry<Op, Result>[]): Promise<void> {
-    this.queues.set(name, queue);
-    const locked = name !== shard;
-    const send = async (): Promise<void> => {
-      const startUs = this.ports.clock.monotonicUs();
-      const taken = this.nextBatch(queue, startUs);
-      this.sent.add(taken);
-      queue.unshift(...(await this.exchange(shard, taken, locked)));
-      this.sent.delete(taken);
-      if (!locked) this.serviceTime.record(this.ports.clock.monotonicUs() - startUs);
-    };
+  /** Schedules the next batch of a queue, if it has operations and may have a further batch in flight. */
+  private formBatch(queue: Queue<Op, Result>): void {
+    if (queue.isForming || queue.entries.length === 0) return;
+    const locked = queue.name !== queue.shard;
+    if (queue.inflight > 0 && (locked || queue.inflight >= pipelineDepth(this.router.roundTripUs()))) return;
+    queue.isForming = true;
     const inWaves = (): boolean => this.pendingCalls >= BUSY_CALLS && !locked;
-    while (queue.length > 0) {
-      // Let the other calls of this event-loop turn join the batch.
-      if (!inWaves()) await new Promise<void>((resolve) => this.ports.timers.after(0, resolve));
-      await (inWaves() ? this.waves.join(send) : send());
-    }
-    this.queues.delete(name);
+    const send = (): Promise<void> => this.sendBatch(queue, locked);
+    if (inWaves()) void this.waves.join(send);
+    // Let the other calls of this event-loop turn join the batch.
+    else this.ports.timers.after(0, () => void (inWaves() ? this.waves.join(send) : send()));
+  }
+
+  private async sendBatch(queue: Queue<Op, Result>, locked: boolean): Promise<void> {
+    const startUs = this.ports.clock.monotonicUs();
+    const taken = this.nextBatch(queue.entries, startUs);
+    queue.isForming = false;
+    queue.inflight++;
+    this.sent.add(taken);
+    this.formBatch(queue);
+    queue.entries.unshift(...(await this.exchange(queue.shard, taken, locked)));
+    this.sent.delete(taken);
+    if (!locked) this.serviceTime.record(this.ports.clock.monotonicUs() - startUs);
+    queue.inflight--;
+    this.formBatch(queue);
+    if (queue.inflight === 0 && !queue.isForming) this.queues.delete(queue.name);
   }
 
   /** Takes a batch from a queue. While more calls wait than fit, refuses those that can no longer finish. */
@@ -208,6 +230,8 @@ export class ShardBatcher<Op, Result> {
       return entries.slice(results.length);
     } catch (error) {
       if (isWithdrawn) return entries;
+      if (error instanceof SynodError && error.kind === 'wrong-shard')
+        return this.sortOut(shard, entries, error, { deadlineUs, timeoutUs, signal: undefined });
       const denied = error instanceof SynodError && (error.kind === 'permission-denied' || error.kind === 'disputed');
       if (denied && entries.length > 1) return await this.exchangeHalves(shard, entries, wait);
       // A shard without space rejects a whole batch. The batch's deletions succeed when they travel alone.
@@ -222,6 +246,27 @@ export class ShardBatcher<Op, Result> {
       const wanted = isCongested ? this.batchBytes / 2 : this.batchBytes + BATCH_BYTES_MIN / 8;
       this.batchBytes = Math.max(BATCH_BYTES_MIN, Math.min(BATCH_BYTES, wanted));
     }
+  }
+
+  /** Takes the operations whose keys a split has moved out of a refused batch. Returns the others, which need not wait for the split. */
+  private sortOut(shard: ShardId, entries: Entry<Op, Result>[], refusal: SynodError, call: Call): Entry<Op, Result>[] {
+    const { map } = this.routing;
+    const moved = entries.filter(({ key, operation }) => map.shardOf(key) !== shard || this.isSpread(operation));
+    const leaving = moved.length > 0 ? moved : entries.filter(({ key }) => map.isLeaving(shard, key));
+    const waiting = leaving.length > 0 ? leaving : entries;
+    const routeAgain = (entry: Entry<Op, Result>): void => {
+      entry.shard = this.routing.shardOf(entry.key);
+      if (this.isSpread(entry.operation)) this.end(entry)?.reject(refusal);
+      else this.enqueue(entry.shard, entry);
+    };
+    this.sent.add(waiting);
+    void (moved.length > 0 ? Promise.resolve() : this.router.followSplit(refusal, map, { call }))
+      .then(
+        () => waiting.forEach(routeAgain),
+        (error: unknown) => waiting.forEach((entry) => this.end(entry)?.reject(error)),
+      )
+      .finally(() => this.sent.delete(waiting));
+    return entries.filter((entry) => !waiting.includes(entry));
   }
 
   /**
@@ -272,7 +317,7 @@ export class ShardBatcher<Op, Result> {
       return true;
     };
     for (const entries of this.sent) entries.forEach(isLive);
-    for (const queue of this.queues.values()) {
+    for (const { entries: queue } of this.queues.values()) {
       let kept = 0;
       for (const entry of queue) if (isLive(entry)) queue[kept++] = entry;
       queue.length = kept;

@@ -5,6 +5,7 @@ import {
   type Delivery,
   type ErrorResponse,
   orWithin,
+  pause,
   type StoreFeature,
   SynodError,
   Turnstile,
@@ -15,7 +16,8 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from './routing';
 import { FailoverClient } from './failover-client';
-import { AttestedReads } from './attested-reads';
+import { AttestedReads, wantsAttester } from './attested-reads';
+import type { ShardMap } from './shard-map';
 
 export type StorageAnswer = Exclude<StorageResponse, ErrorResponse>;
 
@@ -32,10 +34,12 @@ const DEFAULT_TIMEOUT_US = 5_000_000;
 const TRY_TIMEOUT_US = 2_000_000;
 /** Time added to a write's timeout for each byte. Large writes take longer on a slow disk, and an early retry would only add load. */
 const TRY_US_PER_BYTE = 10;
-/** Time limit for the answer of an attester. After this time, the leader must ask its followers. */
-const ATTESTER_TIMEOUT_US = 100_000;
 /** Number of pages that a client reads at a time. */
 const PAGES_MAX = 64;
+/** Pauses between two looks at the map while a split ends. The longest also passes between two reads of the map from the cluster. */
+const SPLIT_PAUSE_US = { min: 1_000, max: 500_000 };
+/** Requests without an attester whose senders need to know the round trip. */
+const FREQUENT = new Set<StorageRequest['kind']>(['mutate', 'commit-one-phase', 'get-recent']);
 
 /** Sends requests to the leaders of shards. */
 export class ShardRouter {
@@ -43,6 +47,7 @@ export class ShardRouter {
   readonly pages: Turnstile;
   private readonly failover: FailoverClient<StorageRequest, StorageResponse>;
   private readonly attested: AttestedReads;
+  private isRefreshingMap = false;
 
   constructor(
     private readonly ports: ClientPorts,
@@ -52,17 +57,19 @@ export class ShardRouter {
       ports,
       storageProtocol(),
       () => routing.cluster?.clusterId,
+      emptyRead(0),
     );
     this.pages = new Turnstile({ clock: ports.clock, timers: ports.timers, closed: this.closed }, PAGES_MAX);
-    this.attested = new AttestedReads(
-      routing,
-      (address, request) => this.failover.askAt(address, request, ATTESTER_TIMEOUT_US),
-      ports.tracer,
+    this.attested = new AttestedReads(ports, routing, (address, request, timeoutUs) =>
+      this.failover.askAt(address, request, timeoutUs),
     );
   }
 
+  /** Returns the measured round trip from this process to a quorum of a shard; 0 while it is unknown. */
+  readonly roundTripUs = (): number => this.attested.attesters.roundTrip.us;
+
   /**
-   * Sends a request to the leader of a shard. A `get-recent` request goes to a random replica first.
+   * Sends a request to the leader of a shard. A `get-recent` request goes to a near replica first.
    * @throws {SynodError} `outcome-unknown` if a write may have taken effect; `unavailable` or `overloaded` if no leader answered in time;
    * otherwise the error that the leader returned
    */
@@ -77,8 +84,10 @@ export class ShardRouter {
       delivery: options.delivery,
       isPatient: true,
     } as const;
-    if ((request.kind === 'get' || request.kind === 'read') && routing.store.supports('attested-reads'))
-      return this.attested.read(request, (read) => failover.ask(target, read, call, rules));
+    if (routing.store.supports('attested-reads')) {
+      if (wantsAttester(request)) return this.attested.read(request, (read) => failover.ask(target, read, call, rules));
+      if (FREQUENT.has(request.kind)) this.attested.measure(shard);
+    }
     return failover.ask(target, request, call, rules);
   }
 
@@ -89,6 +98,35 @@ export class ShardRouter {
       routing.cluster ??
       waitFor({ ...ports, closed }, this.callOf(options), routing.ready(), 'the start of the cluster')
     );
+  }
+
+  /** Reads the shard map as `Routing.readMap` does. The wait ends with its call and with `close`. */
+  async readMap(options: ShardRequestOptions = {}): Promise<ShardMap> {
+    const { routing, ports, closed } = this;
+    await this.ready(options);
+    return waitFor({ ...ports, closed }, this.callOf(options), routing.readMap(), 'the map of the shards');
+  }
+
+  /**
+   * Handles the failure of a request that was routed by `stale`. If its shard has split, waits for a newer map, by which the caller then
+   * routes again.
+   * @throws `error` unless it is `wrong-shard`; `unavailable` if the split does not end in time
+   */
+  async followSplit(error: unknown, stale: ShardMap, options: ShardRequestOptions = {}): Promise<void> {
+    if (!(error instanceof SynodError) || error.kind !== 'wrong-shard') throw error;
+    const { routing, ports, closed } = this;
+    const call = this.callOf(options);
+    for (let us = SPLIT_PAUSE_US.min; routing.map === stale; us = Math.min(Math.ceil(1.3 * us), SPLIT_PAUSE_US.max)) {
+      call.signal?.throwIfAborted();
+      closed.throwIfAborted();
+      if (ports.clock.monotonicUs() >= call.deadlineUs)
+        throw new SynodError('unavailable', 'a shard has not finished its split in time; see "synod shards"', {
+          cause: error,
+        });
+      // The new map normally arrives through a watch, but the member that serves the watch may be cut off.
+      if (us === SPLIT_PAUSE_US.max) void this.refreshMap();
+      await pause({ ...ports, closed }, call, us);
+    }
   }
 
   /** Reports whether the cluster has a feature. A negative answer of the cache is checked, because the cache may be stale. */
@@ -130,9 +168,8 @@ export class ShardRouter {
    * @param voters address of each voter; undefined for a node that does not run
    */
   async isLeaderless(shard: ShardId, voters: readonly (string | undefined)[], call: Call): Promise<boolean> {
-    const nothing = { kind: 'read', shard, keys: [], readTs: 0n } as const;
     const knowsNoLeader = (address: string): Promise<boolean> =>
-      this.failover.askAt(address, nothing, call.timeoutUs, call.signal).then(
+      this.failover.askAt(address, emptyRead(shard), call.timeoutUs, call.signal).then(
         () => false,
         (error: unknown) => {
           if (!(error instanceof SynodError)) throw error;
@@ -149,9 +186,24 @@ export class ShardRouter {
     this.failover.close();
   }
 
+  private async refreshMap(): Promise<void> {
+    if (this.isRefreshingMap) return;
+    this.isRefreshingMap = true;
+    await Promise.allSettled([
+      this.routing.readMap(),
+      pause({ ...this.ports, closed: this.closed }, UNLIMITED, SPLIT_PAUSE_US.max),
+    ]);
+    this.isRefreshingMap = false;
+  }
+
   private callOf({ call = UNLIMITED, timeoutUs = DEFAULT_TIMEOUT_US }: ShardRequestOptions): Call {
     return orWithin(call, this.ports.clock, timeoutUs);
   }
+}
+
+/** Returns a request without an effect that every release answers. */
+function emptyRead(shard: ShardId): StorageRequest {
+  return { kind: 'read', shard, keys: [], readTs: 0n };
 }
 
 function onlyReads(request: StorageRequest): boolean {
@@ -173,10 +225,13 @@ function onlyReads(request: StorageRequest): boolean {
     case 'claim':
     case 'release':
     case 'status':
+    // The founding changes no data either.
+    case 'found-span':
       return true;
     case 'mutate':
     case 'prepare':
     case 'commit-one-phase':
+    case 'inherit':
     case 'expel':
     case 'settle-dispute':
     case 'hold':
@@ -188,6 +243,7 @@ function onlyReads(request: StorageRequest): boolean {
 }
 
 function writtenBytes(request: StorageRequest): number {
+  if (request.kind === 'inherit') return request.command.length;
   if (request.kind === 'mutate') return request.mutations.reduce((sum, each) => sum + mutationBytes(each), 0);
   return 'writes' in request ? request.writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) : 0;
 }

@@ -7,7 +7,7 @@ import { Waves } from './waves';
  */
 async function waveOfCostlyRequest(chainLength: number): Promise<number> {
   const time = new ManualTime();
-  const waves = new Waves(time);
+  const waves = new Waves({ clock: time, timers: time }, () => 0);
   const startUs = time.monotonicUs();
   const send = (): Promise<void> => new Promise((resolve) => time.after(1_000, resolve));
   const chain = async (): Promise<void> => {

@@ -1,4 +1,4 @@
-import type { Timers, Tracer } from '@synod/runtime';
+import { BatchSpacing, type Clock, type Timers, type Tracer } from '@synod/runtime';
 
 /**
  * Maximum time that a wave (batch) of requests waits for the previous wave. The limit keeps an unavailable shard from blocking requests to
@@ -16,17 +16,23 @@ export type Cost = 'normal' | 'costly';
 
 /**
  * Sends requests in batches, called waves. New requests wait until the current wave is answered, and then form the next wave. Servers can
- * handle a whole wave with one round of messages and one disk sync.
+ * handle a whole wave with one round of messages and one disk sync. Far from the servers, waves overlap (`BatchSpacing`).
  */
 export class Waves {
   private readonly waiting: Record<Cost, (() => Promise<void>)[]> = { normal: [], costly: [] };
   private skips = 0;
   private running = false;
+  private readonly timers: Timers;
+  private readonly spacing: BatchSpacing;
 
   constructor(
-    private readonly timers: Timers,
+    { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
+    roundTripUs: () => number,
     private readonly tracer?: Tracer,
-  ) {}
+  ) {
+    this.timers = timers;
+    this.spacing = new BatchSpacing(clock, roundTripUs, WAVE_US_MAX);
+  }
 
   /** Calls `send` when its wave (batch of requests) starts, and returns the result of `send`. */
   join<T>(send: () => Promise<T>, cost: Cost = 'normal'): Promise<T> {
@@ -49,16 +55,21 @@ export class Waves {
 
   private takeWave(): (() => Promise<void>)[] {
     const { normal, costly } = this.waiting;
-    const skip = normal.length > 0 && costly.length > 0 && this.skips < SKIPS_MAX;
+    const skip = normal.length > 0 && costly.length > 0 && this.skips < SKIPS_MAX && this.spacing.depth === 1;
     this.skips = skip ? this.skips + 1 : 0;
     return normal.splice(0).concat(skip ? [] : costly.splice(0));
   }
 
   private sendWave(): Promise<void> {
     return new Promise((resolve) => {
-      const cancel = this.timers.after(WAVE_US_MAX, resolve);
+      const startUs = this.spacing.started();
+      const cancel = this.timers.after(this.spacing.waitUs, resolve);
       const answered = Promise.all(this.takeWave().map((send) => send()));
-      void answered.then(cancel).then(resolve);
+      void answered.then(() => {
+        this.spacing.ended(startUs);
+        cancel();
+        resolve();
+      });
     });
   }
 }

@@ -3,6 +3,7 @@ import {
   clusterCodec,
   clusterKey,
   DEFAULT_SETTINGS,
+  foundSpan,
   initialPlacements,
   LOGICAL_BITS,
   nodeCodec,
@@ -45,7 +46,7 @@ export class MemoryCluster {
   readonly time = new ManualTime();
   readonly coordination = new MemoryCoordination();
   readonly network = new MemoryNetwork(this.time);
-  readonly shards: readonly ShardDouble[];
+  readonly shards: ShardDouble[];
   /** Leader of each shard. Tests may change it. `undefined` means that the shard has no leader. */
   readonly leaders = new Map<ShardId, string | undefined>();
   /** Address of the consensus member that issues timestamps. Tests may change it. */
@@ -60,15 +61,7 @@ export class MemoryCluster {
   private draws = 1;
 
   constructor(readonly shardCount = 8) {
-    this.shards = Array.from(
-      { length: shardCount },
-      (_, shard) =>
-        new ShardDouble(
-          shard,
-          () => this.nextTs(),
-          () => this.written(),
-        ),
-    );
+    this.shards = Array.from({ length: shardCount }, (_, shard) => this.createShard(shard));
     this.found();
     for (const node of STORAGE_NODES) this.serveStorage(node);
     for (const address of ORACLE_NODES) this.serveOracle(address);
@@ -108,6 +101,22 @@ export class MemoryCluster {
     return this.shards.every((shard) => shard.quiet);
   }
 
+  private createShard(shard: ShardId): ShardDouble {
+    return new ShardDouble(
+      shard,
+      () => this.nextTs(),
+      () => this.written(),
+    );
+  }
+
+  private async foundSpan(): Promise<StorageResponse> {
+    const shard = this.shardCount;
+    this.shards[shard] ??= this.createShard(shard);
+    if (!this.leaders.has(shard)) this.leaders.set(shard, STORAGE_NODES[0]);
+    await foundSpan(this.coordination, shard);
+    return { kind: 'span-founded' };
+  }
+
   private found(): void {
     const cluster = { clusterId: 'memory', shardCount: this.shardCount, hash: SLOT_HASH };
     this.coordination.put(clusterKey(), clusterCodec.encode(cluster));
@@ -121,6 +130,7 @@ export class MemoryCluster {
 
   private serveStorage(node: string): void {
     const handle = async (request: StorageRequest): Promise<StorageResponse> => {
+      if (request.kind === 'found-span') return this.foundSpan();
       const leader = this.leaders.get(request.shard);
       const shard = this.shards[request.shard];
       if (leader === node && shard !== undefined) return shard.handle(request);
@@ -150,7 +160,9 @@ export class MemoryCluster {
   }
 
   private serveOracle(address: string): void {
-    const handle = async ({ count }: TimestampRequest): Promise<TimestampResponse> => {
+    const handle = async (request: TimestampRequest): Promise<TimestampResponse> => {
+      if (request.kind === 'attest') throw new SynodError('invalid-argument', 'this oracle confirms itself');
+      const { count } = request;
       if (this.oracleLeader === address) return { kind: 'timestamps', first: this.nextTs(count), count };
       throw new SynodError('not-leader', `the oracle is at ${this.oracleLeader}`, { hint: this.oracleLeader });
     };

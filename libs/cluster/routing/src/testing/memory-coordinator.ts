@@ -1,4 +1,3 @@
-import { shardOf } from '@synod/consistent-hashing';
 import {
   coordinatorProtocol,
   type CoordinatorRequest,
@@ -8,6 +7,7 @@ import {
 import { serveRequests } from '@synod/runtime';
 import { type Decision, outcomeOf, type ShardId, type Timestamp } from '@synod/two-phase-commit';
 import type { MemoryCluster } from './memory-cluster';
+import { ShardMap } from '../routing/shard-map';
 
 type Commit = Extract<CoordinatorRequest, { kind: 'commit' }>;
 
@@ -33,9 +33,10 @@ export function serveMemoryCoordinator(cluster: MemoryCluster, nodeId: string, a
 
 function commit(cluster: MemoryCluster, { attempt, reads, writes }: Commit): CoordinatorResponse {
   const { txn } = attempt;
-  const shards = [...new Set([...reads, ...writes].map(({ key }) => shardOf(key, cluster.shardCount)))];
+  const map = new ShardMap(cluster.shardCount);
+  const shards = [...new Set([...reads, ...writes].map(({ key }) => map.shardOf(key)))];
   const of = <T extends { readonly key: Buffer }>(shard: ShardId, items: readonly T[]): T[] =>
-    items.filter(({ key }) => shardOf(key, cluster.shardCount) === shard);
+    items.filter(({ key }) => map.shardOf(key) === shard);
   const votes = shards.map((shard) =>
     ask(cluster, shard, {
       kind: 'prepare',

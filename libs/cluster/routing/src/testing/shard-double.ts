@@ -1,5 +1,13 @@
 import { unreachable } from '@synod/invariant';
-import { type Change, type Row, type StorageRequest, type StorageResponse, type WatchedKeys } from '@synod/messages';
+import type {
+  Change,
+  ConditionalWrite,
+  MutationResult,
+  Row,
+  StorageRequest,
+  StorageResponse,
+  WatchedKeys,
+} from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import {
   isFinal,
@@ -54,6 +62,8 @@ export class ShardDouble {
       case 'settle-dispute':
       case 'ping':
       case 'attest':
+      case 'inherit':
+      case 'found-span':
         throw new SynodError('unimplemented', 'the double has no replicas');
       case 'hold':
       case 'raise-floor':
@@ -118,10 +128,11 @@ export class ShardDouble {
     return { kind: 'listed', rows: ordered.slice(0, limit), resume: ordered[limit]?.key, skippedShards: otherShards };
   }
 
-  /** Executes puts and compare-and-sets. This test double supports no other mutations, no sessions and no locks. */
+  /** Executes puts, compare-and-sets and conditional writes. This test double supports no other mutations, no sessions and no locks. */
   private put({ mutations }: Asked<'mutate'>): StorageResponse {
     const firstTs = this.nextTs() + 1n;
     const results = mutations.map((mutation) => {
+      if (mutation.kind === 'conditional') return this.writeIf(mutation);
       if (mutation.kind !== 'put' && mutation.kind !== 'compare-and-set')
         throw new SynodError('unimplemented', `the double cannot ${mutation.kind}`);
       const [key, ts] = [mutation.key.toString('latin1'), this.nextTs()];
@@ -134,6 +145,17 @@ export class ShardDouble {
       return { outcome: 'written', number: 0 } as const;
     });
     return { kind: 'mutated', firstTs, results };
+  }
+
+  private writeIf({ checks, writes }: ConditionalWrite): MutationResult {
+    const ts = this.nextTs();
+    const failed = checks.findIndex(({ key, version }) => {
+      const found = this.at(key.toString('latin1'), ts);
+      return version === 0n ? found.value !== undefined : found.version !== version;
+    });
+    if (failed >= 0) return { outcome: 'mismatch', number: failed };
+    for (const { key, value } of writes) this.state.write(key.toString('latin1'), ts, value);
+    return { outcome: 'written', number: 0 };
   }
 
   private scan({ start, end, limit, readTs }: Asked<'scan'>): StorageResponse & { kind: 'scan' } {

@@ -25,14 +25,18 @@ const COMMIT_TRY_US = 6_000_000;
 const OUTCOME_TRY_US = 3_000_000;
 
 /**
- * Sends commits to any transaction coordinator that answers. If the answer to a commit is lost, the commit is not sent again. The caller
+ * Sends commits to a transaction coordinator, first to one near the anchor's leader. That saves the round trip between the two.
+ * If the answer to a commit is lost, the commit is not sent again. The caller
  * must then ask for the result with `outcome`.
  */
 export class Committer {
   private readonly failover: FailoverClient<CoordinatorRequest, CoordinatorResponse>;
   private readonly coordinators: Target;
 
-  constructor(ports: ClientPorts, routing: Routing) {
+  constructor(
+    ports: ClientPorts,
+    private readonly routing: Routing,
+  ) {
     this.failover = new FailoverClient<CoordinatorRequest, CoordinatorResponse>(
       ports,
       coordinatorProtocol(),
@@ -47,7 +51,10 @@ export class Committer {
    * other error means that the commit did not start.
    */
   commit(attempt: TxnAttempt, footprint: Footprint, call: Call): Promise<AttemptOutcome> {
-    return this.ask({ kind: 'commit', attempt, ...footprint }, call, { effect: 'once', tryTimeoutUs: COMMIT_TRY_US });
+    return this.ask(attempt.txn, { kind: 'commit', attempt, ...footprint }, call, {
+      effect: 'once',
+      tryTimeoutUs: COMMIT_TRY_US,
+    });
   }
 
   /**
@@ -55,15 +62,28 @@ export class Committer {
    * @throws {SynodError} `outcome-unknown`, `unavailable` or `overloaded` if no coordinator returned the outcome in time
    */
   outcome(txn: TxnHandle, attempt: number, call: Call): Promise<AttemptOutcome> {
-    return this.ask({ kind: 'outcome', txn, attempt }, call, { effect: 'idempotent', tryTimeoutUs: OUTCOME_TRY_US });
+    return this.ask(txn, { kind: 'outcome', txn, attempt }, call, {
+      effect: 'idempotent',
+      tryTimeoutUs: OUTCOME_TRY_US,
+    });
   }
 
   close(): void {
     this.failover.close();
   }
 
-  private async ask(request: CoordinatorRequest, call: Call, rules: FailoverRules): Promise<AttemptOutcome> {
-    const answer = await this.failover.ask(this.coordinators, request, call, rules);
+  private async ask(
+    { anchor }: TxnHandle,
+    request: CoordinatorRequest,
+    call: Call,
+    rules: FailoverRules,
+  ): Promise<AttemptOutcome> {
+    const { routing, coordinators } = this;
+    const candidates = (): readonly string[] => {
+      const shard = routing.shard(anchor);
+      return routing.zones.nearestFirst(coordinators.candidates(), shard.leader ?? shard.candidates()[0]);
+    };
+    const answer = await this.failover.ask({ ...coordinators, candidates }, request, call, rules);
     if (answer.kind === 'outcome') return answer;
     throw new SynodError('outcome-unknown', `a coordinator answered ${request.kind} with ${answer.kind}`);
   }

@@ -1,4 +1,4 @@
-import type { Footprint } from '@synod/messages';
+import type { Epochs, Footprint } from '@synod/messages';
 import { type Call, SynodError } from '@synod/runtime';
 import type { Decision, TxnAttempt } from '@synod/two-phase-commit';
 import type { AttemptOutcome } from './committer';
@@ -11,7 +11,7 @@ import type { ShardRouter, StorageAnswer } from '../routing/shard-router';
 export async function commitAtAnchor(
   router: ShardRouter,
   attempt: TxnAttempt,
-  footprint: Footprint,
+  footprint: Footprint & Epochs,
   call: Call,
 ): Promise<AttemptOutcome> {
   const shard = attempt.txn.anchor;

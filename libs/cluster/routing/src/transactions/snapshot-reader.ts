@@ -1,9 +1,10 @@
-import type { Row } from '@synod/messages';
+import { isDefinitionKey, type Row } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { Routing } from '../routing/routing';
-import { scanShards } from '../key-value/scan';
-import type { RangeOptions, ScanRange } from '../key-value/scan-range';
+import { type ScanLimits, scanShards } from '../key-value/scan';
+import type { ScanRange } from '../key-value/scan-range';
+import type { ShardMap } from '../routing/shard-map';
 import type { ShardRequestOptions, ShardRouter } from '../routing/shard-router';
 import type { VersionedValue } from '../key-value/versioned-value';
 
@@ -21,9 +22,10 @@ export class SnapshotReader {
    */
   async read(keys: readonly Buffer[], readTs: Timestamp, options: ShardRequestOptions): Promise<VersionedValue[]> {
     await this.router.ready(options);
+    const { map } = this.routing;
     const byShard = new Map<ShardId, number[]>();
     keys.forEach((key, index) => {
-      const shard = this.routing.shardOf(key);
+      const shard = map.hasSplits && isDefinitionKey(key) ? nearestHolder(map, key, keys) : map.shardOf(key);
       const indexes = byShard.get(shard);
       if (indexes === undefined) byShard.set(shard, [index]);
       else indexes.push(index);
@@ -44,10 +46,10 @@ export class SnapshotReader {
     range: ScanRange,
     limit: number,
     readTs: Timestamp,
-    options: ShardRequestOptions & Pick<RangeOptions, 'reverse' | 'keysOnly'>,
+    options: Omit<ScanLimits, 'limit' | 'readTs'>,
   ): Promise<{ rows: Row[]; more: boolean }> {
-    const { shardCount } = await this.router.ready(options);
-    return scanShards(this.router, shardCount, range, { ...options, limit, readTs });
+    await this.router.ready(options);
+    return scanShards(this.router, range, { ...options, limit, readTs });
   }
 
   private async readShard(
@@ -56,8 +58,21 @@ export class SnapshotReader {
     readTs: Timestamp,
     options: ShardRequestOptions,
   ): Promise<readonly VersionedValue[]> {
-    const answer = await this.router.request(shard, { kind: 'read', shard, keys, readTs }, options);
-    if (answer.kind === 'read' && answer.values.length === keys.length) return answer.values;
-    throw new SynodError('corrupt', `shard ${shard} answered a read of ${keys.length} keys with ${answer.kind}`);
+    const { map } = this.routing;
+    try {
+      const answer = await this.router.request(shard, { kind: 'read', shard, keys, readTs }, options);
+      if (answer.kind === 'read' && answer.values.length === keys.length) return answer.values;
+      throw new SynodError('corrupt', `shard ${shard} answered a read of ${keys.length} keys with ${answer.kind}`);
+    } catch (error) {
+      await this.router.followSplit(error, map, options);
+      return this.read(keys, readTs, options);
+    }
   }
+}
+
+/** Returns a shard with a copy of a definition, if possible one that the read asks anyway. */
+function nearestHolder(map: ShardMap, definition: Buffer, keys: readonly Buffer[]): ShardId {
+  const isInside = (key: Buffer): boolean =>
+    key.length > definition.length && definition.equals(key.subarray(0, definition.length));
+  return map.shardOf(keys.find(isInside) ?? definition);
 }

@@ -1,5 +1,5 @@
-import { BATCH_OPERATIONS_MAX, type Claim, CLAIM_LEASE_MS_MAX, type Footprint } from '@synod/messages';
-import { type Call, type Cancel, type Clock, compareBytes, SynodError } from '@synod/runtime';
+import { BATCH_OPERATIONS_MAX, type Claim, CLAIM_LEASE_MS_MAX, type Footprint, isDefinitionKey } from '@synod/messages';
+import { type Call, type Cancel, type Clock, compareBytes, pipelineDepth, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { contains, type ScanRange } from '../key-value/scan-range';
 import type { Routing } from '../routing/routing';
@@ -24,6 +24,8 @@ interface Placed extends Claim {
 
 /** Shortest lease. A transaction whose function is slow asks for twice the time that the function took. */
 const LEASE_MS_MIN = 1_000;
+/** Number of round trips that a lease lasts in addition. A turn takes about eight. */
+const LEASE_ROUND_TRIPS = 16;
 /** Number of conflicts after which a transaction claims all that it has read, and shares no turn. */
 const CONFLICTS_BEFORE_ALL = 3;
 const RELEASE_TIMEOUT_US = 1_000_000;
@@ -34,9 +36,14 @@ const RELEASE_TIMEOUT_US = 1_000_000;
  * Source: Havender, "Avoiding Deadlock in Multitasking Systems", IBM Systems Journal, 1968.
  */
 export class TransactionClaims {
+  /** Read timestamp for the next attempt, if it was fetched beside the claims. */
+  readTs: Timestamp | undefined;
   private attempt = 1;
   private conflicts = 0;
-  private leaseMs = LEASE_MS_MIN;
+  /** Highest number of shards of a scanned range. */
+  private widestRange = 0;
+  private workMs = LEASE_MS_MIN;
+  private hasTriedTogether = false;
   private waitedUs = 0;
   /** Claims that the next attempt takes before it starts, by name. */
   private readonly wanted = new Map<string, Claim>();
@@ -67,6 +74,12 @@ export class TransactionClaims {
     return this.parts.routing.store.supports('claims');
   }
 
+  private get leaseMs(): number {
+    // The claim at the first shard of a range must outlast the requests to all others.
+    const networkMs = Math.floor(((LEASE_ROUND_TRIPS + this.widestRange) * this.parts.router.roundTripUs()) / 1_000);
+    return Math.min(CLAIM_LEASE_MS_MAX, this.workMs + networkMs);
+  }
+
   holds(key: Buffer): boolean {
     return this.held.has(nameOf({ key }));
   }
@@ -90,11 +103,15 @@ export class TransactionClaims {
   learn({ footprint: { reads, writes }, scanned, key: cause, anchor, workUs }: Conflicted): void {
     const wantsAll = ++this.conflicts >= CONFLICTS_BEFORE_ALL;
     const functionMs = Math.ceil((workUs - this.waitedUs) / 1_000);
-    this.leaseMs = Math.min(CLAIM_LEASE_MS_MAX, Math.max(this.leaseMs, 2 * functionMs));
+    this.workMs = Math.max(this.workMs, 2 * functionMs);
     const read = new Set(reads.map(nameOf));
     for (const { start, end } of scanned)
       if (wantsAll || contains({ start, end }, cause)) this.want({ key: start, end, shared: false });
-    for (const { key } of reads) if (wantsAll || key.equals(cause)) this.want({ key, shared: false });
+    for (const range of scanned)
+      this.widestRange = Math.max(this.widestRange, this.parts.routing.map.shardsOf(range).length);
+    // A turn at a collection's definition would put all its writers into one queue.
+    for (const { key } of reads)
+      if ((wantsAll || key.equals(cause)) && !isDefinitionKey(key)) this.want({ key, shared: false });
     for (const { key, by } of writes) {
       const isRead = read.has(nameOf({ key }));
       // Only the anchor writes without a lock, so only there can several transactions write a key at once.
@@ -103,14 +120,24 @@ export class TransactionClaims {
     }
   }
 
-  /** Waits for the turns of the next attempt. Ends early if a shard fails or the time is over. */
-  async queue(): Promise<void> {
+  /**
+   * Waits for the turns of the next attempt. Ends early if a shard fails or the time is over.
+   * @returns false if the caller must `release` this attempt's claims, and queue for the following attempt
+   */
+  async queue(): Promise<boolean> {
+    let isQueued = true;
     if (this.wanted.size > 0) {
       const call = this.call();
+      const claims = [...this.wanted.values()];
       await this.takeLocalTurn(call);
-      await this.take([...this.wanted.values()], call);
+      // After a local turn, only other clients can hold the keys. Far from the shards, the hope that none does saves round trips.
+      const hopes =
+        this.endTurn !== undefined && !this.hasTriedTogether && pipelineDepth(this.parts.router.roundTripUs()) > 1;
+      if (hopes) isQueued = await this.takeTogether(claims, call);
+      else await this.take(claims, call);
     }
     this.waitedUs = 0;
+    return isQueued;
   }
 
   /**
@@ -121,7 +148,7 @@ export class TransactionClaims {
     const { priority, asked } = this;
     const attempt = this.attempt++;
     this.endTurn?.();
-    this.endTurn = undefined;
+    this.endTurn = this.readTs = undefined;
     if (asked.size === 0) return;
     const { routing, router } = this.parts;
     for (const { key } of [...(committed?.reads ?? []), ...(committed?.writes ?? [])])
@@ -153,15 +180,48 @@ export class TransactionClaims {
     if (known === undefined ? this.wanted.size < BATCH_OPERATIONS_MAX : known.shared) this.wanted.set(name, claim);
   }
 
+  /**
+   * Tries the claims at all shards at once, without waiting for any, and fetches the timestamp meanwhile. It covers the previous local turn,
+   * and the commit finds what another client has written since. Reports whether all claims were granted.
+   */
+  private async takeTogether(claims: readonly Claim[], call: Call): Promise<boolean> {
+    this.hasTriedTogether = true;
+    const placed = this.place(claims);
+    const asked = [...new Set(placed.map(({ shard }) => shard))].map((shard) =>
+      this.ask(
+        shard,
+        placed.filter((claim) => claim.shard === shard),
+        false,
+        this.attempt,
+        call,
+      ).catch(unlessBug),
+    );
+    const [readTs, grants] = await Promise.all([
+      this.parts.timestamps.nextFor(call).catch(unlessBug),
+      Promise.all(asked),
+    ]);
+    if (!grants.every(Boolean)) return false;
+    this.readTs = readTs;
+    for (const claim of placed) if (!claim.shared) this.held.add(nameOf(claim));
+    return true;
+  }
+
+  private place(claims: readonly Claim[]): Placed[] {
+    const { map } = this.parts.routing;
+    const shardsOf = ({ key, end }: Claim): readonly ShardId[] =>
+      end === undefined ? [map.shardOf(key)] : map.shardsOf({ start: key, end });
+    return claims
+      .filter(this.mayClaim)
+      .flatMap((claim) => shardsOf(claim).map((shard) => ({ ...claim, shard })))
+      .sort(inClaimOrder);
+  }
+
   /** Takes claims shard after shard, and reports whether all were granted. */
   private async take(claims: readonly Claim[], call: Call): Promise<boolean> {
-    const { clock, routing } = this.parts;
+    const { clock } = this.parts;
     const { attempt } = this;
     const startUs = clock.monotonicUs();
-    const left = claims
-      .filter(this.mayClaim)
-      .map((claim) => ({ ...claim, shard: routing.shardOf(claim.key) }))
-      .sort(inClaimOrder);
+    const left = this.place(claims);
     try {
       for (let first = left[0]; first !== undefined; first = left[0]) {
         const { shard } = first;
@@ -203,6 +263,11 @@ export class TransactionClaims {
     }
     return false;
   }
+}
+
+/** Ignores the failure of a request. If the failure lasts, the attempt's next request reports it. */
+function unlessBug(error: unknown): undefined {
+  if (!(error instanceof SynodError)) throw error;
 }
 
 const NO_END = Buffer.alloc(0);

@@ -296,16 +296,16 @@ describe('a scan in a transaction', () => {
     expect(asked).toHaveLength(count);
   });
 
-  it('must stay within one tag if the transaction writes', async () => {
+  it('must stay within one tag if the transaction writes, until the upgrade is finalized', async () => {
     const { time, client } = withoutCoordinators();
     const work = client.transaction((txn) => txn.scan({ prefix: 'a' }).then(() => txn.put('a', '1')));
-    await expect(time.until(work)).rejects.toThrow('ranges[0] spans several hash tags');
+    await expect(time.until(work)).rejects.toThrow('needs a finished upgrade');
   });
 
   it('is limited to 100 ranges if the transaction writes', async () => {
     const { time, client } = withoutCoordinators();
     const work = client.transaction(async (txn) => {
-      await Promise.all(Array.from({ length: 101 }, (_, index) => txn.scan({ prefix: `{t}${index}` })));
+      await Promise.all(Array.from({ length: 101 }, (_, index) => txn.scan({ prefix: `{t}${index}/` })));
       txn.put('a', '1');
     });
     await expect(time.until(work)).rejects.toThrow('ranges has 101 entries: a transaction has at most 100');
@@ -318,8 +318,8 @@ it('a snapshot reads the past, and neither a snapshot nor a scan reads the futur
   await time.until(client.kv.put('a', 'new'));
   const readAt = (at?: bigint) => time.until(client.snapshot((txn) => txn.get('a'), at)).then(String);
   expect([await readAt(ts - 1n), await readAt(ts), await readAt()]).toEqual(['undefined', 'old', 'new']);
-  await expect(readAt(ts + 100n)).rejects.toMatchObject({ kind: 'invalid-argument' });
-  await expect(time.until(client.kv.scan({ readTs: ts + 100n }))).rejects.toThrow('the oracle has only reached');
+  await expect(readAt(ts + 10_000n)).rejects.toMatchObject({ kind: 'invalid-argument' });
+  await expect(time.until(client.kv.scan({ readTs: ts + 10_000n }))).rejects.toThrow('the oracle has only reached');
 });
 
 it('a transaction cannot be used after its end', async () => {

@@ -14,6 +14,7 @@ import {
 } from '@synod/runtime';
 import { datedTxnId, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 import type { AttemptOutcome, Committer } from './committer';
+import { divide } from '../routing/divide';
 import { LocalTurns } from './local-turns';
 import { commitAtAnchor } from './one-shard-commit';
 import { OutcomeUnknownError } from './outcome-unknown-error';
@@ -28,6 +29,7 @@ import { BufferedTransaction } from './transaction';
 import { TransactionClaims } from './transaction-claims';
 import { contains } from '../key-value/scan-range';
 import { type Cost, Waves } from '../routing/waves';
+import { isWithinOneTag } from '../routing/shard-map';
 
 export interface TransactionOptions {
   /** Maximum number of runs of the function; 100 by default. */
@@ -119,7 +121,7 @@ export class TransactionClient {
       readonly committer: Pick<Committer, 'commit' | 'outcome'>;
     },
   ) {
-    this.waves = new Waves(ports.timers, ports.tracer);
+    this.waves = new Waves(ports, parts.router.roundTripUs, ports.tracer);
     const waits = { clock: ports.clock, timers: ports.timers, closed: parts.router.closed };
     this.turns = new LocalTurns(waits);
     this.contended = new Turnstiles(waits);
@@ -186,7 +188,8 @@ export class TransactionClient {
     try {
       for (let attempt = 1, runs = 0; ; attempt++) {
         if (run === undefined) {
-          const readTs = ++runs === 1 ? hold.ts : await this.paced(pace, () => timestamps.nextFor(call));
+          const readTs =
+            ++runs === 1 ? hold.ts : (claims.readTs ?? (await this.paced(pace, () => timestamps.nextFor(call))));
           run = await this.attempt(work, readTs, call, limited.deadlineUs - clock.monotonicUs(), pace, claims);
         }
         const { value, footprint, transaction } = run;
@@ -194,7 +197,7 @@ export class TransactionClient {
         // All reads come from one snapshot, so a transaction without writes is already serializable and needs no commit.
         if (footprint.writes.length === 0) return { ...done, ts: transaction.readTs, settled: lineage.settled };
         if (hold.lost) throw outlived();
-        const named = await this.name(lineage, attempt, footprint.writes, limited);
+        const named = await this.name(lineage, attempt, footprint, limited);
         checkTransaction({ attempt: named, ...footprint });
         // A hopeless commit would cost log entries, and its locks would delay the holders of the claims.
         const contended = runs === 1 && runs < maxAttempts ? transaction.contendedKey() : undefined;
@@ -218,7 +221,8 @@ export class TransactionClient {
         // After the first conflict, the queue takes the place of a pause.
         if (!queues || attempt > 1) await backoff.pause(limited);
         if (queues) leave ??= await this.awaitRoom(key, limited, () => aborted(ended, attempt));
-        await claims.queue();
+        // A shard ends claims by the number of their attempt, so claims that are given back use up a number.
+        for (; !(await claims.queue()); attempt++) claims.release();
         if (clock.monotonicUs() >= limited.deadlineUs) throw aborted(ended, attempt);
       }
     } finally {
@@ -299,18 +303,24 @@ export class TransactionClient {
     return isBusy ? this.waves.join(send, cost) : send();
   }
 
-  private staysAtAnchor({ anchor }: TxnHandle, { reads, ranges, writes }: Footprint): boolean {
-    const atAnchor = (key: Buffer): boolean => this.parts.routing.shardOf(key) === anchor;
-    return [...writes, ...reads].every(({ key }) => atAnchor(key)) && ranges.every(({ start }) => atAnchor(start));
-  }
-
-  private async name(lineage: Lineage, attempt: number, writes: readonly Write[], call: Call): Promise<TxnAttempt> {
+  private async name(
+    lineage: Lineage,
+    attempt: number,
+    { ranges, writes }: Footprint,
+    call: Call,
+  ): Promise<TxnAttempt> {
     await this.parts.router.ready({ call });
     const increment = writes.find(({ by }) => by !== undefined);
     if (increment)
       await this.parts.router.require('increments-in-transactions', 'an increment in a transaction', { call });
     if (writes.some(expires))
       await this.parts.router.require('key-deadlines', 'a time to live in a transaction', { call });
+    if (!ranges.every(isWithinOneTag))
+      await this.parts.router.require(
+        'ranges-across-shards',
+        'a scan beyond one hash tag in a transaction that writes',
+        { call },
+      );
     lineage.anchor ??= this.parts.routing.shardOf(anchorKeyOf(writes));
     if (this.ports.tokens !== undefined) this.user ??= await this.identify(lineage.anchor, call);
     const id = ownedTxnId(lineage.id, lineage.owner ?? this.user);
@@ -335,8 +345,9 @@ export class TransactionClient {
     settling: () => Call,
   ): Promise<AttemptOutcome> {
     try {
-      if (this.staysAtAnchor(attempt.txn, footprint))
-        return await commitAtAnchor(this.parts.router, attempt, footprint, call);
+      const parts = divide(this.parts.routing.map, footprint);
+      const atAnchor = parts.size === 1 ? parts.get(attempt.txn.anchor) : undefined;
+      if (atAnchor !== undefined) return await commitAtAnchor(this.parts.router, attempt, atAnchor, call);
       return await this.parts.committer.commit(attempt, footprint, call);
     } catch (error) {
       // Invariant `unknown-is-never-reported-as-aborted`: if the transaction may have committed, ask for its outcome instead of running it

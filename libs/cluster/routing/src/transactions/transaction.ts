@@ -7,23 +7,25 @@ import {
   expires,
   type Expiry,
   type Footprint,
+  isOrderedKey,
   type ReadRange,
   type ReadVersion,
+  type Row,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
-  type Row,
   TTL_MS_MAX,
   type Write,
 } from '@synod/messages';
 import { deadlineAt, LOGICAL_BITS } from '@synod/metadata';
-import { compareBytes, successor, SynodError } from '@synod/runtime';
+import { type Call, compareBytes, successor, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { keyBytes, valueBytes, type Bytes } from '../limits';
-import { checkRangeTags, contains, limitOf, rangeOf, type RangeOptions, type ScanRange } from '../key-value/scan-range';
+import { bounded, contains, limitOf, rangeOf, type RangeOptions, type ScanRange } from '../key-value/scan-range';
 import type { ShardRequestOptions } from '../routing/shard-router';
 import type { VersionedValue } from '../key-value/versioned-value';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TransactionClaims } from './transaction-claims';
+import { isWithinOneTag } from '../routing/shard-map';
 
 /**
  * Key as a transaction sees it. After a write of the transaction itself, the version is 0, and a time to live counts from the read
@@ -57,10 +59,7 @@ export interface Transaction {
   getRow(key: Bytes, options?: ReadOptions): Promise<TransactionRow | undefined>;
   /** Returns the values of several keys, in the order of the keys. */
   getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(Buffer | undefined)[]>;
-  /**
-   * Returns one page of a range, including this transaction's own writes. These writes do not count towards the page's row limit. A
-   * read-write transaction may only scan ranges whose keys all have the same hash tag.
-   */
+  /** Returns one page of a range, including this transaction's own writes. These writes do not count towards the page's row limit. */
   scan(options: RangeOptions): Promise<TransactionPage>;
   /** Buffers a write in memory. The write takes effect when the transaction commits. */
   put(key: Bytes, value: Bytes, expiry?: Expiry): void;
@@ -101,6 +100,14 @@ export class BufferedTransaction implements Transaction {
     private readonly claims?: Pick<TransactionClaims, 'lock' | 'holds'>,
   ) {}
 
+  get isReadOnly(): boolean {
+    return this.claims === undefined;
+  }
+
+  get call(): Call {
+    return this.limits.call ?? UNLIMITED;
+  }
+
   async get(key: Bytes, options?: ReadOptions): Promise<Buffer | undefined> {
     return (await this.getRow(key, options))?.value;
   }
@@ -130,7 +137,7 @@ export class BufferedTransaction implements Transaction {
     const { readTs } = this;
     const range = rangeOf(options);
     const { reverse = false, keysOnly = false } = options;
-    this.scanned.push(range);
+    this.scanned.push(bounded(range));
     const { rows: stored, more } = await this.reader.scan(range, limitOf(options), readTs, {
       ...this.limits,
       reverse,
@@ -140,7 +147,7 @@ export class BufferedTransaction implements Transaction {
     // Changes beyond this page are no conflict.
     const read =
       after === undefined ? range : reverse ? { ...range, start: after } : { ...range, end: successor(after) };
-    this.ranges.push({ ...read, readTs, rowCount: stored.length });
+    this.addRange({ ...bounded(read), readTs, rowCount: stored.length });
     const merged = new Map<string, TransactionRow | undefined>(stored.map((row) => [name(row.key), row]));
     for (const write of own.filter(({ key }) => contains(read, key))) {
       const before = merged.get(name(write.key));
@@ -186,14 +193,19 @@ export class BufferedTransaction implements Transaction {
     this.ended = true;
   }
 
-  /**
-   * Returns the transaction's reads and writes so far. The writes are in key order.
-   * @throws {SynodError} `invalid-argument` if a read-write transaction has scanned a range that spans several hash tags
-   */
+  /** Returns the transaction's reads and writes so far. The writes are in key order. */
   footprint(): Footprint {
     const writes = this.writes().sort(byKey);
-    if (writes.length > 0) checkRangeTags(this.ranges);
     return { reads: [...this.versions.values()], ranges: [...this.ranges], writes };
+  }
+
+  /** Records a page that was read. The pages of one iteration become one range, so their number has no limit. */
+  private addRange(page: ReadRange): void {
+    const index = this.ranges.findLastIndex(({ start, end }) => end.equals(page.start) || start.equals(page.end));
+    const known = this.ranges[index];
+    const joined = known && joinedRange(known, page);
+    if (joined === undefined) this.ranges.push(page);
+    else this.ranges[index] = joined;
   }
 
   /** Returns the row that one of the transaction's own writes leaves. */
@@ -273,7 +285,7 @@ export class BufferedTransaction implements Transaction {
     return this.reader.read(keys, this.readTs, this.limits);
   }
 
-  private checkOpen(): void {
+  checkOpen(): void {
     if (!this.ended) return;
     throw new SynodError(
       'failed-precondition',
@@ -301,6 +313,20 @@ export class BufferedTransaction implements Transaction {
     this.buffered.set(text, write);
   }
 
+  /** Buffers writes of different keys: all of them, or none if one is refused. */
+  writeAll(writes: readonly Write[]): void {
+    const { bytes, keyCount } = this;
+    const replaced = writes.map(({ key }) => this.buffered.get(name(key)));
+    try {
+      for (const write of writes) this.write(write);
+    } catch (error) {
+      for (const { key } of writes) this.buffered.delete(name(key));
+      for (const write of replaced) if (write !== undefined) this.buffered.set(name(write.key), write);
+      [this.bytes, this.keyCount] = [bytes, keyCount];
+      throw error;
+    }
+  }
+
   private countKey(text: string): void {
     if (this.seen.has(text) || this.buffered.has(text)) return;
     const count = this.keyCount + 1;
@@ -308,6 +334,16 @@ export class BufferedTransaction implements Transaction {
       throw new SynodError('invalid-argument', `the transaction uses ${count} keys: at most ${TRANSACTION_KEYS_MAX}`);
     this.keyCount = count;
   }
+}
+
+/** Returns the union of two adjacent ranges; undefined if it would lie in other shards than they do. */
+function joinedRange(a: ReadRange, b: ReadRange): ReadRange | undefined {
+  const [low, high] = a.end.equals(b.start) ? [a, b] : [b, a];
+  const joined = { ...low, end: high.end, rowCount: low.rowCount + high.rowCount };
+  const fits = (part: ReadRange): boolean =>
+    part.start.compare(part.end) < 0 && isOrderedKey(part.start) === isOrderedKey(joined.start);
+  const widens = isWithinOneTag(low) && isWithinOneTag(high) && !isWithinOneTag(joined);
+  return fits(low) && fits(high) && !widens ? joined : undefined;
 }
 
 /** Converts a key into a string with one character for each byte. Different keys have different strings. */

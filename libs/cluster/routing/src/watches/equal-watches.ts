@@ -20,7 +20,7 @@ export class EqualWatches {
 
   /** Adds a watch to its group. The group ends when its last watch leaves. */
   join(selection: Selection, reader: Reader): { readonly reads: SharedReads; readonly leave: Cancel } {
-    const name = `${selection.keysOnly} ${nameOfKeys(selection.keys)}`;
+    const name = `${selection.keysOnly} ${selection.roots.length} ${nameOfKeys(selection.keys)}`;
     const reads =
       this.groups.get(name) ??
       new SharedReads(this.ports, (position) => new MergedChanges(this.router, selection, position));

@@ -1,13 +1,14 @@
-import type { Change, ChangesResult, WatchedKeys } from '@synod/messages';
+import { type Change, type ChangesResult, type WatchedKeys, watchedRange } from '@synod/messages';
 import { type Call, compareBytes, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import type { ShardMap } from '../routing/shard-map';
 import type { ShardRouter } from '../routing/shard-router';
 
 /** Size at which a batch ends, after the running commit. Many gRPC clients refuse messages above 4 MiB. */
 const BATCH_BYTES = 1 << 20;
 
 export interface Selection {
-  readonly shards: readonly ShardId[];
+  readonly roots: readonly ShardId[];
   readonly keys: WatchedKeys;
   readonly keysOnly: boolean;
 }
@@ -18,7 +19,9 @@ export interface Selection {
  */
 export class MergedChanges {
   /** Timestamp up to which each shard's changes have arrived. */
-  private readonly marks: Map<ShardId, Timestamp>;
+  private marks: Map<ShardId, Timestamp>;
+  /** Map whose shards `marks` names. */
+  private map: ShardMap;
   private waiting: Change[] = [];
 
   constructor(
@@ -27,7 +30,8 @@ export class MergedChanges {
     /** Timestamp up to which all changes are released. */
     public position: Timestamp,
   ) {
-    this.marks = new Map(selection.shards.map((shard) => [shard, position]));
+    this.map = router.routing.map;
+    this.marks = new Map(shardsOf(this.map, selection).map((shard) => [shard, position]));
   }
 
   /**
@@ -35,18 +39,35 @@ export class MergedChanges {
    * @param throughTs timestamp that the oracle has issued
    */
   async next(throughTs: Timestamp, call: Call): Promise<Change[]> {
-    const { position, marks } = this;
-    const shards = this.selection.shards.filter((shard) => marks.get(shard) === position);
-    await askLeaders(this.router, { ...this.selection, shards }, position, throughTs, call, (read, answer) => {
-      for (const shard of read) marks.set(shard, answer.completeTs);
-      this.waiting = this.waiting.concat(answer.changes);
-    });
+    if (this.map !== this.router.routing.map) this.adopt(this.router.routing.map);
+    const { position, marks, map } = this;
+    const shards = [...marks.keys()].filter((shard) => marks.get(shard) === position);
+    try {
+      await askLeaders(this.router, { ...this.selection, shards, map }, position, throughTs, call, (read, answer) => {
+        for (const shard of read) marks.set(shard, answer.completeTs);
+        this.waiting = this.waiting.concat(answer.changes);
+      });
+    } catch (error) {
+      await this.router.followSplit(error, map, { call });
+      return this.next(throughTs, call);
+    }
     const reached = [...marks.values()].reduce((lowest, mark) => (mark < lowest ? mark : lowest));
     const filling = this.waiting.sort(inCommitOrder)[fullAt(this.waiting)]?.version ?? reached;
     this.position = filling < reached ? filling : reached;
     const count = this.waiting.findLastIndex(({ version }) => version <= this.position) + 1;
     return this.waiting.splice(0, count);
   }
+
+  /** Gives each new shard the mark of its parent, which has sent the changes of the child's keys up to there. */
+  private adopt(map: ShardMap): void {
+    const markOf = (shard: ShardId): Timestamp => this.marks.get(map.ancestorIn(this.map, shard)) as Timestamp;
+    this.marks = new Map(shardsOf(map, this.selection).map((shard) => [shard, markOf(shard)]));
+    this.map = map;
+  }
+}
+
+function shardsOf(map: ShardMap, { roots, keys }: Selection): readonly ShardId[] {
+  return keys.isPrefix ? map.shardsOf(watchedRange(keys), roots) : [map.shardOf(keys.key)];
 }
 
 /** Returns the index of the change that fills a batch; -1 if all changes together do not. */
@@ -62,23 +83,32 @@ function inCommitOrder(a: Change, b: Change): number {
 /** Makes the leaders record the changes of the keys. Returns a timestamp after which they all have a record. */
 export async function startRecording(router: ShardRouter, selection: Selection, call: Call): Promise<Timestamp> {
   let sinceTs = 0n;
-  await askLeaders(router, selection, 0n, 0n, call, (_, { completeTs }) => {
-    if (completeTs > sinceTs) sinceTs = completeTs;
-  });
+  const { map } = router.routing;
+  await askLeaders(
+    router,
+    { ...selection, shards: shardsOf(map, selection), map },
+    0n,
+    0n,
+    call,
+    (_, { completeTs }) => {
+      if (completeTs > sinceTs) sinceTs = completeTs;
+    },
+  );
   return sinceTs;
 }
 
 /** Sends one request to each node that leads some of the shards. Returns or throws only after all requests have ended. */
 async function askLeaders(
   router: ShardRouter,
-  { shards, keys, keysOnly }: Selection,
+  { shards, map, keys, keysOnly }: Selection & { readonly shards: readonly ShardId[]; readonly map: ShardMap },
   afterTs: Timestamp,
   throughTs: Timestamp,
   call: Call,
   answered: (read: readonly ShardId[], answer: ChangesResult) => void,
 ): Promise<void> {
   const ask = async (shard: ShardId, otherShards: readonly ShardId[]): Promise<void> => {
-    const request = { kind: 'changes', shard, otherShards, keys, afterTs, throughTs, keysOnly } as const;
+    const epochs = map.epochsOf([shard, ...otherShards]);
+    const request = { kind: 'changes', shard, otherShards, keys, afterTs, throughTs, keysOnly, epochs } as const;
     const answer = await router.request(shard, request, { call });
     if (answer.kind !== 'changes')
       throw new SynodError('corrupt', `shard ${shard} answered a watch with ${answer.kind}`);

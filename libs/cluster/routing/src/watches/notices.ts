@@ -1,4 +1,5 @@
 import { noticeProtocol, type Subscription, type WatchedKeys } from '@synod/messages';
+import type { StoreChange } from '@synod/metadata';
 import { type Cancel, type Connection, untilNextTick } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
@@ -8,7 +9,7 @@ import { nameOfKeys } from './equal-watches';
 /** Watch that waits for notices. */
 export interface Listener {
   readonly keys: WatchedKeys;
-  /** The only shard with such keys; undefined if all shards have some. */
+  /** The only root with such keys; undefined if all roots have some. */
   readonly shard: ShardId | undefined;
   /** Called with a timestamp up to which the watch should read; with undefined if it should read up to the present. */
   wake(ts: Timestamp | undefined): void;
@@ -57,6 +58,8 @@ export class Notices {
   private readonly broken = new Set<string>();
   private readonly refused = new Set<number>();
   private readonly addresses = new Map<ShardId | undefined, readonly string[]>();
+  /** Addresses of each shard that has a part in `addresses`. */
+  private readonly voters = new Map<ShardId, readonly string[]>();
   /** Timers and listeners. They exist only while there are watches. */
   private readonly running = new Map<'routing' | 'store' | 'refresh' | 'reconnect' | 'refused', Cancel>();
   private reconnect = { delayUs: 0, atUs: -Infinity };
@@ -92,8 +95,9 @@ export class Notices {
 
   private start(): void {
     this.addresses.clear();
+    this.voters.clear();
     this.running.set('routing', this.routing.onChange(this.routingChanged));
-    this.running.set('store', this.routing.store.onChange(this.routingChanged));
+    this.running.set('store', this.routing.store.onChange(this.storeChanged));
     this.refreshLater();
   }
 
@@ -127,6 +131,17 @@ export class Notices {
       for (const [listener, afterTs] of listeners) this.subscribe(id, listener, afterTs);
   }
 
+  /** Most changes report a size, a load or a leader, and leave the subscriptions as they are. */
+  private readonly storeChanged = ({ shards, hasSpans }: StoreChange): void => {
+    if (shards === undefined || hasSpans || shards.some((shard) => this.hasMoved(shard))) this.routingChanged();
+    else if (this.broken.size > 0) this.subscribeAll();
+  };
+
+  private hasMoved(shard: ShardId): boolean {
+    const before = this.voters.get(shard)?.toSorted().join();
+    return before !== undefined && before !== this.routing.shard(shard).candidates().toSorted().join();
+  }
+
   private readonly routingChanged = (): void => {
     const before = [...this.addresses].join();
     const shards = [...this.addresses.keys()];
@@ -140,8 +155,9 @@ export class Notices {
   private addressesOf(shard: ShardId | undefined): readonly string[] {
     let known = this.addresses.get(shard);
     if (known === undefined) {
-      const shards = shard === undefined ? Array.from({ length: this.routing.shardCount }, (_, each) => each) : [shard];
-      known = [...new Set(shards.flatMap((each) => this.routing.shard(each).candidates()))].sort();
+      const shards = shard === undefined ? this.routing.map.shards : this.routing.map.heirsOf(shard);
+      for (const each of shards) this.voters.set(each, this.routing.shard(each).candidates());
+      known = [...new Set(shards.flatMap((each) => this.voters.get(each) ?? []))].sort();
       this.addresses.set(shard, known);
     }
     return known;

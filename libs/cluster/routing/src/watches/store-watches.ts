@@ -2,7 +2,7 @@ import { type Change, watchedRange, type WatchedKeys } from '@synod/messages';
 import { Backoff, type Call, callWithin, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { MergedScan } from '../key-value/scan';
-import { isWithinOneTag, rangeAfter } from '../key-value/scan-range';
+import { rangeAfter } from '../key-value/scan-range';
 import type { ClientPorts } from '../ports';
 import { readTimestamp } from '../read-timestamp';
 import type { ShardRouter } from '../routing/shard-router';
@@ -28,6 +28,8 @@ export interface WatchOptions {
   readonly timeoutUs?: number | undefined;
   /** Maximum number of rows in a batch of the snapshot. */
   readonly pageRows?: number | undefined;
+  /** Roots whose changes to report; by default those that a list of the keys reads. */
+  readonly roots?: readonly ShardId[] | undefined;
 }
 
 export interface WatchBatch {
@@ -58,7 +60,7 @@ interface Start extends WatchPosition {
   readonly hasSnapshot: boolean;
   /** Timestamp up to which the watch reads before it first waits. */
   readonly nowTs: Timestamp;
-  readonly shards: readonly ShardId[];
+  readonly roots: readonly ShardId[];
   readonly cursors: WatchCursors;
 }
 
@@ -109,25 +111,23 @@ class Watch {
     const { router, timestamps } = this.parts;
     const { after, snapshot = false, timeoutUs = START_TIMEOUT_US, signal } = this.options;
     const call = callWithin(this.ports.clock, timeoutUs, signal);
-    const { clusterId, shardCount } = await router.ready({ call });
+    const { clusterId } = await router.ready({ call });
     await router.require('watches', 'a watch', { call });
     const { keys } = this;
-    const isInOneShard = !keys.isPrefix || isWithinOneTag(watchedRange(keys));
-    const shards = isInOneShard
-      ? [router.routing.shardOf(keys.key)]
-      : Array.from({ length: shardCount }, (_, at) => at);
+    const { map } = router.routing;
+    const roots = this.options.roots ?? (keys.isPrefix ? map.rootsOf(watchedRange(keys)) : [map.rootOf(keys.key)]);
     const cursors = new WatchCursors(clusterId, keys);
     const given = typeof after === 'string' ? cursors.parse(after) : after === undefined ? undefined : { ts: after };
     if (given !== undefined) await readTimestamp(timestamps, given.ts, 'the position of the watch', call);
     const [nowTs, sinceTs] = await Promise.all([
       timestamps.nextFor(call),
-      startRecording(router, { shards, keys, keysOnly: true }, call),
+      startRecording(router, { roots, keys, keysOnly: true }, call),
     ]);
     if (given !== undefined)
-      return { ...given, hasSnapshot: 'lastKey' in given && given.lastKey !== undefined, nowTs, shards, cursors };
+      return { ...given, hasSnapshot: 'lastKey' in given && given.lastKey !== undefined, nowTs, roots, cursors };
     // A start before the leaders' record would cost a scan of the keys.
     const ts = sinceTs > nowTs ? sinceTs : nowTs;
-    return { ts, hasSnapshot: snapshot, nowTs: ts, shards, cursors };
+    return { ts, hasSnapshot: snapshot, nowTs: ts, roots, cursors };
   }
 
   async *batches(started: Promise<Start>): AsyncGenerator<WatchBatch, void> {
@@ -141,13 +141,13 @@ class Watch {
       const start = await started;
       if (this.hasEnded()) return;
       const { keys } = this;
-      const shard = start.shards.length === 1 ? start.shards[0] : undefined;
+      const shard = start.roots.length === 1 ? start.roots[0] : undefined;
       const listening = this.notices.listen({ keys, shard, wake: (ts) => this.wake(ts) }, start.ts);
       const hold = start.hasSnapshot ? this.parts.holds.hold(start.ts) : undefined;
       const release = (): void => hold?.release();
       const reader = { position: start.ts, isNew: true };
       const { reads, leave } = this.equals.join(
-        { shards: start.shards, keys, keysOnly: this.options.keysOnly ?? false },
+        { roots: start.roots, keys, keysOnly: this.options.keysOnly ?? false },
         reader,
       );
       cancels.push(release, leave, () => listening.cancel());
@@ -171,7 +171,7 @@ class Watch {
       const rest = lastKey === undefined ? whole : rangeAfter(whole, lastKey, { reverse: false });
       const { rows, more } = await this.persist(async (call) => {
         // A scan that has failed may have lost rows.
-        const used = scan ?? new MergedScan(router, router.routing.shardCount, rest, { limit, keysOnly, readTs: ts });
+        const used = scan ?? new MergedScan(router, rest, { limit, keysOnly, readTs: ts });
         scan = undefined;
         const page = await used.nextPage(call);
         scan = used;

@@ -146,8 +146,11 @@ export type FolderCondition =
   | readonly (string | number | null)[]
   | { readonly min?: string | number; readonly max?: string | number };
 
-/** Input of a job: files, folders or globs, or a key prefix in the store. Files with gzip or zstd are decompressed. */
-export type JobInput = ({ readonly files: string | readonly string[] } | { readonly store: string }) & ReadingOptions;
+/** Input of a job: files, folders or globs, a key prefix in the store, or a collection. Files with gzip or zstd are decompressed. */
+export type JobInput = (
+  { readonly files: string | readonly string[] } | { readonly store: string } | { readonly collection: string }
+) &
+  ReadingOptions;
 
 /** Output of a job: a new folder, or a prefix for the emitted keys in the store. A string names a folder. */
 export type JobOutput =

@@ -13,6 +13,8 @@ export const RECORD_BYTES_MAX = 128 * 1024 * 1024;
 export class Document {
   /** Name of the input to which the document belongs; empty unless the job has named inputs. */
   source = '';
+  /** Whether the document is a record of a collection, whose JSON has tags for dates, bigints and bytes. */
+  isTagged = false;
   private decodedName: string | undefined;
 
   constructor(

@@ -1,3 +1,4 @@
+import { readableRecord } from '@synod/records';
 import type { Reading } from '../settings/reading';
 import { type Block, Document } from './block';
 import { encodingOf, transcoder } from './encodings';
@@ -6,6 +7,12 @@ import { byteOrderMarkSize, layoutOf, returnsToNewlines } from './layout';
 
 /** Returns the records of a value in the store. With a format, the value is read as a file with that content would be. */
 export function valueBlock(key: Buffer, value: Buffer, reading: Reading): Block {
+  const record = readableRecord(key, value);
+  if (record !== undefined) {
+    const document = new Document(Buffer.from(record.key), 'value');
+    document.isTagged = true;
+    return { document, offset: 0, bytes: Buffer.from(record.json) };
+  }
   const { format } = reading;
   // Most values are small, and need no detection.
   if (format === 'auto')

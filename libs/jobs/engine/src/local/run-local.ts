@@ -2,6 +2,7 @@ import path from 'node:path';
 import { types } from 'node:util';
 import { filesOf, LASTING } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
+import { standInRows } from '@synod/records';
 import type { Params, ParamValues } from '../api/context';
 import type { JobDefinition, NamedInputsDefinition, PlainJob, Value } from '../api/job';
 import { readSideFiles } from '../bundle/side-files';
@@ -145,6 +146,8 @@ function documentsOf(
   input: Place,
   settings: JobSettings,
 ): { documents: Documents; reading: JobSettings } {
+  const rows = 'store' in input ? standInRows(input.store, Object.values(records)) : undefined;
+  if (rows !== undefined) return { documents: rows, reading: settings };
   const { columns, optionalColumns = [], encoding, where = {} } = settings;
   // The job's encoding applies only to bytes. A byte order mark overrides it.
   const markOf = (value: unknown): Buffer =>

@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { JobDefinition, JobInput, JobRecord, NamedInputsDefinition, PlainJob } from '../api/job';
 import { type Declarations, paramDeclarations } from './params';
@@ -29,6 +30,7 @@ const somePaths = rule('a path or a list of paths', (value) => {
 });
 
 const anInput: Rule = (input, path) => {
+  if (isCollection(input)) return fields({ collection: aString })(input, path);
   fields({ files: somePaths, store: aString, ...READING_RULES, format: oneOf(...INPUT_FORMATS) })(input, path);
   if (exactlyOne(input, path, 'files', 'store') === 'store' && (input as JobInput).format === 'parquet') {
     refuse(`${path}.format 'parquet' is for files, not for the store`);
@@ -132,12 +134,17 @@ export function describeJob(exported: unknown): JobDescription {
 
 function readingSettings(input: JobInput | undefined): Partial<JobSettings> {
   const options = Object.entries(input ?? {}).filter(
-    ([name, value]) => name !== 'files' && name !== 'store' && value !== undefined,
+    ([name, value]) => !['files', 'store', 'collection'].includes(name) && value !== undefined,
   );
   return { format: 'auto', invalidUtf8: 'fail', ...Object.fromEntries(options) };
 }
 
+function isCollection(input: unknown): input is { readonly collection: string } {
+  return (input as { collection?: unknown } | null | undefined)?.collection !== undefined;
+}
+
 function placeOf(input: JobInput): NonNullable<JobDescription['input']> {
+  if (isCollection(input)) return { store: recordsPrefix(input.collection) };
   const { files, store } = input as Partial<Extract<JobInput, { files: unknown }> & { store: string }>;
   return files === undefined ? { store: store as string } : { files };
 }

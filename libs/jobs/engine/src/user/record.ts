@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { parseStored } from '@synod/records';
 import type { JobContext, JobStore } from '../api/context';
 import type { Count, Emit, MapCall } from '../api/job';
 import { invalidText } from '../input/encodings';
@@ -97,6 +98,7 @@ export class LazyRecord implements MapCall {
     const { rows, document } = this.span.block;
     if (rows !== undefined) return rows.at(this.span.offset);
     if (document.table !== undefined) return document.table.parse(this.value, this.span);
+    if (document.isTagged) return parseStored(this.value);
     const mayBePair = document.format === 'text' && this.settings.format === 'auto';
     const data = (mayBePair ? pairIn(this.value, document.name) : undefined) ?? parseJson(this.value);
     const { folders } = document;

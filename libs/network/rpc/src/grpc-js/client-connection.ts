@@ -1,6 +1,7 @@
 import { type ChannelCredentials, Client, type ClientUnaryCall } from '@grpc/grpc-js';
 import { onAbort } from '@synod/runtime';
 import type { RpcLimits } from '../limits';
+import { Dials, DIALS_OPTION } from './dials';
 import { targetOf } from './name-resolver';
 
 /**
@@ -10,6 +11,7 @@ import { targetOf } from './name-resolver';
 export class ClientConnection {
   readonly client: Client;
   private readonly calls = new Set<ClientUnaryCall>();
+  private readonly dials = new Dials();
   private callsLeft: number;
 
   /**
@@ -37,6 +39,7 @@ export class ClientConnection {
       'grpc.service_config_disable_resolution': 1,
       'grpc.enable_http_proxy': 0,
       'grpc.enable_channelz': 0,
+      [DIALS_OPTION]: this.dials,
     });
   }
 
@@ -55,7 +58,7 @@ export class ClientConnection {
       this.calls.delete(call);
       // Not earlier: a closing connection drops its calls at the next keepalive ping.
       if (!this.isSpent || this.calls.size > 0) return;
-      this.client.close();
+      this.close();
       this.closed();
     });
     if (signal?.aborted === true) call.cancel();
@@ -65,5 +68,7 @@ export class ClientConnection {
   close(): void {
     for (const call of this.calls) call.cancel();
     this.client.close();
+    // The next turn lets an open connection send its last frames.
+    setImmediate(() => this.dials.abort());
   }
 }

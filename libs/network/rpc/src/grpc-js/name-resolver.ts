@@ -1,7 +1,8 @@
 import { isIP } from 'node:net';
-import { experimental, Metadata, status } from '@grpc/grpc-js';
+import { type ChannelOptions, experimental, Metadata, status } from '@grpc/grpc-js';
 import { type Address, parseAddress } from '../address';
 import { hostNames } from '../host-names';
+import { type Dials, DIALS_OPTION } from './dials';
 
 const SCHEME = 'synod';
 /** Minimum time between two resolutions. grpc-js asks for one after each failed connection, and connects again after each. */
@@ -13,7 +14,7 @@ const PAUSE_MS = 1_000;
  * @throws {SynodError} `invalid-argument` for a malformed address
  */
 export function targetOf(address: string): string {
-  if (isIP(parseAddress(address).host) !== 0) return `dns:${address}`;
+  parseAddress(address);
   experimental.registerResolver(SCHEME, NameResolver);
   return `${SCHEME}:${address}`;
 }
@@ -27,6 +28,7 @@ class NameResolver implements experimental.Resolver {
   constructor(
     target: experimental.GrpcUri,
     private readonly listener: experimental.ResolverListener,
+    private readonly options: ChannelOptions,
   ) {
     this.address = parseAddress(target.path);
   }
@@ -49,8 +51,12 @@ class NameResolver implements experimental.Resolver {
   private async resolve(): Promise<void> {
     const round: NonNullable<typeof this.round> = (this.round = { again: false });
     const { host, port } = this.address;
-    const result = await hostNames.resolve(host).then(
-      (found) => experimental.statusOrFromValue(found.map(({ address }) => ({ addresses: [{ host: address, port }] }))),
+    const dials = this.options[DIALS_OPTION] as Dials;
+    const isLiteral = isIP(host) !== 0;
+    const resolved = isLiteral ? Promise.resolve([{ address: host }]) : hostNames.resolve(host);
+    const result = await resolved.then(
+      (found) =>
+        experimental.statusOrFromValue(found.map(({ address }) => ({ addresses: [dials.addressOf(address, port)] }))),
       ({ message }: Error) =>
         experimental.statusOrFromError<experimental.Endpoint[]>({
           code: status.UNAVAILABLE,
@@ -63,6 +69,8 @@ class NameResolver implements experimental.Resolver {
     const lookup = hostNames.pending(host);
     round.again ||= !result.ok || lookup !== undefined;
     this.listener(result, {}, null, '');
+    // An IP address never changes, so its round does not end.
+    if (isLiteral) return;
     await lookup;
     if (this.round !== round) return;
     const next = (): void => {

@@ -6,7 +6,10 @@ import { LogIndex } from './log-index';
 import { decodeGroupRecord, encodeGroupRecord, RECORD_KIND, type GroupRecord } from './log-records';
 import { ReplicaRegister } from './replica-register';
 
-/** Number of log segments that a truncation always keeps: the current segment and the one before it. */
+/**
+ * Number of log segments that remain after a truncation: the current one, and the one that the truncation itself begins. Only a longer log
+ * is truncated, or each truncation would cause the next.
+ */
 const SEGMENTS_KEPT = 2;
 /**
  * Maximum size of the commands that one log truncation may copy to the newest segment, in bytes. A truncation that would copy more is
@@ -98,8 +101,8 @@ export class NodeLog {
    * of the store.
    */
   async truncate(groups: ReadonlyMap<GroupId, LoggedGroup>): Promise<void> {
-    const before = this.wal.currentSegment - SEGMENTS_KEPT + 1;
-    if (this.truncating || before <= this.wal.oldestSegment) return;
+    const before = this.wal.currentSegment;
+    if (this.truncating || before - this.wal.oldestSegment < SEGMENTS_KEPT) return;
     const rewritten = this.recordsToRewrite(before, groups);
     if (rewritten === undefined) return;
     this.truncating = true;

@@ -58,6 +58,17 @@ it('an erased replica, a replaced disk, a second copy and a truncated log make n
   for (const other of [erased, replaced, one, truncated]) expect(continued(one, other).hasQuorum).toBe(false);
 });
 
+it('a member that never started a new group shows that the group has chosen nothing', async () => {
+  const disk = openDisk(await mkdtemp(path.join(root, 'node-')));
+  const written = await NodeLog.open({ disk, folder: 'wal', segmentBytes: 1 << 16, onRecord: () => undefined });
+  await written.append([{ group: 'other', record: { kind: 'bootstrap', members: MEMBERS } }]);
+  await written.close();
+  const [founder, unaware] = [await logOf(memberOf(1)), new StoppedLog(memberOf(2))];
+  expect(continued(founder, unaware).hasQuorum).toBe(false);
+  await unaware.read(disk, 'wal');
+  expect(continued(founder, unaware)).toEqual({ words: '', hasQuorum: true });
+});
+
 it('a joint configuration needs a majority of the old and of the new voters', async () => {
   const joint = [undefined, undefined, 'removed', 'promoted'] as const;
   const members = joint.map((change, at) => ({

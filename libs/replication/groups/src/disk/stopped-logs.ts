@@ -102,8 +102,11 @@ export function survivingLog(store: PointReader, group: GroupId, logs: readonly 
       log.holds(group) &&
       log.recordsOf(group).every((record) => record.kind !== 'truncated' || record.through <= state.appliedThrough),
   );
+  // A new group may have started on a minority. A member whose log has never mentioned it has cast no vote.
+  const isNew = state.appliedThrough === 0 && entries.length === 0;
+  const unaware = isNew ? logs.filter((log) => log.isWhole && !log.groups.has(group)) : [];
   const isWitness = ({ nodeId, incarnation }: GroupMember): boolean =>
-    witnesses.some(({ owner }) => owner.nodeId === nodeId && owner.incarnation === incarnation);
+    [...witnesses, ...unaware].some(({ owner }) => owner.nodeId === nodeId && owner.incarnation === incarnation);
   const initialMembers = witnesses[0]?.initialMembersOf(group);
   if (initialMembers === undefined) return { state, entries, hasQuorum: false };
   const configurations: GroupConfiguration[] = [

@@ -59,8 +59,10 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
       const { clusterId, nodeId, incarnation, address = '', speaks, understands } = message;
       return { hello: { clusterId, nodeId, incarnation, address, speaks, understands } };
     }
-    case 'heartbeat':
-      return { heartbeat: { ledVersion: message.ledVersion } };
+    case 'heartbeat': {
+      const { ledVersion, sentUs, echoUs } = message;
+      return { heartbeat: { ledVersion, ...(sentUs && { sentUs }), ...(echoUs && { echoUs }) } };
+    }
     case 'led-groups':
       return { ledGroups: { version: message.version, groups: message.groups.map(ledGroupToWire) } };
     case 'led-groups-request':
@@ -93,8 +95,11 @@ function fromWire(message: peerV1.PeerMessage__Output): PeerMessage {
         ...(address === '' ? {} : { address }),
       };
     }
-    case 'heartbeat':
-      return { kind: 'heartbeat', ledVersion: Number(required(message.heartbeat, 'heartbeat').ledVersion) };
+    case 'heartbeat': {
+      const { ledVersion, sentUs, echoUs } = required(message.heartbeat, 'heartbeat');
+      const echo = { sentUs: Number(sentUs) || undefined, echoUs: Number(echoUs) || undefined };
+      return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo };
+    }
     case 'ledGroups': {
       const { version, groups } = required(message.ledGroups, 'led_groups');
       return { kind: 'led-groups', version: Number(version), groups: groups.map(ledGroupFromWire) };

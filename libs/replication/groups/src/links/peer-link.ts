@@ -50,6 +50,8 @@ const BACKOFF_SPREAD_US = 200_000;
 const REVERSE_DIAL_US = 3_000_000;
 /** Timeout for the peer's hello message on a new connection. On timeout, this node reconnects. */
 const HELLO_TIMEOUT_US = 1_000_000;
+/** The same for every second try in a row. TCP, TLS and the hello take three round trips, whose length is not known yet. */
+const PATIENT_HELLO_TIMEOUT_US = 2_000_000;
 /** Timeout for checking whether a peer's process is alive. On timeout, the process is assumed to be alive. */
 const CHECK_TIMEOUT_US = 1_000_000;
 /**
@@ -93,6 +95,8 @@ export class PeerLinks {
   private readonly rejections = new Map<NodeId, string>();
   /** Traffic counters for each peer. `latest` covers the latest connection, and `earlier` is the total of all earlier connections. */
   private readonly traffics = new Map<NodeId, { readonly earlier: Traffic; readonly latest: Traffic }>();
+  /** Peers whose hello did not arrive within the short timeout at the latest try. */
+  private readonly slowToGreet = new Set<NodeId>();
   private stopped = false;
 
   constructor(
@@ -196,8 +200,11 @@ export class PeerLinks {
     };
     this.open.set(nodeId, open);
     connection.send(this.hello());
-    this.ports.timers.after(HELLO_TIMEOUT_US, () => {
-      if (open.peer === undefined) abandon();
+    const isPatient = this.slowToGreet.delete(nodeId);
+    this.ports.timers.after(isPatient ? PATIENT_HELLO_TIMEOUT_US : HELLO_TIMEOUT_US, () => {
+      if (open.peer !== undefined) return;
+      if (!isPatient && this.open.get(nodeId) === open) this.slowToGreet.add(nodeId);
+      abandon();
     });
   }
 

@@ -16,6 +16,13 @@ export interface PeerRelease {
   readonly understands: number;
 }
 
+/** Clock readings by which two peers measure their round trip. Absent in the heartbeats of earlier releases. */
+export interface Echo {
+  readonly sentUs?: number | undefined;
+  /** The receiver's latest `sentUs`, plus the time since it arrived. */
+  readonly echoUs?: number | undefined;
+}
+
 /** Message between two nodes that share groups. See protos/synod/peer/v1/peer.proto. */
 export type PeerMessage =
   /** First message that each node sends on a connection. */
@@ -28,7 +35,7 @@ export type PeerMessage =
       readonly address?: string;
     } & PeerRelease)
   /** Heartbeat, which shows that the sender is running. `ledVersion` changes whenever the sender starts or stops leading a group. */
-  | { readonly kind: 'heartbeat'; readonly ledVersion: number }
+  | ({ readonly kind: 'heartbeat'; readonly ledVersion: number } & Echo)
   | { readonly kind: 'led-groups'; readonly version: number; readonly groups: readonly LedGroup[] }
   /** Request for the list of groups that a peer leads. Sent when the cached list is missing or stale. */
   | { readonly kind: 'led-groups-request' }

@@ -83,11 +83,17 @@ export class LogArchives {
     if (this.running) this.open(group).readUntilUs = this.nowUs + forUs + LINGER_US;
   }
 
-  /** Removes old entries from the memory of all replicas, after archiving those that are needed. The host calls this after each flush. */
-  async truncateTails(): Promise<void> {
+  /** Reports whether further flushes would change nothing for a group, until it applies another entry. */
+  isDoneWith(group: Group): boolean {
+    if (this.archives.has(group.bootstrap.group) || this.abandoned.has(group)) return false;
+    return this.flushes.get(group)?.[this.options.tailFlushes] === group.state.appliedThrough;
+  }
+
+  /** Removes old entries from the memory of replicas, after archiving those that are needed. The host calls this after each flush. */
+  async truncateTails(groups: ReadonlyMap<GroupId, Group>): Promise<void> {
     if (this.isTruncating) return;
     this.isTruncating = true;
-    const { groups, tailFlushes } = this.options;
+    const { tailFlushes } = this.options;
     for (const [id, group] of groups) {
       const flushes = [group.flushedThrough, ...(this.flushes.get(group) ?? [])].slice(0, tailFlushes + 1);
       this.flushes.set(group, flushes);

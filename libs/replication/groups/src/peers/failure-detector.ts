@@ -109,7 +109,7 @@ export class FailureDetector {
     if (leader !== undefined && leader !== this.self) {
       const hasStopped = this.hasStoppedLeading(group, watch, leader, now);
       if (!hasStopped && now - (this.lastMessageUs.get(leader) ?? -Infinity) < this.electionTimeoutUs) {
-        watch.suspectAtUs = now + this.delayUs() - this.electionTimeoutUs;
+        this.postpone(group, now);
         return false;
       }
     }
@@ -130,7 +130,18 @@ export class FailureDetector {
     if (leader === undefined || leaderBallot === undefined) return true;
     const listed = this.ledGroups.get(leader)?.groups.get(group.bootstrap.group);
     if (listed === undefined || compareBallots(listed, leaderBallot) !== 0) return true;
-    return now - (this.lastMessageUs.get(leader) ?? -Infinity) >= this.electionTimeoutUs / 2;
+    return this.isLate(leader, now);
+  }
+
+  /** Reports whether a peer has been silent for half an election timeout. */
+  isLate(nodeId: NodeId, now: number): boolean {
+    return now - (this.lastMessageUs.get(nodeId) ?? -Infinity) >= this.electionTimeoutUs / 2;
+  }
+
+  /** Draws a new delay before a campaign, for a group whose leader was alive until now. */
+  postpone(group: HostedGroup<unknown>, now: number): void {
+    const watch = this.watches.get(group);
+    if (watch !== undefined) watch.suspectAtUs = now + this.delayUs() - this.electionTimeoutUs;
   }
 
   /** Reports whether the presumed leader has stepped down. Decides from the list of led groups that the leader's node last reported. */

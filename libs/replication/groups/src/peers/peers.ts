@@ -1,7 +1,9 @@
 import { Ticker, type Traffic } from '@synod/runtime';
 import type { Envelope, Message, ReplicaId } from '@synod/paxos';
 import type { GroupId, NodeId } from '../api';
+import { ActiveGroups } from './active-groups';
 import { FailureDetector } from './failure-detector';
+import { PeerRoundTrips } from './peer-round-trips';
 import type { HostedGroup } from '../hosted-group';
 import type { LogArchives } from '../moves/log-archives';
 import { quietHeartbeatUs, type ReplicaHostOptions, type ReplicaHostPorts, type ReplicationTimes } from '../options';
@@ -12,7 +14,7 @@ import type { LedGroup, PeerMessage } from '../links/peer-messages';
 /** Parts of a node that `Peers` uses. */
 interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
-  readonly archives: Pick<LogArchives, 'page'>;
+  readonly archives: Pick<LogArchives, 'page' | 'isDoneWith'>;
   readonly syncTime: { readonly us: number };
   /** Reports whether the backlog of disk writes is small enough to accept more log entries. */
   hasRoom(): boolean;
@@ -25,6 +27,8 @@ interface Node {
  * `Peers` object.
  */
 export class Peers {
+  readonly roundTrips: PeerRoundTrips;
+  readonly active = new ActiveGroups((group) => this.failures.postpone(group, this.ports.clock.monotonicUs()));
   private readonly ports: ReplicaHostPorts;
   private readonly links: PeerLinks;
   private readonly failures: FailureDetector;
@@ -43,6 +47,7 @@ export class Peers {
     private readonly node: Node,
   ) {
     this.ports = ports;
+    this.roundTrips = new PeerRoundTrips(ports.clock);
     const events: PeerEvents = {
       connected: (peer) => this.connected(peer),
       received: (peer, message) => this.received(peer, message),
@@ -89,6 +94,7 @@ export class Peers {
    * @param impatient whether to skip the random delay before starting an election
    */
   watch(group: HostedGroup<unknown>, impatient: boolean): void {
+    this.active.touch(group);
     this.failures.watch(group, impatient);
     this.wake();
   }
@@ -139,21 +145,32 @@ export class Peers {
    * @returns whether the leader of any group is in doubt
    */
   private heartbeat(): boolean {
-    for (const nodeId of this.links.connectedNodes()) {
+    const connected = this.links.connectedNodes();
+    this.roundTrips.update(connected);
+    for (const nodeId of connected) {
       if (this.sentLedVersion.get(nodeId) !== this.ledVersion) this.sendLedGroups(nodeId);
-      this.links.send(nodeId, { kind: 'heartbeat', ledVersion: this.ledVersion });
+      this.links.send(nodeId, { kind: 'heartbeat', ledVersion: this.ledVersion, ...this.roundTrips.echoFor(nodeId) });
     }
     const nowUs = this.ports.clock.monotonicUs();
+    for (const leader of this.active.leaders)
+      if (this.failures.isLate(leader, nowUs)) this.active.touchFollowersOf(leader);
     let hasDoubt = false;
-    for (const group of this.node.groups.values()) {
+    for (const group of this.active.groups.values()) {
       if (this.failures.suspects(group, nowUs)) group.push({ kind: 'leader-lost' });
       hasDoubt ||= this.failures.doubts(group, nowUs);
+      if (this.active.isQuiet(group, nowUs) && this.mayRest(group, nowUs)) this.active.rest(group);
     }
     return hasDoubt;
   }
 
+  private mayRest(group: HostedGroup<unknown>, nowUs: number): boolean {
+    return !group.replica.needsTicks && !this.failures.doubts(group, nowUs) && this.node.archives.isDoneWith(group);
+  }
+
   private connected(peer: Peer): void {
+    this.active.touchFollowersOf(peer.nodeId);
     this.failures.recordMessage(peer.nodeId);
+    this.roundTrips.connected(peer.nodeId);
     this.failures.forgetLedGroups(peer.nodeId);
     this.sentLedVersion.delete(peer.nodeId);
     this.wake();
@@ -166,7 +183,8 @@ export class Peers {
   private peerEnded(nodeId: NodeId): void {
     this.failures.recordExit(nodeId);
     this.wake();
-    for (const group of this.node.groups.values()) {
+    this.active.touchFollowersOf(nodeId);
+    for (const group of this.active.groups.values()) {
       if (group.leaderNode() !== nodeId) continue;
       this.ports.timers.after(this.failures.suspectSoon(group), () => this.suspect(group));
     }
@@ -179,6 +197,7 @@ export class Peers {
       case 'hello':
         return;
       case 'heartbeat':
+        this.roundTrips.received(peer.nodeId, message);
         if (!this.failures.hasLedGroups(peer.nodeId, message.ledVersion)) {
           this.links.send(peer.nodeId, { kind: 'led-groups-request' });
         }
@@ -245,6 +264,7 @@ export class Peers {
   }
 
   private receiveLedGroups(peer: Peer, version: number, led: readonly LedGroup[]): void {
+    this.active.touchFollowersOf(peer.nodeId);
     this.failures.setLedGroups(peer.nodeId, version, led);
     this.wake();
     for (const { group: id, ballot, chosenThrough } of led) {

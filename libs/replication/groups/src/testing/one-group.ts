@@ -1,5 +1,5 @@
 import { calmBut, type NodePorts, type SimNode, World } from '@synod/simulation';
-import type { StoreReader, StoreTransaction } from '@synod/runtime';
+import type { Store, StoreReader, StoreTransaction } from '@synod/runtime';
 import type { GroupConfiguration, GroupMember, ReconfigurableGroup, StateMachine } from '../api';
 import { peerProtocol } from '../links/peer-codec';
 import { DEFAULT_LOG_LIMITS, type LogLimits } from '../options';
@@ -28,6 +28,7 @@ class Words implements StateMachine<void> {
 interface TestHost {
   readonly host: ReplicaHost;
   readonly group: ReconfigurableGroup<void>;
+  readonly store: Store;
   has(word: string): boolean;
 }
 
@@ -89,7 +90,7 @@ export class OneGroup {
       });
       addPeers(group.configuration);
       host.start();
-      return { host, group, has: (word) => words.has(ports.store, word) };
+      return { host, group, store: ports.store, has: (word) => words.has(ports.store, word) };
     } catch (error) {
       this.startErrors.set(name, (error as Error).message);
       throw error;

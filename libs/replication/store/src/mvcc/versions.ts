@@ -62,6 +62,9 @@ export interface WriteSpan {
   readonly throughTs: bigint;
 }
 
+/** Selection of keys: those of a range, or those that pass a test. */
+export type KeyWindow = { readonly start: Buffer; readonly end: Buffer } | ((key: Buffer) => boolean);
+
 export interface ScanPage {
   readonly entries: readonly ScanEntry[];
   /** First key of the next page. Undefined if this is the last page. Even an empty page can have a next page. */
@@ -127,6 +130,8 @@ const SURVEY_SCALE_MIN = 1 / 2;
  * Source: Wu et al., "An Empirical Evaluation of In-Memory Multi-Version Concurrency Control", VLDB 2017, §4.2 (time-travel storage).
  */
 export class Versions {
+  /** Keys that reads of ranges show; by default all. */
+  window: KeyWindow | undefined;
   private readonly keys: VersionKeys;
 
   /**
@@ -203,9 +208,25 @@ export class Versions {
     return table === 'values' ? { value: row, version: version ?? 0n } : this.decode(reader, key, row, version);
   }
 
+  /** Returns the timestamp of the version in a row of the tables `newest` and `history`, if its value is stored apart. */
+  largeVersionIn({ version }: VersionRow, row: Buffer): bigint | undefined {
+    return tagOf(row) === TAG.separate ? (version ?? row.readBigInt64BE()) : undefined;
+  }
+
+  /** Returns the store key at which the large values of a timestamp begin. Large values follow all other rows. */
+  largeValuesFrom(timestamp: bigint): Buffer {
+    return this.keys.value(Buffer.alloc(0), timestamp).finish();
+  }
+
   /** Returns the timestamp of the last write or deletion of a key; undefined if the key was never written. */
   newestTimestamp(reader: PointReader, key: Uint8Array): bigint | undefined {
     return reader.get(this.keys.newest(key).lend())?.readBigInt64BE();
+  }
+
+  /** Returns the timestamp of a key's value; undefined if the key is deleted or was never written. */
+  liveTimestamp(reader: PointReader, key: Uint8Array): bigint | undefined {
+    const row = reader.get(this.keys.newest(key).lend());
+    return row === undefined || tagOf(row) === TAG.deleted ? undefined : row.readBigInt64BE();
   }
 
   /** Returns the expiry timestamp of a key's newest version. Avoids loading the value if it is large. */
@@ -257,11 +278,8 @@ export class Versions {
       reverse = false,
     }: Pick<PageOptions, 'start' | 'end' | 'timestamp'> & { readonly reverse?: boolean },
   ): AsyncIterable<Entry> | Iterable<Entry> {
-    return snapshot.range({
-      ...this.keys.newestRange(start, end),
-      reverse,
-      omit: { timeOf: deletionTime, through: timestamp },
-    });
+    const omit = { timeOf: deletionTime, through: timestamp };
+    return this.shown(snapshot.range({ ...this.shownRange(start, end), reverse, omit }));
   }
 
   keyOf(newest: Entry): Buffer {
@@ -299,7 +317,7 @@ export class Versions {
   visitWrites(store: PointStore, span: WriteSpan, visit: (key: Buffer, timestamp: bigint) => void): Promise<void> {
     const { start, end, afterTs, throughTs } = span;
     return withSnapshot(store, async (snapshot) => {
-      for await (const { key: stored, value: row } of snapshot.range(this.keys.newestRange(start, end))) {
+      for await (const { key: stored, value: row } of this.shown(snapshot.range(this.shownRange(start, end)))) {
         const newestTs = row.readBigInt64BE();
         if (newestTs <= afterTs) continue;
         const key = this.keys.keyOfNewest(stored);
@@ -312,11 +330,16 @@ export class Versions {
     });
   }
 
-  /** Yields the keys that were written or deleted after `timestamp`, in order. Reads the newest version of every key. */
-  async *keysChangedAfter(store: PointStore, timestamp: bigint): AsyncGenerator<Buffer> {
+  /** Yields the keys in `[start, end)` that were written or deleted after `timestamp`, in order. Reads the newest version of each key. */
+  async *keysChangedAfter(
+    store: PointStore,
+    timestamp: bigint,
+    start: Uint8Array = Buffer.alloc(0),
+    end?: Uint8Array,
+  ): AsyncGenerator<Buffer> {
     const snapshot = store.snapshot();
     try {
-      for await (const { key, value: row } of snapshot.range(this.keys.newestRange(Buffer.alloc(0), undefined)))
+      for await (const { key, value: row } of this.newestRows(snapshot, { start, end, timestamp }))
         if (row.readBigInt64BE() > timestamp) yield this.keys.keyOfNewest(key);
     } finally {
       snapshot.release();
@@ -335,7 +358,7 @@ export class Versions {
     // The store's estimate includes headers and prefixes, and omits the separate values. The first rows may all be deletions.
     const scale = Math.max(SURVEY_SCALE_MIN, totalBytes(head) / storedBytes);
     const measure = async (from: Buffer, to: Buffer | undefined): Promise<number> =>
-      (await store.approximateBytes?.(this.keys.newestRange(from, to))) ?? 0;
+      (await store.approximateBytes?.(this.shownRange(from, to))) ?? 0;
     const tail = await bisect(successor(last.start), end, pieceBytes / scale / SURVEY_FINENESS, measure);
     return joinPieces(start, [...head, ...tail.map((piece) => ({ ...piece, bytes: piece.bytes * scale }))], pieceBytes);
   }
@@ -396,6 +419,24 @@ export class Versions {
       transaction.remove(this.keys.newest(key).lend());
   }
 
+  /** Returns the newest rows of the keys in `[start, end)`, as far as they lie within the bounds of the window. */
+  private shownRange(start: Uint8Array, end: Uint8Array | undefined): ReturnType<VersionKeys['newestRange']> {
+    const { window } = this;
+    if (typeof window !== 'object') return this.keys.newestRange(start, end);
+    const from = window.start.compare(start) > 0 ? window.start : start;
+    const to = end === undefined || window.end.compare(end) < 0 ? window.end : end;
+    return this.keys.newestRange(from, Buffer.compare(from, to) < 0 ? to : from);
+  }
+
+  /** Leaves out the newest rows whose keys fail the test of the window. */
+  private shown(rows: AsyncIterable<Entry> | Iterable<Entry>): AsyncIterable<Entry> | Iterable<Entry> {
+    const { window, keys } = this;
+    if (typeof window !== 'function') return rows;
+    return (async function* () {
+      for await (const row of rows) if (window(keys.keyOfNewest(row.key))) yield row;
+    })();
+  }
+
   /** Writes a version into the table of newest versions. Returns the version's row. */
   private putNewest(
     transaction: PointTransaction,
@@ -425,7 +466,7 @@ export class Versions {
     const head: Piece[] = [];
     const sampled = { count: 0, bytes: 0 };
     let storedBytes = 0;
-    for await (const { key: stored, value: row } of snapshot.range({ ...this.keys.newestRange(start, end), limit })) {
+    for await (const { key: stored, value: row } of snapshot.range({ ...this.shownRange(start, end), limit })) {
       const key = this.keys.keyOfNewest(stored);
       const isSeparate = tagOf(row) === TAG.separate;
       const isGuessed = isSeparate && sampled.bytes >= SAMPLED_BYTES_MAX;

@@ -1,0 +1,104 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { serviceDefinition } from '@synod/messages';
+import { GrpcChannels } from '@synod/rpc';
+import { type Collection, connect, type Synod } from '@synod/sdk';
+import { Place, type ReadyLine, REPLICATED_STORE } from './test-cluster';
+
+const { List, Get, Find } = serviceDefinition('synod.collections.v1.Collections');
+const DEADLINE = { deadlineMs: 60_000 };
+const COUNT = 1_200;
+const orderOf = (id: number) => ({ id, cents: BigInt(id), at: new Date(Date.UTC(2030 + (id % 2), 0)) });
+const jsonOf = (id: number): string =>
+  `{"id":${id},"cents":{"$bigint":"${id}"},"at":{"$date":"2031-01-01T00:00:00.000Z"}}`;
+const LATE = '{"at":{"gte":{"$date":"2031-01-01T00:00:00Z"}}}';
+
+const channels = new GrpcChannels();
+let place: Place;
+let ready: ReadyLine;
+let synod: Synod;
+let orders: Collection;
+
+beforeAll(async () => {
+  place = await Place.find();
+  ready = await place.start(REPLICATED_STORE);
+  synod = await connect({ endpoints: ready.consensus });
+  await synod.collection('orders', { key: ['id'] });
+  orders = await synod.collection('orders');
+  await Promise.all(
+    Array.from({ length: COUNT }, (_, id) => orders.insert(orderOf(id), id === 0 ? { ttlMs: 1e9 } : {})),
+  );
+  await synod.collection('orders', { key: ['id'], indexes: { byTime: ['at'] } });
+});
+afterAll(async () => {
+  await synod.close();
+  channels.close();
+  await place.remove();
+});
+
+async function printed(...args: string[]): Promise<string> {
+  return (await place.synod(['collection', ...args])).output;
+}
+
+function fileWith(name: string, text: string): string {
+  const file = path.join(place.folder, name);
+  writeFileSync(file, text);
+  return file;
+}
+
+it('gRPC lists, gets and finds, and continues at a cursor of the SDK', async () => {
+  const node = ready.storage[0] as string;
+  expect(await channels.callUnary(node, List, {}, DEADLINE)).toEqual({
+    collections: [
+      { name: 'orders', key: ['id'], indexes: [{ name: 'byTime', fields: ['at'], unique: false, ready: true }] },
+    ],
+  });
+  const get = (collection: string, key: string) => channels.callUnary(node, Get, { collection, key }, DEADLINE);
+  expect((await get('orders', '{"id":1}')).record?.json).toBe(jsonOf(1));
+  expect((await get('orders', '{"id":-1}')).record).toBeFalsy();
+  await expect(get('orders', 'id=1')).rejects.toThrow('key is not JSON');
+  await expect(get('nothing', '{}')).rejects.toThrow('does not exist');
+  const { cursor = '' } = await orders.find('byTime', { at: { gte: orderOf(1).at } }).page({ limit: 1 });
+  const page = await channels.callUnary(
+    node,
+    Find,
+    { collection: 'orders', index: 'byTime', where: LATE, limit: 2, cursor },
+    DEADLINE,
+  );
+  expect(page.records.map(({ json }) => json)).toEqual([3, 5].map(jsonOf));
+});
+
+it('synod collection lists, finds and checks', async () => {
+  expect(await printed('list')).toMatch(/^orders +byTime +at +no +ready$/m);
+  expect(await printed('find', 'orders', 'byTime', LATE, '--limit', '1', '--reverse')).toContain(jsonOf(COUNT - 1));
+  expect(await printed('find', 'orders', 'byTime', LATE, '--count')).toBe('600\n');
+  expect(await printed('check', 'orders')).toBe('1200 records and 1200 index rows agree\n');
+});
+
+it('an export imports whole, and a file with one bad line writes nothing', async () => {
+  const exported = await printed('export', 'orders');
+  expect(exported).toContain('"$expiresAt"');
+  expect(await printed('import', 'copy', fileWith('bad.jsonl', `${exported}{}`), '--key-fields', 'id')).toMatch(
+    /line 1201: .*"id" is missing/,
+  );
+  await expect(synod.collection('copy')).rejects.toThrow('does not exist');
+  const file = fileWith('orders.jsonl', exported);
+  expect(await printed('import', 'copy', file, '--key-fields', 'id')).toBe('1200 records written\n');
+  await (await synod.collection('copy')).delete({ id: 5 });
+  expect(await printed('import', 'copy', file, '--keep-existing')).toBe('1 record written, 1199 kept as they were\n');
+  expect(await printed('export', 'copy')).toBe(exported);
+});
+
+it('a job reads the records with their types, in several splits', async () => {
+  const program = fileWith(
+    'years.ts',
+    `import { defineJob } from 'synod/jobs';
+    export default defineJob({
+      map: ({ key, data, emit }) => emit(String(data.at.getUTCFullYear()), key === '[' + data.id + ']' ? Number(data.cents * 2n) : 0),
+      reduce: 'sum',
+    });`,
+  );
+  const job = await synod.jobs.run(program, { input: 'collection:orders', output: 'store:years/', splitBytes: 30_000 });
+  await job.done();
+  expect([await synod.kv.get('years/2030'), await synod.kv.get('years/2031')]).toEqual(['718800', '720000']);
+});

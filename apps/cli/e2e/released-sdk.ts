@@ -1,0 +1,14 @@
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { WORKSPACE } from '@synod/harness';
+import type { connect } from '@synod/sdk';
+
+/** Unpacks the SDK of store version 4 into a folder, and loads it. */
+export function releasedSdk(folder: string): { connect: typeof connect } {
+  const file = path.join(folder, 'sdk.cjs');
+  writeFileSync(file, gunzipSync(readFileSync(path.join(WORKSPACE, 'apps/cli/testdata/sdk-store-version-4.js.gz'))));
+  symlinkSync(path.join(WORKSPACE, 'node_modules'), path.join(folder, 'node_modules'));
+  return createRequire(file)(file) as { connect: typeof connect };
+}

@@ -1,0 +1,66 @@
+import { outlineShards, Roster, type ShardOutline, type SpannedState, splitLimitsOf } from '@synod/metadata';
+import { storeSupports } from '@synod/runtime';
+import { splitsOf } from '../store/splits/split-progress';
+import { SYNOD } from '../terminal';
+import { countText, sizeText } from '../units';
+import { type Finding, warning } from './facts';
+
+/** Number of shards that one finding names. */
+const NAMED_MAX = 32;
+
+/** Recommends splits of hashed shards. Ordered shards split by themselves. */
+export function dueSplits(store: SpannedState): Finding[] {
+  const { settings } = store;
+  if (!storeSupports(settings.storeVersion, 'splits')) return [];
+  const { splitBytes, splitLoad } = splitLimitsOf(settings);
+  const hashed = outlineShards(store).filter(({ slots }) => slots !== undefined);
+  const splitting = new Set(splitsOf(store).flatMap(({ parent, child }) => [parent, child]));
+  const divisible = hashed.filter((each) => widthOf(each) > 1 && !splitting.has(each.shard));
+  const large = divisible.filter(({ report }) => report.bytes > splitBytes);
+  const busy = divisible.filter(({ report }) => (report.load ?? 0) > splitLoad);
+  const roster = new Roster(store);
+  const leaderCount = store.nodes.filter(
+    (node) => roster.canReceive(node) && (settings.leaderZone ?? node.zone) === node.zone,
+  ).length;
+  // Nodes that are needed for the replicas of a single shard are not spare.
+  const lacking = leaderCount > settings.replicas ? Math.max(0, leaderCount - hashed.length) : 0;
+  const widest = divisible.toSorted((a, b) => widthOf(b) - widthOf(a)).slice(0, lacking);
+  const part = ({ length }: readonly unknown[]): string => `${length} of ${hashed.length} hashed shards`;
+  return [
+    ...recommend(
+      large,
+      `${part(large)} are larger than ${sizeText(splitBytes)}, so their moves and repairs take long.`,
+    ),
+    ...recommend(
+      busy,
+      `${part(busy)} serve over ${splitLoad} operations a second. A split helps unless one key or hash tag has the load.`,
+    ),
+    ...recommend(
+      widest,
+      `${leaderCount} storage nodes could lead, but the store has only ${countText(hashed.length, 'hashed shard')}.`,
+    ),
+  ];
+}
+
+export function heldSplits(store: SpannedState): Finding[] {
+  const splits = splitsOf(store);
+  return [...new Set(splits.flatMap(({ obstacle }) => obstacle ?? []))].map((obstacle) => {
+    const count = splits.filter((split) => split.obstacle === obstacle).length;
+    return warning(
+      'split-held-up',
+      `${countText(count, 'split')} cannot go on, because ${obstacle}.`,
+      `A split continues by itself when the cause is gone. "${SYNOD} shards" shows the progress.`,
+    );
+  });
+}
+
+function recommend(shards: readonly ShardOutline[], what: string): Finding[] {
+  if (shards.length === 0) return [];
+  const numbers = shards.slice(0, NAMED_MAX).map(({ shard }) => shard);
+  const advice = `Upgrade all programs with an SDK before 0.3.0, then run "${SYNOD} shards split ${numbers.join(' ')}".`;
+  return [warning('split-due', what, advice)];
+}
+
+function widthOf({ slots: [first, end] = [0, 0] }: ShardOutline): number {
+  return end - first;
+}

@@ -1,0 +1,36 @@
+import { type NodeAddress, NodeClient } from '@synod/client';
+import { serviceDefinition } from '@synod/messages';
+import { listening } from '@synod/rpc';
+import { type Target, withChannels } from '../session';
+
+const { GetVitals } = serviceDefinition('synod.node.v1.Node');
+/** Time after all samples, so that a node sends none. */
+const NO_SAMPLES = Number.MAX_SAFE_INTEGER;
+
+/** Program that a node runs. Both fields are absent if the node did not answer. */
+export interface Release {
+  readonly release?: string;
+  /** Commit of the node's package. Absent before 0.3.0, and for a program that runs from a clone. */
+  readonly commit?: string;
+}
+
+/** Asks all nodes at once which program they run, and returns the nodes with their answers. */
+export async function withReleases<Node extends NodeAddress>(
+  nodes: readonly Node[],
+  target: Target,
+  token: string | undefined,
+): Promise<(Node & Release)[]> {
+  // grpc-js cannot cancel a dial. One to a machine that is switched off would keep this process alive for over a minute.
+  const open = (await Promise.all(nodes.map(({ address }) => listening([address])))).flat();
+  const reachable = nodes.filter(({ address }) => open.includes(address));
+  return withChannels(target, (channels) => {
+    const secure = target.certsDir !== undefined;
+    const client = new NodeClient({ channels, secure, token: () => token, nodes: () => reachable });
+    const ask = (node: Node): Promise<Node & Release> =>
+      client.call(node, GetVitals, { afterMs: NO_SAMPLES }).then(
+        ({ release, commit }) => ({ ...node, release, ...(commit !== '' && { commit }) }),
+        () => node,
+      );
+    return Promise.all(nodes.map(async (node) => (reachable.includes(node) ? ask(node) : node)));
+  });
+}

@@ -1,0 +1,85 @@
+import { createInterface } from 'node:readline';
+import { Command } from 'commander';
+import { outlineShards, readStoreState, type ShardOutline, type SpannedState } from '@synod/metadata';
+import { spanText } from '@synod/records';
+import { storeSupports } from '@synod/runtime';
+import { UsageError } from '@synod/service-kit';
+import { type EndpointOptions, withClient, withEndpoints } from '../../session';
+import { SYNOD } from '../../terminal';
+import { countText, parseCount } from '../../units';
+import { ADMIN, order } from '../admin-api';
+import { followStore, type Progress } from '../follow';
+import { splitsOf, splitText } from './split-progress';
+
+interface SplitOptions extends EndpointOptions {
+  readonly yes?: boolean;
+}
+
+const WARNING = `A split cannot be undone, and it shuts out programs with an SDK before 0.3.0. They get an error for the keys
+that move, and for lists, watches and backups. Upgrade these programs first.
+`;
+
+export function splitCommand(): Command {
+  return (
+    withEndpoints(new Command('split'))
+      .description('Split hashed shards in half, and wait. This cannot be undone, and shuts out SDKs before 0.3.0.')
+      .argument('<shard...>', 'numbers of the shards', (text, earlier: number[] | undefined) => [
+        ...(earlier ?? []),
+        parseCount(text),
+      ])
+      .option('--yes', 'do not ask')
+      // `synod shards` has the connection options too, and reads them wherever they stand.
+      .action((shards: number[], _: unknown, command: Command) => split(shards, command.optsWithGlobals()))
+  );
+}
+
+function split(shards: readonly number[], options: SplitOptions): Promise<void> {
+  return withClient(options, async ({ etcd }) => {
+    const before = await readStoreState(etcd);
+    if (!storeSupports(before.settings.storeVersion, 'splits'))
+      throw new Error(`a split needs a finished upgrade; see "${SYNOD} upgrade"`);
+    const outlines = outlineShards(before);
+    const cuts = [...new Set(shards)].map((shard) => ({ shard, slot: cutOf(shard, outlines) }));
+    process.stderr.write(WARNING);
+    if (options.yes !== true) await confirm(`Split ${countText(cuts.length, 'shard')}?`);
+    const children: number[] = [];
+    for (const cut of cuts) children.push((await order(etcd, ADMIN.SplitShard, cut)).child);
+    const { descriptors } = await followStore(etcd, (store) => progressOf(store, children));
+    for (const child of descriptors.filter(({ shard }) => children.includes(shard)))
+      process.stdout.write(`shard ${child.parent} has given the slots ${spanText(child)} to shard ${child.shard}\n`);
+  });
+}
+
+/** Returns the middle slot of a shard, or the cut of its unfinished split. */
+function cutOf(shard: number, outlines: readonly ShardOutline[]): number {
+  const outline = outlines[shard];
+  if (outline === undefined) throw new Error(`shard ${shard} does not exist; see "${SYNOD} shards"`);
+  if (outline.slots === undefined)
+    throw new Error(`shard ${shard} holds collections, and splits by itself; see --split-size of "${SYNOD} settings"`);
+  if (outline.splitsFrom !== undefined)
+    throw new Error(`shard ${shard} still receives its rows; wait until that split has ended`);
+  const [first, end] = outline.slots;
+  if (end - first < 2) throw new Error(`shard ${shard} has a single hash slot`);
+  return outlines.find(({ splitsFrom }) => splitsFrom === shard)?.slots?.[0] ?? (first + end) >> 1;
+}
+
+async function confirm(question: string): Promise<void> {
+  if (!process.stdin.isTTY) throw new UsageError('nothing was split; without a terminal, confirm with --yes');
+  process.stderr.write(`${question} [y/N] `);
+  const lines = createInterface({ input: process.stdin });
+  const answer = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  if (answer.done === true || !/^y(es)?$/i.test(answer.value.trim())) throw new Error('nothing was split');
+}
+
+function progressOf(store: SpannedState, children: readonly number[]): Progress | undefined {
+  const left = splitsOf(store).filter(({ child }) => children.includes(child));
+  const shown = left.find(({ obstacle }) => obstacle !== null) ?? left[0];
+  if (shown === undefined) return undefined;
+  // Half of the slots have about half of the bytes.
+  const shares = left.map(({ parent, copiedBytes }) =>
+    Math.min(1, (2 * copiedBytes) / (store.shards[parent]?.report.bytes || 1)),
+  );
+  const done = shares.reduce((sum, share) => sum + share, children.length - left.length);
+  return { share: done / children.length, text: `${countText(left.length, 'split')} left; ${splitText(shown)}` };
+}

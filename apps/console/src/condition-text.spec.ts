@@ -1,0 +1,25 @@
+import { conditionOf, quotedIfUnclear } from './condition-text';
+
+it.each([
+  [' web ', 'web'],
+  ['7', 7],
+  ['007', '007'],
+  ['-7n', -7n],
+  ['null', null],
+  ['>= 1.5', { gte: 1.5 }],
+  ['<2030-01-31', { lt: new Date('2030-01-31') }],
+  ['12*', { startsWith: '12' }],
+])('a visitor can type the condition %s', (typed, condition) => {
+  expect(conditionOf(typed)).toEqual(condition);
+});
+
+it.each(['2030-02-30', '2030-13-01', '"a"b"'])('%s is refused', (typed) => {
+  expect(() => conditionOf(typed)).toThrow(typed);
+});
+
+it.each(['web', '', '7', '7n', 'null', '2030-01-31', '<b>', 'a*', ' a', '"a"'])(
+  'a copy of the cell for %j finds that text',
+  (text) => {
+    expect(conditionOf(quotedIfUnclear(text))).toBe(text);
+  },
+);

@@ -1,0 +1,27 @@
+import type { Client } from '@synod/client';
+import { bySpan, outlineShards, readStoreState, type ShardOutline } from '@synod/metadata';
+import { spanText } from '@synod/records';
+import { definitionsAt } from '@synod/routing';
+import { systemClock } from '@synod/runtime';
+import { PAGE_ROWS, type RequestOf, type ResultOf, type ShardOrder } from '../api';
+import { shownValue } from '../byte-text';
+
+const RANKS: Record<ShardOrder, (shard: ShardOutline) => number> = {
+  // Among a thousand shards, nobody would find a split at its place.
+  span: ({ splitsFrom }) => Number(splitsFrom !== undefined),
+  size: ({ report }) => report.bytes,
+  load: ({ report }) => report.load ?? 0,
+};
+
+export async function listShards(synod: Client, { order, skip }: RequestOf<'shards'>): Promise<ResultOf<'shards'>> {
+  const rank = RANKS[order];
+  const all = outlineShards(await readStoreState(synod.etcd)).sort((a, b) => rank(b) - rank(a) || bySpan(a, b));
+  const page = all.slice(skip, skip + PAGE_ROWS);
+  const spans = page.map(({ span }) => span);
+  const definitions = await definitionsAt(synod.store, spans, systemClock);
+  const shards = page.map(({ shard, span, slots, splitsFrom, report: { leader, bytes, load } }) => {
+    const { text } = shownValue(Buffer.from(spanText(span, definitions)), Infinity);
+    return { shard, span: text, hashed: slots !== undefined, leader, bytes, load, splitsFrom };
+  });
+  return { count: all.length, shards };
+}

@@ -1,0 +1,85 @@
+import { isDefinitionKey, isOrderedKey, type StorageRequest, writesOf } from '@synod/messages';
+import type { Clock } from '@synod/runtime';
+import type { Key } from '@synod/two-phase-commit';
+import { keyText } from '../state/rows/key-text';
+
+/** Lowest and highest key of one operation. */
+export interface Extent {
+  readonly first: Key;
+  readonly last: Key;
+}
+
+/** Number of periods for which a load must last before it counts as steady. */
+const STEADY_PERIODS = 6;
+/** Number of operations that are sampled in a period, at a steady load. */
+const SAMPLES_PER_PERIOD = 32;
+
+/** Measures the operations that reach a replica, and samples their keys. It needs no timer: each reading ends a period that is over. */
+export class ShardLoad {
+  /** Operations on collections, spread evenly over the periods that `steadyRate` covers. */
+  readonly samples: Extent[] = [];
+  /** Operations a second in the latest periods, oldest first. */
+  private rates: number[] = [];
+  private count = 0;
+  private sinceUs: number;
+  /** Number of operations from one sample to the next, and until the next. */
+  private stride = 1_001;
+  private untilSample = this.stride;
+
+  constructor(
+    private readonly clock: Pick<Clock, 'monotonicUs'>,
+    private readonly periodUs: number,
+  ) {
+    this.sinceUs = clock.monotonicUs();
+  }
+
+  /** Operations a second in the latest period. */
+  get rate(): number {
+    this.endPeriod();
+    return this.rates.at(-1) ?? 0;
+  }
+
+  /** Rate that the load has kept up for a minute, by default. */
+  get steadyRate(): number {
+    this.endPeriod();
+    return this.rates.length < STEADY_PERIODS ? 0 : Math.min(...this.rates);
+  }
+
+  record(request: StorageRequest): void {
+    const isGet = request.kind === 'get' || request.kind === 'get-recent';
+    const count = isGet ? request.keys.length : request.kind === 'mutate' ? request.mutations.length : 1;
+    this.count += count;
+    for (; this.untilSample < count; this.untilSample += this.stride) this.sample(keysOf(request, this.untilSample));
+    this.untilSample -= count;
+  }
+
+  private sample(keys: readonly Buffer[]): void {
+    // Each part of a collection gets a copy of its definition.
+    const sorted = keys
+      .filter((key) => isOrderedKey(key) && !isDefinitionKey(key))
+      .map(keyText)
+      .sort();
+    const [first, last] = [sorted[0], sorted.at(-1)];
+    if (first === undefined || last === undefined) return;
+    if (this.samples.push({ first, last }) > STEADY_PERIODS * SAMPLES_PER_PERIOD) this.samples.shift();
+  }
+
+  private endPeriod(): void {
+    const nowUs = this.clock.monotonicUs();
+    if (nowUs - this.sinceUs < this.periodUs) return;
+    this.rates = [...this.rates, (1e6 * this.count) / (nowUs - this.sinceUs)].slice(-STEADY_PERIODS);
+    // An odd stride does not fall into step with operations that alternate.
+    if (this.count >= SAMPLES_PER_PERIOD) this.stride = (this.count / SAMPLES_PER_PERIOD) | 1;
+    this.untilSample = Math.min(this.untilSample, this.stride);
+    [this.count, this.sinceUs] = [0, nowUs];
+  }
+}
+
+/** Returns the keys of one operation of a request. */
+function keysOf(request: StorageRequest, index: number): readonly Buffer[] {
+  if (request.kind === 'get' || request.kind === 'get-recent') return request.keys.slice(index, index + 1);
+  if (request.kind === 'mutate') return writesOf(request.mutations.slice(index, index + 1)).map(({ key }) => key);
+  if (request.kind === 'read') return request.keys;
+  if (request.kind === 'list') return [request.start];
+  return 'writes' in request ? [...request.reads, ...request.writes].map(({ key }) => key) : [];
+}

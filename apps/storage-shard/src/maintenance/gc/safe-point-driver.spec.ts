@@ -1,0 +1,44 @@
+import { DEFAULT_SETTINGS } from '@synod/metadata';
+import { ManualTime } from '@synod/metadata/testing';
+import { silentLog } from '@synod/runtime';
+import { spanOf } from '../../state/rows/timestamps';
+import { SafePointDriver } from './safe-point-driver';
+
+const SHARDS = 200;
+
+it('idle shards take turns, and the horizon never passes the last answer of any shard', async () => {
+  const time = new ManualTime();
+  const settled = Array.from({ length: SHARDS }, () => 0n);
+  const asked: number[] = [];
+  let [nowTs, horizon, overtakes] = [spanOf(3_600_000), 0n, 0];
+  const store = { settings: DEFAULT_SETTINGS, supports: () => true };
+  const node = {
+    replicas: { hosts: new Map([[0, { leads: true }]]) },
+    routing: { shardCount: SHARDS, store, readMap: () => Promise.resolve() },
+    timestamps: { next: () => Promise.resolve((nowTs += spanOf(30_000))) },
+  };
+  const driver = new SafePointDriver({ clock: time, log: silentLog }, node, {
+    request: (shard, request) => {
+      if (request.kind !== 'raise-floor') throw new Error(request.kind);
+      const { safePoint } = request;
+      ({ horizon } = request);
+      if (settled.some((ts) => ts < horizon)) overtakes++;
+      asked.push(shard);
+      settled[shard] = safePoint;
+      return Promise.resolve({ kind: 'floor', safePoint, settledTs: safePoint, cutoverTs: 1n, idle: shard > 0 });
+    },
+  });
+  const cycle = async (): Promise<Set<number>> => {
+    driver.tick();
+    await time.advance(30_000_000);
+    return new Set(asked.splice(0));
+  };
+  await cycle();
+  expect((await cycle()).size).toBe(SHARDS);
+  const first = settled[0]!;
+  for (let count = 0; count < 8; count++) expect((await cycle()).size).toBe(1 + 32);
+  expect(horizon).toBeGreaterThan(first);
+  driver.askSoon([190]);
+  expect(await cycle()).toContain(190);
+  expect(overtakes).toBe(0);
+});

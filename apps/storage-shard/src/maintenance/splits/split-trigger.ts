@@ -1,0 +1,90 @@
+import { slotsOf, type Span } from '@synod/messages';
+import { orderSplit, splitLimitsOf } from '@synod/metadata';
+import type { Key } from '@synod/two-phase-commit';
+import type { ShardHost } from '../../leader/shard-host';
+import type { BackgroundTask } from '../background-task';
+import type { TaskNode } from '../replicas/shard-replicas';
+import type { ShardSizes } from '../replicas/shard-sizes';
+import { cutByLoad, cutBySize } from './cuts';
+import { type LedShard, LedShards, writtenBytesOf } from './led-shard';
+import { stretchesOf } from './stretches';
+
+/** Number of stretches into which a shard of the split size is divided. */
+const STRETCHES = 32;
+/** Share of the split size that must be written between two counts of a shard. */
+const RECOUNT_SHARE = 1 / 8;
+
+/** Task that orders the splits of the ordered shards that this node leads, when they are too large or too busy. */
+export class SplitTrigger implements BackgroundTask {
+  private readonly runs: LedShards;
+  /** Latest count of each shard that needed no split, with the bytes that its replica had written by then. */
+  private readonly counts = new WeakMap<ShardHost, { bytes: number; writtenBytes: number; splitBytes: number }>();
+
+  constructor(
+    private readonly node: TaskNode,
+    private readonly sizes: ShardSizes,
+  ) {
+    this.runs = new LedShards(node);
+  }
+
+  tick(): void {
+    const { routing, replicas } = this.node;
+    const { map, store } = routing;
+    if (!map.hasOrderedSpan || store.settings.paused) return;
+    const { splitBytes, splitLoad } = splitLimitsOf(store.settings);
+    for (const { shard, host } of replicas.activeLeaders()) {
+      const span = map.spanOf(shard);
+      if (this.runs.running.size > 0) return;
+      if (!host.serves || span === undefined || slotsOf(span) !== undefined) continue;
+      if (map.pendingChildOf(shard) !== undefined || host.stateMachine.ownership.split !== undefined) continue;
+      if (routing.fullNodeOf(shard) !== undefined) continue;
+      const cut = host.load.steadyRate > splitLoad ? cutByLoad(samplesIn(host, span)) : undefined;
+      if (cut !== undefined) void this.runs.run(host, () => this.order(host, cut, 'load'));
+      else if (this.mayExceed(host, splitBytes)) void this.runs.run(host, (led) => this.splitIfLarge(led, splitBytes));
+    }
+  }
+
+  hasWork(): boolean {
+    return this.runs.running.size > 0;
+  }
+
+  /** Any shard may be waiting for its turn. */
+  needs(): boolean {
+    return this.hasWork();
+  }
+
+  stop(): void {
+    this.runs.isStopped = true;
+  }
+
+  /** The size of a shard's files includes old versions and purged rows, so it only tells when a count is worth its cost. */
+  private mayExceed(host: ShardHost, splitBytes: number): boolean {
+    if ((this.sizes.of(host.parts.shard) ?? 0) <= splitBytes) return false;
+    const count = this.counts.get(host);
+    if (count?.splitBytes !== splitBytes) return true;
+    return writtenBytesOf(host) - count.writtenBytes > Math.max(splitBytes - count.bytes, RECOUNT_SHARE * splitBytes);
+  }
+
+  private async splitIfLarge(led: LedShard, splitBytes: number): Promise<void> {
+    const { host } = led;
+    const writtenBytes = writtenBytesOf(host);
+    const stretches = await stretchesOf(led, splitBytes / STRETCHES);
+    const cut = cutBySize(stretches, splitBytes);
+    if (cut !== undefined) await this.order(host, cut, 'size');
+    const kept = stretches.filter(({ start }) => cut === undefined || start < cut);
+    const bytes = kept.reduce((sum, stretch) => sum + stretch.bytes, 0);
+    if (cut !== undefined && bytes > splitBytes) this.counts.delete(host);
+    else this.counts.set(host, { bytes, writtenBytes, splitBytes });
+  }
+
+  private async order({ parts: { shard, ports } }: ShardHost, cut: Key, cause: 'size' | 'load'): Promise<void> {
+    const child = await orderSplit(this.node.options.coordination, shard, cut);
+    ports.log.info('a shard is due to split', { shard, child: child.shard, cause });
+    ports.probes.sometimes(`split-for-${cause}`);
+  }
+}
+
+/** Returns the samples of a shard's load; none while some are from before its last split. */
+function samplesIn({ load: { samples } }: ShardHost, { start, end }: Span): ShardHost['load']['samples'] {
+  return samples.every(({ last }) => last < end) ? samples.filter(({ first }) => first > start) : [];
+}

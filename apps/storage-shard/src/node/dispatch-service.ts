@@ -1,0 +1,130 @@
+import { type Guard, identifyWith } from '@synod/access';
+import {
+  type ChangesRequest,
+  dispatchProtocol,
+  type MessageCounts,
+  type QueueRequest,
+  type QueueResponse,
+  watchedRange,
+} from '@synod/messages';
+import {
+  type Budget,
+  decodeSettings,
+  Dispatchers,
+  QueueKeys,
+  queueNames,
+  queueOf,
+  QUEUES_PREFIX,
+  readPage,
+  restricts,
+} from '@synod/queues';
+import type { ClientPorts, StoreClient } from '@synod/routing';
+import { type Caller, type Scheduler, serveRequests, SynodError, UNLIMITED, type Work } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
+import type { BackgroundTask } from '../maintenance/background-task';
+import type { RequestNode } from '../requests/declaration';
+
+/** Maximum number of workers that wait at this node. */
+const POLLS_MAX = 65_536;
+/** Shortest time between two searches for queues that nobody has asked for. */
+const DISCOVERY_US = 60_000_000;
+
+/** Runs the dispatchers of the queues whose settings lie in a shard that this node leads. */
+export class DispatchService implements BackgroundTask {
+  private readonly dispatchers: Dispatchers;
+  private discoveredUs = -Infinity;
+
+  constructor(
+    private readonly node: Pick<RequestNode, 'hostOf' | 'replicas'>,
+    private readonly store: Pick<StoreClient, 'routing' | 'router' | 'timestamps' | 'direct' | 'watches' | 'holds'>,
+    private readonly guard: Guard,
+    private readonly ports: ClientPorts & { readonly scheduler: Scheduler },
+    budget?: Budget,
+  ) {
+    this.dispatchers = new Dispatchers(store, ports, budget);
+    serveRequests(ports, dispatchProtocol(), this.handle.bind(this), {
+      identify: identifyWith(guard, 'synod.storage.v1.Dispatch/Poll'),
+      inflightMax: POLLS_MAX,
+      // A poll may wait for long, and costs nothing meanwhile.
+      schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf: () => ({ lane: 'read', bytes: 0 }) },
+      clusterId: () => store.routing.cluster?.clusterId,
+      failed: (error) => ports.log.error('a dispatcher failed', { error: String(error) }),
+    });
+  }
+
+  tick(): void {
+    this.dispatchers.stopIdle();
+  }
+
+  leadershipChanged(): void {
+    this.discoveredUs = -Infinity;
+    for (const dispatcher of this.dispatchers.all) if (!this.leads(dispatcher.keys)) dispatcher.stop();
+  }
+
+  removed(): void {
+    this.leadershipChanged();
+  }
+
+  stop(): void {
+    this.dispatchers.stopAll();
+  }
+
+  /** Returns the counts for the metrics. A queue whose workers are gone matters most, so this also starts the missing dispatchers. */
+  sample(): (MessageCounts & { readonly queue: string })[] {
+    this.discover().catch((error: unknown) =>
+      this.ports.log.debug('the search for queues failed', { error: String(error) }),
+    );
+    return this.dispatchers.all.flatMap((dispatcher) => {
+      const counts = dispatcher.sample();
+      return counts === undefined ? [] : { queue: dispatcher.keys.queue, ...counts };
+    });
+  }
+
+  /**
+   * Shuts the workers of store version 4 out of a queue that is paused or has limits. They find their messages by a watch of `due/`.
+   * Returns undefined for any other watch.
+   * @throws {SynodError} `failed-precondition`
+   */
+  checkWatch({ keys: { key, isPrefix }, shard, otherShards }: ChangesRequest): Promise<void> | undefined {
+    const keys = isPrefix ? queueOf(key) : undefined;
+    if (keys?.due !== key.toString() || ![shard, ...otherShards].includes(this.shardOf(keys))) return undefined;
+    return this.store.direct.get(Buffer.from(keys.settings)).then(({ value }) => {
+      if (!restricts(decodeSettings(value?.toString()))) return;
+      const reason = 'the queue is paused or has limits, which this worker would ignore; upgrade synod in this process';
+      throw new SynodError('failed-precondition', reason);
+    });
+  }
+
+  private async handle(request: QueueRequest, caller: Caller | undefined, work: Work): Promise<QueueResponse> {
+    const keys = new QueueKeys(request.queue);
+    const permit = await this.guard.admit(caller, request.kind, ['store-user']);
+    const { start, end } = watchedRange({ key: Buffer.from(keys.prefix), isPrefix: true });
+    permit.checkScan(start, end);
+    // An offer keeps its message from other workers, so a reader must not get one.
+    if (request.kind === 'take') permit.checkKey('write', Buffer.from(keys.due));
+    if (this.store.routing.cluster === undefined)
+      throw new SynodError('unavailable', 'the node has not joined its cluster yet');
+    this.node.hostOf(this.shardOf(keys)).leadership.current();
+    return this.dispatchers.handle(request, () => work.isAbandoned?.() === true);
+  }
+
+  private async discover(): Promise<void> {
+    const { routing, router, timestamps } = this.store;
+    const nowUs = this.ports.clock.monotonicUs();
+    if (nowUs - this.discoveredUs < DISCOVERY_US || !routing.store.supports('dispatchers')) return;
+    this.discoveredUs = nowUs;
+    const paging = { readTs: await timestamps.nextFor(UNLIMITED), limit: 1 };
+    const names = await queueNames(
+      async (start) => (await readPage(router, QUEUES_PREFIX, start, paging)).rows[0]?.key,
+    );
+    for (const name of names) if (this.leads(new QueueKeys(name))) this.dispatchers.open(name);
+  }
+
+  private leads(keys: QueueKeys): boolean {
+    return this.node.replicas.hosts.get(this.shardOf(keys))?.leads === true;
+  }
+
+  private shardOf({ settings }: QueueKeys): ShardId {
+    return this.store.routing.shardOf(Buffer.from(settings));
+  }
+}

@@ -1,0 +1,59 @@
+// The tracker's data. Each index serves one list or one rule. The tenant comes first, so a query never meets another tenant's issues.
+import type { Synod } from 'synod';
+import * as z from 'zod';
+
+const Name = z.string().regex(/^[\p{L}\d-]{1,40}$/u, 'use 1 to 40 letters, digits and hyphens');
+export const Email = z.string().trim().toLowerCase().pipe(z.email().max(200));
+export const Status = z.enum(['open', 'closed']);
+
+const Tenant = z.object({ name: Name, lastNumber: z.int() });
+
+const User = z.object({ tenant: Name, email: Email, token: z.uuid() });
+export type User = z.infer<typeof User>;
+
+export const Issue = z.object({
+  tenant: Name,
+  number: z.int(),
+  title: z.string().trim().min(1).max(200),
+  status: Status,
+  priority: z.enum(['low', 'normal', 'high']),
+  labels: z.array(Name).max(10),
+  author: Email,
+  assignee: Email.nullable(),
+  createdAt: z.date(),
+});
+export type Issue = z.infer<typeof Issue>;
+
+/** Issue as the first version of the tracker stored it. */
+export type OldIssue = Omit<Issue, 'priority'> & { urgent: boolean };
+
+export type Model = Awaited<ReturnType<typeof openModel>>;
+
+/** Declares the collections, and brings their indexes and records up to date. Every server calls it at its start. */
+export async function openModel(synod: Synod) {
+  const tenants = await synod.collection('tracker-tenants', { schema: Tenant, key: ['name'] });
+  const users = await synod.collection('tracker-users', {
+    schema: User,
+    key: ['tenant', 'email'],
+    indexes: { byToken: { fields: ['token'], unique: true } },
+  });
+  const issues = await synod.collection('tracker-issues', {
+    schema: Issue,
+    key: ['tenant', 'number'],
+    indexes: {
+      byStatus: ['tenant', 'status', 'createdAt'],
+      byLabel: ['tenant', 'status', 'labels', 'createdAt'],
+      byAssignee: ['tenant', 'status', 'assignee', 'createdAt'],
+      byTitle: { fields: ['tenant', 'title'], unique: true },
+    },
+  });
+  // With an id, the migration resumes after a crash, and later starts skip it. So servers of the first version must have stopped.
+  await issues.migrate(withPriority, { id: 'priority' });
+  return { tenants, users, issues };
+}
+
+function withPriority(issue: Issue | OldIssue): Issue | undefined {
+  if ('priority' in issue) return undefined;
+  const { urgent, ...rest } = issue;
+  return { ...rest, priority: urgent ? 'high' : 'normal' };
+}

@@ -1,0 +1,107 @@
+// Run with `npx tsx --test issue-tracker/tracker.test.ts`. The tests start a cluster of their own, and each test has its own tenants.
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { after, test } from 'node:test';
+import { connect, type RecordPage } from 'synod';
+import { startCluster } from 'synod/testing';
+import { type Issue, type OldIssue, openModel, type User } from './model.js';
+import { type Mail, Tracker } from './tracker.js';
+
+const [ADA, BOB] = ['ada@example.org', 'bob@example.org'];
+const OPEN = { status: 'open' } as const;
+
+const cluster = await startCluster();
+const synod = await connect({ endpoints: cluster.endpoints });
+
+// The first version of the tracker had no indexes, and has left an issue.
+const OLD = {
+  ...OPEN,
+  tenant: 'old',
+  number: 1,
+  title: 'Slow',
+  labels: ['web'],
+  author: ADA,
+  assignee: null,
+  createdAt: new Date(0),
+};
+const firstVersion = await synod.collection('tracker-issues', { key: ['tenant', 'number'] });
+await firstVersion.insert({ ...OLD, urgent: true } satisfies OldIssue);
+
+const model = await openModel(synod);
+const tracker = new Tracker(synod, model);
+after(() => synod.close().then(() => cluster.stop()));
+
+const signUp = () => tracker.signUp(randomUUID(), ADA);
+const open = (user: User, title: string, ...labels: string[]) => tracker.open(user, { title, labels, priority: 'low' });
+const titles = ({ records }: RecordPage<Issue>) => records.map(({ title }) => title);
+
+void test('a start migrates and indexes the issues of the first version', async () => {
+  const found = model.issues.find('byLabel', { tenant: 'old', status: 'open', labels: 'web' });
+  assert.deepEqual(await found.toArray(), [{ ...OLD, priority: 'high' }]);
+});
+
+void test('an address joins a tenant once, however it is written', async () => {
+  const ada = await signUp();
+  assert.deepEqual(await tracker.userOf(ada.token), ada);
+  await assert.rejects(tracker.userOf(''), { status: 401 });
+  await assert.rejects(tracker.invite(ada, ' ADA@example.org'), { kind: 'already-exists' });
+  await assert.rejects(tracker.invite(ada, 'bob'), { kind: 'invalid-argument' });
+  await assert.rejects(tracker.signUp(ada.tenant, BOB), { kind: 'already-exists' });
+});
+
+void test('concurrent issues get numbers without gaps, and each title once', async () => {
+  const ada = await signUp();
+  const results = await Promise.allSettled(['a', 'a', 'b', 'b', 'c', ''].map((title) => open(ada, title)));
+  const numbers = results.flatMap((result) => (result.status === 'fulfilled' ? result.value.number : []));
+  assert.deepEqual(
+    numbers.sort((a, b) => a - b),
+    [1, 2, 3],
+  );
+});
+
+void test('a tenant neither sees nor changes the issues of another', async () => {
+  const [one, other] = [await signUp(), await signUp()];
+  await open(one, 'Slow');
+  assert.deepEqual(titles(await tracker.list(other, OPEN)), []);
+  await assert.rejects(tracker.change(other, 1, { status: 'closed' }), { kind: 'not-found' });
+  assert.equal((await open(other, 'Slow')).number, 1);
+});
+
+void test('pages, filters and counts follow each change', async () => {
+  const ada = await signUp();
+  for (let n = 1; n <= 22; n++) await open(ada, String(n), 'bug', n % 10 === 0 ? 'web' : 'api');
+  const last = await tracker.list(ada, OPEN, (await tracker.list(ada, OPEN)).cursor);
+  assert.deepEqual([titles(last), last.cursor], [['2', '1'], undefined]);
+  await tracker.change(ada, 9, { labels: ['web'], assignee: ADA });
+  assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, label: 'web' })), ['20', '10', '9']);
+  assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, assignee: ADA })), ['9']);
+  assert.equal(await tracker.closeAll(ada, 'web'), 3);
+  assert.deepEqual(await tracker.counts(ada), { open: 19, closed: 3 });
+  assert.deepEqual((await model.issues.check()).problems, []);
+});
+
+void test('a live page gains a new issue, and loses a closed one', async ({ signal }) => {
+  const ada = await signUp();
+  const seen: string[][] = [];
+  for await (const page of tracker.follow(ada, OPEN, { signal })) {
+    seen.push(titles(page));
+    if (seen.length === 1) await open(ada, 'Slow');
+    else if (seen.length === 2) await tracker.change(ada, 1, { status: 'closed' });
+    else break;
+  }
+  assert.deepEqual(seen, [[], ['Slow'], []]);
+});
+
+void test('only a change that commits sends a mail', async () => {
+  const ada = await signUp();
+  await tracker.invite(ada, BOB);
+  for (const title of ['Slow', 'Ugly']) await open(ada, title);
+  await assert.rejects(tracker.change(ada, 1, { assignee: BOB, title: 'Ugly' }), { kind: 'already-exists' });
+  await assert.rejects(tracker.change(ada, 1, { assignee: 'cy@example.org' }), { status: 400 });
+  await tracker.change(ada, 2, { assignee: BOB });
+  const mails = (await synod.queues.peek('tracker-mail', { limit: 100 })).map(({ data }) => data as Mail);
+  assert.deepEqual(
+    mails.filter(({ text }) => text.includes('changed')),
+    [{ to: BOB, text: `${ADA} changed #2: Ugly (open)` }],
+  );
+});

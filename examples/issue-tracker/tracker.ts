@@ -1,0 +1,136 @@
+// What the users of the tracker can do. A mail is enqueued in the transaction that it reports, so there is never one without the other.
+import { randomUUID } from 'node:crypto';
+import type { Query, Synod, Transaction } from 'synod';
+import * as z from 'zod';
+import { Email, Issue, type Model, Status, type User } from './model.js';
+
+export const Draft = Issue.pick({ title: true, priority: true, labels: true });
+export const Change = Issue.pick({
+  title: true,
+  status: true,
+  priority: true,
+  labels: true,
+  assignee: true,
+}).exactPartial();
+export const Filter = z
+  .object({ status: Status.default('open'), label: z.string().optional(), assignee: Email.optional() })
+  .refine(({ label, assignee }) => label === undefined || assignee === undefined, 'filter by label or by assignee');
+export type Filter = z.infer<typeof Filter>;
+
+export interface Mail {
+  readonly to: string;
+  readonly text: string;
+}
+
+/** Request that the tracker refuses, with its HTTP status. */
+export class Refusal extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+const NEWEST = { limit: 20, reverse: true };
+/** A count reads the entries that it counts, so the page says "1000+" from here on. */
+const COUNT_MAX = 1_000;
+
+export class Tracker {
+  constructor(
+    private readonly synod: Synod,
+    private readonly model: Model,
+  ) {}
+
+  /** Creates a tenant with its first user. */
+  signUp(tenant: string, email: string): Promise<User> {
+    return this.synod.transaction(async (tx) => {
+      await this.model.tenants.in(tx).insert({ name: tenant, lastNumber: 0 });
+      return this.addUser(tx, tenant, email);
+    });
+  }
+
+  invite({ tenant }: User, email: string): Promise<User> {
+    return this.synod.transaction((tx) => this.addUser(tx, tenant, email));
+  }
+
+  async userOf(token: string): Promise<User> {
+    const user = await this.model.users.find('byToken', { token }).first();
+    if (user === undefined) throw new Refusal(401, 'Sign up, or open the link from your invitation.');
+    return user;
+  }
+
+  /** Adds an issue with the tenant's next number. A refused issue uses up no number. */
+  open({ tenant, email }: User, draft: z.infer<typeof Draft>): Promise<Issue> {
+    const { tenants, issues } = this.model;
+    return this.synod.transaction(async (tx) => {
+      await tenants.in(tx).get({ name: tenant }, { lock: true }); // Concurrent calls take turns instead of conflicting.
+      const { lastNumber: number } = await tenants
+        .in(tx)
+        .update({ name: tenant }, (old) => ({ ...old, lastNumber: old.lastNumber + 1 }));
+      return issues
+        .in(tx)
+        .insert({ ...draft, tenant, number, status: 'open', author: email, assignee: null, createdAt: new Date() });
+    });
+  }
+
+  /** Changes an issue, and mails its author and its assignee, unless they made the change. */
+  change({ tenant, email }: User, number: number, change: z.infer<typeof Change>): Promise<Issue> {
+    const { users, issues } = this.model;
+    return this.synod.transaction(async (tx) => {
+      if (change.assignee && !(await users.in(tx).get({ tenant, email: change.assignee })))
+        throw new Refusal(400, `Invite ${change.assignee} first.`);
+      const issue = await issues.in(tx).update({ tenant, number }, change);
+      const text = `${email} changed #${number}: ${issue.title} (${issue.status})`;
+      for (const to of new Set([issue.author, issue.assignee]))
+        if (to !== null && to !== email) tx.enqueue('tracker-mail', { to, text } satisfies Mail);
+      return issue;
+    });
+  }
+
+  /** Closes all open issues with a label, without mails, and returns their number. */
+  async closeAll(user: User, label: string): Promise<number> {
+    return (await this.query(user, { status: 'open', label }).updateMany({ status: 'closed' })).changed;
+  }
+
+  list(user: User, filter: Filter, after?: string | null) {
+    return this.query(user, filter).page({ ...NEWEST, after });
+  }
+
+  /** Yields a page now, and again whenever any server has changed it. */
+  follow(user: User, filter: Filter, options: { after?: string | null; signal: AbortSignal }) {
+    return this.query(user, filter).live({ ...NEWEST, ...options });
+  }
+
+  /** Counts in one snapshot, so that an issue which is being closed counts once. */
+  counts({ tenant }: User, at?: bigint): Promise<{ open: number; closed: number }> {
+    return this.synod.snapshot(
+      async (now) => {
+        const count = (status: Issue['status']) =>
+          this.model.issues.in(now).find('byStatus', { tenant, status }).count({ limit: COUNT_MAX });
+        const [open, closed] = await Promise.all([count('open'), count('closed')]);
+        return { open, closed };
+      },
+      { at },
+    );
+  }
+
+  /** Yields the counts now, and again after each change of the tenant's issues. With `progress`, a watch begins with an empty batch. */
+  async *followCounts(user: User, signal: AbortSignal) {
+    for await (const { timestamp } of this.model.issues.watch({ tenant: user.tenant }, { progress: true, signal }))
+      yield this.counts(user, timestamp);
+  }
+
+  private query({ tenant }: User, { status, label, assignee }: Filter): Query<Issue> {
+    const { issues } = this.model;
+    if (label !== undefined) return issues.find('byLabel', { tenant, status, labels: label });
+    if (assignee !== undefined) return issues.find('byAssignee', { tenant, status, assignee });
+    return issues.find('byStatus', { tenant, status });
+  }
+
+  private async addUser(tx: Transaction, tenant: string, email: string): Promise<User> {
+    const user = await this.model.users.in(tx).insert({ tenant, email, token: randomUUID() });
+    tx.enqueue('tracker-mail', { to: user.email, text: `Welcome to ${tenant}. Open /#${user.token}` } satisfies Mail);
+    return user;
+  }
+}

@@ -1,0 +1,323 @@
+import type { CallOptions } from './options';
+import type { ExpiryOptions, ReadOptions, Snapshot, Transaction } from './transactions';
+import type { KeyWatchOptions } from './watches';
+
+/** Record of a collection without a schema. Values are JSON, `Date`, `bigint` and bytes. */
+export type AnyRecord = Record<string, unknown>;
+
+/** Value that a key or an index can sort. */
+export type Sortable = string | number | bigint | boolean | Date | Uint8Array;
+
+/** Validator that implements Standard Schema, as those of zod, Valibot and ArkType do. */
+export interface RecordSchema<Input = unknown, Output = Input> {
+  readonly '~standard': {
+    readonly validate: (value: unknown) => SchemaResult | Promise<SchemaResult>;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+/** Answer of a `RecordSchema`: the value to store, or the reasons to refuse it. */
+export interface SchemaResult {
+  readonly value?: unknown;
+  readonly issues?:
+    | readonly {
+        readonly message: string;
+        readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+      }[]
+    | undefined;
+}
+
+/** Name of a field that an index can sort. Dots lead into nested objects, as in `address.city`. */
+export type FieldPath<T, Depth extends unknown[] = []> = Depth['length'] extends 4
+  ? never
+  : {
+      [F in keyof T & string]: unknown extends T[F]
+        ? F | `${F}.${string}`
+        : NonNullable<T[F]> extends Sortable | readonly (Sortable | null)[]
+          ? F
+          : NonNullable<T[F]> extends readonly unknown[]
+            ? never
+            : `${F}.${FieldPath<NonNullable<T[F]>, [...Depth, F]>}`;
+    }[keyof T & string];
+
+/** Value by which a query finds a field: an element if the field is an array, and null if it is missing or empty. */
+export type FieldValue<T, Path> = unknown extends T
+  ? Sortable | null
+  : T extends null | undefined
+    ? null
+    : Path extends ''
+      ? T extends readonly (infer Element)[]
+        ? Element | null
+        : T
+      : Path extends keyof T
+        ? FieldValue<T[Path], ''>
+        : Path extends `${infer Head extends keyof T & string}.${infer Rest}`
+          ? FieldValue<T[Head], Rest>
+          : null;
+
+/** Fields of an index, in the order in which they sort. */
+export type IndexDeclaration<Field = string> =
+  readonly Field[] | { readonly fields: readonly Field[]; readonly unique?: boolean };
+
+/** Indexes of a collection, by name. */
+export type IndexDeclarations<Field = string> = Readonly<Record<string, IndexDeclaration<Field>>>;
+
+/** Shape of a collection. The cluster stores the key and the indexes; the schema stays in the process. */
+export interface CollectionDeclaration<T = AnyRecord, K = readonly string[], I = IndexDeclarations, Input = T> {
+  /** Validator of each record that this process writes. Its output is stored. */
+  readonly schema?: RecordSchema<Input, T>;
+  /** Fields that identify a record. They cannot change later. */
+  readonly key: K;
+  readonly indexes?: I;
+}
+
+/** Options of a call that builds indexes. `timeoutMs` limits each batch, not the whole call. */
+export interface BuildOptions extends CallOptions {
+  /** Function to call after each batch, with the number of all records that the index has taken in. */
+  readonly onProgress?: ((progress: { readonly index: string; readonly visited: number }) => void) | undefined;
+}
+
+/** Options of `Synod.collection`. */
+export interface CollectionOptions extends BuildOptions {
+  /** Whether to return before new indexes are built. Until then, their queries fail with `failed-precondition`. */
+  readonly background?: boolean | undefined;
+}
+
+/** Collection as the cluster stores it. */
+export interface CollectionInfo {
+  readonly name: string;
+  readonly key: readonly string[];
+  readonly indexes: readonly {
+    readonly name: string;
+    readonly fields: readonly string[];
+    readonly unique: boolean;
+    readonly state: 'building' | 'ready';
+  }[];
+}
+
+/** Key fields of a record. A whole record serves too. */
+export type RecordKey<T, K extends readonly string[]> = { readonly [F in K[number]]: T[F & keyof T] };
+
+/** Record with its version and its deadline. */
+export interface RecordEntry<T> {
+  readonly record: T;
+  /** Timestamp of the last write; 0 for a write that the reading transaction has made itself. */
+  readonly version: bigint;
+  readonly expiresAt: Date | undefined;
+}
+
+/** Condition of a write. */
+export interface VersionOptions {
+  /** Version that the record must have, from `getEntry`. Otherwise the write fails with `failed-precondition`. */
+  readonly ifVersion?: bigint | undefined;
+}
+
+/** Range of one field. It matches only values of the type of its bounds, and so never null. */
+export interface FieldRange<V> {
+  readonly gt?: V | undefined;
+  readonly gte?: V | undefined;
+  readonly lt?: V | undefined;
+  readonly lte?: V | undefined;
+  /** Beginning of a text. Cannot be combined with the other bounds. */
+  readonly startsWith?: (V extends string ? string : never) | undefined;
+}
+
+/** Values for the leading fields of an index, and optionally a range for the next field. */
+export type Where<T, Fields> = Fields extends readonly [infer First extends string, ...infer Rest extends string[]]
+  ? | ({ readonly [F in First]?: FieldRange<NonNullable<FieldValue<T, F>>> } & { readonly [F in Rest[number]]?: never })
+    | ({ readonly [F in First]: FieldValue<T, F> } & Where<T, Rest>)
+  : Fields extends readonly []
+    ? unknown
+    : Readonly<AnyRecord>;
+
+/** Fields of the index `Name`. */
+export type IndexFields<K, I, Name> = Name extends 'key'
+  ? K
+  : I[Name & keyof I] extends { readonly fields: infer Fields }
+    ? Fields
+    : I[Name & keyof I];
+
+/** Options that select a page of a query. */
+export interface RecordPageOptions {
+  /** Maximum number of records; 100 by default, at most 10,000. */
+  readonly limit?: number | undefined;
+  readonly reverse?: boolean | undefined;
+  /** `cursor` of the previous page of the same query and direction; undefined, null or empty for the first page. */
+  readonly after?: string | null | undefined;
+}
+
+/** Records of one page, from one snapshot. */
+export interface RecordPage<T> {
+  readonly records: T[];
+  /** Value of `after` for the next page; undefined after the last. It is safe in a URL, and contains the indexed fields, unencrypted. */
+  readonly cursor: string | undefined;
+}
+
+/** Records in a range of an index, each once, in the order of the index and then of the key. A loop reads them from one snapshot. */
+export interface RecordQuery<T, Options = unknown> extends AsyncIterable<T> {
+  page(options?: RecordPageOptions & Options): Promise<RecordPage<T>>;
+  first(options?: Pick<RecordPageOptions, 'reverse'> & Options): Promise<T | undefined>;
+  /** Counts the entries of the index, so the time grows with the result. Stops at `limit`. */
+  count(options?: { readonly limit?: number | undefined } & Options): Promise<number>;
+  /** Yields the records with their versions and deadlines. */
+  entries(options?: Pick<RecordPageOptions, 'reverse'> & Options): AsyncIterable<RecordEntry<T>>;
+  toArray(options?: Pick<RecordPageOptions, 'reverse'> & Options): Promise<T[]>;
+}
+
+/** Progress of a change of many records. It includes earlier calls with the same `id`. */
+export interface BulkProgress {
+  readonly visited: number;
+  readonly changed: number;
+}
+
+/** Options of a change of many records. `timeoutMs` limits each batch, not the whole call. */
+export interface BulkOptions extends CallOptions {
+  /**
+   * Name under which each batch stores the progress. A call with the same id, from any process, continues there, and does nothing once the
+   * work is done. Without an id, each call begins at the first record.
+   */
+  readonly id?: string | undefined;
+  readonly onProgress?: ((progress: BulkProgress) => void) | undefined;
+}
+
+/** Query outside a transaction. */
+export interface Query<T, Input = T> extends RecordQuery<T, CallOptions> {
+  /** Yields a page at once, and again whenever it has changed. A slow reader skips to the newest. The signal ends the loop without an error. */
+  live(options?: RecordPageOptions & CallOptions): AsyncIterable<RecordPage<T>>;
+  /** Updates the records that match at the start, and still match at their turn. Each batch is a transaction. */
+  updateMany(
+    change: Partial<Input> | ((record: T) => Input | undefined | Promise<Input | undefined>),
+    options?: BulkOptions,
+  ): Promise<BulkProgress>;
+  /** Deletes the records that match at the start, and still match at their turn. A query without a condition needs `all`. */
+  deleteMany(options?: BulkOptions & { readonly all?: boolean | undefined }): Promise<BulkProgress>;
+}
+
+/** Reads of a collection in a snapshot or transaction. */
+export interface RecordReads<T, K extends readonly string[], I, Options = unknown> {
+  get(key: RecordKey<T, K>, options?: Options): Promise<T | undefined>;
+  getEntry(key: RecordKey<T, K>, options?: Options): Promise<RecordEntry<T> | undefined>;
+  /** Returns a query of an index, or of `key`. Nothing is read yet. */
+  find<Name extends (keyof I & string) | 'key'>(index: Name, where?: Where<T, IndexFields<K, I, Name>>): RecordQuery<T>;
+}
+
+/** Writes of a collection. Each changes the record and its index entries together, and fails with `already-exists` for a unique value in use. */
+export interface RecordWrites<T, K extends readonly string[], Input, Options = unknown> {
+  /**
+   * Adds a record, and returns it as stored.
+   * @throws {SynodError} `already-exists` if its key is in use
+   */
+  insert(record: Input, options?: ExpiryOptions & Options): Promise<T>;
+  /** Adds a record, or replaces the one with its key, including the deadline. Returns it as stored. */
+  put(record: Input, options?: ExpiryOptions & VersionOptions & Options): Promise<T>;
+  /**
+   * Changes a record, and returns it as stored. The deadline stays, unless the options give a new one.
+   * @param change fields to replace, or a function that returns the new record. The function runs again after a concurrent write.
+   * @throws {SynodError} `not-found`
+   */
+  update(
+    key: RecordKey<T, K>,
+    change: Partial<Input> | ((record: T) => Input),
+    options?: ExpiryOptions & VersionOptions & Options,
+  ): Promise<T>;
+  /** Deletes a record, and reports whether it existed. */
+  delete(key: RecordKey<T, K>, options?: VersionOptions & Options): Promise<boolean>;
+}
+
+/** Committed write of one record. A record that expires is reported as deleted. */
+export type RecordChange<T, K extends readonly string[]> = {
+  readonly key: RecordKey<T, K>;
+  readonly version: bigint;
+} & ({ readonly type: 'put'; readonly record: T } | { readonly type: 'delete'; readonly record: undefined });
+
+/** Running watch of a collection. Its batches follow the rules of `ChangeBatch`. */
+export interface RecordWatch<T, K extends readonly string[]> extends AsyncIterable<{
+  readonly changes: readonly RecordChange<T, K>[];
+  readonly cursor: string;
+  readonly timestamp: bigint;
+  readonly partial: boolean;
+}> {
+  /** Promise that resolves when the watch has begun. */
+  readonly ready: Promise<void>;
+}
+
+/** Result of `Collection.check`. */
+export interface CollectionCheck {
+  readonly records: number;
+  readonly entries: number;
+  /** First 100 differences between the records and the indexes. */
+  readonly problems: readonly string[];
+}
+
+/** Typed records with indexes. Each call is strictly serializable. */
+export interface Collection<
+  T = AnyRecord,
+  K extends readonly string[] = readonly string[],
+  I = IndexDeclarations,
+  Input = T,
+>
+  extends RecordReads<T, K, I, CallOptions>, RecordWrites<T, K, Input, CallOptions> {
+  readonly name: string;
+  /** Returns a query of an index, or of `key`. Nothing is read yet. */
+  find<Name extends (keyof I & string) | 'key'>(
+    index: Name,
+    where?: Where<T, IndexFields<K, I, Name>>,
+  ): Query<T, Input>;
+  /** Returns the collection's calls in a transaction. Await each of them, also the writes. */
+  in(tx: Transaction): RecordReads<T, K, I, ReadOptions> & RecordWrites<T, K, Input>;
+  in(snapshot: Snapshot): RecordReads<T, K, I>;
+  /**
+   * Reports the committed changes of records, as `kv.watch` does for keys.
+   * @param key values of leading key fields; by default all records
+   */
+  watch(key?: Partial<RecordKey<T, K>>, options?: Omit<KeyWatchOptions, 'keysOnly'>): RecordWatch<T, K>;
+  /**
+   * Rewrites all records in batches, while others go on writing.
+   * @param change returns the new record, or undefined to leave it. It runs again after a concurrent write.
+   */
+  migrate<Old = T>(
+    change: (record: Old) => Input | undefined | Promise<Input | undefined>,
+    options?: BulkOptions,
+  ): Promise<BulkProgress>;
+  /** Waits until the declared indexes are built, and builds them if no other process does. */
+  ready(options?: BuildOptions): Promise<void>;
+  describe(options?: CallOptions): Promise<CollectionInfo>;
+  /** Compares all indexes with the records, in one snapshot. */
+  check(options?: CallOptions): Promise<CollectionCheck>;
+  /** Removes an index and its entries, and reports whether it existed. */
+  dropIndex(name: string, options?: CallOptions): Promise<boolean>;
+  /** Removes the collection with all its records. If the call fails, call it again. */
+  drop(options?: CallOptions): Promise<void>;
+}
+
+/** Calls of `Synod` that open collections. */
+export interface Collections {
+  /**
+   * Opens a collection by its stored declaration, without a schema.
+   * @throws {SynodError} `not-found`
+   */
+  collection(name: string, declaration?: undefined, options?: CallOptions): Promise<Collection>;
+  /**
+   * Declares a collection: creates it if it is missing, and builds the indexes that it lacks. Drops nothing.
+   * @throws {SynodError} `failed-precondition` if the key or an index contradicts the stored one; `already-exists` if a new unique index
+   * meets duplicates
+   * @example
+   * ```ts
+   * const users = await synod.collection('users', { key: ['id'], indexes: { byCity: ['city'] } });
+   * await users.put({ id: 1, name: 'Ada', city: 'London' });
+   * console.log(await users.find('byCity', { city: 'London' }).toArray());
+   * ```
+   */
+  collection<
+    T = AnyRecord,
+    const K extends readonly (keyof T & string)[] = readonly (keyof T & string)[],
+    const I extends IndexDeclarations<FieldPath<T>> = Record<never, never>,
+    Input = T,
+  >(
+    name: string,
+    declaration: CollectionDeclaration<T, K, I, Input>,
+    options?: CollectionOptions,
+  ): Promise<Collection<T, K, I, Input>>;
+  /** Lists all collections. */
+  collections(options?: CallOptions): Promise<CollectionInfo[]>;
+}

@@ -1,0 +1,37 @@
+import type { Declaration, Layout } from '@synod/records';
+import { type CollectionReader, SnapshotView, type StoreClient } from '@synod/routing';
+import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
+import type { RecordSchema } from '../api/collections';
+import type { Calls } from '../calls';
+
+/** Parts of a client that its collections use. */
+export interface ClientParts {
+  readonly store: StoreClient;
+  readonly calls: Calls;
+  readonly waits: WaitPorts;
+  /** Number of rows that an iteration fetches at a time. */
+  readonly pageRows: number;
+  readonly warn: (text: string) => void;
+}
+
+/** One collection as this process has declared it. */
+export interface Context extends ClientParts {
+  readonly layout: Layout;
+  readonly reader: CollectionReader;
+  readonly declared: Declaration;
+  readonly schema: RecordSchema | undefined;
+}
+
+/** Runs `read` on a new snapshot, which is protected from garbage collection meanwhile. */
+export async function inSnapshot<T>(
+  { store }: ClientParts,
+  nextCall: () => Call,
+  read: (view: SnapshotView) => Promise<T>,
+): Promise<T> {
+  const readTs = await store.timestamps.nextFor(nextCall());
+  return store.holds.during(readTs, () => read(new SnapshotView(store.reader, readTs, nextCall)));
+}
+
+export function hasKind(error: unknown, ...kinds: SynodError['kind'][]): error is SynodError {
+  return error instanceof SynodError && kinds.includes(error.kind);
+}

@@ -1,0 +1,57 @@
+import { checkName, type Declaration, type DeclaredIndex, type Layout } from '@synod/records';
+import type { RecordSchema } from '../api/collections';
+import { checkFields, checkObject, invalid, wrong } from '../arguments';
+import { hasKind } from './context';
+
+const FIELDS_MAX = 16;
+
+/** Checks the second argument of `Synod.collection`, and returns a copy. */
+export function declarationOf(
+  layout: Layout,
+  given: unknown,
+): { declared: Declaration; schema: RecordSchema | undefined } {
+  try {
+    checkFields(given, 'the declaration', ['schema', 'key', 'indexes']);
+    const {
+      schema,
+      key,
+      indexes = {},
+    } = given as { schema?: Partial<RecordSchema> | null; key?: unknown; indexes?: unknown };
+    if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
+      throw wrong(schema, 'schema', 'a Standard Schema, such as one of zod');
+    checkObject(indexes, 'indexes');
+    const declared = { key: fieldsOf(key, 'key'), indexes: Object.entries(indexes).map(indexOf) };
+    const nested = declared.key.find((field) => field.includes('.'));
+    if (nested !== undefined)
+      throw invalid(`key names ${JSON.stringify(nested)}: only an index may have nested fields`);
+    return { declared, schema: schema as RecordSchema | undefined };
+  } catch (error) {
+    throw hasKind(error, 'invalid-argument') ? layout.error(error.kind, error.message) : error;
+  }
+}
+
+function indexOf([name, given]: [string, unknown]): DeclaredIndex {
+  checkName(name, 'an index');
+  if (name === 'key') throw invalid('the index key is always there; choose another name');
+  if (Array.isArray(given)) return { name, fields: fieldsOf(given, `indexes.${name}`), unique: false };
+  checkFields(given, `indexes.${name}`, ['fields', 'unique']);
+  const { fields, unique = false } = given as { fields?: unknown; unique?: unknown };
+  if (typeof unique !== 'boolean') throw wrong(unique, `indexes.${name}.unique`, 'true or false');
+  return { name, fields: fieldsOf(fields, `indexes.${name}.fields`), unique };
+}
+
+function fieldsOf(given: unknown, name: string): string[] {
+  const fields: unknown[] = Array.isArray(given) ? [...(given as unknown[])] : [];
+  const isName = (field: unknown): field is string => typeof field === 'string' && field !== '';
+  if (
+    fields.length === 0 ||
+    fields.length > FIELDS_MAX ||
+    !fields.every(isName) ||
+    new Set(fields).size < fields.length
+  )
+    throw invalid(`${name} must be an array of 1 to ${FIELDS_MAX} different field names`);
+  // Other libraries mean a descending order by this. Here it would index a field that no record has.
+  const descending = fields.find((field) => /^-| (asc|desc)$/i.test(field));
+  if (descending === undefined) return fields;
+  throw invalid(`${name} names ${JSON.stringify(descending)}: fields have no direction, and a query takes reverse`);
+}

@@ -1,0 +1,71 @@
+// Collections, from the application down:
+//   collection, records, query, changes   the public calls
+//   scope                                 runs a call by itself, or in a transaction
+//   upkeep/                               definitions, index builds, migrations and the check
+//   writes/                               a record with its index entries
+// `CollectionReader` of @synod/routing reads the pages, and @synod/records has the stored formats.
+import { checkSameKey, decodeDefinition, Layout } from '@synod/records';
+import { CollectionReader, readDefinitions } from '@synod/routing';
+import type { Collection, CollectionOptions, Collections } from '../api/collections';
+import { infoOf, StoredCollection } from './collection';
+import { type ClientParts, type Context, inSnapshot } from './context';
+import { declarationOf } from './declaration';
+import { begin, flagOf } from './options';
+import { declare } from './upkeep/definitions';
+import { newestRow } from './writes/single-write';
+
+export function openCollections(parts: ClientParts): Collections {
+  const collection = async (name: string, declaration?: unknown, options?: CollectionOptions): Promise<Collection> => {
+    const layout = new Layout(name);
+    return declaration === undefined
+      ? openStored(parts, layout, options)
+      : openDeclared(parts, layout, declaration, options);
+  };
+  return {
+    collection,
+    async collections(options) {
+      const call = begin(parts, options);
+      if (!(await parts.store.spans.exists(call))) return [];
+      return [...(await inSnapshot(parts, () => call, readDefinitions))]
+        .map(([name, definition]) => infoOf(name, definition))
+        .sort((a, b) => (a.name < b.name ? -1 : 1));
+    },
+  };
+}
+
+async function openDeclared(
+  parts: ClientParts,
+  layout: Layout,
+  declaration: unknown,
+  options: CollectionOptions = {},
+): Promise<Collection> {
+  const call = begin(parts, options, ['background', 'onProgress']);
+  const { background, ...buildOptions } = options;
+  const inBackground = flagOf({ background }, 'background');
+  const context = contextOf(parts, layout, declarationOf(layout, declaration));
+  await declare(context, call);
+  const collection = new StoredCollection(context);
+  if (inBackground) collection.buildInBackground(buildOptions);
+  else await collection.ready(buildOptions);
+  return collection;
+}
+
+async function openStored(parts: ClientParts, layout: Layout, options: unknown): Promise<Collection> {
+  const call = begin(parts, options);
+  const row = (await parts.store.spans.exists(call)) ? await newestRow(parts, layout.prefix, call) : undefined;
+  if (row === undefined) throw layout.error('not-found', 'it does not exist');
+  const declared = decodeDefinition(layout.name, row.value);
+  const context = contextOf(parts, layout, { declared, schema: undefined });
+  // A collection that is being dropped opens too, so that `drop` can finish.
+  if (!declared.dropping) context.reader.definitionIn(row);
+  return new StoredCollection(context);
+}
+
+function contextOf(
+  parts: ClientParts,
+  layout: Layout,
+  { declared, schema }: Pick<Context, 'declared' | 'schema'>,
+): Context {
+  const reader = new CollectionReader(layout, (definition) => checkSameKey(layout.name, definition, declared));
+  return { ...parts, layout, reader, declared, schema };
+}

@@ -1,0 +1,47 @@
+import { PAGE_RECORDS, type PageRequest } from '@synod/routing';
+import { type Call, UNLIMITED } from '@synod/runtime';
+import { checkFields, checkFunction, checkInteger, checkText, wrong } from '../arguments';
+import type { ClientParts } from './context';
+
+export type Options = Readonly<Record<string, unknown>>;
+
+export const PAGE_OPTIONS = ['limit', 'reverse', 'after'];
+const PAGE_BYTES_MAX = 16 << 20;
+
+/**
+ * Starts a call of a collection. Refuses every option that the call does not have, because an ignored `where` or `upsert` would do harm.
+ * @param names options of the call, besides `signal` and `timeoutMs`
+ */
+export function begin({ calls }: ClientParts, options: unknown, names: readonly string[] = []): Call {
+  calls.checkOpen();
+  if (options === undefined) return UNLIMITED;
+  checkFields(options, 'options', [...names, 'signal', 'timeoutMs']);
+  const { signal, timeoutMs, onProgress } = options as Options;
+  if (onProgress !== undefined) checkFunction(onProgress, 'onProgress');
+  return calls.begin({ signal, timeoutMs });
+}
+
+/** Starts a call whose time limit applies to each step. Returns a function that starts the next step. */
+export function beginSteps(parts: ClientParts, options: unknown, names?: readonly string[]): () => Call {
+  begin(parts, options, names);
+  return () => begin(parts, options, names);
+}
+
+export function flagOf(options: object | undefined, name: string): boolean {
+  const value = (options as Options | undefined)?.[name] ?? false;
+  if (typeof value !== 'boolean') throw wrong(value, name, 'true or false');
+  return value;
+}
+
+export function pageRequestOf(options: object = {}): PageRequest {
+  const { limit = PAGE_RECORDS.default, after } = options as Options;
+  const cursor = after ?? '';
+  checkInteger(limit, 'limit', 1, PAGE_RECORDS.max);
+  checkText(cursor, 'after');
+  return {
+    limit: limit as number,
+    reverse: flagOf(options, 'reverse'),
+    cursor: cursor === '' ? undefined : cursor,
+    bytesMax: PAGE_BYTES_MAX,
+  };
+}

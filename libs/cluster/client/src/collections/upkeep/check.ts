@@ -1,0 +1,70 @@
+import type { Row } from '@synod/messages';
+import {
+  ALL_RECORDS,
+  decodeEntry,
+  type Definition,
+  HIGHEST,
+  type Index,
+  indexPlace,
+  NULL,
+  packed,
+  recordOf,
+} from '@synod/records';
+import type { RowView } from '@synod/routing';
+import type { CollectionCheck } from '../../api/collections';
+import type { Context } from '../context';
+import { storedEntries } from '../writes/write-plan';
+
+const PROBLEMS_MAX = 100;
+
+/** Compares records and entries in both directions, a batch at a time. An index that is being built may lack entries. */
+export async function checkCollection(context: Context, view: RowView): Promise<CollectionCheck> {
+  const { reader, pageRows: limit } = context;
+  const definition = await reader.definition(view);
+  const found = { records: 0, entries: 0, problems: [] as string[] };
+  const note = (problems: string[]): number =>
+    found.problems.push(...problems.slice(0, PROBLEMS_MAX - found.problems.length));
+  for await (const rows of reader.records(view, ALL_RECORDS, { limit })) {
+    found.records += rows.length;
+    note(await missingEntries(context, view, definition, rows));
+  }
+  for (const index of definition.indexes) {
+    const plainRows = { index: undefined, start: indexPlace(index.id) + NULL, end: indexPlace(index.id) + HIGHEST };
+    for await (const rows of reader.records(view, plainRows, { limit })) {
+      found.entries += rows.length;
+      note(await strayEntries(context, view, index, rows));
+    }
+  }
+  return found;
+}
+
+async function missingEntries(
+  { layout }: Context,
+  view: RowView,
+  { key, indexes }: Definition,
+  records: readonly Row[],
+): Promise<string[]> {
+  const ready = indexes.filter(({ state }) => state === 'ready');
+  const expected = records.flatMap((row) => {
+    const [owner, record] = [layout.placeOf(row.key), recordOf(row)];
+    return ready.flatMap((index) => layout.entriesOf(index, owner, record)).map((entry) => ({ ...entry, owner }));
+  });
+  const stored = await view.read(expected.map(({ place }) => layout.keyAt(place)));
+  return expected
+    .filter(({ value }, at) => stored[at] === undefined || packed(stored[at].value) !== value)
+    .map(({ index, owner }) => `the index ${index.name} lacks an entry of the record ${layout.keyText(key, owner)}`);
+}
+
+async function strayEntries(
+  { layout, declared }: Context,
+  view: RowView,
+  index: Index,
+  entries: readonly Row[],
+): Promise<string[]> {
+  const records = await view.read(entries.map(({ value }) => layout.keyAt(decodeEntry(value).record)));
+  return entries.flatMap(({ key, value }, at) => {
+    const [row, owner, place] = [records[at], decodeEntry(value).record, layout.placeOf(key)];
+    if (row && storedEntries(layout, index, owner, recordOf(row)).some((entry) => entry.place === place)) return [];
+    return `the index ${index.name} has a stray entry of the ${row ? '' : 'missing '}record ${layout.keyText(declared.key, owner)}`;
+  });
+}

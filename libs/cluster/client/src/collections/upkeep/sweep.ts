@@ -1,0 +1,174 @@
+import type { Row } from '@synod/messages';
+import type { Definition, Place, Selection } from '@synod/records';
+import { type Match, SnapshotView } from '@synod/routing';
+import { type Call, crc32, pause } from '@synod/runtime';
+import type { BulkProgress } from '../../api/collections';
+import { type Context, hasKind } from '../context';
+import { newestRow } from '../writes/single-write';
+import { TransactionRows } from '../writes/transaction-rows';
+
+/** Work on many records, such as the build of an index or a migration. */
+export interface SweepTask {
+  readonly plan: (definition: Definition) => Selection;
+  /** Row that stores the progress; undefined if the work is not resumable. */
+  readonly progressAt: Place | undefined;
+  /** Whether a record that moves ahead in an index must not be visited again. A resumed sweep then needs its first snapshot. */
+  readonly visitsOnce?: boolean;
+  /** Handles the present rows of a batch in its transaction, and returns the number of changed records. */
+  visit(tx: TransactionRows, rows: readonly Row[], definition: Definition): Promise<number>;
+  readonly onProgress?: ((progress: BulkProgress) => void) | undefined;
+}
+
+/** Value of a progress row (`FORMATS.collectionRows`). */
+interface Progress extends BulkProgress {
+  /** Checksum of the selection. */
+  readonly query: number;
+  /** Timestamp of the first snapshot. */
+  readonly readTs: string;
+  /** Place of the last visited row. */
+  readonly after?: Place;
+  readonly done: boolean;
+}
+
+/** Number of records in a transaction. A larger batch keeps other writers waiting for longer. */
+const BATCH_RECORDS = 250;
+/** Time without stored progress after which a process takes the work over from another. */
+const TAKEOVER_US = 1_000_000;
+
+/**
+ * Visits the records of a selection. A snapshot lists them. Each batch is a transaction that reads its records again, so it overwrites no
+ * newer write, and that stores the progress, so it takes effect once (invariant `migrated-once`).
+ * Source: the online indexer in Chrysafis et al., "FoundationDB Record Layer", SIGMOD 2019.
+ */
+export class Sweep {
+  private readonly progressKey: Buffer | undefined;
+  private batchRecords = BATCH_RECORDS;
+
+  constructor(
+    private readonly context: Context,
+    private readonly task: SweepTask,
+    private readonly nextCall: () => Call,
+  ) {
+    this.progressKey = task.progressAt === undefined ? undefined : context.layout.keyAt(task.progressAt);
+  }
+
+  async run(): Promise<BulkProgress> {
+    for (let stored = await this.load(); ; stored = await this.follow()) {
+      const end = await this.resume(stored);
+      if (end !== undefined) return { visited: end.visited, changed: end.changed };
+    }
+  }
+
+  /** Returns undefined if another process has advanced the progress. */
+  private async resume(stored: Progress | undefined): Promise<Progress | undefined> {
+    const { store, reader, layout } = this.context;
+    const nowTs = await store.timestamps.nextFor(this.nextCall());
+    const selection = this.task.plan(await reader.definition(new SnapshotView(store.reader, nowTs, this.nextCall)));
+    const query = crc32(Buffer.from(JSON.stringify([selection.start, selection.end, this.task.visitsOnce === true])));
+    const progress = stored ?? { query, readTs: String(nowTs), visited: 0, changed: 0, done: false };
+    if (progress.query !== query)
+      throw layout.error('invalid-argument', 'the id belongs to another query or call; choose a new one');
+    if (progress.done) return progress;
+    const readTs = this.task.visitsOnce === true && selection.index ? BigInt(progress.readTs) : nowTs;
+    try {
+      return await store.holds.during(readTs, () =>
+        this.walk(new SnapshotView(store.reader, readTs, this.nextCall), selection, progress),
+      );
+    } catch (error) {
+      if (!hasKind(error, 'expired') || readTs === nowTs) throw error;
+      throw layout.error(
+        'expired',
+        'updateMany was interrupted for longer than the retention time; begin again with a new id',
+        { cause: error },
+      );
+    }
+  }
+
+  private async walk(view: SnapshotView, selection: Selection, start: Progress): Promise<Progress | undefined> {
+    const { reader, layout, pageRows: limit } = this.context;
+    const after = start.after === undefined ? undefined : layout.keyAt(start.after);
+    let progress = start;
+    for await (const matches of reader.matches(view, selection, { limit, after, keysOnly: true })) {
+      while (matches.length > 0) {
+        const next = await this.commitSome(matches, progress);
+        if (next === undefined) return undefined;
+        matches.splice(0, next.visited - progress.visited);
+        progress = next;
+        this.report(progress);
+      }
+    }
+    return this.progressKey === undefined ? progress : this.commit([], progress);
+  }
+
+  /** Commits the first matches. Halves a batch that exceeds the limits of a transaction, or that keeps losing to other writers. */
+  private async commitSome(matches: readonly Match[], progress: Progress): Promise<Progress | undefined> {
+    for (;;) {
+      const batch = matches.slice(0, this.batchRecords);
+      try {
+        const next = await this.commit(batch, progress);
+        this.batchRecords = Math.min(BATCH_RECORDS, Math.ceil(this.batchRecords * 1.1));
+        return next;
+      } catch (error) {
+        if (!hasKind(error, 'invalid-argument', 'conflict') || batch.length === 1) throw error;
+        this.batchRecords = batch.length >> 1;
+      }
+    }
+  }
+
+  /** @param batch empty to store that the work is done */
+  private async commit(batch: readonly Match[], before: Progress): Promise<Progress | undefined> {
+    const { context, progressKey } = this;
+    const { store, layout, reader } = context;
+    const last = batch.at(-1);
+    const committed = await store.transactions.run(
+      async (buffered) => {
+        const tx = new TransactionRows(context, buffered);
+        const keys = [layout.prefix, ...batch.map(({ record }) => layout.keyAt(record))];
+        const [definitionRow, ...rows] = await tx.read(progressKey ? [...keys, progressKey] : keys);
+        const definition = reader.definitionIn(definitionRow);
+        if (progressKey !== undefined) {
+          const stored = progressIn(rows.pop());
+          if (stored?.after !== before.after || stored?.done === true) return undefined;
+        }
+        const changed = await this.task.visit(
+          tx,
+          rows.filter((row) => row !== undefined),
+          definition,
+        );
+        const progress: Progress = {
+          ...before,
+          ...(last ? { after: layout.placeOf(last.row.key) } : { done: true }),
+          visited: before.visited + batch.length,
+          changed: before.changed + changed,
+        };
+        if (progressKey) tx.write([{ key: progressKey, value: Buffer.from(JSON.stringify(progress)) }]);
+        return progress;
+      },
+      { call: this.nextCall() },
+    );
+    return committed.value;
+  }
+
+  /** Waits while another process advances the work, and returns its last progress. */
+  private async follow(): Promise<Progress | undefined> {
+    for (let seen: Progress | undefined; ;) {
+      const stored = await this.load();
+      if (stored === undefined || stored.done || stored.after === seen?.after) return stored;
+      seen = stored;
+      this.report(stored);
+      await pause(this.context.waits, this.nextCall(), TAKEOVER_US);
+    }
+  }
+
+  private async load(): Promise<Progress | undefined> {
+    return this.progressKey && progressIn(await newestRow(this.context, this.progressKey, this.nextCall()));
+  }
+
+  private report({ visited, changed }: Progress): void {
+    this.task.onProgress?.({ visited, changed });
+  }
+}
+
+function progressIn(row: Row | undefined): Progress | undefined {
+  return row && (JSON.parse(row.value.toString()) as Progress);
+}

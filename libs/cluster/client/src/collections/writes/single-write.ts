@@ -1,0 +1,71 @@
+import { checkConditional, type Mutation, type Row } from '@synod/messages';
+import type { Place } from '@synod/records';
+import type { Call } from '@synod/runtime';
+import { type ClientParts, type Context, hasKind } from '../context';
+import { TransactionRows } from './transaction-rows';
+import { type Edit, planWrite, type Replacement } from './write-plan';
+
+/**
+ * Writes one record outside a transaction. The first try is one conditional mutation, which costs as much as a put: it assumes that the
+ * definition is the known one, that the record has not changed, and that its unique values are free. If any of this is wrong, a transaction
+ * takes its turn at the record, and finds out. A transaction is also needed if the record and its entries lie on several shards.
+ */
+export async function writeAlone(context: Context, edit: Edit, call: Call): Promise<Replacement | undefined> {
+  const { store, layout } = context;
+  const key = layout.keyAt(edit.place);
+  const row = edit.isInsert === true ? undefined : await newestRow(context, key, call);
+  const replacement = await edit.decide(row);
+  if (replacement === undefined) return undefined;
+  const mutation = mutationOf(context, edit.place, row, replacement);
+  const isSpread = mutation !== undefined && store.direct.isSpread(mutation);
+  if (mutation !== undefined && !isSpread && (await tryMutation(context, mutation, call))) return replacement;
+  const committed = await store.transactions.run(
+    async (tx) => {
+      if (edit.isInsert !== true && !isSpread) await tx.getRow(key, { lock: true });
+      return new TransactionRows(context, tx).edit(edit);
+    },
+    { call },
+  );
+  return committed.value;
+}
+
+async function tryMutation({ store }: ClientParts, mutation: Mutation, call: Call): Promise<boolean> {
+  try {
+    return (await store.direct.mutate(mutation, call)).outcome === 'written';
+  } catch (error) {
+    if (hasKind(error, 'wrong-shard')) return false;
+    throw error;
+  }
+}
+
+export async function newestRow({ store }: ClientParts, key: Buffer, call: Call): Promise<Row | undefined> {
+  const { value, version, deadline } = await store.direct.get(key, call);
+  return value && { key, value, version, deadline };
+}
+
+/** Returns undefined if the write needs a transaction. */
+function mutationOf(
+  { layout, reader: { known } }: Context,
+  place: Place,
+  row: Row | undefined,
+  replacement: Replacement,
+): Mutation | undefined {
+  if (known === undefined) return undefined;
+  try {
+    const { writes, taken, doubtful } = planWrite(layout, known.definition, place, row, replacement);
+    if (doubtful.length > 0) return undefined;
+    const key = layout.keyAt(place);
+    const checks = [
+      { key: layout.prefix, version: known.version },
+      { key, version: row?.version ?? 0n },
+      ...taken.map((entry) => ({ key: layout.keyAt(entry.place), version: 0n })),
+    ];
+    const mutation = { kind: 'conditional', key, checks, writes } as const;
+    checkConditional(mutation, 'the write');
+    return mutation;
+  } catch (error) {
+    // A transaction may be larger, and the index that refuses the record may have been dropped.
+    if (hasKind(error, 'invalid-argument')) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,74 @@
+import { VALUE_BYTES_MAX } from '@synod/messages';
+import type { QueueKeys, Row } from '@synod/queues';
+import { type Call, SynodError, waitFor } from '@synod/runtime';
+import type { Snapshot } from '../api/transactions';
+import { ById } from './by-id';
+import { PermanentError } from './handler-errors';
+import { readPlace } from './places';
+import type { StoreTransaction } from './ports';
+import { dataOf } from './producer';
+import type { Shared } from './shared';
+
+/**
+ * Returns the JSON of a handler's value; undefined if the message keeps no result.
+ * @throws {PermanentError} if the value cannot be kept, because another attempt would only repeat the handler's side effects
+ */
+export function resultOf({ resultTtlMs }: Row, value: unknown): string | undefined {
+  try {
+    return resultTtlMs === undefined ? undefined : dataOf(value, VALUE_BYTES_MAX, 'the result');
+  } catch (cause) {
+    throw new PermanentError("the handler's result cannot be kept", { cause });
+  }
+}
+
+/** Writes the result of a message that the transaction is about to finish, unless a later message has taken over its id. */
+export async function keepResult(
+  tx: StoreTransaction,
+  keys: QueueKeys,
+  row: Row,
+  result: string | undefined,
+): Promise<void> {
+  if (result === undefined || (await readPlace(tx, keys, row.id))?.name !== row.name) return;
+  tx.put(keys.result(row.id), result, { ttlMs: row.resultTtlMs });
+}
+
+/** Waits until the latest message with an id is done. Each step of that message changes its place, so a watch of one key suffices. */
+export async function awaitResult(
+  { store, ports, calls }: Shared,
+  keys: QueueKeys,
+  id: string,
+  call: Call,
+): Promise<unknown> {
+  const ending = new AbortController();
+  const { signal } = ending;
+  const messages = new ById(store, keys, () => ({ signal }));
+  const look = async (now: Snapshot): Promise<string | undefined> => {
+    const [place, result] = await Promise.all([readPlace(now, keys, id), now.get(keys.result(id))]);
+    const found = await messages.follow(now, place);
+    const name = `the message ${JSON.stringify(id)}`;
+    if (found === undefined && result !== undefined) return result;
+    if (found?.row?.resultTtlMs === undefined)
+      throw new SynodError(
+        'not-found',
+        `${name} has no result: it was deleted or not enqueued with resultTtlMs, or that time is over`,
+      );
+    if (found.state === 'dead')
+      throw new SynodError('failed-precondition', `${name} is a dead letter: ${found.row.error}`);
+    return undefined;
+  };
+  const follow = async (): Promise<unknown> => {
+    for await (const { timestamp } of store.kv.watch(
+      { key: keys.place(id) },
+      { progress: true, keysOnly: true, signal },
+    )) {
+      const result = await store.snapshot(look, { at: timestamp, signal, timeoutMs: Infinity });
+      if (result !== undefined) return JSON.parse(result);
+    }
+    throw new SynodError('failed-precondition', 'the client is closed; connect again');
+  };
+  try {
+    return await waitFor({ ...ports, closed: calls.closed }, call, follow(), 'the result of the message');
+  } finally {
+    ending.abort();
+  }
+}

@@ -1,0 +1,32 @@
+// Keys and values of a queue in the store.
+export {
+  decodeRow,
+  encodeRow,
+  escaped,
+  groupTag,
+  idTag,
+  INLINE_BYTES_MAX,
+  parseRecord,
+  QUEUE_BYTES_MAX,
+  QueueKeys,
+  QUEUES_PREFIX,
+  type Row,
+  SCHEDULES_PREFIX,
+  timeIn,
+  unescaped,
+} from './layout';
+export {
+  decodeSettings,
+  encodeSettings,
+  type Limits,
+  RATE_MAX,
+  RATE_PERIOD_MS_MAX,
+  restricts,
+  type Settings,
+} from './settings';
+export { queueNames, queueOf, readPage } from './pages';
+
+// Hand-out of messages.
+export { Dispatchers } from './dispatchers';
+export type { Budget } from './window';
+export { DispatchClient } from './dispatch-client';

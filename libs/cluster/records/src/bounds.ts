@@ -1,0 +1,58 @@
+import { collectionOf, definitionKeyOf, slotsOf, type Span } from '@synod/messages';
+import type { Definition } from './definition';
+import { ENTRIES, indexPlace, RECORDS } from './layout';
+import { stringifyRecord } from './record-json';
+import { decodeTuple, type Packed, packed, unpacked } from './tuple';
+
+/** Place at which an ordered shard begins or ends. */
+export interface Bound {
+  readonly collection: string;
+  /** Name of the index; `#ID` if the name is unknown; `key` among the records; null elsewhere. */
+  readonly index: string | null;
+  /** Values of the index's fields and of the key, as a JSON array; hexadecimal bytes if the place lies inside a value. */
+  readonly key: string;
+}
+
+const KEY_CHARACTERS_MAX = 32;
+
+/** Describes a place. Returns null for a hash slot, and for the two ends of all collections. */
+export function boundAt(place: Packed, definitions?: ReadonlyMap<string, Definition>): Bound | null {
+  const bytes = unpacked(place);
+  const collection = collectionOf(bytes);
+  if (collection === undefined) return null;
+  const rest = packed(bytes, definitionKeyOf(bytes)?.length);
+  if (rest.startsWith(RECORDS)) return { collection, index: 'key', key: tupleText(rest.slice(RECORDS.length)) };
+  const headSize = indexPlace(0).length;
+  if (!rest.startsWith(ENTRIES) || rest.length < headSize) return { collection, index: null, key: tupleText(rest) };
+  const id = unpacked(rest).readUInt32BE(ENTRIES.length);
+  const index = definitions?.get(collection)?.indexes.find((each) => each.id === id)?.name ?? `#${id}`;
+  return { collection, index, key: tupleText(rest.slice(headSize)) };
+}
+
+/** Formats a span, such as `0–1023` or `orders byTime [7,1] – orders key [40]`. The text contains users' keys, so the caller escapes it. */
+export function spanText(span: Span, definitions?: ReadonlyMap<string, Definition>): string {
+  const slots = slotsOf(span);
+  if (slots !== undefined) return `${slots[0]}–${slots[1] - 1}`;
+  const bounds = [span.start, span.end].map((place) => boundAt(place, definitions));
+  return bounds.every((bound) => bound === null) ? 'collections' : bounds.map(boundText).join(' – ');
+}
+
+function boundText(bound: Bound | null): string {
+  if (bound === null) return '…';
+  const characters = Array.from(bound.key);
+  // Neighbouring keys often differ only at their ends.
+  if (characters.length > KEY_CHARACTERS_MAX)
+    characters.splice(KEY_CHARACTERS_MAX / 2, characters.length - KEY_CHARACTERS_MAX, '…');
+  return [bound.collection, bound.index, characters.join('')].filter(Boolean).join(' ');
+}
+
+function tupleText(tuple: Packed): string {
+  if (tuple === '') return '';
+  try {
+    const values = decodeTuple(tuple).map((value) => (value instanceof Date ? value.toISOString() : value));
+    return stringifyRecord({ values }).slice('{"values":'.length, -1);
+  } catch {
+    // A cut for load may be the bound of a query, which can be any bytes.
+    return `0x${unpacked(tuple).toString('hex')}`;
+  }
+}

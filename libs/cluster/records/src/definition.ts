@@ -1,0 +1,88 @@
+import { FORMATS, SynodError } from '@synod/runtime';
+import { collectionError } from './field-error';
+
+/** Index as an application declares it. */
+export interface DeclaredIndex {
+  readonly name: string;
+  readonly fields: readonly string[];
+  readonly unique: boolean;
+}
+
+export interface Declaration {
+  readonly key: readonly string[];
+  readonly indexes: readonly DeclaredIndex[];
+}
+
+export interface Index extends DeclaredIndex {
+  /** Number in the keys of its entries. It is never reused, so entries of a dropped index cannot appear in a new one. */
+  readonly id: number;
+  /** Writers keep an index in both states. Only a ready one has the entries of all older records, and may be read. */
+  readonly state: 'building' | 'ready';
+}
+
+/**
+ * Stored shape of a collection. Every write depends on the version of this row, and so keeps exactly these indexes, whatever its process has
+ * declared (invariant `index-equals-records`).
+ */
+export interface Definition extends Declaration {
+  readonly indexes: readonly Index[];
+  readonly nextId: number;
+  /** Whether the collection's rows are being deleted. */
+  readonly dropping?: true;
+}
+
+const INDEXES_MAX = 64;
+const NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u;
+
+/** Checks the name of a collection or an index. */
+export function checkName(name: unknown, what: string): asserts name is string {
+  if (typeof name === 'string' && NAME.test(name)) return;
+  const rule = '1 to 64 letters, digits and the signs _ . -, and begins with no dot or dash';
+  throw new SynodError('invalid-argument', `the name of ${what} has ${rule}`);
+}
+
+export function encodeDefinition(definition: Definition): Buffer {
+  return Buffer.from(JSON.stringify({ format: FORMATS.collectionRows, ...definition }));
+}
+
+/** @throws {SynodError} `failed-precondition` if a later release has written the collection */
+export function decodeDefinition(collection: string, value: Buffer): Definition {
+  const { format, ...definition } = JSON.parse(value.toString()) as Definition & { format: number };
+  if (format === FORMATS.collectionRows) return definition;
+  const problem = `it has format ${format}, and this release reads ${FORMATS.collectionRows}; upgrade the package synod`;
+  throw collectionError(collection, 'failed-precondition', problem);
+}
+
+/**
+ * Returns the definition with the declared indexes added; `stored` itself if it has them all.
+ * @throws {SynodError} `failed-precondition` if the declaration contradicts it
+ */
+export function withDeclaration(collection: string, stored: Definition | undefined, declared: Declaration): Definition {
+  let definition = stored ?? { key: declared.key, indexes: [], nextId: 1 };
+  checkSameKey(collection, definition, declared);
+  for (const index of declared.indexes) {
+    const { indexes, nextId } = definition;
+    const existing = indexes.find(({ name }) => name === index.name);
+    if (existing !== undefined) checkSameIndex(collection, existing, index);
+    else {
+      const added = { ...index, id: nextId, state: stored === undefined ? 'ready' : 'building' } as const;
+      definition = { ...definition, indexes: [...indexes, added], nextId: nextId + 1 };
+    }
+  }
+  if (definition.indexes.length <= INDEXES_MAX) return definition;
+  throw collectionError(collection, 'invalid-argument', `it would have over ${INDEXES_MAX} indexes`);
+}
+
+export function checkSameKey(collection: string, stored: Declaration, declared: Declaration): void {
+  const [was, is] = [JSON.stringify(stored.key), JSON.stringify(declared.key)];
+  if (was === is) return;
+  const advice = 'a key cannot change, so copy the records to a new collection';
+  throw collectionError(collection, 'failed-precondition', `its key is ${was}, but ${is} is declared; ${advice}`);
+}
+
+export function checkSameIndex(collection: string, stored: DeclaredIndex, declared: DeclaredIndex): void {
+  const [was, is] = [stored, declared].map(({ fields, unique }) => (unique ? 'unique ' : '') + JSON.stringify(fields));
+  if (was === is) return;
+  const problem = `its index ${stored.name} is ${was}, but ${is} is declared; give the new index another name`;
+  throw collectionError(collection, 'failed-precondition', problem);
+}

@@ -1,0 +1,34 @@
+import { type ErrorKind, SynodError } from '@synod/runtime';
+
+/** Value that a field cannot have. `naming` adds the collection. */
+export class FieldError extends SynodError {
+  constructor(field: string, problem: string) {
+    super('invalid-argument', `${field === '' ? 'the record' : `the field ${JSON.stringify(field)}`} ${problem}`);
+  }
+}
+
+/** Returns an error whose message begins with the name of a collection. */
+export function collectionError(
+  collection: string,
+  kind: ErrorKind,
+  problem: string,
+  details?: SynodError['details'],
+): SynodError {
+  return new SynodError(kind, `collection ${collection}: ${problem}`, details);
+}
+
+/** Runs `work`, and adds the name of a collection to a `FieldError`. */
+export function naming<T>(collection: string, work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw error instanceof FieldError ? collectionError(collection, error.kind, error.message) : error;
+  }
+}
+
+/** Describes a refused value. Quotes no text, which may be a secret. */
+export function describe(value: unknown): string {
+  if (value == null || typeof value === 'number') return String(value);
+  if (typeof value !== 'object') return `a ${typeof value}`;
+  return `of type ${(value.constructor as { name?: string } | undefined)?.name ?? 'Object'}`;
+}

@@ -1,0 +1,175 @@
+// Rows of a collection, below its prefix (`FORMATS.collectionRows`):
+//
+//   key                     value
+//   (nothing)               definition
+//   i ID                    progress of the index's build
+//   i ID FIELDS KEY         entry: the place of its record, and of the record's previous entry in this index
+//   i ID FIELDS             the same in a unique index, unless a field is null
+//   p NAME                  progress of a migration
+//   r KEY                   record: the entries that expire with it, and its JSON
+import { collectionPrefix, decodeDependents, encodeDependents, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
+import type { ErrorKind, SynodError } from '@synod/runtime';
+import { checkName, type Index } from './definition';
+import { collectionError, describe, FieldError, naming } from './field-error';
+import { type Fields, isPlain, parseStored, stringifyRecord } from './record-json';
+import { decodeTuple, encodeElement, NULL, type Packed, packed, unpacked } from './tuple';
+
+/** Key of a row without the collection's prefix. */
+export type Place = Packed;
+
+/** Row of an index. */
+export interface IndexEntry {
+  readonly index: Index;
+  readonly place: Place;
+  readonly value: Packed;
+  /** Whether the place lacks the record's key, so that two records can compete for it. */
+  readonly isUnique: boolean;
+}
+
+export const DEFINITION: Place = '';
+export const RECORDS: Place = 'r';
+export const ENTRIES: Place = 'i';
+/** Maximum number of entries of one record in one index. */
+const ELEMENTS_MAX = 1_000;
+
+/** Returns the place with which all rows of an index begin. */
+export function indexPlace(id: number): Place {
+  return ENTRIES + String.fromCharCode(id >>> 24, (id >>> 16) & 0xff, (id >>> 8) & 0xff, id & 0xff);
+}
+
+export function progressPlace(id: string): Place {
+  return `p${encodeElement(id, 'id')}`;
+}
+
+/** Returns the places that the value of an entry names. `previous` is empty in a record's first entry. */
+export function decodeEntry(value: Buffer): { readonly record: Place; readonly previous: Place } {
+  const end = 2 + value.readUInt16BE();
+  return { record: value.toString('latin1', 2, end), previous: packed(value, end) };
+}
+
+/** Returns the key of the record that a row lists; undefined if the row is no index entry. Accepts any bytes. */
+export function linkedKey(
+  prefix: Buffer,
+  { key, value }: { readonly key: Buffer; readonly value: Buffer },
+): Buffer | undefined {
+  const size = key[prefix.length] === ENTRIES.charCodeAt(0) && value.length > 2 ? value.readUInt16BE() : Infinity;
+  return prefix.length + size > KEY_BYTES_MAX ? undefined : Buffer.concat([prefix, value.subarray(2, 2 + size)]);
+}
+
+/** Returns the JSON in the row of a record. */
+export function jsonOf(row: { readonly key: Buffer; readonly value: Buffer }): string {
+  return decodeDependents(row.key, row.value).rest.toString();
+}
+
+export function recordOf(row: { readonly key: Buffer; readonly value: Buffer }): Fields {
+  return parseStored(jsonOf(row));
+}
+
+/** Converts between the records of one collection and its rows. All errors name the collection. */
+export class Layout {
+  readonly prefix: Buffer;
+  private readonly packedPrefix: Packed;
+
+  constructor(readonly name: string) {
+    checkName(name, 'a collection');
+    this.prefix = collectionPrefix(name);
+    this.packedPrefix = packed(this.prefix);
+  }
+
+  keyAt(place: Place): Buffer {
+    return unpacked(this.packedPrefix + place);
+  }
+
+  placeOf(key: Buffer): Place {
+    return packed(key, this.prefix.length);
+  }
+
+  /** Returns the place of the record that has the key fields of `given`. */
+  recordPlace(key: readonly string[], given: unknown): Place {
+    if (typeof given !== 'object' || given === null)
+      throw this.error('invalid-argument', `the key is ${describe(given)}: pass an object with ${key.join(', ')}`);
+    return naming(this.name, () => {
+      let place = RECORDS;
+      for (const field of key) {
+        const value = (given as Fields)[field];
+        if (value == null) throw new FieldError(field, 'is missing or null, but belongs to the key');
+        place += encodeElement(value, field);
+      }
+      return this.checkSize(place, 'the key', key);
+    });
+  }
+
+  /** Returns the key fields of the record at a place. */
+  keyFields(key: readonly string[], place: Place): Fields {
+    const values = decodeTuple(place.slice(RECORDS.length));
+    return Object.fromEntries(key.map((field, at) => [field, values[at]]));
+  }
+
+  /** Returns the key of the record at a place, for a message. */
+  keyText(key: readonly string[], place: Place): string {
+    return stringifyRecord(this.keyFields(key, place));
+  }
+
+  /** Returns the entries of the record at `place` in one index, in their order. There is at least one. */
+  entriesOf(index: Index, place: Place, record: Fields): IndexEntry[] {
+    const pointer = String.fromCharCode(place.length >> 8, place.length & 0xff) + place;
+    const entries: IndexEntry[] = [];
+    for (const tuple of naming(this.name, () => tuplesOf(index, record))) {
+      const isUnique = index.unique && !tuple.includes(NULL);
+      const own = indexPlace(index.id) + tuple.join('') + (isUnique ? '' : place.slice(RECORDS.length));
+      this.checkSize(own, `an entry of the index ${index.name}`, index.fields);
+      entries.push({ index, place: own, value: pointer + (entries.at(-1)?.place ?? ''), isUnique });
+    }
+    return entries;
+  }
+
+  /** @param dependents entries that the shard deletes when the record expires */
+  recordValue(json: string, dependents: readonly Place[]): Buffer {
+    const value = Buffer.concat([encodeDependents(dependents.map((place) => this.keyAt(place))), Buffer.from(json)]);
+    if (value.length <= VALUE_BYTES_MAX) return value;
+    throw this.error('invalid-argument', `the record has ${value.length} bytes: at most ${VALUE_BYTES_MAX}`);
+  }
+
+  dependentsOf(row: { readonly key: Buffer; readonly value: Buffer }): Place[] {
+    return decodeDependents(row.key, row.value).keys.map((key) => this.placeOf(key));
+  }
+
+  checkSize(place: Place, what: string, fields: readonly string[]): Place {
+    const bytesMax = KEY_BYTES_MAX - this.prefix.length;
+    if (place.length <= bytesMax) return place;
+    throw this.error(
+      'invalid-argument',
+      `${what} (${fields.join(', ')}) has ${place.length} bytes: at most ${bytesMax}`,
+    );
+  }
+
+  error(kind: ErrorKind, problem: string, details?: SynodError['details']): SynodError {
+    return collectionError(this.name, kind, problem, details);
+  }
+}
+
+/** Returns the encoded fields of each entry, sorted and without duplicates. */
+function tuplesOf({ name, fields }: Index, record: Fields): Packed[][] {
+  const values = fields.map((field) => valueAt(record, field));
+  const tuple = fields.map((field, at) => (Array.isArray(values[at]) ? NULL : encodeElement(values[at], field)));
+  const at = values.findIndex(Array.isArray);
+  if (at < 0) return [tuple];
+  const [field, array] = [fields[at] as string, values[at] as unknown[]];
+  if (values.findLastIndex(Array.isArray) !== at)
+    throw new FieldError(field, `is one of several arrays in the index ${name}, which allows one`);
+  if (array.length > ELEMENTS_MAX)
+    throw new FieldError(field, `has ${array.length} elements: the index ${name} allows ${ELEMENTS_MAX}`);
+  if (array.length === 0) return [tuple];
+  return [...new Set(array.map((item) => encodeElement(item, field)))].sort().map((element) => tuple.with(at, element));
+}
+
+function valueAt(record: Fields, path: string): unknown {
+  if (Object.hasOwn(record, path)) return record[path];
+  let value: unknown = record;
+  for (const step of path.split('.')) {
+    if (Array.isArray(value))
+      throw new FieldError(path, 'leads through an array: index an array of plain values instead');
+    value = isPlain(value) && Object.hasOwn(value, step) ? value[step] : undefined;
+  }
+  return value;
+}

@@ -1,0 +1,157 @@
+// Records as JSON. A value that JSON lacks becomes an object with one tag, such as {"$date":"2030-01-01T00:00:00.000Z"}. A field of the
+// application whose name looks like a tag gets one more dollar sign. The store, exports and gRPC all use this text.
+import { isDate, isUint8Array } from 'node:util/types';
+import { SynodError } from '@synod/runtime';
+import { describe, FieldError } from './field-error';
+
+export type Fields = Record<string, unknown>;
+
+const TAG = /^\$+(date|bigint|bytes|buffer)$/;
+const DEPTH_MAX = 100;
+
+/** Reports whether a value is an object literal, of any realm. */
+export function isPlain(value: unknown): value is Fields {
+  if (typeof value !== 'object' || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+/**
+ * Converts a record to text. A field that is undefined counts as missing.
+ * @throws {FieldError} for a value that would not come back as it is
+ */
+export function stringifyRecord(record: unknown): string {
+  if (!isPlain(record)) throw new FieldError('', `is ${describe(record)}: pass a plain object`);
+  return stringify(record, []);
+}
+
+export function stringifyValue(value: unknown): string {
+  return stringify(value, []);
+}
+
+/** Converts the text of `stringifyRecord` back. For text from outside, use `parseRecord`. */
+export function parseStored(text: string): Fields {
+  const parsed = JSON.parse(text) as Fields;
+  return text.includes('"$') ? (revive(parsed, '', untag) as Fields) : parsed;
+}
+
+/**
+ * Parses a record that a person or another program has written.
+ * @param name name of the text in an error
+ * @throws {SynodError} `invalid-argument` if the text is no JSON object, or if a value would change
+ */
+export function parseRecord(text: string, name = 'the record'): Fields {
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(text);
+  } catch (error) {
+    throw new SynodError('invalid-argument', `${name} is not JSON: ${(error as Error).message}`);
+  }
+  checkTokens(text);
+  const record = revive(parsed, '', untagChecked);
+  if (!isPlain(record)) throw new SynodError('invalid-argument', `${name} is ${describe(record)}: write a JSON object`);
+  return record;
+}
+
+function stringify(value: unknown, path: (string | number)[]): string {
+  if (typeof value === 'string') return JSON.stringify(value);
+  if (typeof value === 'number' && Number.isFinite(value)) return Object.is(value, -0) ? '-0' : String(value);
+  if (typeof value === 'boolean' || value === null) return String(value);
+  if (typeof value === 'bigint') return `{"$bigint":"${value}"}`;
+  if (path.length >= DEPTH_MAX)
+    throw new FieldError(String(path[0]), `contains itself, or has over ${DEPTH_MAX} levels`);
+  if (Array.isArray(value)) return `[${Array.from(value, (item, at) => stringifyAt(item, path, at)).join(',')}]`;
+  if (isPlain(value)) {
+    let text = '';
+    for (const name of Object.keys(value)) {
+      const item = value[name];
+      if (item === undefined) continue;
+      text += `${text && ','}${JSON.stringify(isTag(name) ? `$${name}` : name)}:${stringifyAt(item, path, name)}`;
+    }
+    return `{${text}}`;
+  }
+  if (Buffer.isBuffer(value)) return `{"$buffer":"${value.toString('base64')}"}`;
+  if (isUint8Array(value)) return `{"$bytes":"${Buffer.from(value).toString('base64')}"}`;
+  if (!isDate(value))
+    throw new FieldError(path.join('.'), `is ${describe(value)}: a record holds JSON values, Dates, bigints and bytes`);
+  if (Number.isNaN(value.getTime())) throw new FieldError(path.join('.'), 'is an invalid Date');
+  return `{"$date":"${value.toISOString()}"}`;
+}
+
+function stringifyAt(value: unknown, path: (string | number)[], step: string | number): string {
+  path.push(step);
+  const text = stringify(value, path);
+  path.pop();
+  return text;
+}
+
+function isTag(name: string): boolean {
+  return name.startsWith('$') && TAG.test(name);
+}
+
+/** Replaces the tags in a parsed value, in place where it can. */
+function revive(value: unknown, field: string, convert: typeof untagChecked): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map((item) => revive(item, field, convert));
+  const fields = value as Fields;
+  let hasEscapes = false;
+  for (const name of Object.keys(fields)) {
+    if (isTag(name)) {
+      if (name[1] !== '$') return convert(name, fields, field);
+      hasEscapes = true;
+    }
+    if (typeof fields[name] === 'object') fields[name] = revive(fields[name], name, convert);
+  }
+  if (!hasEscapes) return fields;
+  return Object.fromEntries(Object.entries(fields).map(([name, item]) => [isTag(name) ? name.slice(1) : name, item]));
+}
+
+function untag(tag: string, tagged: Fields): unknown {
+  const text = tagged[tag] as string;
+  if (tag === '$date') return new Date(text);
+  if (tag === '$bigint') return BigInt(text);
+  const bytes = new Uint8Array(Buffer.from(text, 'base64'));
+  return tag === '$bytes' ? bytes : Buffer.from(bytes.buffer);
+}
+
+function untagChecked(tag: string, tagged: Fields, field: string): unknown {
+  const given = tagged[tag];
+  // Databases write a space before the time.
+  const text = tag === '$date' && typeof given === 'string' ? given.replace(' ', 'T') : given;
+  const [isValid, example] =
+    tag === '$date' ? [isTime, '2030-01-31T12:00:00Z'] : tag === '$bigint' ? [isInteger, '12'] : [isBase64, 'AQI='];
+  if (typeof text === 'string' && Object.keys(tagged).length === 1 && isValid(text)) return untag(tag, { [tag]: text });
+  throw new FieldError(field, `is no valid ${tag}: write it as in {"${tag}":"${example}"}`);
+}
+
+/** Reports whether a text is a time with a zone. `Date` alone would read February 30 as a day in March. */
+function isTime(text: string): boolean {
+  const day = /^(.+)T\d\d:\d\d(:\d\d(\.\d{1,3}0*)?)?(Z|[+-]\d\d:?\d\d)$/.exec(text)?.[1];
+  const midnight = `${day}T00:00:00.000Z`;
+  return !Number.isNaN(Date.parse(text)) && new Date(midnight).toJSON() === midnight;
+}
+
+function isInteger(text: string): boolean {
+  return /^-?\d+$/.test(text);
+}
+
+function isBase64(text: string): boolean {
+  return Buffer.from(text, 'base64').toString('base64') === text;
+}
+
+/** Refuses valid JSON of which `JSON.parse` drops a part: a field that occurs twice, or the last digits of a long integer. */
+function checkTokens(json: string): void {
+  const open: Set<string>[] = [];
+  let field = '';
+  for (const [token, text, colon] of json.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")\s*(:)?|[{}[\]]|-?\d[\d.eE+-]*/g)) {
+    if (token === '{' || token === '[') open.push(new Set());
+    else if (token === '}' || token === ']') open.pop();
+    else if (text !== undefined && colon !== undefined) {
+      field = JSON.parse(text) as string;
+      if (open.at(-1)?.has(field) === true) throw new FieldError(field, 'occurs twice');
+      open.at(-1)?.add(field);
+    } else if (token.length > 15 && isInteger(token) && String(Number(token)) !== token)
+      throw new FieldError(field, 'has more digits than a number holds: write it as in {"$bigint":"12"}');
+    if (open.length > DEPTH_MAX + 1) throw new FieldError('', `has over ${DEPTH_MAX} levels`);
+  }
+}

@@ -1,0 +1,128 @@
+// Encoding of values whose byte order is the order of the values. No element is a prefix of another, so a tuple is its elements joined.
+// Source: FoundationDB's tuple layer. Differs in its escapes, and in sorting all numbers as doubles.
+import { isDate, isUint8Array } from 'node:util/types';
+import { SynodError } from '@synod/runtime';
+import { describe, FieldError } from './field-error';
+
+/** Bytes as a string with one character for each. Such strings join, compare and serve as keys of a map without a buffer. */
+export type Packed = string;
+
+/** First byte of an element. Values of different types sort in this order. */
+const TYPE = { null: '\x01', boolean: 'B', number: 'D', bigint: 'I', date: 'M', string: 'S', bytes: 'Y' } as const;
+export const NULL: Packed = TYPE.null;
+/** Byte above the first byte of every element, and above every byte of a text. */
+export const HIGHEST: Packed = '\xff';
+
+const BIGINT_BYTES_MAX = 127;
+const PLAIN_ASCII = /^[\x02-\x7f]*$/;
+const scratch = Buffer.alloc(8);
+
+export function packed(bytes: Buffer, start = 0): Packed {
+  return bytes.toString('latin1', start);
+}
+
+export function unpacked(text: Packed): Buffer {
+  return Buffer.from(text, 'latin1');
+}
+
+/**
+ * Encodes one element. Undefined counts as null.
+ * @throws {FieldError} if the value has no order
+ */
+export function encodeElement(value: unknown, field: string): Packed {
+  if (value == null) return NULL;
+  if (typeof value === 'string') return `${TYPE.string}${encodeText(value, field)}\0`;
+  if (typeof value === 'number' && Number.isFinite(value)) return TYPE.number + encodeDouble(value);
+  if (typeof value === 'boolean') return TYPE.boolean + (value ? '1' : '0');
+  if (typeof value === 'bigint') return TYPE.bigint + encodeBigint(value, field);
+  if (isUint8Array(value)) return `${TYPE.bytes}${escape(Buffer.from(value))}\0`;
+  if (!isDate(value))
+    throw new FieldError(
+      field,
+      `is ${describe(value)}: keys and indexes sort text, finite numbers, bigints, booleans, Dates and bytes`,
+    );
+  if (Number.isNaN(value.getTime())) throw new FieldError(field, 'is an invalid Date');
+  return TYPE.date + encodeDouble(value.getTime());
+}
+
+/** Returns the elements of a tuple. */
+export function decodeTuple(tuple: Packed): unknown[] {
+  let at = 0;
+  const take = (count: number): Packed => {
+    if (!(count >= 0 && at + count <= tuple.length))
+      throw new SynodError('corrupt', 'a key of a collection ends too early');
+    at += count;
+    return tuple.slice(at - count, at);
+  };
+  const terminated = (): Buffer => {
+    const bytes = unescape(take(tuple.indexOf('\0', at) - at));
+    at++;
+    return bytes;
+  };
+  const element = (): unknown => {
+    switch (take(1)) {
+      case TYPE.null:
+        return null;
+      case TYPE.boolean:
+        return take(1) === '1';
+      case TYPE.number:
+        return decodeDouble(take(8));
+      case TYPE.date:
+        return new Date(decodeDouble(take(8)));
+      case TYPE.string:
+        return terminated().toString();
+      case TYPE.bytes:
+        return new Uint8Array(terminated());
+      case TYPE.bigint: {
+        const size = take(1).charCodeAt(0) - 0x80;
+        const digits = unpacked(take(Math.abs(size)));
+        return size < 0 ? -BigInt(`0x${invert(digits).toString('hex')}`) : BigInt(`0x${digits.toString('hex')}`);
+      }
+      default:
+        throw new SynodError('corrupt', 'a key of a collection has an element of no known type');
+    }
+  };
+  const values = [];
+  while (at < tuple.length) values.push(element());
+  return values;
+}
+
+function encodeText(text: string, field: string): Packed {
+  if (PLAIN_ASCII.test(text)) return text;
+  // UTF-8 would turn all lone surrogates into the same character.
+  if (/\p{Surrogate}/u.test(text)) throw new FieldError(field, 'contains half of a surrogate pair');
+  return escape(Buffer.from(text));
+}
+
+/** Frees the byte 0 to end an element, and keeps the order. */
+function escape(bytes: Buffer): Packed {
+  return packed(bytes).replace(/[\0\x01]/g, (byte) => (byte === '\0' ? '\x01\x01' : '\x01\x02'));
+}
+
+function unescape(text: Packed): Buffer {
+  return unpacked(text.replace(/\x01[\x01\x02]/g, (pair) => (pair === '\x01\x01' ? '\0' : '\x01')));
+}
+
+/** Sets the sign bit of a positive number, and inverts a negative one. -0 equals 0. */
+function encodeDouble(value: number): Packed {
+  scratch.writeDoubleBE(-Math.abs(value));
+  return packed(value < 0 ? invert(scratch) : scratch);
+}
+
+function decodeDouble(text: Packed): number {
+  return text >= '\x80' ? -unpacked(text).readDoubleBE() : invert(unpacked(text)).readDoubleBE();
+}
+
+/** Writes the signed size first, because a longer number is further from 0. */
+function encodeBigint(value: bigint, field: string): Packed {
+  const hex = (value < 0n ? -value : value).toString(16);
+  const digits = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
+  if (digits.length > BIGINT_BYTES_MAX) throw new FieldError(field, `is a bigint of over ${BIGINT_BYTES_MAX} bytes`);
+  if (value < 0n) return String.fromCharCode(0x80 - digits.length) + packed(invert(digits));
+  return String.fromCharCode(0x80 + digits.length) + packed(digits);
+}
+
+function invert(bytes: Buffer): Buffer {
+  for (const [at, byte] of bytes.entries()) bytes[at] = ~byte;
+  return bytes;
+}

@@ -1,0 +1,68 @@
+import { type Clock, RoundTrip, SynodError } from '@synod/runtime';
+
+/** Largest number of voters with which the leader and any one follower form a quorum. */
+const VOTERS_MAX = 3;
+/** Time limit for an attester, in round trips and its bounds. After it, the leader must ask its followers. */
+const PATIENCE = { roundTrips: 3, usMin: 100_000, usMax: 1_000_000 } as const;
+/** Pause between two checks whether an attester that has failed answers again. */
+const RECHECK_US = 1_000_000;
+
+/** Chooses the voters that confirm leaders for one asker, and measures the time that this takes. The choice affects speed only. */
+export class Attesters {
+  /** Time until a leader and its attester have both answered: the asker's round trip to a quorum. */
+  readonly roundTrip = new RoundTrip();
+  /** Time of the next check of each attester that has failed. No caller waits for such an attester. */
+  private readonly failures = new Map<string, number>();
+
+  constructor(
+    private readonly clock: Clock,
+    /** Reports whether a node is in the asker's zone. */
+    private readonly isNear: (address: string) => boolean,
+    /** Asks a node for any attestation, within `timeoutUs`. */
+    private readonly probe: (address: string) => Promise<unknown>,
+  ) {}
+
+  get timeoutUs(): number {
+    return Math.min(PATIENCE.usMax, Math.max(PATIENCE.usMin, PATIENCE.roundTrips * this.roundTrip.upperBoundUs));
+  }
+
+  /**
+   * Returns the nearest voter beside the leader; undefined if the leader must ask its followers itself.
+   * @param awake nodes that get a request anyway
+   */
+  choose(
+    voters: readonly string[],
+    leader: string | undefined,
+    awake?: { has(address: string): boolean },
+  ): string | undefined {
+    if (voters.length > VOTERS_MAX || voters.length < 2) return undefined;
+    let best: string | undefined;
+    let bestRank = -1;
+    for (const voter of voters) {
+      if (voter === leader || (this.failures.size > 0 && this.isFailing(voter))) continue;
+      const rank = (this.isNear(voter) ? 2 : 0) + (awake?.has(voter) === true ? 1 : 0);
+      if (rank <= bestRank) continue;
+      best = voter;
+      bestRank = rank;
+    }
+    return best;
+  }
+
+  /** Avoids an attester until it has passed a check. @throws `error` if it is a bug */
+  failed(address: string, error?: unknown): undefined {
+    if (error !== undefined && !(error instanceof SynodError)) throw error as Error;
+    this.failures.set(address, this.clock.monotonicUs() + RECHECK_US);
+  }
+
+  private isFailing(address: string): boolean {
+    const checkUs = this.failures.get(address);
+    if (checkUs === undefined) return false;
+    if (this.clock.monotonicUs() < checkUs) return true;
+    this.failures.set(address, Infinity);
+    this.probe(address).then(
+      () => this.failures.delete(address),
+      (error: unknown) => this.failed(address, error),
+    );
+    return true;
+  }
+}

@@ -1,0 +1,66 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { freePorts } from '@synod/launcher';
+import { MongoClient } from 'mongodb';
+import type { System } from './store/system';
+
+export interface MongoMember {
+  readonly host: string;
+  readonly port: number;
+  /** Command that runs `mongod`, such as `ip netns exec NAME`. */
+  readonly wrapper?: readonly string[];
+}
+
+export interface ReplicaSet extends System {
+  /** Client whose writes wait for the journals of a majority, as Synod's do. */
+  readonly client: MongoClient;
+}
+
+const FLAGS = ['--replSet', 'bench', '--nounixsocket', '--setParameter', 'diagnosticDataCollectionEnabled=false'];
+const OPTIONS = 'replicaSet=bench&w=majority&journal=true&maxPoolSize=256&serverSelectionTimeoutMS=60000';
+
+/**
+ * Starts a replica set of MongoDB, by default with three members on loopback. Returns undefined if `mongod` is not installed;
+ * conda-forge has it in the package `mongodb`.
+ */
+export async function startMongo(given?: readonly MongoMember[]): Promise<ReplicaSet | undefined> {
+  if (spawnSync('mongod', ['--version']).error !== undefined) return undefined;
+  const members = given ?? (await freePorts(3)).map((port) => ({ host: '127.0.0.1', port }));
+  const servers = await Promise.all(members.map(startMember));
+  const addresses = members.map(({ host, port }) => `${host}:${port}`);
+  const direct = await Promise.all(
+    addresses.map((each) => MongoClient.connect(`mongodb://${each}/?directConnection=true`)),
+  );
+  const configuration = { _id: 'bench', members: addresses.map((host, _id) => ({ _id, host })) };
+  await direct[0]?.db('admin').command({ replSetInitiate: configuration });
+  await Promise.all(direct.map((each) => each.close()));
+  const client = await MongoClient.connect(`mongodb://${addresses.join()}/?${OPTIONS}`);
+  return {
+    client,
+    processes: () => servers.flatMap((server) => server.processes()),
+    remove: async () => {
+      await client.close();
+      await Promise.all(servers.map((server) => server.remove()));
+    },
+  };
+}
+
+async function startMember({ host, port, wrapper = [] }: MongoMember): Promise<System> {
+  const folder = await mkdtemp(path.join(tmpdir(), 'synod-bench-peer-'));
+  const own = ['--bind_ip', host, '--port', `${port}`, '--dbpath', folder, '--wiredTigerCacheSizeGB', '2'];
+  const [program = '', ...flags] = [...wrapper, 'mongod', ...FLAGS, ...own];
+  const child = spawn(program, flags, { stdio: 'ignore' });
+  const exited = once(child, 'exit');
+  process.once('exit', () => child.kill('SIGKILL'));
+  return {
+    processes: () => [{ role: 'server', pid: child.pid ?? 0 }],
+    remove: async () => {
+      child.kill('SIGKILL');
+      await exited;
+      await rm(folder, { recursive: true, force: true });
+    },
+  };
+}

@@ -1,0 +1,105 @@
+import { drawFaultPlan, Nemesis, type SimNode, World } from '@synod/simulation';
+import { DATAGRAM_PROTOCOLS } from '../cluster-area';
+import { drawLogLimits } from '../log-limits';
+import { Application } from '../sdk/application';
+import type { SeedFault, SeedResult } from '../seed-result';
+import { runSeed, SeedRun, type SeedOptions } from '../seed-run';
+import { splitsOf } from '../splits/splits';
+import { SimulatedCluster } from '../simulated-cluster';
+import { ItemUsers } from './item-users';
+
+/** Length of the phase in which applications work and faults are injected. */
+const WORK_US = 10_000_000;
+const SHAPE = { consensus: 3, storage: 3, coordinators: 2, clients: 0, shards: 2, sessionRetentionMs: 600_000 };
+/** Size of a page, at which a build or a migration of the few items has several batches. */
+const PAGE_ROWS = 6;
+
+export const COLLECTION_STATES = [
+  'build-met-duplicates',
+  'index-built',
+  'index-half-built',
+  'old-release-kept-new-index',
+  'sweep-interrupted',
+];
+
+/** Simulates applications with two declarations of one collection, on a cluster under faults. Never rejects. */
+export function runCollectionsSeed(options: SeedOptions): Promise<SeedResult> {
+  return runSeed(() => new CollectionsArea(options));
+}
+
+class CollectionsArea {
+  private readonly world: World;
+  private readonly cluster: SimulatedCluster;
+  private readonly nemesis: Nemesis;
+  private readonly machines: readonly SimNode<Application>[];
+  private readonly users: ItemUsers;
+  private readonly run: SeedRun<Application>;
+
+  constructor(options: SeedOptions) {
+    const [members, clients] = [named('consensus', SHAPE.consensus), named('app', 3)];
+    const servers = [...members, ...named('storage', SHAPE.storage), ...named('coordinator', SHAPE.coordinators)];
+    const plan = drawFaultPlan(options.seed, {
+      servers,
+      clients,
+      horizonUs: WORK_US,
+      datagramProtocols: DATAGRAM_PROTOCOLS,
+    });
+    const world = (this.world = new World({ ...options, shape: plan.shape }));
+    const tally = { acknowledged: 0, unknown: 0, failed: 0 };
+    const endpoints = members.map((name) => `${name}:1`);
+    this.cluster = new SimulatedCluster(world, { ...SHAPE, logLimits: drawLogLimits(options.seed) });
+    this.nemesis = new Nemesis(world, plan, { leader: () => this.cluster.leader() });
+    this.machines = clients.map((name) =>
+      world.addNode(name, (ports) => new Application(world, name, ports, endpoints, tally, { pageRows: PAGE_ROWS }), {
+        role: 'client',
+      }),
+    );
+    this.users = new ItemUsers(world, () => this.apps());
+    this.run = new SeedRun({
+      world,
+      nemesis: this.nemesis,
+      tally,
+      workloads: [this.users, ...splitsOf(this.cluster, options.splits)],
+      thinkUsMax: 250_000,
+      patienceUs: 90_000_000,
+      acknowledgedMin: 120,
+      excuse: () => undefined,
+    });
+  }
+
+  async go(): Promise<void> {
+    const { world, cluster, nemesis, run, machines } = this;
+    cluster.start();
+    await run.until('cluster-bootstrapped', () => cluster.healthy);
+    for (const machine of machines) machine.start();
+    await run.until('client-started', () => machines.every(({ host }) => host !== undefined));
+    const apps = this.apps();
+    await run.prepare(apps[0]);
+    nemesis.start();
+    cluster.turbulent = world.draws('plan', 'turbulence').chance(1, 2);
+    run.startClients(apps);
+    await world.run(world.now + WORK_US);
+    nemesis.heal();
+    cluster.turbulent = false;
+    await run.endClients();
+    await run.until('cluster-heals', () => cluster.healthy);
+    await run.finish(apps[0]);
+    await run.until('live-pages-catch-up', () => this.users.hasCaughtUp);
+    run.checkHistories();
+    await run.finished('no-handle-left', async () => void (await Promise.all(apps.map((app) => app.reconnect()))));
+    run.checkFloor();
+  }
+
+  result(fault: SeedFault | undefined, cpuSeconds: number): SeedResult {
+    const states = Object.fromEntries(this.world.probes.counts());
+    return this.run.result(fault, { cpuSeconds, leaderChanges: this.cluster.watcher.leaderChanges, states });
+  }
+
+  private apps(): Application[] {
+    return this.machines.map(({ host }) => host as Application);
+  }
+}
+
+function named(service: string, count: number): string[] {
+  return Array.from({ length: count }, (_, index) => `${service}-${index + 1}`);
+}

@@ -1,0 +1,88 @@
+import type { Mutant } from './mutant';
+import { COPIES } from './watches';
+
+const STALE = ['timestamps-increase', 'reads-are-fresh', ...COPIES];
+
+/** Bugs in the shortcuts that save round trips. */
+export const ZONES_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'oracle-not-attested',
+    area: 'zones',
+    breaks: "A cut-off oracle's timestamps count only if another member confirms it.",
+    file: 'libs/cluster/routing/src/timestamp-client.ts',
+    find: ' && confirms(answer, lead)',
+    replace: '',
+    killedBy: STALE,
+    seed: 26,
+  },
+  {
+    name: 'silence-attests-the-oracle',
+    area: 'zones',
+    breaks: 'An attester that is late confirms no timestamp.',
+    file: 'libs/cluster/routing/src/timestamp-client.ts',
+    find: "return answer?.kind === 'attestation' &&",
+    replace: "return answer === undefined || answer.kind === 'attestation' &&",
+    killedBy: STALE,
+    seed: 1,
+  },
+  {
+    name: 'oracle-outlives-its-lease',
+    area: 'zones',
+    breaks: 'An oracle on a lease checks the lease for each request.',
+    file: 'apps/consensus/src/cluster/timestamp-service.ts',
+    find: "await this.options.group.readBarrier('local')",
+    replace: "{ kind: 'ready' }",
+    killedBy: STALE,
+    seed: 3,
+  },
+  {
+    name: 'silence-attests-a-read',
+    area: 'zones',
+    breaks: 'An attester that is late confirms no read.',
+    file: 'libs/cluster/routing/src/routing/attested-reads.ts',
+    find: 'attestation !== undefined && confirms(attestation, lead)',
+    replace: 'attestation === undefined || confirms(attestation, lead)',
+    killedBy: STALE,
+    seed: 6,
+  },
+  {
+    name: 'list-not-attested',
+    area: 'zones',
+    breaks: 'A page counts only if each of its leaders is confirmed.',
+    file: 'libs/cluster/routing/src/routing/attested-reads.ts',
+    find: "answer.kind === 'listed' || answer.kind === 'changes'",
+    replace: "answer.kind === 'changes'",
+    killedBy: STALE,
+    seed: 7,
+  },
+  {
+    name: 'changes-not-attested',
+    area: 'zones',
+    breaks: 'A deposed leader cannot say that nothing has changed.',
+    file: 'libs/cluster/routing/src/routing/attested-reads.ts',
+    find: "answer.kind === 'listed' || answer.kind === 'changes'",
+    replace: "answer.kind === 'listed'",
+    killedBy: STALE,
+    seed: 6,
+  },
+  {
+    name: 'read-waits-for-one-batch',
+    area: 'zones',
+    breaks: 'A read waits for all batches in flight that have its keys.',
+    file: 'apps/storage-shard/src/leader/gate/gate.ts',
+    find: 'Promise.all(met)',
+    replace: 'Promise.race(met)',
+    killedBy: STALE,
+    seed: 2,
+  },
+  {
+    name: 'batch-ends-all-latches',
+    area: 'zones',
+    breaks: 'The end of a batch leaves the latches of the later batches.',
+    file: 'apps/storage-shard/src/leader/pipeline/write-pipeline.ts',
+    find: 'this.latches.toSpliced(index, 1)',
+    replace: '[]',
+    killedBy: STALE,
+    seed: 2,
+  },
+];
