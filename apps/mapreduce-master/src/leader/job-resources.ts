@@ -1,4 +1,4 @@
-import { type AllFiles, isDiskFault, isTransient } from '@synod/files';
+import { type AllFiles, isDiskFault, isS3, isTransient } from '@synod/files';
 import { jobOutput, type JobOutput, partExtension } from '@synod/engine';
 import type { AttemptId, JobId, SchedulerEvent } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
@@ -13,6 +13,9 @@ import { jobError } from './job-error';
 import type { JobTokens } from './job-tokens';
 
 type Answer = Promise<SchedulerEvent<JobPayloads>>;
+
+/** Time in which the workers stop the attempts of an ended job, and the S3 server finishes the uploads that it has received. */
+const LATE_UPLOAD_US = 10_000_000;
 
 export interface ResourcePorts extends Ports {
   readonly store: JobStore;
@@ -84,16 +87,15 @@ export class JobResources {
   }
 
   async release(tokens: JobTokens): Answer {
-    const { id, job, ports } = this;
+    const { id, job, ports, term } = this;
     this.abandon();
     await Promise.allSettled([this.opening]); // An output that opened after its closing would stay open.
-    try {
-      // A job on a broken disk must still be able to end.
-      const passing = (error: unknown): error is Error => isTransient(error) && !isDiskFault(error);
-      await this.persist(this.term.ended, () => this.folder()?.release() ?? ports.store.closeOutput(id, job), passing);
-    } catch (error) {
-      ports.log.warn('the output of a job could not be cleaned up', this.failure('close the output', error));
-    }
+    await this.closeOutput();
+    // The removal of a staging folder on a disk stops late attempts. In S3 they can still add objects.
+    if (job.output.kind === 'folder' && isS3(job.output.path))
+      void pause(ports.timers, LATE_UPLOAD_US, term.ended).then(() =>
+        term.ended.aborted ? undefined : this.closeOutput(),
+      );
     await tokens.revoke(id, job);
     return { kind: 'released', job: id };
   }
@@ -105,6 +107,17 @@ export class JobResources {
   abandon(): void {
     this.planning.abort(new SynodError('failed-precondition', 'the planning was stopped'));
     this.hold?.release();
+  }
+
+  private async closeOutput(): Promise<void> {
+    const { id, job, ports, term } = this;
+    try {
+      // A job on a broken disk must still be able to end.
+      const passing = (error: unknown): error is Error => isTransient(error) && !isDiskFault(error);
+      await this.persist(term.ended, () => this.folder()?.release() ?? ports.store.closeOutput(id, job), passing);
+    } catch (error) {
+      ports.log.warn('the output of a job could not be cleaned up', this.failure('close the output', error));
+    }
   }
 
   private folder(): JobOutput | undefined {
