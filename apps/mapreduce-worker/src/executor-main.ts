@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -19,7 +20,8 @@ function main(): void {
   let bundle: string | undefined;
   containUserCode(send, () => bundle);
   const pulse = new Int32Array(new SharedArrayBuffer(4));
-  new Worker(path.join(__dirname, 'watchdog-main.js'), { execArgv: [], workerData: pulse });
+  const watchdog = new Worker(path.join(__dirname, 'watchdog-main.js'), { execArgv: [], workerData: pulse });
+  const watched = once(watchdog, 'message');
   const tracer = new TraceRelay();
   let grant: S3Grant['s3'];
   const fileSystem = grantedFiles(() => grant);
@@ -30,7 +32,9 @@ function main(): void {
     if (order.program.kind === 'user') bundle = order.program.path;
     tracer.follow(order.traceparent);
     executor ??= createExecutor(order.token, tracer, fileSystem, pulse);
-    void executor.run(order);
+    if (order.placeFile === undefined) void executor.run(order);
+    // A careful attempt must not fail before the watchdog can say where.
+    else void watched.then(() => executor?.run(order));
   });
   send({ kind: 'ready' });
 }

@@ -1,7 +1,7 @@
 import { Session } from 'node:inspector/promises';
 import { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
-import { workerData } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
 import { type ProbeAnswers, type ProbeName, SOURCE_FUNCTION, WATCHDOG_FD } from './executor/channels';
 import { FAMILY_VARIABLE, ProcessFamily } from './executor/process-family';
 
@@ -28,6 +28,7 @@ function main(): void {
     })
     .on('close', killAll)
     .on('error', killAll);
+  parentPort?.postMessage('watching');
 }
 
 /**

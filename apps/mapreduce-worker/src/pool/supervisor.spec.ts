@@ -68,6 +68,16 @@ describe('a supervisor', () => {
     );
   });
 
+  it('blames the record that took the memory while the watchdog was slow to answer', async () => {
+    let open: Place | undefined;
+    const memoryBytes = async () => {
+      open = PLACE;
+      return 101 * MB;
+    };
+    const { verdict } = supervised({ memoryMb: 100 }, { memoryBytes, place: () => open }, 'careful');
+    expect(await verdict()).toMatchObject({ failure: { kind: 'user', place: PLACE } });
+  });
+
   it('rejects a finished map whose output exceeds the disk limit', () => {
     const { supervisor } = supervised({ diskMb: 1 }, {});
     const run = { offsets: [0, MB + 1], digest: '' };

@@ -107,9 +107,10 @@ export class Supervisor {
 
   private async checkMemory(): Promise<AttemptEnd | undefined> {
     const { memoryMb, heapMb } = this.limits;
-    const place = this.probes.place();
     const bytes = await this.within(FROZEN_MS, this.probes.memoryBytes());
     if (bytes === undefined) return machineFault(`the executor was frozen for ${FROZEN_MS / 1_000} s`);
+    // The watchdog measures when it answers, which may be many records after the question.
+    const place = this.probes.place();
     if (bytes > memoryMb * MB) {
       // Wait only briefly, because the memory keeps growing.
       const source = await this.within(2 * CHECK_MS.normal, this.probes.source());
