@@ -1,4 +1,4 @@
-import { clusterCodec, clusterKey } from '@synod/metadata';
+import { clusterCodec, clusterKey, spanCodec, spanKey } from '@synod/metadata';
 import type { StorageRequest } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { MemoryCluster, storageAddress, STORAGE_NODES } from '../testing/memory-cluster';
@@ -125,6 +125,24 @@ describe('Routing', () => {
     cluster.coordination.put(clusterKey(), clusterCodec.encode(record));
     const client = cluster.client();
     await expect(cluster.time.until(client.routing.ready())).rejects.toThrow(/crc16.*murmur3/);
+  });
+
+  it('keeps a usable map when the cluster is replaced during a split', async () => {
+    const cluster = new MemoryCluster();
+    const { routing } = cluster.client();
+    const { shardCount: root } = await cluster.time.until(routing.ready());
+    const members = routing.placementOf(0)!.members;
+    const spans = [
+      { shard: root, start: 'a' },
+      { shard: root + 1, start: 'b', parent: root, pending: true },
+      // The watch resumes on the new cluster, at a revision by which the shard above has long been founded there.
+      { shard: root + 2, start: 'c', parent: root + 1 },
+    ];
+    for (const span of spans)
+      cluster.coordination.put(spanKey(span.shard), spanCodec.encode({ ...span, end: 'z', version: 1, members }));
+    await cluster.time.advance(1_000_000);
+    expect(routing.map.pendingChildOf(root)?.shard).toBe(root + 1);
+    expect(routing.map.heirsOf(root)).toEqual([root]);
   });
 
   it('knows no shard before the cluster is bootstrapped', () => {

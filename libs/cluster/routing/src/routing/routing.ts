@@ -227,6 +227,9 @@ export class Routing {
       const index = descriptor.shard - this.known.shardCount;
       const endsSplit = this.descriptors[index]?.pending === true && descriptor.pending !== true;
       if (index !== this.descriptors.length && !endsSplit) continue;
+      // A split that ends before its parent's own belongs to a cluster that has replaced ours. Its nodes refuse our requests, and say why.
+      const { parent = 0, pending } = descriptor;
+      if (pending !== true && this.descriptors[parent - this.known.shardCount]?.pending === true) continue;
       this.descriptors[index] = descriptor;
       this.knownMap = undefined;
       this.voters.delete(descriptor.shard);
