@@ -22,7 +22,7 @@ const PROGRAM = `
     if (what === 'stumble') throw new TypeError('undefined is not a function');
     if (what === 'log') new ServiceLog({ service: 'test', node: 'n1' }, 'info', output).info('listening', { revision: 2n ** 60n });
     if (what === 'break') setImmediate(() => end(new InvariantViolation('promise-never-decreases', '3 < 4')));
-    if (what === 'restart' && starts === 1) setImmediate(() => end(new RestartRequested('the data changed')));
+    if (what.startsWith('restart') && starts === 1) setImmediate(() => end(new RestartRequested('the data changed')));
     if (what === 'throw') setImmediate(() => { throw new Error('out of the blue'); });
     const keepAlive = setInterval(() => undefined, 1_000);
     process.stdout.write('started\\n');
@@ -30,6 +30,10 @@ const PROGRAM = `
       stop: async () => {
         clearInterval(keepAlive);
         if (what === 'hang') await new Promise(() => setInterval(() => undefined, 1_000));
+        if (what === 'restart-suspended' && starts === 1) {
+          Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4_500);
+          await new Promise((resolve) => setTimeout(resolve, 10));
+        }
         process.stdout.write('stopped\\n');
       },
     };
@@ -111,15 +115,17 @@ describe('runService', () => {
     expect(seen.out).not.toContain('stopped');
   });
 
-  it('a service that requests a restart stops and starts again in the same process', async () => {
-    const { child, ended } = start(['restart']);
-    let out = '';
-    await new Promise<void>((resolve) =>
-      child.stdout?.on('data', (text: Buffer) => (out += text.toString()).split('started').length > 2 && resolve()),
-    );
-    child.kill('SIGTERM');
-    expect(await ended).toEqual({ code: 0, out: 'started\nstopped\nstarted\nstopped\n', err: '' });
-  });
+  it.each(['restart', 'restart-suspended'])(
+    'a service stops and starts again in the same process: %s',
+    async (what) => {
+      const { child, ended } = start([what]);
+      let out = '';
+      child.stdout?.on('data', (text: Buffer) => {
+        if ((out += text.toString()).endsWith('stopped\nstarted\n')) child.kill('SIGTERM');
+      });
+      expect(await ended).toEqual({ code: 0, out: 'started\nstopped\nstarted\nstopped\n', err: '' });
+    },
+  );
 
   it('a service stops when its parent process has ended', async () => {
     // Pass the id of another process as the parent. To the service, it seems that its parent has ended and that init has adopted it.

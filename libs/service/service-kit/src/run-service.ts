@@ -29,6 +29,8 @@ export class RestartRequested extends SynodError {
 
 /** Shutdown timeout for a service. When it expires, the process exits anyway. */
 const STOP_MS = 4_000;
+/** Steps in which that time is counted. A suspension of the process counts as one step, so it does not turn a restart into an exit. */
+const STOP_STEPS = 8;
 
 /**
  * Runs a service until it receives SIGTERM or SIGINT, or until its parent process exits. Prints any error as one line on stderr.
@@ -56,17 +58,23 @@ export async function runService(start: (context: ServiceContext) => Promise<Run
       end = (reason) => {
         endsAfterwards ||= reason === undefined;
       };
-      const cutShort = setTimeout(() => {
-        process.exit(report(new SynodError('unavailable', `did not stop within ${STOP_MS} ms; the process ends now`)));
-      }, STOP_MS);
-      cutShort.unref();
-      await running?.stop();
-      clearTimeout(cutShort);
+      await stopInTime(running);
       if (endsAfterwards) process.exit(0);
     } catch (error) {
       process.exit(report(error));
     }
   }
+}
+
+/** Stops a service, and ends the process if the service hangs. */
+async function stopInTime(running: Running | undefined): Promise<void> {
+  let steps = 0;
+  const timer = setInterval(() => {
+    if (++steps < STOP_STEPS) return;
+    process.exit(report(new SynodError('unavailable', `did not stop within ${STOP_MS} ms; the process ends now`)));
+  }, STOP_MS / STOP_STEPS).unref();
+  await running?.stop();
+  clearInterval(timer);
 }
 
 /** Prints an error, or the text for `--help` and `--version`. Returns the exit code. */
