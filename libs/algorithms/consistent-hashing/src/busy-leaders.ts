@@ -18,6 +18,18 @@ interface Shard {
   readonly candidates: readonly Leader[];
 }
 
+/** Returns the nodes that lead far more operations than the others, given the leader and the operations a second of each shard. */
+export function busyLeaders(leaders: readonly string[], rates: readonly number[]): string[] {
+  const nodes = new Map<string, number>();
+  for (const [shard, id] of leaders.entries()) nodes.set(id, (nodes.get(id) ?? 0) + (rates[shard] ?? 0));
+  const rateMax = toleratedRate(rates, nodes.size);
+  return [...nodes].flatMap(([id, rate]) => (rate > rateMax ? id : []));
+}
+
+function toleratedRate(rates: readonly number[], nodeCount: number): number {
+  return Math.max(BUSY_RATE, (RATIO_MIN * rates.reduce((sum, rate) => sum + rate, 0)) / nodeCount);
+}
+
 /**
  * Relieves the nodes that lead far more operations than the others. Such a node gives a busy shard away, and gets a quiet one back,
  * directly or through a chain of nodes.
@@ -26,14 +38,15 @@ interface Shard {
  * load ends. Every node that gains load stays well below the relieved node, so no choice comes back while the loads stay the same.
  * @param leaders result of `spreadLeaders` for `candidates`
  * @param rates operations a second of each shard
+ * @param eligible nodes that may be relieved; by default all
  */
 export function relieveLeaders(
   candidates: readonly (readonly string[])[],
   leaders: readonly (string | undefined)[],
   rates: readonly number[],
+  eligible?: ReadonlySet<string>,
 ): readonly (string | undefined)[] {
-  const totalRate = rates.reduce((sum, rate) => sum + rate, 0);
-  if (totalRate <= BUSY_RATE) return leaders;
+  if (eligible?.size === 0) return leaders;
   const nodes = new Map(
     [...new Set(candidates.flat())].sort().map((id) => [id, { id, led: new Set<number>(), rate: 0 }]),
   );
@@ -48,8 +61,9 @@ export function relieveLeaders(
     chosen[shard] = node.id;
   };
   for (const [shard, id] of leaders.entries()) if (id !== undefined) appoint(shard, nodes.get(id) as Leader);
-  const rateMax = Math.max(BUSY_RATE, (RATIO_MIN * totalRate) / nodes.size);
+  const rateMax = toleratedRate(rates, nodes.size);
   for (const node of [...nodes.values()].sort((a, b) => b.rate - a.rate)) {
+    if (eligible?.has(node.id) === false) continue;
     while (node.rate > rateMax) {
       const chain = findRelief(node, shards);
       if (chain === undefined) break;

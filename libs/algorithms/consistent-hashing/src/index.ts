@@ -8,4 +8,4 @@ export type { PlanNode } from './draft';
 export { planPlacement, type Move, type PlacementPlan, type PlanRequest } from './plan';
 export { planSwaps } from './swaps';
 export { spreadLeaders } from './leaders';
-export { relieveLeaders } from './busy-leaders';
+export { busyLeaders, relieveLeaders } from './busy-leaders';

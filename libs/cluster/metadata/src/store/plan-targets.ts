@@ -38,11 +38,12 @@ interface Gap extends ShardState {
 }
 
 /**
- * Returns the desired leader and the next replica move for every shard. The result depends only on `state`, so a new planner can continue
+ * Returns the desired leader and the next replica move for every shard. The result depends only on the arguments, so a new planner can continue
  * the work of the previous planner. Node joins, drains, lost disks and weight changes need no special cases: they only change the input of
  * `planPlacement`.
+ * @param hotspots nodes whose load has lasted for long enough to move leaders; by default all
  */
-export function planTargets(state: StoreState): ShardTarget[] {
+export function planTargets(state: StoreState, hotspots?: ReadonlySet<string>): ShardTarget[] {
   const roster = new Roster(state);
   const gaps = findGaps(state, roster);
   const mayMove = storeSupports(state.settings.storeVersion, 'moves') && !state.settings.paused;
@@ -51,7 +52,7 @@ export function planTargets(state: StoreState): ShardTarget[] {
   const candidates = gaps.map((gap) => leaderCandidates(gap, moves[gap.shard], roster, state.settings.leaderZone));
   const incumbents = gaps.map((gap) => incumbentOf(gap, candidates[gap.shard] ?? []));
   const rates = gaps.map(({ report }) => report.load ?? 0);
-  const leaders = relieveLeaders(candidates, spreadLeaders(candidates, incumbents), rates);
+  const leaders = relieveLeaders(candidates, spreadLeaders(candidates, incumbents), rates, hotspots);
   return leaders.map((leader, shard) => ({ shard, leader, move: moves[shard] }));
 }
 

@@ -1,5 +1,5 @@
 import { PlannerBench } from '../testing/planner-bench';
-import { reportKey, settingsCodec, settingsKey } from '../store-records';
+import { reportCodec, reportKey, settingsCodec, settingsKey } from '../store-records';
 
 const gone = async (bench: PlannerBench) =>
   (await bench.state()).nodes.flatMap((node) => (node.gone ? node.nodeId : []));
@@ -85,5 +85,40 @@ describe('Rebalancer', () => {
     bench.start('s4');
     await bench.wait(1);
     expect(await moves(bench)).toHaveLength(4);
+  });
+});
+
+describe('a node that reports a heavy load', () => {
+  const leaders = async (bench: PlannerBench) => (await bench.state()).shards.map(({ target }) => target?.leader);
+
+  async function reportLoad(bench: PlannerBench, leader: string, load: number) {
+    for (const { report, target } of (await bench.state()).shards)
+      if (target?.leader === leader)
+        bench.coordination.put(reportKey(report.shard), reportCodec.encode({ ...report, leader, load }));
+  }
+
+  it('keeps its leaderships if the others report the same load a period later', async () => {
+    const bench = await PlannerBench.bootstrapped(3);
+    const before = await leaders(bench);
+    for (const load of [2_000, 20_000])
+      for (const node of ['s1', 's2', 's3']) {
+        await reportLoad(bench, node, load);
+        await bench.wait(10);
+        expect(await leaders(bench)).toEqual(before);
+      }
+    await bench.wait(60);
+    expect(await leaders(bench)).toEqual(before);
+  });
+
+  it('keeps them through bursts, and is relieved when the load has lasted for 30 s', async () => {
+    const bench = await PlannerBench.bootstrapped(3);
+    const before = await leaders(bench);
+    for (const load of [2_000, 0, 2_000, 0, 2_000]) {
+      await reportLoad(bench, 's1', load);
+      await bench.wait(29);
+      expect(await leaders(bench)).toEqual(before);
+    }
+    await bench.wait(2);
+    expect(await leaders(bench)).not.toEqual(before);
   });
 });

@@ -12,6 +12,7 @@ import type { PlacementView } from '../placement';
 import type { Compare, Coordination } from '../port';
 import type { NodeDirectory } from '../registry';
 import { Absences } from './absences';
+import { Hotspots } from './hotspots';
 import { planTargets } from './plan-targets';
 import {
   settingsKey,
@@ -56,6 +57,7 @@ interface Write {
 export class Rebalancer {
   private readonly store: StoreView;
   private readonly absences = new Absences();
+  private readonly hotspots = new Hotspots();
   private readonly cancels: Cancel[];
   private placements: readonly ShardPlacement[] | undefined;
   /** Number of shards in the latest plan. */
@@ -134,7 +136,9 @@ export class Rebalancer {
   }
 
   private changedTargets(state: StoreState): Write[] {
-    return planTargets(state).flatMap((target) => {
+    const { lasting, nextInUs } = this.hotspots.observe(state, this.ports.clock.monotonicUs());
+    this.planWithin(nextInUs);
+    return planTargets(state, lasting).flatMap((target) => {
       const { report, target: before } = state.shards[target.shard] as ShardState;
       const sameMove = target.move === before?.move;
       if (sameMove && target.leader === before?.leader) return [];
