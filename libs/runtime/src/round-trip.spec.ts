@@ -13,6 +13,14 @@ it('the estimate ignores handshakes and queues, and follows a longer route withi
   expect(after(...Array<number>(20).fill(35_000))).toBe(35_000);
 });
 
+it('an overload of ten minutes does not look like a longer route', () => {
+  const roundTrip = new RoundTrip();
+  roundTrip.record(0, 300);
+  for (let second = 1; second <= 600; second++)
+    roundTrip.record(second * 1e6, second * 1e6 + 20_000 * (1 + (second % 9)));
+  expect(roundTrip.us).toBe(300);
+});
+
 it('batches overlap only beyond the distance of zones in one region', () => {
   expect([0, 2_000, 6_000, 35_000, 300_000].map(pipelineDepth)).toEqual([1, 1, 4, 23, 32]);
 });

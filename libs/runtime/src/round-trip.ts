@@ -3,17 +3,20 @@ const EPOCH_US = 30_000_000;
 const EPOCH_SAMPLES = 16;
 /** Number of samples from which the estimate counts. The first ones include handshakes and compilation. */
 const SAMPLES_MIN = 4;
+/** Largest ratio of an epoch's mean sample to its shortest one, at which the epoch shows a route and not a queue. */
+const SPREAD_MAX = 2;
 /** Length of the round trip that pays for one batch in flight. The rate of batches then stays that of a local network. */
 const US_PER_BATCH = 1_500;
 const DEPTH_MAX = 32;
 
 /**
- * Estimate of a network's round trip: the shortest recent sample. Load lengthens most samples, but hardly the shortest one.
+ * Estimate of a network's round trip: the shortest recent sample. Load lengthens most samples, but hardly the shortest one. An overload
+ * lengthens all of them, though by very different amounts. So the estimate rises only after an epoch whose samples agree.
  * Source: Cardwell et al., "BBR: Congestion-Based Congestion Control", ACM Queue 2016 (RTprop).
  */
 export class RoundTrip {
   private earlierUs = Infinity;
-  private epoch = { shortestUs: Infinity, samples: 0, startUs: 0 };
+  private epoch = { shortestUs: Infinity, totalUs: 0, samples: 0, startUs: 0 };
 
   /** Whether there are enough samples for `us`. */
   get isKnown(): boolean {
@@ -32,12 +35,15 @@ export class RoundTrip {
 
   record(sentUs: number, answeredUs: number): void {
     if (this.epoch.samples >= EPOCH_SAMPLES && answeredUs - this.epoch.startUs >= EPOCH_US) {
-      this.earlierUs = this.epoch.shortestUs;
-      this.epoch = { shortestUs: Infinity, samples: 0, startUs: 0 };
+      const { shortestUs, totalUs, samples } = this.epoch;
+      this.earlierUs = totalUs <= SPREAD_MAX * samples * shortestUs ? shortestUs : this.upperBoundUs;
+      this.epoch = { shortestUs: Infinity, totalUs: 0, samples: 0, startUs: 0 };
     }
     const { epoch } = this;
     if (epoch.samples++ === 0) epoch.startUs = answeredUs;
-    epoch.shortestUs = Math.min(epoch.shortestUs, Math.max(0, answeredUs - sentUs));
+    const sampleUs = Math.max(0, answeredUs - sentUs);
+    epoch.shortestUs = Math.min(epoch.shortestUs, sampleUs);
+    epoch.totalUs += sampleUs;
   }
 }
 
