@@ -27,6 +27,8 @@ const PAUSED_MAX = 16;
 /** Ratio of the largest window of a lane to its smallest, and the number of bytes that must finish in time to widen it by one. */
 const WINDOW_RANGE = 8;
 const WINDOW_GROWTH = 32;
+/** Share by which a window shrinks if all its requests are late. */
+const WINDOW_CUT = 3 / 4;
 
 class LaneState {
   readonly starts = new RoundRobin<unknown, Waiter>();
@@ -46,10 +48,13 @@ class LaneState {
     this.windowBytes = windowBytesMax;
   }
 
-  /** Counts a request out. While others wait, a request that has outlasted its caller shows that too many run at once. */
-  finish(task: Task): void {
+  /** Counts a request out. While others wait, a request that ends near its deadline or after it shows that too many run at once. */
+  finish(task: Task, clock: Clock): void {
     this.runningBytes -= task.bytes;
-    const change = this.starts.size > 0 && task.isAbandoned() ? -task.bytes / 2 : task.bytes / WINDOW_GROWTH;
+    const isLate =
+      this.starts.size > 0 &&
+      (task.isAbandoned() || (task.deadlineUs ?? Infinity) - clock.monotonicUs() < task.patienceUs);
+    const change = isLate ? -WINDOW_CUT * task.bytes : task.bytes / WINDOW_GROWTH;
     this.windowBytes = Math.max(
       this.windowBytesMax / WINDOW_RANGE,
       Math.min(this.windowBytesMax, this.windowBytes + change),
@@ -136,7 +141,7 @@ export class Scheduler {
 
   finish(task: Task): void {
     const lane = this.lanes[task.lane];
-    lane.finish(task);
+    lane.finish(task, this.ports.clock);
     if (lane.canStart) this.stepLater();
   }
 
