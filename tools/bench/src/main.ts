@@ -43,7 +43,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
     return elasticArea(say, argument === '' ? 1_000 : Number(argument));
   },
   jobs: (say) => jobsArea(say, process.argv.slice(3)),
-  overload: (say, rows) => overloadArea(say, new RegExp(rows)),
+  overload: (say, rows) => overloadArea(say, new RegExp(rows), process.argv.slice(4).map(Number)[0]),
   planner: (say, shapes) => plannerArea(say, new RegExp(shapes)),
   playground: playgroundArea,
   tracing: tracingArea,

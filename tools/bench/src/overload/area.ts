@@ -22,16 +22,17 @@ type Say = (text: string) => void;
 type Row = readonly [name: string, measure: () => Promise<string[]>];
 
 /** Drives each kind of call to ten times the capacity. Each row starts a cluster of its own on loopback, and loads no other. */
-export async function overloadArea(say: Say, only: RegExp): Promise<string> {
+export async function overloadArea(say: Say, only: RegExp, seconds = SECONDS.load): Promise<string> {
+  if (!(seconds >= SECONDS.load)) throw new Error(`give the length of the flood in seconds, at least ${SECONDS.load}`);
   if (ETCD.missing !== undefined) say(`not run: ${ETCD.missing}`);
   const systems = [SYNOD, ETCD].filter(({ missing }) => missing === undefined);
   const floods = [
     ...Object.entries(STORE_LOADS).map(([name, load]): Row => [
       `store: ${name}`,
-      () => flood(wholeCluster(say, name.includes('job') ? WITH_JOBS : {}), name, load),
+      () => flood(wholeCluster(say, name.includes('job') ? WITH_JOBS : {}), name, load, seconds),
     ]),
     ...Object.entries(ETCD_LOADS).flatMap(([name, load]) =>
-      systems.map((system): Row => [`${system.name}: ${name}`, () => flood(threeMembers(system), name, load)]),
+      systems.map((system): Row => [`${system.name}: ${name}`, () => flood(threeMembers(system), name, load, seconds)]),
     ),
   ];
   const fanOutName = `${whole(WATCHES)} watches, ${whole(PUTS)} puts`;
@@ -58,7 +59,7 @@ export async function overloadArea(say: Say, only: RegExp): Promise<string> {
   ].join('\n\n');
 }
 
-async function flood(starting: Promise<Target>, name: string, { inflight }: Load): Promise<string[]> {
+async function flood(starting: Promise<Target>, name: string, { inflight }: Load, seconds: number): Promise<string[]> {
   await using target = await starting;
   await using bystander = await Bystander.join(target);
   using flooder = new Flooder();
@@ -67,7 +68,7 @@ async function flood(starting: Promise<Target>, name: string, { inflight }: Load
   const atCapacity = flooder.order({ kind: 'arrive', perSecond: capacity, seconds: SECONDS.load });
   const normal = await bystander.during(atCapacity);
   const peak = Math.max(capacity, (await atCapacity).useful);
-  const overload = flooder.order({ kind: 'arrive', perSecond: OVERLOAD * peak, seconds: SECONDS.load });
+  const overload = flooder.order({ kind: 'arrive', perSecond: OVERLOAD * peak, seconds });
   const [{ offered, useful }, seen, recoveryMs] = await Promise.all([
     overload,
     bystander.during(overload),
