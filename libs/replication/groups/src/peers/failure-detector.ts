@@ -48,6 +48,7 @@ export class FailureDetector {
     private readonly electionTimeoutUs: number,
     private readonly ports: { readonly clock: Clock; readonly random: Random },
     private readonly syncTime: { readonly us: number },
+    private readonly health: { readonly patienceUs: number },
   ) {}
 
   /**
@@ -108,7 +109,8 @@ export class FailureDetector {
     const leader = group.leaderNode();
     if (leader !== undefined && leader !== this.self) {
       const hasStopped = this.hasStoppedLeading(group, watch, leader, now);
-      if (!hasStopped && now - (this.lastMessageUs.get(leader) ?? -Infinity) < this.electionTimeoutUs) {
+      const silentUs = now - (this.lastMessageUs.get(leader) ?? -Infinity);
+      if (!hasStopped && silentUs < this.electionTimeoutUs + this.health.patienceUs) {
         this.postpone(group, now);
         return false;
       }

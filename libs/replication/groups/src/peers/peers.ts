@@ -3,6 +3,7 @@ import type { Envelope, Message, ReplicaId } from '@synod/paxos';
 import type { GroupId, NodeId } from '../api';
 import { ActiveGroups } from './active-groups';
 import { FailureDetector } from './failure-detector';
+import { LocalHealth } from './local-health';
 import { PeerRoundTrips } from './peer-round-trips';
 import type { HostedGroup } from '../hosted-group';
 import type { LogArchives } from '../moves/log-archives';
@@ -32,6 +33,7 @@ export class Peers {
   private readonly ports: ReplicaHostPorts;
   private readonly links: PeerLinks;
   private readonly failures: FailureDetector;
+  private readonly health: LocalHealth;
   /** Present if the node is thrifty. */
   private readonly late: LateAccepts | undefined;
   /** Version of the list of groups that this node leads. Increases whenever the list changes. */
@@ -54,7 +56,8 @@ export class Peers {
       processEnded: (nodeId) => this.peerEnded(nodeId),
     };
     this.links = new PeerLinks(identity, peerProtocol, ports, events, release);
-    this.failures = new FailureDetector(identity.nodeId, times.electionTimeoutUs, ports, node.syncTime);
+    this.health = new LocalHealth(quietHeartbeatUs(times), times.electionTimeoutUs);
+    this.failures = new FailureDetector(identity.nodeId, times.electionTimeoutUs, ports, node.syncTime, this.health);
     if (messaging === 'thrifty') this.late = new LateAccepts(ports, (to, message) => this.links.send(to, message));
   }
 
@@ -152,6 +155,7 @@ export class Peers {
       this.links.send(nodeId, { kind: 'heartbeat', ledVersion: this.ledVersion, ...this.roundTrips.echoFor(nodeId) });
     }
     const nowUs = this.ports.clock.monotonicUs();
+    this.health.recordHeartbeat(nowUs);
     for (const leader of this.active.leaders)
       if (this.failures.isLate(leader, nowUs)) this.active.touchFollowersOf(leader);
     let hasDoubt = false;
