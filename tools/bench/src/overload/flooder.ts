@@ -16,8 +16,8 @@ export type Order =
   | { readonly kind: 'gather'; readonly crowd: keyof typeof CROWDS; readonly endpoints: readonly string[] }
   | { readonly kind: 'once' };
 
-/** Time after which the process is killed, whatever it does. */
-const LIFE_MS = 180_000;
+/** Time that an order may take beyond its own `seconds`. The process is then killed, whatever it does. */
+const ORDER_MS_MAX = 180_000;
 
 /** Process that makes the calls of a load. It is apart from the benchmark's own, so that it does not delay the bystander. */
 export class Flooder implements Disposable {
@@ -25,8 +25,6 @@ export class Flooder implements Disposable {
     execArgv: ['--max-semi-space-size=64'],
     // Linux shares the processor among sessions, and each node has its own. The process still ends with its parent.
     detached: true,
-    timeout: LIFE_MS,
-    killSignal: 'SIGKILL',
   });
 
   constructor() {
@@ -35,14 +33,16 @@ export class Flooder implements Disposable {
 
   order(order: Order): Promise<Rates> {
     const { child } = this;
-    return new Promise((resolve, reject) => {
+    const limitMs = ORDER_MS_MAX + ('seconds' in order ? order.seconds * 1_000 : 0);
+    const timer = setTimeout(() => child.kill('SIGKILL'), limitMs);
+    return new Promise<Rates>((resolve, reject) => {
       const ended = (): void => reject(new Error(`the process of the load ended during "${order.kind}"`));
       child.once('exit', ended).once('message', (rates: Rates) => {
         child.off('exit', ended);
         resolve(rates);
       });
       child.send(order);
-    });
+    }).finally(() => clearTimeout(timer));
   }
 
   [Symbol.dispose](): void {
