@@ -44,6 +44,8 @@ interface Schedule<Req> {
   readonly clock: Clock;
   /** Returns undefined for an urgent request, which starts at once. */
   readonly demandOf: (request: Req) => Demand | undefined;
+  /** Called for each request that is refused or dropped before its start. */
+  readonly refused?: (request: Req) => void;
 }
 
 interface ServerOptions<Req> {
@@ -104,7 +106,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     const isRefused = exceedsShare(server.inflightMax, server.inflight, own);
     server.inflight++;
     this.inflight++;
-    if (isRefused) return this.fail(request, arrivedUs, SHED);
+    if (isRefused) return this.refuse(request, arrivedUs, SHED);
     if (!this.isSigning && server.sendsHeartbeats) this.signLater();
     const task = schedule && demand && new RequestTask(this, schedule, request, demand, arrivedUs);
     this.open.set(request.id, task);
@@ -131,7 +133,12 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     this.answer(request, arrivedUs, body);
   }
 
-  fail(request: Numbered<Req>, arrivedUs: number, cause: unknown): void {
+  refuse(request: Numbered<Req>, arrivedUs: number, error: SynodError): void {
+    this.server.schedule?.refused?.(request.body);
+    this.fail(request, arrivedUs, error);
+  }
+
+  private fail(request: Numbered<Req>, arrivedUs: number, cause: unknown): void {
     const { name, schedule } = this.server;
     const error = remoteError(cause);
     if (error.kind === 'overloaded')
@@ -211,7 +218,7 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
   }
 
   refuse(error: SynodError): void {
-    this.flow.fail(this.request, this.arrivedUs, error);
+    this.flow.refuse(this.request, this.arrivedUs, error);
   }
 
   slice(lane?: Lane): Promise<void> | undefined {

@@ -21,6 +21,7 @@ export class ShardLoad {
   /** Operations a second in the latest periods, oldest first. */
   private rates: number[] = [];
   private count = 0;
+  private refused = 0;
   private sinceUs: number;
   /** Number of operations from one sample to the next, and until the next. */
   private stride = 1_001;
@@ -46,11 +47,15 @@ export class ShardLoad {
   }
 
   record(request: StorageRequest): void {
-    const isGet = request.kind === 'get' || request.kind === 'get-recent';
-    const count = isGet ? request.keys.length : request.kind === 'mutate' ? request.mutations.length : 1;
+    const count = operationsIn(request);
     this.count += count;
     for (; this.untilSample < count; this.untilSample += this.stride) this.sample(keysOf(request, this.untilSample));
     this.untilSample -= count;
+  }
+
+  /** Counts a request without sampling its keys, which nobody has checked. */
+  recordRefused(request: StorageRequest): void {
+    this.refused += operationsIn(request);
   }
 
   private sample(keys: readonly Buffer[]): void {
@@ -67,12 +72,17 @@ export class ShardLoad {
   private endPeriod(): void {
     const nowUs = this.clock.monotonicUs();
     if (nowUs - this.sinceUs < this.periodUs) return;
-    this.rates = [...this.rates, (1e6 * this.count) / (nowUs - this.sinceUs)].slice(-STEADY_PERIODS);
+    this.rates = [...this.rates, (1e6 * (this.count + this.refused)) / (nowUs - this.sinceUs)].slice(-STEADY_PERIODS);
     // An odd stride does not fall into step with operations that alternate.
     if (this.count >= SAMPLES_PER_PERIOD) this.stride = (this.count / SAMPLES_PER_PERIOD) | 1;
     this.untilSample = Math.min(this.untilSample, this.stride);
-    [this.count, this.sinceUs] = [0, nowUs];
+    [this.count, this.refused, this.sinceUs] = [0, 0, nowUs];
   }
+}
+
+function operationsIn(request: StorageRequest): number {
+  if (request.kind === 'get' || request.kind === 'get-recent') return request.keys.length;
+  return request.kind === 'mutate' ? request.mutations.length : 1;
 }
 
 /** Returns the keys of one operation of a request. */

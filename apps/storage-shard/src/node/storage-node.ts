@@ -39,7 +39,7 @@ import { Throttle } from '../maintenance/replicas/throttle';
 import { SplitTrigger } from '../maintenance/splits/split-trigger';
 import { Splitter } from '../maintenance/splits/splitter';
 import { SpreadExpiry } from '../maintenance/splits/spread-expiry';
-import { authorize, checkFeature, demandOf, runAtShard } from '../requests/dispatch';
+import { authorize, checkFeature, countRefused, demandOf, runAtShard } from '../requests/dispatch';
 import type { RequestNode } from '../requests/declaration';
 import { declarationOf } from '../requests/table';
 import { NodeWatches } from '../requests/watches/node-watches';
@@ -140,7 +140,12 @@ export class StorageNode implements RequestNode {
     serveRequests(ports, storageProtocol(), options.metered?.(handle) ?? handle, {
       identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
       inflightMax: REQUESTS_INFLIGHT_MAX,
-      schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf },
+      schedule: {
+        scheduler: ports.scheduler,
+        clock: ports.clock,
+        demandOf,
+        refused: (request) => countRefused(this.replicas.hosts, request),
+      },
       clusterId: () => this.routing.cluster?.clusterId,
       failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),
     });

@@ -20,6 +20,12 @@ export function demandOf(request: StorageRequest): Demand | undefined {
   return { lane: cost, bytes };
 }
 
+/** Adds a refused request to the load of its shard. In an overload, the node that copes best would otherwise look like the busiest. */
+export function countRefused(hosts: ReadonlyMap<number, ShardHost>, request: StorageRequest): void {
+  if (request.kind === 'list' || declarationOf(request).countsAs !== undefined)
+    hosts.get(request.shard)?.load.recordRefused(request);
+}
+
 /**
  * Rejects a request that would put a command into the log that the previous release cannot read, while an upgrade is in progress.
  * @throws {SynodError} `unavailable`. The client retries on this error, which helps if the upgrade has finished but this node does not know
