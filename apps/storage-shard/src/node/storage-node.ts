@@ -137,15 +137,11 @@ export class StorageNode implements RequestNode {
     this.dispatch = new DispatchService(this, store, options.guard, ports, options.dispatchBudget);
     this.tasks.add(this.dispatch);
     const handle = this.handle.bind(this);
+    const refused = (request: StorageRequest): void => countRefused(this.replicas.hosts, request);
     serveRequests(ports, storageProtocol(), options.metered?.(handle) ?? handle, {
       identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
       inflightMax: REQUESTS_INFLIGHT_MAX,
-      schedule: {
-        scheduler: ports.scheduler,
-        clock: ports.clock,
-        demandOf,
-        refused: (request) => countRefused(this.replicas.hosts, request),
-      },
+      schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf, refused },
       clusterId: () => this.routing.cluster?.clusterId,
       failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),
     });

@@ -6,7 +6,7 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     area: 'overload',
     breaks: 'A storage node runs long work in slices, and only for callers that still wait.',
     file: 'apps/storage-shard/src/node/storage-node.ts',
-    find: 'schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf },',
+    find: 'schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf, refused },',
     replace: '',
     killedBy: ['turns-stay-short'],
     seed: 1,
