@@ -14,6 +14,8 @@ export function patienceOf(timeoutMs: number): number {
 export class CallTask implements Task, Work {
   readonly lane: Lane;
   readonly bytes: number;
+  /** Fixed at the start. A call that has spent its time waiting for an election would otherwise count the shortest queue as an overload. */
+  readonly patienceUs: number;
 
   constructor(
     private readonly scheduler: Scheduler,
@@ -22,14 +24,11 @@ export class CallTask implements Task, Work {
   ) {
     this.lane = demand.lane;
     this.bytes = demand.bytes;
+    this.patienceUs = patienceOf(context.remainingMs);
   }
 
   get flow(): string {
     return this.context.peer;
-  }
-
-  get patienceUs(): number {
-    return patienceOf(this.context.remainingMs);
   }
 
   isAbandoned(): boolean {
