@@ -113,7 +113,7 @@ whereNetworksAreAllowed('name lookups', () => {
     await eventually('a write', async () => (await network.synod('kv', 'put', 'a', 'b')).code === 0);
     expect(storage.log.match(/a name does not resolve/g)).toHaveLength(1);
     expect((await network.synod('status', '--endpoints', 'm1.test:2379')).err).toMatch(
-      /^error: no cluster answers at m1\.test:2379 \(cannot resolve m1\.test\);.*\n$/,
+      /^error: no cluster answers at m1\.test:2379 \(cannot resolve m1\.test\);.*check that the nodes run there.*\n$/,
     );
   });
 });

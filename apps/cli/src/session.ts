@@ -9,6 +9,7 @@ import {
   channelTls,
   GrpcChannels,
   hostNames,
+  isLoopback,
   listening,
   parseAddress,
   statusOf,
@@ -103,11 +104,13 @@ async function endpointsOf(options: EndpointOptions): Promise<string[]> {
   const unresolved = addresses.map((address) => parseAddress(address).host).filter((host) => hostNames.hasFailed(host));
   const cause = unresolved.length === 0 ? '' : ` (cannot resolve ${[...new Set(unresolved)].join(', ')})`;
   const start = `start one with "${SYNOD} up"`;
+  const isLocal = addresses.every((address) => isLoopback(parseAddress(address)));
+  const remedy = isLocal ? start : 'check that the nodes run there, and that no firewall blocks these ports';
   throw new SynodError(
     'unavailable',
     source === undefined
       ? `no cluster runs on this machine; ${start}, or name another with --endpoints`
-      : `no cluster answers at ${addresses.join(', ')}${cause}; correct ${source}, or ${start}`,
+      : `no cluster answers at ${addresses.join(', ')}${cause}; correct ${source}, or ${remedy}`,
   );
 }
 

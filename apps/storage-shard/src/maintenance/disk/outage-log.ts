@@ -48,7 +48,7 @@ export class OutageLog {
     const shards = this.vacantCount();
     if (this.isDue('consensus', isLost)) {
       log.error(
-        `the consensus service does not answer; start its members. If most of their disks are lost for good, ${RESCUE_ADVICE}`,
+        `the consensus service does not answer; start its members, and check that the machines reach each other. If most of their disks are lost for good, ${RESCUE_ADVICE}`,
       );
     }
     // A node that starts without the consensus service does not learn the addresses of its peers.
