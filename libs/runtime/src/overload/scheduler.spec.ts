@@ -83,12 +83,11 @@ it('the waiting requests are bounded in bytes, with room left for other connecti
 });
 
 it.each([
-  ['in good time', 4, { deadlineUs: 2e6 }],
-  ['near their deadline', 1, { deadlineUs: 0.5e6 }],
-  ['after their callers have left', 1, { isAbandoned: () => true }],
-])('if running writes end %s, %i MiB of the waiting ones start', async (_, count, ending) => {
+  [false, 4],
+  [true, 2],
+])('if running writes outlast their callers (%s), %i MiB of the waiting ones start', async (isLate, count) => {
   const { admit, turn } = aNode();
-  const finish = admit('a', { ...FULL_WINDOW, ...ending });
+  const finish = admit('a', { ...FULL_WINDOW, isAbandoned: () => isLate });
   for (let index = 0; index < 8; index++) admit('b', { lane: 'write', bytes: 1 << 20 });
   finish();
   expect(await turn()).toHaveLength(1 + count);

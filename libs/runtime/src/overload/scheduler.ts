@@ -27,8 +27,6 @@ const PAUSED_MAX = 16;
 /** Ratio of the largest window of a lane to its smallest, and the number of bytes that must finish in time to widen it by one. */
 const WINDOW_RANGE = 8;
 const WINDOW_GROWTH = 32;
-/** Share by which a window shrinks if all its requests are late. */
-const WINDOW_CUT = 3 / 4;
 
 class LaneState {
   readonly starts = new RoundRobin<unknown, Waiter>();
@@ -48,13 +46,10 @@ class LaneState {
     this.windowBytes = windowBytesMax;
   }
 
-  /** Counts a request out. While others wait, a request that ends near its deadline or after it shows that too many run at once. */
-  finish(task: Task, clock: Clock): void {
+  /** Counts a request out. While others wait, a request that has outlasted its caller shows that too many run at once. */
+  finish(task: Task): void {
     this.runningBytes -= task.bytes;
-    const isLate =
-      this.starts.size > 0 &&
-      (task.isAbandoned() || (task.deadlineUs ?? Infinity) - clock.monotonicUs() < task.patienceUs);
-    const change = isLate ? -WINDOW_CUT * task.bytes : task.bytes / WINDOW_GROWTH;
+    const change = this.starts.size > 0 && task.isAbandoned() ? -task.bytes / 2 : task.bytes / WINDOW_GROWTH;
     this.windowBytes = Math.max(
       this.windowBytesMax / WINDOW_RANGE,
       Math.min(this.windowBytesMax, this.windowBytes + change),
@@ -141,7 +136,7 @@ export class Scheduler {
 
   finish(task: Task): void {
     const lane = this.lanes[task.lane];
-    lane.finish(task, this.ports.clock);
+    lane.finish(task);
     if (lane.canStart) this.stepLater();
   }
 
