@@ -16,6 +16,7 @@ export {
   type PointTransaction,
   readRange,
   withSnapshot,
+  withSnapshotOf,
 } from './point-store';
 export { type Store, type StoreReader, type StoreSnapshot, type StoreTransaction } from './store';
 export type { Codec, Connection, ConnectionHandler, Protocol, Traffic, Transport } from './transport';

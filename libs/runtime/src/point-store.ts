@@ -96,8 +96,17 @@ export interface PointStore extends PointReader {
 }
 
 /** Takes a snapshot immediately, and releases the snapshot when `read` has finished. */
-export async function withSnapshot<T>(store: PointStore, read: (snapshot: PointSnapshot) => Promise<T>): Promise<T> {
-  const snapshot = store.snapshot();
+export function withSnapshot<T>(store: PointStore, read: (snapshot: PointSnapshot) => Promise<T>): Promise<T> {
+  return withSnapshotOf(store, undefined, read);
+}
+
+/** Like `withSnapshot`, for a long read of one range. Meanwhile the store can free the old data of all other keys. */
+export async function withSnapshotOf<T>(
+  store: PointStore,
+  within: ForwardRange | undefined,
+  read: (snapshot: PointSnapshot) => Promise<T>,
+): Promise<T> {
+  const snapshot = store.snapshot(within);
   try {
     return await read(snapshot);
   } finally {
@@ -107,7 +116,7 @@ export async function withSnapshot<T>(store: PointStore, read: (snapshot: PointS
 
 /** Returns the entries that a range contains at the time of the call. The entries must fit into memory. */
 export function readRange(store: PointStore, range: KeyRange): Promise<Entry[]> {
-  return withSnapshot(store, async (snapshot) => {
+  return withSnapshotOf(store, range, async (snapshot) => {
     const entries: Entry[] = [];
     for await (const entry of snapshot.range(range)) entries.push(entry);
     return entries;

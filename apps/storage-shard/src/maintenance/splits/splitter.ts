@@ -15,7 +15,7 @@
 import type { Span } from '@synod/messages';
 import { publishSplit, type SpanPlacement } from '@synod/metadata';
 import { noSpace } from '@synod/routing';
-import { type Cancel, type PointSnapshot, SynodError, withSnapshot } from '@synod/runtime';
+import { type Cancel, type PointSnapshot, SynodError, withSnapshotOf } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardHost } from '../../leader/shard-host';
 import { encodeCommand } from '../../state/commands';
@@ -112,7 +112,7 @@ export class Splitter implements BackgroundTask {
     if (store.settings.paused || state.keepsDuplicates || state.ownership.owner?.children.includes(child) === true)
       return;
     // All replicas of the child get the rows of this one replica, so no later comparison could find a wrong row.
-    const areEqual = await withSnapshot(state.rows.store, (snapshot) => {
+    const areEqual = await withSnapshotOf(state.rows.store, state.rows.keys.whole, (snapshot) => {
       const moving = movingRows(led, snapshot, { start, end });
       return this.digests.findsEqual(parts.shard, (row) => moving.seek(row));
     });
@@ -145,7 +145,8 @@ export class Splitter implements BackgroundTask {
    * keys, and send them twice.
    */
   private copy(led: LedShard, split: Split, from: SpanRow): Promise<SpanRow> {
-    return withSnapshot(led.host.stateMachine.rows.store, async (snapshot) => {
+    const { store, keys } = led.host.stateMachine.rows;
+    return withSnapshotOf(store, keys.whole, async (snapshot) => {
       const moment = { snapshot, split, moving: movingRows(led, snapshot, split.span) };
       let progress = from;
       while (progress.kind === 'receiver' && progress.nextRow !== undefined && progress.asOf <= split.journalCount) {

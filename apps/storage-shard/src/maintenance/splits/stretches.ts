@@ -1,5 +1,5 @@
 import { TIMESTAMP_MAX } from '@synod/messages';
-import { crc32, type PointReader, withSnapshot } from '@synod/runtime';
+import { crc32, type PointReader, withSnapshotOf } from '@synod/runtime';
 import { keyText } from '../../state/rows/key-text';
 import type { Stretch } from './cuts';
 import { type LedShard, STEP_BYTES } from './led-shard';
@@ -12,7 +12,7 @@ export function stretchesOf(led: LedShard, stretchBytes: number): Promise<Stretc
   const { stateMachine, options } = led.host;
   const { store, keys } = stateMachine.rows;
   const valuesPerSample = Math.ceil(stretchBytes / STEP_BYTES);
-  return withSnapshot(store, async (snapshot) => {
+  return withSnapshotOf(store, keys.whole, async (snapshot) => {
     const stretches: Stretch[] = [];
     let step = { rows: 0, bytes: 0 };
     let sample: Buffer | undefined;

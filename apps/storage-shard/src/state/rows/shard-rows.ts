@@ -160,6 +160,11 @@ export class RowKeys {
     return readHandle(new ByteReader(stored.subarray(this.prefix.length + 1), 'key of a transaction'));
   }
 
+  /** Range of all rows of the shard. */
+  get whole(): KeyRange {
+    return { start: this.prefix, end: this.start(0xff).finish() };
+  }
+
   all(kind: number): KeyRange {
     return { start: this.start(kind).finish(), end: this.start(kind + 1).finish() };
   }

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type Disk, openDisk, systemTimers, type Timers } from '@synod/runtime';
+import { type Disk, openDisk, readRange, systemTimers, type Timers } from '@synod/runtime';
 import { mergedPage } from '../mvcc/merged-page';
 import { Versions } from '../mvcc/versions';
 import { Dice } from '../testing/model-rows';
@@ -193,6 +193,31 @@ describe('a store of a hundred tables', () => {
     expect(disk.usedBytes).toBeLessThan(0.82 * usedBytes);
   });
 
+  it('the merges of scattered garbage add little to the store, even on an empty disk', async () => {
+    const { usedBytes } = disk;
+    disk.capacityBytes = 100 * usedBytes;
+    await write(numbers(0, ROWS, 3), undefined);
+    expect(disk.usedBytes).toBeLessThan(0.95 * usedBytes);
+    expect(disk.capacityBytes - disk.leastFreeBytes).toBeLessThan(1.2 * usedBytes);
+  });
+
+  it('merges copy more in each turn while over a quarter of the store is garbage', async () => {
+    await reopen({ sizes: { ...SIZES, stepBytes: 4 << 10 } });
+    const bytesPerTurn = async () => {
+      const { writtenBytes } = disk;
+      const after = jest.spyOn(timers, 'after');
+      await store.settle();
+      const { length } = after.mock.calls;
+      after.mockRestore();
+      return (disk.writtenBytes - writtenBytes) / length;
+    };
+    change(numbers(0, ROWS, 3), undefined);
+    await store.flush();
+    const behind = await bytesPerTurn();
+    becomeQuiet();
+    expect(behind).toBeGreaterThan(2 * (await bytesPerTurn()));
+  });
+
   it('a snapshot of a range keeps only the tables of that range, and refuses other keys', async () => {
     const snapshot = store.snapshot(rangeOf(100, 200));
     await write(numbers(0, ROWS), undefined);
@@ -200,6 +225,19 @@ describe('a store of a hundred tables', () => {
     expect([...snapshot.range(rangeOf(100, 200))]).toHaveLength(100);
     expect(() => snapshot.get(keyOf(200))).toThrow('beyond the key range');
     expect(() => snapshot.range(rangeOf(99, 200))).toThrow('beyond the key range');
+  });
+
+  it('a read that waits for its next slice keeps only the tables of its range', async () => {
+    let resume = () => {};
+    const paused = new Promise<void>((resolve) => (resume = resolve));
+    await reopen({ scheduler: { pause: () => paused } });
+    const read = readRange(store, rangeOf(100, 200));
+    await write(numbers(0, ROWS), undefined);
+    const { usedBytes } = disk;
+    resume();
+    expect(await read).toHaveLength(100);
+    expect(usedBytes).toBeGreaterThan(5 * TABLE);
+    expect(usedBytes).toBeLessThan(10 * TABLE);
   });
 
   it('merges leave the reserve alone while a snapshot keeps their tables, and go on after its release', async () => {

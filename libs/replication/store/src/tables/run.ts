@@ -24,17 +24,19 @@ export class Run {
   readonly bytes: number;
   /** Estimated size of the records in older runs that this run's records replace or remove. */
   readonly shadowedBytes: number;
-  /** Number of range reads that have entered the run. The readers count. */
-  seeks = 0;
   /** Number of versions that contain the run. `TableFolder` counts. */
   holders = 0;
   /** Sizes of the records, and of the garbage that they cause, in the tables before each index. */
   private readonly sums = { data: [0], shadowed: [0] };
 
-  /** @param from first key that counts. A compaction has moved the records below this key to another run. */
+  /**
+   * @param from first key that counts. A compaction has moved the records below this key to another run.
+   * @param reads number of range reads that have entered the run, or a part of it. The readers count.
+   */
   constructor(
     readonly tables: readonly Table[],
     readonly from: Uint8Array = ALL_KEYS.start,
+    readonly reads: { count: number } = { count: 0 },
   ) {
     let [data, shadowed] = [0, 0];
     for (const { entry, shadows } of tables) {
@@ -43,6 +45,10 @@ export class Run {
     }
     this.bytes = data - this.bytesBelow(from);
     this.shadowedBytes = shadowed - this.shadowedBelow(from);
+  }
+
+  get seeks(): number {
+    return this.reads.count;
   }
 
   /** Returns the indexes of the tables that reach into a span: from `low` up to, but excluding, `high`. */
@@ -63,7 +69,7 @@ export class Run {
   /** Returns the run of the tables that reach into a range. */
   within(bounds: Bounds): Run {
     const { low, high } = this.overlap(bounds);
-    return new Run(this.tables.slice(low, high), this.from);
+    return new Run(this.tables.slice(low, high), this.from, this.reads);
   }
 
   /** Returns the part of `shadowedBytes` that lies in a range. */

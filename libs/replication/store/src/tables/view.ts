@@ -46,7 +46,7 @@ export class View {
 
   /** Returns a cursor over the newest record of each key, removals included. */
   cursor(span: Span): MergingCursor {
-    for (const run of this.runs) run.seeks++;
+    for (const run of this.runs) run.reads.count++;
     const inMemory = this.memtables.map((memtable, age) =>
       memtable.cursor(span, age === 0 ? this.mark : memtable.mark),
     );

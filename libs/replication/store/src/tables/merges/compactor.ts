@@ -8,7 +8,7 @@ import { RangeMerge } from './range-merge';
 
 /** Number of runs at which flushes wait for merges. A read may have to look into every run. */
 const RUNS_MAX = 24;
-/** Number of runs from which merges take several steps in each turn of the event loop, and the number of those steps. */
+/** Merges take this many steps in each turn of the event loop while there are this many runs, or too much garbage. */
 const HURRY = { runs: 16, steps: 4 };
 const ROOM_POLL_US = 50_000;
 /** A store is quiet after it has gained less than this share of a table in garbage for this time. */
@@ -47,7 +47,8 @@ export class Compactor {
     const { folder, sizes, freeBytes, reserveBytes } = options;
     this.planner = new Planner(folder, sizes.tableBytes, reserveBytes);
     const pause = async (): Promise<void> => {
-      if (folder.runs.length < HURRY.runs || ++this.stepCount % HURRY.steps === 0) await options.pause();
+      const hurries = folder.runs.length >= HURRY.runs || this.planner.isBehind;
+      if (!hurries || ++this.stepCount % HURRY.steps === 0) await options.pause();
       if (this.stopped || this.isDropping) throw new Interruption();
     };
     const roomFor = async (bytes: number): Promise<void> => {

@@ -10,10 +10,12 @@ import { garbageOf, pickRange, type RangePlan } from './garbage-policy';
 export const SPARE_TABLES = 2;
 /** Free space that merges need in order to make room, in tables. */
 export const WORKSPACE_TABLES = 16;
-/** Largest merge of a key range, in tables. */
-const RANGE_TABLES_MAX = 64;
+/** Largest merge of a key range: a share of the store, within two numbers of tables. Until its commit, the range is on the disk twice. */
+const RANGE_LIMIT = { share: 1 / 8, tablesMin: 12, tablesMax: 64 };
 /** Share of garbage in the whole store from which the best range is merged, whatever that costs. */
 const STORE_SHARE = 1 / 4;
+/** Garbage that is no reason for haste even in a small store, in tables. */
+const BEHIND_TABLES_MIN = 4;
 /** Share of garbage from which a range is merged. While writes go on, waiting makes the merge cheaper. */
 const RANGE_SHARES = { busy: 1 / 2, quiet: 1 / 16 };
 /** Garbage that stays even on a full disk, in tables. */
@@ -50,6 +52,12 @@ export class Planner {
     private readonly tableBytes: number,
     private readonly reserveBytes: number,
   ) {}
+
+  /** Whether the writers add garbage faster than the merges free it. */
+  get isBehind(): boolean {
+    const { runs } = this.folder;
+    return garbageOf(runs) > Math.max(STORE_SHARE * bytesOf(runs), BEHIND_TABLES_MIN * this.tableBytes);
+  }
 
   next(conditions: Conditions): Plan | undefined {
     const { freeBytes, isHeld } = conditions;
@@ -147,7 +155,12 @@ export class Planner {
 
   private rangeBytesMax(freeBytes: number): number {
     const { tableBytes } = this;
-    return Math.min(RANGE_TABLES_MAX * tableBytes, (WORKSPACE_TABLES * tableBytes + this.roomOf(freeBytes)) / 2);
+    const { share, tablesMin, tablesMax } = RANGE_LIMIT;
+    return Math.min(
+      Math.max(tablesMin * tableBytes, share * bytesOf(this.folder.runs)),
+      tablesMax * tableBytes,
+      (WORKSPACE_TABLES * tableBytes + this.roomOf(freeBytes)) / 2,
+    );
   }
 
   /** Returns the free space that garbage may take. */

@@ -61,8 +61,6 @@ export class RangeMerge implements Merge {
     await (sources.length === 0 ? writer.finish() : copy(sources, bounds));
     if (last !== undefined) await copy([run], { start: bounds.end, end: successor(last.lastKey) });
     const tables = run.tables.slice(0, low).concat(await writer.finish(), run.tables.slice(high));
-    const rewritten = new Run(tables, low === 0 ? undefined : run.from);
-    rewritten.seeks = run.seeks;
-    return rewritten;
+    return new Run(tables, low === 0 ? undefined : run.from, run.reads);
   }
 }
