@@ -1,16 +1,23 @@
 #!/usr/bin/env node
 // Makes the npm package `synod`: the SDK with its types, the command line, all services, the playground, the manual and the deployment files.
 //   npm run package [-- FOLDER]      writes dist/package/, and synod-VERSION.tgz in the folder (default: this one)
+//   … --tarball-only                 leaves dist/package/ alone, so that several builds can run at once
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { addTracing, BANNER, bundleOptions, WORKSPACE } from '../build/build.mjs';
 import { declarations } from './declarations.mjs';
 import { EMBEDDABLE } from './embeddable.mjs';
 
-const FOLDER = path.resolve(process.argv[2] ?? WORKSPACE);
-const TARGET = path.join(WORKSPACE, 'dist/package');
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { 'tarball-only': { type: 'boolean' } },
+});
+const FOLDER = path.resolve(positionals[0] ?? WORKSPACE);
+const TARGET = path.join(WORKSPACE, flags['tarball-only'] ? `dist/package-${process.pid}` : 'dist/package');
+if (flags['tarball-only']) process.on('exit', () => rmSync(TARGET, { recursive: true, force: true }));
 // npm reads the commands and dependencies of a package from git before the build, so the workspace's manifest must have them.
 const { version, license, description, engines, bin, dependencies, optionalDependencies } = json('package.json');
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // @ts-check
 // Runs targets of Nx, and adds up their results.
-//   npm test                  style, types, contracts, unit tests, a few seeds, and one real cluster
+//   npm test                  style, types, contracts, unit tests, a few seeds, a real cluster, and the manual's examples
 //   npm test -- rest          end-to-end tests, many seeds, and all mutants
 //   npm test -- all           both
 //   npm test -- quick         style and types, and the unit tests of the projects that a change affects

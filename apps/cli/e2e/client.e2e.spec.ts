@@ -1,17 +1,9 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
-import {
-  eventually,
-  type Finished,
-  processesNaming,
-  type RunOptions,
-  whereInstalled,
-  finished as runToEnd,
-  WORKSPACE,
-} from '@synod/harness';
+import { eventually, type Finished, processesNaming, type RunOptions, whereInstalled } from '@synod/harness';
 import { GrpcChannels } from '@synod/rpc';
-import { onTerminal, Place, SMALL, STARTS, type ReadyLine } from './test-cluster';
+import { onTerminal, Place, SMALL, type ReadyLine } from './test-cluster';
 
 let place: Place;
 let ready: ReadyLine;
@@ -331,24 +323,6 @@ describe('synod mr run', () => {
     await printed(['mr', 'watch', out.toString().trim()]);
     expect(partsOf('gated')).toBe('records\t2\n');
   });
-});
-
-it.concurrent('the commands of docs/jobs.md print what their comments say', async () => {
-  // s3.e2e.spec.ts runs the job on S3.
-  const guide = readFileSync(path.join(WORKSPACE, 'docs/jobs.md'), 'utf8').replace(/^## A job on S3$.*?(?=^## )/ms, '');
-  const code = (language: string): string =>
-    [...guide.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}`, 'gms'))].map(([, block]) => block).join('');
-  for (const job of code('ts').split(/^(?=\/\/ \S+\.ts$)/m))
-    writeFileSync(path.join(place.folder, job.slice('// '.length, job.indexOf('\n'))), job);
-  const comment = / +# (.*)$/gm;
-  const script = `npx() { shift; ${STARTS.directly.join(' ')} "$@"; }\n${code('sh').replaceAll(comment, '; echo @@')}`;
-  const { output } = await runToEnd('sh', ['-euc', script], {
-    cwd: place.folder,
-    env: { SYNOD_ENDPOINTS: place.endpoint },
-  });
-  const promised = [...code('sh').matchAll(comment)].map(([, text = '']): unknown => expect.stringContaining(text));
-  expect(promised).not.toEqual([]);
-  expect(output.split('@@\n')).toEqual([...promised, '']);
 });
 
 describe('synod mr list and cancel', () => {

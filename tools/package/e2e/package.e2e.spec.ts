@@ -1,7 +1,5 @@
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import {
   BrowserTab,
   eventually,
@@ -11,106 +9,33 @@ import {
   IN_CAMPAIGN,
   installedChromium,
   LoggedProcess,
-  type RunOptions,
-  where,
   whereInstalled,
   WORKSPACE,
 } from '@synod/harness';
-import { DEFAULT_SHAPE, fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
+import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { OtlpReceiver, pathsBelow } from '@synod/tracing/testing';
 import { type Browser, chromium } from 'playwright-core';
 import { frozen } from '../surface/frozen';
-import { GuideReader } from './guide-reader';
+import { codeIn, InstalledPackage } from './installed-package';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
 const SIZE_MAX_MB = 80;
 
-/** Empty folder for testing a fresh install of the package. */
-const folder = mkdtempSync(path.join(tmpdir(), 'synod-package-'));
-let tarball: string;
+const installed = new InstalledPackage();
+const { folder, run, install, read, program, typeCheck, compiled, runProgram } = installed;
 let endpoints: string;
 let consoleUrl: string;
-
-async function run(command: string, args: readonly string[], options: RunOptions = {}): Promise<string> {
-  const { code, output } = await finished(command, args, { cwd: folder, ...options });
-  if (code !== 0) throw new Error(`${command} ${args.join(' ')} ended with ${code}: ${output}`);
-  return output;
-}
-
-/** Runs `npm install` with the extra CA certificates restored. tools/test/setup-e2e.mjs hides these certificates from other processes. */
-function install(...args: readonly string[]): Promise<string> {
-  const env = { NODE_EXTRA_CA_CERTS: process.env['NPM_EXTRA_CA_CERTS'] ?? '' };
-  return run('npm', ['install', '--no-audit', '--no-fund', '--loglevel=error', ...args], { env });
-}
-
-const read = (file: string): string => readFileSync(path.join(folder, file), 'utf8');
-
-/** Extracts the TypeScript code blocks from a text. Strips the leading asterisks from blocks inside doc comments. */
-function codeIn(text: string): string[] {
-  return [...text.matchAll(/^( *\* )?```ts\n([\s\S]*?)^(?: *\* )?```$/gm)].map(([, , code = '']) =>
-    code.replaceAll(/^ *\* ?/gm, ''),
-  );
-}
-
-/** Writes TypeScript source code to a file, and returns the file name. */
-function program(name: string, source: string): string {
-  writeFileSync(path.join(folder, name), source);
-  return name;
-}
-
-/** Type-checks the given files and the package's declaration files in strict mode. */
-function typeCheck(...files: readonly string[]): Promise<string> {
-  const flags = ['--strict', '--skipLibCheck', 'false', '--noEmit', '--module', 'nodenext', '--target', 'es2022'];
-  const types = ['--typeRoots', path.join(WORKSPACE, 'node_modules/@types'), '--types', 'node'];
-  return run(process.execPath, [path.join(WORKSPACE, 'node_modules/ts7/bin/tsc'), ...flags, ...types, ...files]);
-}
-
-/** Compiles a TypeScript file with the copy of esbuild that was installed with the package. */
-async function compiled(file: string): Promise<string> {
-  const target = file.replace(/\.ts$/, '.mjs');
-  const flags = ['--format=esm', '--platform=node', '--target=node20', `--outfile=${target}`, '--log-level=error'];
-  await run(path.join(folder, 'node_modules/.bin/esbuild'), [file, ...flags]);
-  return path.join(folder, target);
-}
-
-async function runProgram(file: string, node: string = process.execPath): Promise<string> {
-  return run(node, [await compiled(file)], { env: { SYNOD_ENDPOINTS: endpoints } });
-}
-
-/** Returns a free `--port-base` for one node of each service. */
-function freeSingleBase(): Promise<number> {
-  return freePortBase((base) =>
-    planCluster(SINGLE_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
-  );
-}
-
-const [first = ''] = codeIn(readFileSync(path.join(WORKSPACE, 'README.md'), 'utf8'));
-const FIRST_OUTPUT = "[ { id: 1, title: 'Try Synod', status: 'done' } ]\n";
-let cluster: LoggedProcess;
 let receiver: OtlpReceiver;
 
 beforeAll(async () => {
-  await run(process.execPath, [path.join(WORKSPACE, 'tools/run.mjs'), 'package', folder]);
-  tarball = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
-  writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }\n');
-  await install(`./${tarball}`);
-  const portBase = await freeSingleBase();
   receiver = await OtlpReceiver.listen();
-  cluster = new LoggedProcess('synod', {
-    program: path.join(folder, 'node_modules/synod/bin/synod.cjs'),
-    flags: ['up', '--single', '--json', '--port-base', String(portBase)],
-    env: receiver.env,
-    folder,
-  });
-  const ready = JSON.parse(await cluster.logged('"ready":true')) as { consensus: string[]; console: string };
-  endpoints = ready.consensus.join(',');
-  consoleUrl = ready.console;
+  consoleUrl = (await installed.start(receiver.env)).console;
+  endpoints = installed.endpoints;
 });
 
 afterAll(async () => {
-  await cluster.end('SIGTERM');
+  await installed.remove();
   await receiver.close();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 it('needs at most 80 MB with everything that it installs', async () => {
@@ -123,64 +48,6 @@ it.each(['docs', 'deploy'])('has the files of %s/, to which the README points, b
     readdirSync(path.join(root, name), { recursive: true, encoding: 'utf8' }).sort();
   const wanted = filesIn(WORKSPACE).filter((file) => !file.startsWith('kubernetes/certs'));
   expect(filesIn(path.join(folder, 'node_modules/synod'))).toEqual(wanted);
-});
-
-it('the first program of the README compiles strictly and runs', async () => {
-  const file = program('first.ts', first);
-  await typeCheck(file);
-  expect(await runProgram(file)).toBe(FIRST_OUTPUT);
-});
-
-it('the examples in "The SDK" compile strictly and run', async () => {
-  const examples = codeIn(readFileSync(path.join(WORKSPACE, 'docs/sdk.md'), 'utf8'));
-  const job = program('longest-line.ts', examples.pop() ?? '');
-  const file = program('sdk.ts', `${examples.join('')}await synod.close();\n`);
-  await typeCheck(file, job);
-  expect(await runProgram(file)).toMatch(/^put config\/theme dark\n(.*\n)*100\n$/);
-  expect(read('longest/part-00000')).toContain('and a somewhat longer one');
-});
-
-it('the examples in "Modelling data" compile strictly, and print what their comments say', async () => {
-  const source = codeIn(read('node_modules/synod/docs/modelling.md')).join('');
-  const file = program('modelling.ts', `${source}await synod.close();\n`);
-  await typeCheck(file);
-  expect((await runProgram(file)).trim().split('\n')).toEqual(source.match(/(?<=^console\.log.*; \/\/ ).*/gm));
-});
-
-it('the jobs in "Writing a job" compile strictly and run', async () => {
-  mkdirSync(path.join(folder, 'writing'));
-  const guide = readFileSync(path.join(WORKSPACE, 'docs/writing-jobs.md'), 'utf8');
-  const files = codeIn(guide).map((code) => program(`writing/${/^\/\/ (.+)/.exec(code)?.[1]}`, code));
-  const source = `import { runLocal } from 'synod/jobs';
-    import './totals.test.js';
-    import averages from './averages.js';
-    import geocode from './geocode.js';
-    import words from './words.js';
-    import recent from './recent.js';
-    import named from './named.js';
-    globalThis.fetch = async (_url, request) => new Response('near ' + request?.body);
-    const weather = ['city,celsius', 'Oslo,1', 'Oslo', 'Oslo,', 'Oslo,2'];
-    const runs = [await runLocal(averages, weather), await runLocal(geocode, ['Oslo']), await runLocal(words, ['a  b', 'a'])];
-    const orders = ['id,customer,day,currency,total', '1,7,2026-02-01,CHF,5', '2,8,2025-01-01,CHF,5'];
-    runs.push(await runLocal(recent, orders, { params: { since: '2026-01-01' } }));
-    runs.push(await runLocal(named, ['id,customer', '1,7'], { store: { 'customers/7': { name: 'Ada' } } }));
-    console.log(runs.flatMap(({ pairs, skipped }) => [...pairs, ...skipped]).join('\\n'));`;
-  files.push(program('writing/all.ts', source));
-  program('rates.csv', 'code,rate\nCHF,1.5\n');
-  const recipes = codeIn(readFileSync(path.join(WORKSPACE, 'docs/jobs.md'), 'utf8'));
-  files.push(...recipes.map((code, index) => program(`writing/recipe-${index}.ts`, code)));
-  await typeCheck('--noUncheckedIndexedAccess', ...files);
-  await run(path.join(folder, 'node_modules/.bin/esbuild'), [...files, '--outdir=writing', '--sourcemap']);
-  expect((await run(process.execPath, ['--enable-source-maps', 'writing/all.js'])).trim().split('\n')).toEqual([
-    'Oslo,{"mean":1.5,"days":2}',
-    expect.stringMatching(/^map failed on "Oslo" at byte 20 .*averages\.ts:6:9\)$/),
-    'addresses/0,near Oslo',
-    'a,2',
-    'b,1',
-    '2026-02-01,{"day":"2026-02-01","euros":7.5}',
-    '1,{"id":"1","customer":"7","name":"Ada"}',
-  ]);
-  expect(read('node_modules/synod/jobs.d.mts')).not.toMatch(/(?<!\*\/\n)^export /m);
 });
 
 it('synod-consensus accepts the flags of etcd', async () => {
@@ -390,7 +257,7 @@ describe('without its optional native modules', () => {
     finished(process.execPath, args, { cwd, env: { SYNOD_ENDPOINTS: endpoints } });
 
   // npm leaves an optional package out if its install script fails, as it does without a binary and without a compiler.
-  beforeAll(() => install('--prefix', cwd, '--omit=optional', path.join(folder, tarball)));
+  beforeAll(() => install('--prefix', cwd, '--omit=optional', path.join(folder, installed.tarball)));
   afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 
   it('no package that is left has an install script', () => {
@@ -611,64 +478,3 @@ describe('the examples', () => {
     await next.logged('made the report');
   });
 });
-
-whereInstalled('curl', 'the guide "Build an application"', () => {
-  const project = path.join(folder, 'rooms');
-  let reader: GuideReader;
-
-  beforeAll(async () => {
-    cpSync(path.join(folder, tarball), path.join(project, tarball));
-    const [web = 0] = await freePorts(1);
-    reader = new GuideReader(project, { base: await freeSingleBase(), web });
-  });
-  afterEach(() => reader.stop());
-
-  it('leads from an empty folder to a tested service', async () => {
-    await reader.follow('Install', 'Describe the data', 'Keep a rule', 'Serve it', 'Test it');
-    await reader.process('server.ts').logged('mail: ada, the room blue is yours.');
-  });
-
-  where(process.platform === 'linux', 'several loopback addresses', 'on three machines', () => {
-    it('the service survives the loss of a machine, and a mistaken deletion', async () => {
-      await reader.follow('Start three machines', 'Give the application a user');
-      await reader.process('on m3').end('SIGKILL');
-      await reader.follow('Lose a machine', 'Keep a backup');
-      // The guide notes the time in whole seconds, and that time must be after the start of the backup.
-      await pause(1_000);
-      await reader.follow('Make a mistake');
-      const noted = Date.parse(await reader.run('printf $BEFORE'));
-      await eventually('the backup to have that time', async () => {
-        const status = await reader.run('sleep 1; synod backup status vault --json');
-        return Date.parse(/"through":"(.+?)"/.exec(status)?.[1] ?? '') > noted;
-      });
-      await reader.follow('Undo it');
-      expect([...reader.unread.keys()]).toEqual([]);
-      await typeCheck(...reader.files);
-    });
-  });
-});
-
-if (IN_CAMPAIGN) {
-  it.each([
-    ['bun', '1.5.0', []],
-    ['deno', '2.9.6', ['--allow-all']],
-  ])('the first program of the README runs on %s %s', async (name, version, flags) => {
-    await install('--prefix', path.join(folder, name), `${name}@${version}`);
-    const env = {
-      SYNOD_ENDPOINTS: endpoints,
-      DO_NOT_TRACK: '1',
-      DENO_NO_UPDATE_CHECK: '1',
-      HOME: folder,
-      NO_COLOR: '1',
-    };
-    const runtime = path.join(folder, name, 'node_modules/.bin', name);
-    expect(await run(runtime, ['run', ...flags, program('first.ts', first)], { env })).toBe(FIRST_OUTPUT);
-  });
-
-  it('the first program of the README runs on Node 24', async () => {
-    await install('--prefix', path.join(folder, 'node24'), 'node@24');
-    const node = path.join(folder, 'node24/node_modules/node/bin/node');
-    expect(await run(node, ['--version'])).toMatch(/^v24\./);
-    expect(await runProgram(program('first.ts', first), node)).toContain(FIRST_OUTPUT);
-  });
-}

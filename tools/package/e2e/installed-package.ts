@@ -1,0 +1,100 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { finished, freePortBase, LoggedProcess, type RunOptions, WORKSPACE } from '@synod/harness';
+import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
+
+/** Addresses that `synod up --json` prints. */
+export interface ReadyLine {
+  readonly consensus: readonly string[];
+  readonly console: string;
+}
+
+/** A user's project in a temporary folder, with the package installed from its tarball, and a cluster of `synod up --single`. */
+export class InstalledPackage {
+  readonly folder = mkdtempSync(path.join(tmpdir(), 'synod-package-'));
+  /** File name of the package in the folder. */
+  tarball = '';
+  /** Value of SYNOD_ENDPOINTS for the cluster. */
+  endpoints = '';
+  private cluster: LoggedProcess | undefined;
+
+  /** Builds and installs the package, and starts the cluster with further environment variables. */
+  async start(env: Readonly<Record<string, string>> = {}): Promise<ReadyLine> {
+    const { folder } = this;
+    await this.run(process.execPath, [path.join(WORKSPACE, 'tools/run.mjs'), 'package', folder, '--tarball-only']);
+    this.tarball = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
+    this.program('package.json', '{ "type": "module" }\n');
+    await this.install(`./${this.tarball}`);
+    this.cluster = new LoggedProcess('synod', {
+      program: path.join(folder, 'node_modules/synod/bin/synod.cjs'),
+      flags: ['up', '--single', '--json', '--port-base', String(await freeSingleBase())],
+      env,
+      folder,
+    });
+    const ready = JSON.parse(await this.cluster.logged('"ready":true')) as ReadyLine;
+    this.endpoints = ready.consensus.join(',');
+    return ready;
+  }
+
+  async remove(): Promise<void> {
+    await this.cluster?.end('SIGTERM');
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  /** Runs a command in the folder, and returns its output. Throws if it fails. */
+  readonly run = async (command: string, args: readonly string[], options: RunOptions = {}): Promise<string> => {
+    const { code, output } = await finished(command, args, { cwd: this.folder, ...options });
+    if (code !== 0) throw new Error(`${command} ${args.join(' ')} ended with ${code}: ${output}`);
+    return output;
+  };
+
+  /** Runs `npm install` with the extra CA certificates restored. tools/test/setup-e2e.mjs hides these certificates from other processes. */
+  readonly install = (...args: readonly string[]): Promise<string> => {
+    const env = { NODE_EXTRA_CA_CERTS: process.env['NPM_EXTRA_CA_CERTS'] ?? '' };
+    return this.run('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', '--loglevel=error', ...args], {
+      env,
+    });
+  };
+
+  readonly read = (file: string): string => readFileSync(path.join(this.folder, file), 'utf8');
+
+  /** Writes source code to a file, and returns the file name. */
+  readonly program = (name: string, source: string): string => {
+    writeFileSync(path.join(this.folder, name), source);
+    return name;
+  };
+
+  /** Type-checks the given files and the package's declaration files in strict mode. */
+  readonly typeCheck = (...files: readonly string[]): Promise<string> => {
+    const flags = ['--strict', '--skipLibCheck', 'false', '--noEmit', '--module', 'nodenext', '--target', 'es2022'];
+    const types = ['--typeRoots', path.join(WORKSPACE, 'node_modules/@types'), '--types', 'node'];
+    const compiler = path.join(WORKSPACE, 'node_modules/ts7/bin/tsc');
+    return this.run(process.execPath, [compiler, ...flags, ...types, ...files]);
+  };
+
+  /** Compiles a TypeScript file with the copy of esbuild that was installed with the package. */
+  readonly compiled = async (file: string): Promise<string> => {
+    const target = file.replace(/\.ts$/, '.mjs');
+    const flags = ['--format=esm', '--platform=node', '--target=node20', `--outfile=${target}`, '--log-level=error'];
+    await this.run(path.join(this.folder, 'node_modules/.bin/esbuild'), [file, ...flags]);
+    return path.join(this.folder, target);
+  };
+
+  /** Runs a TypeScript file against the cluster, and returns its output. */
+  readonly runProgram = async (file: string, node: string = process.execPath): Promise<string> =>
+    this.run(node, [await this.compiled(file)], { env: { SYNOD_ENDPOINTS: this.endpoints } });
+}
+
+/** Returns a free `--port-base` for one node of each service. */
+export function freeSingleBase(): Promise<number> {
+  return freePortBase((base) =>
+    planCluster(SINGLE_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
+  );
+}
+
+/** Extracts the code blocks of a language from a text. Strips the leading asterisks from blocks inside doc comments. */
+export function codeIn(text: string, language: 'ts' | 'sh' = 'ts'): string[] {
+  const blocks = text.matchAll(new RegExp(`^(?: *\\* )?\`{3}${language}\n(.*?)^(?: *\\* )?\`{3}$`, 'gms'));
+  return [...blocks].map(([, code = '']) => code.replaceAll(/^ *\* ?/gm, ''));
+}

@@ -1,0 +1,258 @@
+// Runs the examples of the manual that the package ships, as its reader would.
+import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { eventually, freePorts, IN_CAMPAIGN, where, whereInstalled, WORKSPACE } from '@synod/harness';
+import { GuideReader } from './guide-reader';
+import { codeIn, freeSingleBase, InstalledPackage } from './installed-package';
+
+const installed = new InstalledPackage();
+const { folder, run, install, read, program, typeCheck, runProgram } = installed;
+
+const page = (name: string): string => read(`node_modules/synod/docs/${name}.md`);
+const firstProgram = (): string => program('first.ts', codeIn(read('node_modules/synod/README.md'))[0] ?? '');
+const FIRST_OUTPUT = "[ { id: 1, title: 'Try Synod', status: 'done' } ]\n";
+
+/** Compiles statements strictly, and runs them with a connection `synod`. */
+async function runConnected(name: string, statements: string): Promise<string> {
+  const start = "import * as sdk from 'synod';\nconst synod = await sdk.connect();\n";
+  const file = program(name, `${start}${statements}\nawait synod.close();\n`);
+  await typeCheck(file);
+  return runProgram(file);
+}
+
+beforeAll(() => installed.start());
+afterAll(() => installed.remove());
+
+it('no page with TypeScript lacks a test', () => {
+  const here = ['collections', 'guide', 'job-inputs', 'jobs', 'modelling', 'queues', 'sdk', 'watches', 'writing-jobs'];
+  // apps/cli/e2e/first-cluster.e2e.spec.ts follows the first of these. The tutorials show toys, which use no part of Synod.
+  const elsewhere = ['first-cluster', 'tutorial', 'tutorial.zh-CN'];
+  const withCode = readdirSync(path.join(folder, 'node_modules/synod/docs'))
+    .flatMap((file) => /.*(?=\.md$)/.exec(file) ?? [])
+    .filter((name) => codeIn(page(name)).length > 0);
+  expect(new Set(withCode)).toEqual(new Set([...here, ...elsewhere]));
+});
+
+it('the first program of the README compiles strictly and runs', async () => {
+  const file = firstProgram();
+  await typeCheck(file);
+  expect(await runProgram(file)).toBe(FIRST_OUTPUT);
+});
+
+it('the examples in "The SDK" compile strictly and run', async () => {
+  const examples = codeIn(page('sdk'));
+  const job = program('longest-line.ts', examples.pop() ?? '');
+  const file = program('sdk.ts', `${examples.join('')}await synod.close();\n`);
+  await typeCheck(file, job);
+  expect(await runProgram(file)).toMatch(/^put config\/theme dark\n(.*\n)*100\n$/);
+  expect(read('longest/part-00000')).toContain('and a somewhat longer one');
+});
+
+it('the examples in "Modelling data" compile strictly, and print what their comments say', async () => {
+  const source = codeIn(page('modelling')).join('');
+  const file = program('modelling.ts', `${source}await synod.close();\n`);
+  await typeCheck(file);
+  expect((await runProgram(file)).trim().split('\n')).toEqual(source.match(/(?<=^console\.log.*; \/\/ ).*/gm));
+});
+
+it('the jobs in "Writing a job" compile strictly and run', async () => {
+  mkdirSync(path.join(folder, 'writing'));
+  const files = codeIn(page('writing-jobs')).map((code) => program(`writing/${/^\/\/ (.+)/.exec(code)?.[1]}`, code));
+  const source = `import { runLocal } from 'synod/jobs';
+    import './totals.test.js';
+    import averages from './averages.js';
+    import geocode from './geocode.js';
+    import words from './words.js';
+    import recent from './recent.js';
+    import named from './named.js';
+    globalThis.fetch = async (_url, request) => new Response('near ' + request?.body);
+    const weather = ['city,celsius', 'Oslo,1', 'Oslo', 'Oslo,', 'Oslo,2'];
+    const runs = [await runLocal(averages, weather), await runLocal(geocode, ['Oslo']), await runLocal(words, ['a  b', 'a'])];
+    const orders = ['id,customer,day,currency,total', '1,7,2026-02-01,CHF,5', '2,8,2025-01-01,CHF,5'];
+    runs.push(await runLocal(recent, orders, { params: { since: '2026-01-01' } }));
+    runs.push(await runLocal(named, ['id,customer', '1,7'], { store: { 'customers/7': { name: 'Ada' } } }));
+    console.log(runs.flatMap(({ pairs, skipped }) => [...pairs, ...skipped]).join('\\n'));`;
+  files.push(program('writing/all.ts', source));
+  program('rates.csv', 'code,rate\nCHF,1.5\n');
+  const recipes = codeIn(page('jobs'));
+  files.push(...recipes.map((code, index) => program(`writing/recipe-${index}.ts`, code)));
+  await typeCheck('--noUncheckedIndexedAccess', ...files);
+  await run(path.join(folder, 'node_modules/.bin/esbuild'), [...files, '--outdir=writing', '--sourcemap']);
+  expect((await run(process.execPath, ['--enable-source-maps', 'writing/all.js'])).trim().split('\n')).toEqual([
+    'Oslo,{"mean":1.5,"days":2}',
+    expect.stringMatching(/^map failed on "Oslo" at byte 20 .*averages\.ts:6:9\)$/),
+    'addresses/0,near Oslo',
+    'a,2',
+    'b,1',
+    '2026-02-01,{"day":"2026-02-01","euros":7.5}',
+    '1,{"id":"1","customer":"7","name":"Ada"}',
+  ]);
+  expect(read('node_modules/synod/jobs.d.mts')).not.toMatch(/(?<!\*\/\n)^export /m);
+});
+
+it('the example in "Collections" compiles strictly, and finds the closed issue', async () => {
+  mkdirSync(path.join(folder, 'collections/node_modules'), { recursive: true });
+  symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'collections/node_modules/zod'));
+  const file = program('collections/issues.ts', codeIn(page('collections')).join(''));
+  await typeCheck(file);
+  expect(await runProgram(file)).toMatch(/title: 'Slow',\s+status: 'closed',.*\] undefined 1\n$/s);
+});
+
+it('the example in "Watches of the store" compiles strictly, and renders each state', async () => {
+  const statements = `const stop = new AbortController();
+    const { signal } = stop;
+    const deletions: Promise<void>[] = [];
+    function render(seats: ReadonlyMap<string, string>): void {
+      console.log(seats.get('seat/1'));
+      if (seats.has('seat/1')) deletions.push(synod.kv.delete('seat/1'));
+      else stop.abort();
+    }
+    await synod.kv.put('seat/1', 'ada');
+    ${codeIn(page('watches')).join('')}
+    await Promise.all(deletions);`;
+  expect(await runConnected('watches.ts', statements)).toMatch(/^(ada\n)+undefined\n$/);
+});
+
+it('the examples in "Queues and schedules" compile strictly, and have their effects', async () => {
+  const [first, byId, errors = '', limits, results, schedules, parent, ...rest] = codeIn(page('queues'));
+  expect(rest).toEqual([]);
+  const throwers = errors.replaceAll(/^(throw .*?;).*$/gm, '() => { $1 },');
+  const statements = `const { PermanentError, RetryLaterError } = sdk;
+    const { queues } = synod;
+    const tomorrow = new Date(Date.now() + 86_400_000);
+    const [runAt, cause, photos] = [tomorrow, new Error('404'), ['a.jpg', 'b.jpg']];
+    const send = async (_data: unknown, _options: { signal: AbortSignal }) => undefined;
+    const resize = async (_photo: string) => undefined;
+    const show = (value: unknown) => console.log('effect:', JSON.stringify(value));
+    const take = (queue: string) => new Promise((resolve) => queues.work(queue, ({ data }) => resolve(data)));
+
+    ${first}
+    show(await synod.kv.get('seat/7'));
+    ${byId}
+    show([await synod.kv.get('booking/7'), (await queues.counts('remind')).delayed]);
+    for (const fail of [${throwers}]) await Promise.resolve().then(fail).catch((error: Error) => show(error.name));
+    ${limits}
+    show(await queues.settings('mail').then(({ paused, concurrency }) => [paused, concurrency]));
+    ${results}
+    show(await queues.result('sums', id));
+    ${schedules}
+    show([await queues.unschedule('nightly'), await queues.unschedule('words')]);
+    ${parent}
+    show(await take('publish'));`;
+  expect((await runConnected('queues.ts', statements)).match(/(?<=^effect: ).*/gm)).toEqual([
+    '"ada"',
+    '["moved",0]',
+    '"PermanentError"',
+    '"RetryLaterError"',
+    '"RetryLaterError"',
+    '[true,20]',
+    '3',
+    '[true,true]',
+    '{"album":7}',
+  ]);
+});
+
+it('the inputs in "Inputs of a job" compile strictly, and read their rows', async () => {
+  const files = {
+    'lake/orders/year=2026/shop=web/month=03/part.csv': 'id,coupon\n1,spring\n',
+    'lake/orders/year=2026/shop=app/month=05/part.csv': 'id\n2\n',
+    'lake/orders/year=2026/shop=web/month=06/part.csv': 'id\n3\n',
+    'export.csv': 'Rain\nby city\n\xb1\xb1\xbe\xa9,1,7\n', // 北京 in GBK
+  };
+  for (const [file, text] of Object.entries(files)) {
+    mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
+    writeFileSync(path.join(folder, file), text, 'latin1');
+  }
+  const runs = codeIn(page('job-inputs')).map(
+    (input, index) => `await runLocal(defineJob<Record<string, string | null>>({
+      ${input},
+      map: ({ data }) => console.log(JSON.stringify(data)),
+      output: { folder: 'read-${index}' },
+    }));`,
+  );
+  const file = program('inputs.ts', `import { defineJob, runLocal } from 'synod/jobs';\n${runs.join('\n')}`);
+  await typeCheck(file);
+  const rows = (await runProgram(file)).trim().split('\n');
+  expect(rows.map((row): unknown => JSON.parse(row))).toEqual([
+    { id: '2', coupon: null, year: '2026', shop: 'app', month: '05' },
+    { id: '1', coupon: 'spring', year: '2026', shop: 'web', month: '03' },
+    { city: '北京', day: '1', rain: '7' },
+  ]);
+});
+
+it('the commands in "Running jobs" print what their comments say', async () => {
+  // apps/cli/e2e/s3.e2e.spec.ts runs the job on S3.
+  const text = page('jobs').replace(/^## A job on S3$.*?(?=^## )/ms, '');
+  const cwd = path.join(folder, 'running');
+  mkdirSync(cwd);
+  for (const job of codeIn(text)) program(`running/${/^\/\/ (.+)/.exec(job)?.[1]}`, job);
+  const commands = codeIn(text, 'sh').join('');
+  const comment = / +# (.*)$/gm;
+  const script = `npx() { ../node_modules/.bin/"$@"; }\n${commands.replaceAll(comment, '; echo @@')}`;
+  const output = await run('sh', ['-euc', script], { cwd, env: { SYNOD_ENDPOINTS: installed.endpoints } });
+  const promised = [...commands.matchAll(comment)].map(([, each = '']): unknown => expect.stringContaining(each));
+  expect(promised).not.toEqual([]);
+  expect(output.split('@@\n')).toEqual([...promised, '']);
+});
+
+whereInstalled('curl', 'the guide "Build an application"', () => {
+  const project = path.join(folder, 'rooms');
+  let reader: GuideReader;
+
+  beforeAll(async () => {
+    cpSync(path.join(folder, installed.tarball), path.join(project, installed.tarball));
+    const [web = 0] = await freePorts(1);
+    reader = new GuideReader(project, { base: await freeSingleBase(), web });
+  });
+  afterEach(() => reader.stop());
+
+  it('leads from an empty folder to a tested service', async () => {
+    await reader.follow('Install', 'Describe the data', 'Keep a rule', 'Serve it', 'Test it');
+    await reader.process('server.ts').logged('mail: ada, the room blue is yours.');
+  });
+
+  where(process.platform === 'linux', 'several loopback addresses', 'on three machines', () => {
+    it('the service survives the loss of a machine, and a mistaken deletion', async () => {
+      await reader.follow('Start three machines', 'Give the application a user');
+      await reader.process('on m3').end('SIGKILL');
+      await reader.follow('Lose a machine', 'Keep a backup');
+      // The guide notes the time in whole seconds, and that time must be after the start of the backup.
+      await pause(1_000);
+      await reader.follow('Make a mistake');
+      const noted = Date.parse(await reader.run('printf $BEFORE'));
+      await eventually('the backup to have that time', async () => {
+        const status = await reader.run('sleep 1; synod backup status vault --json');
+        return Date.parse(/"through":"(.+?)"/.exec(status)?.[1] ?? '') > noted;
+      });
+      await reader.follow('Undo it');
+      expect([...reader.unread.keys()]).toEqual([]);
+      await typeCheck(...reader.files);
+    });
+  });
+});
+
+if (IN_CAMPAIGN) {
+  it.each([
+    ['bun', '1.5.0', []],
+    ['deno', '2.9.6', ['--allow-all']],
+  ])('the first program of the README runs on %s %s', async (name, version, flags) => {
+    await install('--prefix', path.join(folder, name), `${name}@${version}`);
+    const env = {
+      SYNOD_ENDPOINTS: installed.endpoints,
+      DO_NOT_TRACK: '1',
+      DENO_NO_UPDATE_CHECK: '1',
+      HOME: folder,
+      NO_COLOR: '1',
+    };
+    const runtime = path.join(folder, name, 'node_modules/.bin', name);
+    expect(await run(runtime, ['run', ...flags, firstProgram()], { env })).toBe(FIRST_OUTPUT);
+  });
+
+  it('the first program of the README runs on Node 24', async () => {
+    await install('--prefix', path.join(folder, 'node24'), 'node@24');
+    const node = path.join(folder, 'node24/node_modules/node/bin/node');
+    expect(await run(node, ['--version'])).toMatch(/^v24\./);
+    expect(await runProgram(firstProgram(), node)).toContain(FIRST_OUTPUT);
+  });
+}
