@@ -102,7 +102,7 @@ export {
   URGENT,
   type Work,
 } from './overload/task';
-export { OVERLOAD_BEGINS } from './overload/shedding';
+export { OVERLOAD_BEGINS, OVERLOAD_ENDS } from './overload/shedding';
 export { ServiceTime, waitedTooLong } from './overload/service-time';
 export { Turnstile, Turnstiles } from './overload/turnstile';
 

@@ -59,6 +59,21 @@ function summary(facts: Facts): string[] {
   return diagnose(facts).map(({ severity, rule, what }) => `${severity} ${rule}: ${what}`);
 }
 
+/** Returns a cluster in which one member has logged overloads that have just ended. */
+function withOverloads(...overloads: { refused: number; durationMs: number }[]): Facts {
+  const cause = { request: 'KV/Put', client: 'app:4711' };
+  const log = overloads.flatMap(({ refused, durationMs }) => [
+    { timeMs: NOW_MS - durationMs, level: 'warn', message: 'overloaded: shedding requests', fields: cause },
+    {
+      timeMs: NOW_MS,
+      level: 'info',
+      message: 'the overload has ended',
+      fields: { ...cause, refused: String(refused), durationMs: String(durationMs) },
+    },
+  ]);
+  return aCluster(/consensus-1/, { log });
+}
+
 it.each<[string, Facts]>([
   ['a healthy cluster', aCluster()],
   ['members in place of etcd', { ...withStore({ ...aStore([]), shards: [] }), nodes: aCluster().nodes.slice(0, 3) }],
@@ -115,17 +130,9 @@ it.each<[string, Facts]>([
   ['problem overloaded: storage-shard-1 is overloaded.', withMetrics('synod_overloaded 1')],
   [
     'warning overloaded: consensus-1 was overloaded in the last 15 minutes. It refused mostly KV/Put from app:4711.',
-    aCluster(/consensus-1/, {
-      log: [
-        {
-          timeMs: aCluster().nowMs,
-          level: 'warn',
-          message: 'overloaded: shedding requests',
-          fields: { request: 'KV/Put', client: 'app:4711' },
-        },
-      ],
-    }),
+    withOverloads({ refused: 100, durationMs: 20 }, { refused: 1, durationMs: 0 }),
   ],
+  ['warning overloaded: consensus-1 was overloaded', withOverloads({ refused: 30, durationMs: 20 * 60_000 })],
   ['warning transactions-in-doubt: storage-shard-1 has 2', withMetrics('synod_transactions_overdue{group="1"} 2')],
   ['warning recent-errors: consensus-1 has logged 1 error', withError(14)],
   [
@@ -155,6 +162,11 @@ it.each<[string, Facts]>([
   ],
 ])('the doctor finds only this: %s', (expected, facts) => {
   expect(summary(facts)).toEqual([expect.stringContaining(expected)]);
+});
+
+it('a few refusals in a short stall are no finding, and neither is an old overload', () => {
+  expect(summary(withOverloads({ refused: 10, durationMs: 1_502 }))).toEqual([]);
+  expect(summary({ ...withOverloads({ refused: 1_000, durationMs: 9_000 }), nowMs: NOW_MS + 16 * 60_000 })).toEqual([]);
 });
 
 it('without a majority, the doctor names the cause and none of its effects', () => {

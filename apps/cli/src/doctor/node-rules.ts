@@ -1,4 +1,4 @@
-import { OVERLOAD_BEGINS } from '@synod/runtime';
+import { OVERLOAD_BEGINS, OVERLOAD_ENDS } from '@synod/runtime';
 import { SYNOD } from '../terminal';
 import { countText, sizeText } from '../units';
 import { type Facts, type Finding, type NodeFacts, problem, warning } from './facts';
@@ -12,6 +12,11 @@ const QUOTA_PART_MAX = 0.8;
 const SYNCS = { name: 'synod_wal_sync_seconds', slowSeconds: 0.1 };
 /** Warning thresholds for slow syncs. Their fraction of all syncs must exceed `partMax`, and their number must reach `countMin`. */
 const SLOW_SYNCS = { partMax: 0.01, countMin: 10 };
+/**
+ * Size from which a past overload is reported, by either measure. A node that is short of processor time for a moment, as when a whole
+ * cluster starts on one machine, refuses a few requests, and their callers repeat them.
+ */
+const OVERLOAD_MIN = { refused: 100, durationMs: 5_000 };
 /** Age up to which an error in a log is reported. */
 const RECENT_MINUTES = 15;
 
@@ -105,14 +110,24 @@ function slowSyncs({ nodeId, metrics }: NodeFacts): Finding | undefined {
 }
 
 function overload({ nodeId, metrics, log = [], clockAheadMs = 0 }: NodeFacts, { nowMs }: Facts): Finding | undefined {
-  const began = log.findLast(({ message }) => message === OVERLOAD_BEGINS);
-  const cause =
-    began === undefined ? '' : ` It refused mostly ${began.fields['request']} from ${began.fields['client']}.`;
   const advice = 'Make that client start fewer calls at once, or add nodes. See docs/overload.md.';
-  if (totalOf(metrics, 'synod_overloaded') === 1)
-    return problem('overloaded', `${nodeId} is overloaded.${cause}`, advice);
-  if (began === undefined || began.timeMs <= nowMs + clockAheadMs - RECENT_MINUTES * 60_000) return undefined;
-  return warning('overloaded', `${nodeId} was overloaded in the last ${RECENT_MINUTES} minutes.${cause}`, advice);
+  const causeIn = (line: (typeof log)[number] | undefined): string =>
+    line === undefined ? '' : ` It refused mostly ${line.fields['request']} from ${line.fields['client']}.`;
+  if (totalOf(metrics, 'synod_overloaded') === 1) {
+    const began = log.findLast(({ message }) => message === OVERLOAD_BEGINS);
+    return problem('overloaded', `${nodeId} is overloaded.${causeIn(began)}`, advice);
+  }
+  const ended = log.findLast(
+    ({ message, fields }) =>
+      message === OVERLOAD_ENDS &&
+      (Number(fields['refused']) >= OVERLOAD_MIN.refused || Number(fields['durationMs']) >= OVERLOAD_MIN.durationMs),
+  );
+  if (ended === undefined || ended.timeMs <= nowMs + clockAheadMs - RECENT_MINUTES * 60_000) return undefined;
+  return warning(
+    'overloaded',
+    `${nodeId} was overloaded in the last ${RECENT_MINUTES} minutes.${causeIn(ended)}`,
+    advice,
+  );
 }
 
 function overdueTransactions({ nodeId, metrics }: NodeFacts): Finding | undefined {

@@ -3,6 +3,8 @@ import type { Log } from '../log';
 
 /** Message of the line that a node logs when an overload begins. Its fields are `request` and `client`. */
 export const OVERLOAD_BEGINS = 'overloaded: shedding requests';
+/** Message of the line at the end of an overload. It has the further fields `refused` and `durationMs`. */
+export const OVERLOAD_ENDS = 'the overload has ended';
 
 /** Time for which refusals are counted before the first line. The very first one may have hit a client that is not the cause. */
 const SAMPLE_US = 250_000;
@@ -74,7 +76,7 @@ export class Shedding {
       this.cancelTimer = timers.after(leftUs, () => this.endWhenQuiet(episode));
       return;
     }
-    log.info('the overload has ended', { ...this.cause, refused, durationMs: Math.round((lastUs - sinceUs) / 1_000) });
+    log.info(OVERLOAD_ENDS, { ...this.cause, refused, durationMs: Math.round((lastUs - sinceUs) / 1_000) });
     this.episode = undefined;
   }
 }
