@@ -5,6 +5,7 @@ import {
   type MessageCounts,
   type QueueRequest,
   type QueueResponse,
+  QUEUES_PREFIX,
   watchedRange,
 } from '@synod/messages';
 import {
@@ -14,7 +15,6 @@ import {
   QueueKeys,
   queueNames,
   queueOf,
-  QUEUES_PREFIX,
   readPage,
   restricts,
 } from '@synod/queues';

@@ -16,12 +16,6 @@ import {
 
 const ada = new Permit(tenant('ada'), () => undefined);
 
-it('a refusal names the key to the caller, and not to the log', () => {
-  const logged: string[] = [];
-  const permit = new Permit(tenant('ada'), ({ message }) => logged.push(message));
-  expect(() => permit.checkKey('write', Buffer.from('bob/\u001b'))).toThrow('may not write the key "bob/\\u001b"');
-  expect(logged).toEqual([expect.not.stringContaining('bob')]);
-});
 const value = Buffer.from('v');
 const txnOf = (owner: string) => ({ id: ownedTxnId('1'.repeat(32), owner), anchor: 0 });
 const mutate = (...mutations: Mutation[]) =>

@@ -1,11 +1,11 @@
-import { type Claim, collectionOf, type Footprint, isJobRowKey, jobRowKey } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { type Claim, collectionOf, type Footprint, isJobRowKey, jobRowKey, queueNameOf } from '@synod/messages';
+import { prefixEnd, SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
 import { ownedTxnId } from './ownership';
 import { nameOf, type Principal, type User } from './principal';
 import { type KeyUse, Rights } from './rights';
 
-/** Length of a key that an error shows. It covers the longest name of a queue. */
+/** Length of a key that an error shows. */
 const SHOWN_KEY_BYTES = 320;
 
 /**
@@ -35,11 +35,7 @@ export class Permit {
     if (use === 'write' && isJobRowKey(key) && !this.jobRights().allows(use, key))
       this.deny('write a key that is reserved for the progress of a job', 'choose another prefix');
     if (this.user.rights.allows(use, key) || this.jobRights().allows(use, key)) return;
-    this.denyIfCollection(use, key);
-    // Only the caller learns which key it was. The log must not have it.
-    this.refused(this.denial(`${use} a key of this request`, grantHint(`--${use} PREFIX`)));
-    const text = Buffer.from(key.subarray(0, SHOWN_KEY_BYTES)).toString() + (key.length > SHOWN_KEY_BYTES ? '…' : '');
-    throw this.denial(`${use} the key ${JSON.stringify(text)}`, grantHint(`--${use} PREFIX`));
+    this.denyKeys(use, Buffer.from(key), 'the key');
   }
 
   /**
@@ -47,10 +43,10 @@ export class Permit {
    * @throws {SynodError} `permission-denied`
    */
   checkScan(start: Uint8Array, end: Uint8Array): void {
-    if (this.user?.rights.allowsScan(start, end) === false && !this.jobRights().allowsScan(start, end)) {
-      this.denyIfCollection('read', start);
-      this.deny('read the whole range', grantHint('--read PREFIX'));
-    }
+    if (this.user?.rights.allowsScan(start, end) !== false || this.jobRights().allowsScan(start, end)) return;
+    const first = Buffer.from(start);
+    const isPrefix = prefixEnd(first)?.equals(end) ?? end.length === 0;
+    this.denyKeys('read', first, isPrefix ? 'the prefix' : 'the whole range from');
   }
 
   /**
@@ -96,13 +92,14 @@ export class Permit {
     throw error;
   }
 
-  /** Denies a key of a collection by the collection's name, because its users never see the keys. */
-  private denyIfCollection(use: KeyUse, key: Uint8Array): void {
-    const name = collectionOf(Buffer.from(key));
-    if (name === undefined) return;
-    const remedy = grantHint(use === 'read' ? '--read-collection NAME' : '--collection NAME');
-    this.refused(this.denial(`${use} a collection of this request`, remedy));
-    throw this.denial(`${use} the collection ${JSON.stringify(name)}`, remedy);
+  /**
+   * Denies a key, or a range by its first key. Only the caller learns which keys they were; the log must not have them.
+   * @param noun text before the key in the error
+   */
+  private denyKeys(use: KeyUse, key: Buffer, noun: string): never {
+    const { named, unnamed, flags } = deniedThing(use, key, noun);
+    this.refused(this.denial(`${use} ${unnamed} of this request`, grantHint(flags)));
+    throw this.denial(`${use} ${named}`, grantHint(flags));
   }
 
   private denial(action: string, remedy: string | undefined): SynodError {
@@ -115,6 +112,20 @@ export class Permit {
     const job = this.user?.job;
     return new Rights(job === undefined ? [] : [{ kind: 'store', prefix: jobRowKey(job), use: 'read-write' }]);
   }
+}
+
+/** Describes denied keys, and the flags that grant them. Users of a collection or a queue never see its keys, so these go by their names. */
+function deniedThing(use: KeyUse, key: Buffer, noun: string): { named: string; unnamed: string; flags: string } {
+  const collection = collectionOf(key);
+  if (collection !== undefined) {
+    const flags = use === 'read' ? '--read-collection NAME' : '--collection NAME';
+    return { named: `the collection ${JSON.stringify(collection)}`, unnamed: 'a collection', flags };
+  }
+  const queue = queueNameOf(key);
+  if (queue !== undefined)
+    return { named: `the queue ${JSON.stringify(queue)}`, unnamed: 'a queue', flags: '--queue NAME' };
+  const text = key.subarray(0, SHOWN_KEY_BYTES).toString() + (key.length > SHOWN_KEY_BYTES ? '…' : '');
+  return { named: `${noun} ${JSON.stringify(text)}`, unnamed: 'a key', flags: `--${use} PREFIX` };
 }
 
 /** Returns advice for an error message on how to obtain a missing right. */

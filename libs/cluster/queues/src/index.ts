@@ -2,18 +2,15 @@
 export {
   decodeRow,
   encodeRow,
-  escaped,
   groupTag,
   idTag,
   INLINE_BYTES_MAX,
   parseRecord,
   QUEUE_BYTES_MAX,
   QueueKeys,
-  QUEUES_PREFIX,
   type Row,
   SCHEDULES_PREFIX,
   timeIn,
-  unescaped,
 } from './layout';
 export {
   decodeSettings,

@@ -1,6 +1,6 @@
+import { escapeName, queuePrefix } from '@synod/messages';
 import { FORMATS } from '@synod/runtime';
 
-export const QUEUES_PREFIX = 'synod/queues/';
 /** Prefix of the rows that name the queue of each schedule. */
 export const SCHEDULES_PREFIX = 'synod/schedules/';
 
@@ -59,7 +59,7 @@ export class QueueKeys {
   readonly places: string;
 
   constructor(readonly queue: string) {
-    const prefix = (this.prefix = `${QUEUES_PREFIX}${escaped(queue)}/`);
+    const prefix = (this.prefix = queuePrefix(queue));
     this.about = `${prefix}about`;
     this.settings = `${prefix}settings`;
     this.due = `${prefix}due/`;
@@ -108,16 +108,16 @@ export class QueueKeys {
   }
 
   schedule(name: string): string {
-    return this.schedules + escaped(name);
+    return this.schedules + escapeName(name);
   }
 }
 
 export function groupTag(group: string): string {
-  return `{g${escaped(group)}}`;
+  return `{g${escapeName(group)}}`;
 }
 
 export function idTag(id: string): string {
-  return `{i${escaped(id)}}`;
+  return `{i${escapeName(id)}}`;
 }
 
 /** Returns the time in a key below `due` or `dead`; 0 if there is none. */
@@ -163,15 +163,6 @@ export function parseRecord(text: string): object | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Percent-encodes the characters that would end a name or make a hash tag, and those that a person cannot see. */
-export function escaped(name: string): string {
-  return name.replace(/[\0- %/{}\x7f]/g, encodeURIComponent);
-}
-
-export function unescaped(text: string): string {
-  return text.replace(/%[0-7][\dA-F]/g, decodeURIComponent);
 }
 
 function padded(number: number): string {

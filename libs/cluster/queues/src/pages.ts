@@ -1,8 +1,8 @@
-import type { Row } from '@synod/messages';
+import { queueNameOf, QUEUES_PREFIX, type Row } from '@synod/messages';
 import { scanShards, type ShardRouter } from '@synod/routing';
 import { type Call, prefixEnd, successor } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import { QueueKeys, QUEUES_PREFIX, unescaped } from './layout';
+import { QueueKeys } from './layout';
 
 const PAGE_TIMEOUT_US = 30_000_000;
 
@@ -47,10 +47,8 @@ export async function queueNames(
 
 /** Returns the queue to which a key belongs, if there is one. */
 export function queueOf(key: Buffer): QueueKeys | undefined {
-  const text = key.toString();
-  if (!text.startsWith(QUEUES_PREFIX)) return undefined;
-  const keys = new QueueKeys(unescaped(text.slice(QUEUES_PREFIX.length).split('/', 1)[0] ?? ''));
-  return keys.queue !== '' && key.indexOf(keys.prefix) === 0 ? keys : undefined;
+  const name = queueNameOf(key);
+  return name === undefined ? undefined : new QueueKeys(name);
 }
 
 function endOf(prefix: string): Buffer {

@@ -73,6 +73,7 @@ export type { Counted, Fence, MessageCounts, Offer, Offers, QueueRequest, QueueR
 export { addToCounter, counterError, type CounterFault } from './counter';
 export { packRows, rowBounds } from './packed-rows';
 export { isJobRowKey, jobRowKey } from './job-rows';
+export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, unescapeName } from './queue-keys';
 export {
   collectionOf,
   collectionPrefix,

@@ -1,5 +1,5 @@
-import { KEY_BYTES_MAX } from '@synod/messages';
-import { decodeRow, encodeRow, escaped, groupTag, QueueKeys, unescaped } from '@synod/queues';
+import { escapeName, KEY_BYTES_MAX, unescapeName } from '@synod/messages';
+import { decodeRow, encodeRow, groupTag, QueueKeys } from '@synod/queues';
 import { decodePlace, encodePlace } from './places';
 import { decodeSchedule, encodeSchedule } from './scheduler';
 
@@ -79,8 +79,8 @@ it.each([
 
 it('an escaped name has no separator and no hash tag, and the longest names fit into a key', () => {
   const name = `${String.fromCharCode(...Array(256).keys())}%2F邮件`;
-  expect(escaped(name)).not.toMatch(/[/{}\0\n]/);
-  expect(unescaped(escaped(name))).toBe(name);
+  expect(escapeName(name)).not.toMatch(/[/{}\0\n]/);
+  expect(unescapeName(escapeName(name))).toBe(name);
   const longest = new QueueKeys('/'.repeat(100)).deadAt(0, 'u'.repeat(21) + groupTag('/'.repeat(200)));
   expect(longest.length).toBeLessThanOrEqual(KEY_BYTES_MAX);
 });

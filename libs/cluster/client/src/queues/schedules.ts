@@ -1,4 +1,5 @@
-import { escaped, QueueKeys, SCHEDULES_PREFIX, unescaped } from '@synod/queues';
+import { escapeName, unescapeName } from '@synod/messages';
+import { QueueKeys, SCHEDULES_PREFIX } from '@synod/queues';
 import { SynodError } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { Schedule, ScheduleOptions } from '../api/queues';
@@ -148,7 +149,7 @@ export function deleteSchedule(store: Store, name: unknown, options: CallOptions
 export function listSchedules(store: Store, options: CallOptions): Promise<Schedule[]> {
   return store.snapshot(async (now) => {
     const read = async ({ key, value: queue }: { key: string; value: string }): Promise<Schedule[]> => {
-      const name = unescaped(key.slice(SCHEDULES_PREFIX.length));
+      const name = unescapeName(key.slice(SCHEDULES_PREFIX.length));
       const row = decodeSchedule(await now.get(new QueueKeys(queue).schedule(name)));
       return row === undefined ? [] : [scheduleOf(row, queue)];
     };
@@ -157,7 +158,7 @@ export function listSchedules(store: Store, options: CallOptions): Promise<Sched
 }
 
 function pointerOf(name: string): string {
-  return SCHEDULES_PREFIX + escaped(name);
+  return SCHEDULES_PREFIX + escapeName(name);
 }
 
 function scheduleOf({ name, cron, timeZone, missed, overlap, nextAtMs }: ScheduleRow, queue: string): Schedule {
