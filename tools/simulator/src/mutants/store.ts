@@ -49,7 +49,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (!vote.final) return this.abort(cause);',
     replace: '',
     killedBy: ['decision-never-changes', 'one-attempt-commits', ...HISTORIES],
-    seed: 82,
+    seed: 146,
   },
   {
     name: 'read-only-shard-left-out',
@@ -315,7 +315,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     replace:
       'const entries = taken; for (const entry of taken) if (entry.hasEnded) Object.assign(entry, { hasEnded: false, reject: () => undefined });',
     killedBy: HISTORIES,
-    seed: 3,
+    seed: 2,
   },
   {
     name: 'late-write-reported-as-failed',
