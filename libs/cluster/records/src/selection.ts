@@ -16,6 +16,8 @@ export interface Selection {
   readonly index: Index | undefined;
   readonly start: Place;
   readonly end: Place;
+  /** Rows that the query would read without its range. A cursor is valid for all of them. */
+  readonly scope?: { readonly start: Place; readonly end: Place };
 }
 
 export const ALL_RECORDS: Selection = { index: undefined, start: RECORDS + NULL, end: RECORDS + HIGHEST };
@@ -54,10 +56,11 @@ export function select(layout: Layout, definition: Definition, name: string, fil
     throw layout.error('invalid-argument', `the index ${name} cannot select by ${JSON.stringify(unused)}: ${rule}`);
   }
   const base = (index === undefined ? RECORDS : indexPlace(index.id)) + elements.join('');
-  const [from, to] = range ?? [elements.length === 0 ? NULL : '', HIGHEST];
+  const lowest = elements.length === 0 ? NULL : '';
+  const [from, to] = range ?? [lowest, HIGHEST];
   // A bound may be one byte longer than a key.
   for (const bound of [from, to]) layout.checkSize(base + bound.slice(1), 'the condition', used);
-  return { index, start: base + from, end: base + to };
+  return { index, start: base + from, end: base + to, scope: { start: base + lowest, end: base + HIGHEST } };
 }
 
 /** Returns the values that a filter gives for the first of `fields`, up to the first gap. */
