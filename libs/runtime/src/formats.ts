@@ -29,6 +29,8 @@ export const FORMATS = {
   queueRows: 1,
   /** Keys and values of a collection, which clients write. Its definition carries the number for all its rows. */
   collectionRows: 1,
+  /** Cursor of a list or a query, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
+  listCursor: 2,
   /** Segment of a write-ahead log. */
   logSegment: 1,
   /** Snapshot file of release 0.1, which is only read. Later snapshots have etcd's format, and carry etcd's numbers. */
@@ -46,7 +48,13 @@ export const FORMATS = {
 } as const;
 
 /** Oldest number that this program still reads, for each format that it reads in more than one version. */
-export const OLDEST_FORMATS = { storageFolder: 1, consensusFolder: 1, consensusPeers: 1, backup: 1 } as const;
+export const OLDEST_FORMATS = {
+  storageFolder: 1,
+  consensusFolder: 1,
+  consensusPeers: 1,
+  backup: 1,
+  listCursor: 1,
+} as const;
 
 /**
  * Store versions. The store version is a setting of the cluster: it limits the features that nodes may use, so that the nodes of an earlier

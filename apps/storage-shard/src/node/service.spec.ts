@@ -43,6 +43,8 @@ async function served(guard = openGuard) {
   const until = <T>(answer: T | Promise<T>): Promise<T> => cluster.time.until(Promise.resolve(answer));
   const scan = (fields: {
     prefix?: string;
+    start?: string;
+    end?: string;
     limit?: number;
     after?: string;
     readTs?: string;
@@ -56,8 +58,8 @@ async function served(guard = openGuard) {
           limit: fields.limit ?? 0,
           after: Buffer.from(fields.after ?? ''),
           readTs: fields.readTs ?? '0',
-          start: Buffer.alloc(0),
-          end: Buffer.alloc(0),
+          start: Buffer.from(fields.start ?? ''),
+          end: Buffer.from(fields.end ?? ''),
           reverse: false,
           keysOnly: fields.keysOnly ?? false,
           cursor: fields.cursor ?? '',
@@ -94,6 +96,12 @@ it('scans all shards in key order, page after page, from one snapshot', async ()
   expect(rest).toMatchObject({ more: false, readTs: first.readTs });
   expect((await scan({})).rows).toHaveLength(4);
   await expect(scan({ limit: 10_001 })).rejects.toMatchObject({ kind: 'invalid-argument' });
+});
+
+it('a scan continues at its cursor after a bound has moved', async () => {
+  const { scan } = await served();
+  const { cursor = '' } = await scan({ start: 'a/', end: 'a0', limit: 1 });
+  expect(await scan({ start: 'a/3', end: 'a0', cursor })).toMatchObject({ rows: [{ key: Buffer.from('a/3') }] });
 });
 
 it('continues a scan at its cursor, and rejects the cursor of another prefix', async () => {

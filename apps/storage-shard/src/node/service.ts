@@ -1,5 +1,6 @@
 import { type Guard, guardedService } from '@synod/access';
 import {
+  ALL_KEYS,
   coversAllKeys,
   cursorAfter,
   deleteKeys,
@@ -91,7 +92,7 @@ export function storageService(
       handle: async (request, { remainingMs }, permit) => {
         const { limit, reverse, keysOnly, readTs: asked } = request;
         const bounds = boundsOf(request);
-        const order = { ...rangeOf(bounds), reverse };
+        const order = { ...rangeOf(bounds), reverse, scope: bounds.prefix === undefined ? ALL_KEYS : undefined };
         permit.checkScan(order.start, order.end);
         if (request.cursor !== '' && request.after.length > 0)
           throw invalid('a scan takes a cursor or after, not both');

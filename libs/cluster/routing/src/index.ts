@@ -22,7 +22,7 @@ export { noSpace } from './no-space';
 export type { Bytes } from './limits';
 export { DirectClient, type Mutated } from './key-value/direct-client';
 export { RecentReader } from './key-value/recent-reader';
-export { cursorAfter, keyOfCursor, type ListOrder } from './key-value/cursor';
+export { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder } from './key-value/cursor';
 export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
 export { scanShards } from './key-value/scan';
 export {

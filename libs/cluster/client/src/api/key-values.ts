@@ -43,7 +43,7 @@ export interface ListOptions {
   /** Whether to go from the last key to the first. */
   readonly reverse?: boolean | undefined;
   /**
-   * `cursor` of the previous page; undefined, null or empty for the first page. Any other text, and a cursor of another range or direction,
+   * `cursor` of the previous page; undefined, null or empty for the first page. Any other text, and a cursor of another list or direction,
    * fails with `invalid-argument`.
    */
   readonly after?: string | null | undefined;

@@ -1,6 +1,6 @@
 import type { Row } from '@synod/messages';
-import { cursorAfter, keyOfCursor, type ListOrder, rangeAfter, type ScanRange } from '@synod/routing';
-import type { Entries, Entry, Key, ListOptions } from '../api/key-values';
+import { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder, rangeAfter, type ScanRange } from '@synod/routing';
+import type { Entries, Entry, Key, KeyRange, ListOptions } from '../api/key-values';
 import { checkInteger, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { NOT_FOR_ENTRIES, NOT_FOR_RANGES } from '../refused-options';
@@ -29,6 +29,8 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
   const isShared = typeof range === 'object' && !ArrayBuffer.isView(range) && (given ?? range) === range;
   const captured = captureRange(range, isShared ? LIST_OPTIONS : []);
   const options = isShared ? range : given;
+  const hasPrefix =
+    typeof range === 'string' || ArrayBuffer.isView(range) || (range as KeyRange | undefined)?.prefix !== undefined;
   /** Position behind the last entry; undefined before the first entry, and null at the end of the range. */
   let position: { readonly order: ListOrder; readonly key: Buffer } | undefined | null;
 
@@ -41,7 +43,7 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
         LIST_OPTIONS,
       ),
     );
-    const order = { ...whole, reverse };
+    const order = { ...whole, reverse, scope: hasPrefix ? undefined : ALL_KEYS };
     const rest = after === undefined ? order : rangeAfter(order, keyOfCursor(order, after, 'after'), order);
     let left = limit;
     for await (const { rows, more } of source.pages(

@@ -187,8 +187,14 @@ export class CollectionReader {
     return rows;
   }
 
-  private orderOf({ start, end }: Selection, { reverse = false }: Pick<MatchOptions, 'reverse'>): ListOrder {
-    return { start: this.layout.keyAt(start), end: this.layout.keyAt(end), reverse };
+  private orderOf({ start, end, scope }: Selection, { reverse = false }: Pick<MatchOptions, 'reverse'>): ListOrder {
+    const { layout } = this;
+    return {
+      start: layout.keyAt(start),
+      end: layout.keyAt(end),
+      reverse,
+      scope: scope && { start: layout.keyAt(scope.start), end: layout.keyAt(scope.end) },
+    };
   }
 
   private keyOf(order: ListOrder, cursor: string): Buffer {
@@ -196,7 +202,8 @@ export class CollectionReader {
       return keyOfCursor(order, cursor, 'after');
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
-      const advice = 'pass the cursor of the previous page, with the same index, condition and direction';
+      const advice =
+        'pass the cursor of the previous page, with the same index, values and direction; only bounds may change';
       throw this.layout.error(error.kind, `after is not a cursor of this query: ${advice}`);
     }
   }
