@@ -4,6 +4,7 @@ import type { Collection } from './api/collections';
 import type { Entries, Entry, KeyRange, ListOptions } from './api/key-values';
 import type { Bytes } from './api/options';
 import type { Synod } from './api/synod';
+import { relay } from './iteration';
 import { withCursor } from './store/entries';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
@@ -75,7 +76,11 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
       watch: (keys, options) => synod.kv.watch(keys, options),
       entries: (range?: KeyRange | Bytes, options?: ListOptions) => {
         const plain = synod.kv.entries(range, options as undefined) as Entries<Entry>;
-        return withCursor(entries(plain[Symbol.asyncIterator]()), () => plain.cursor);
+        const rows = plain[Symbol.asyncIterator]();
+        return withCursor(
+          relay(rows, () => entries(rows)),
+          () => plain.cursor,
+        );
       },
     },
     // A worker outlives its call, and has no span.

@@ -17,6 +17,7 @@ import type { RecordChange, RecordPage, RecordWatch } from '../api/collections';
 import type { CallOptions } from '../api/options';
 import type { KeyChange } from '../api/watches';
 import { checkFields } from '../arguments';
+import { endable, type Ending, relay } from '../iteration';
 import { watchOf } from '../store/watch';
 import { type Context, hasKind, inSnapshot } from './context';
 import { beginSteps, PAGE_OPTIONS, pageRequestOf } from './options';
@@ -50,25 +51,37 @@ export function watchRecords(context: Context, key: unknown, options: unknown = 
   };
   return {
     ready: watch.ready,
-    async *[Symbol.asyncIterator]() {
-      for await (const batch of watch) yield { ...batch, changes: batch.changes.map(changeOf) };
-    },
+    [Symbol.asyncIterator]: () =>
+      relay(watch[Symbol.asyncIterator](), async function* () {
+        for await (const batch of watch) yield { ...batch, changes: batch.changes.map(changeOf) };
+      }),
   };
 }
 
 /** Implements `Query.live`: watches the records, and reads the page again after each change that can affect it. */
-export async function* livePages(
+export function livePages(
   context: Context,
   filter: Filter,
   plan: Plan,
   options: CallOptions = {},
+): AsyncIterable<RecordPage<Fields>> {
+  return endable((ending) => followPage(context, filter, plan, options, ending));
+}
+
+async function* followPage(
+  context: Context,
+  filter: Filter,
+  plan: Plan,
+  options: CallOptions,
+  ending: Ending,
 ): AsyncGenerator<RecordPage<Fields>, void> {
   const { store, calls } = context;
-  const { signal } = options;
-  const hasEnded = (): boolean => signal?.aborted === true || calls.closed.aborted;
+  const hasEnded = (): boolean => ending.isLeft || options.signal?.aborted === true || calls.closed.aborted;
   calls.checkOpen();
   if (hasEnded()) return;
-  const nextCall = beginSteps(context, options, PAGE_OPTIONS);
+  const nextStep = beginSteps(context, options, PAGE_OPTIONS);
+  const nextCall = (): Call => ending.join(nextStep());
+  const { signal } = nextCall();
   const request = pageRequestOf(options);
   const timeoutUs = options.timeoutMs === undefined ? undefined : nextCall().timeoutUs;
   const keys = { key: prefixOf(context, filter), isPrefix: true };

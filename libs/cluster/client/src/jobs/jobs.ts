@@ -3,6 +3,7 @@ import type { Job, JobOptions, JobProgress, Jobs, ListedJob } from '../api/jobs'
 import type { CallOptions } from '../api/options';
 import { checkInteger, checkObject, checkText, wrong } from '../arguments';
 import type { Calls } from '../calls';
+import { endable } from '../iteration';
 import { NOT_FOR_JOBS, NOT_FOR_WHOLE_LISTS } from '../refused-options';
 import type { JobProgress as JobState } from './job-progress';
 import { loadProgram } from './job-request';
@@ -53,12 +54,14 @@ export class ClusterJobs implements Jobs {
     const endless = (options: unknown): Call => ({ ...UNLIMITED, signal: calls.begin(options).signal });
     return {
       id,
-      async *progress(options) {
-        for await (const state of masters.watch(id, endless(options))) yield progressOf(state);
-      },
-      async *logs(options) {
-        yield* masters.logs(id, endless(options));
-      },
+      progress: (options) =>
+        endable(async function* (ending) {
+          for await (const state of masters.watch(id, ending.join(endless(options)))) yield progressOf(state);
+        }),
+      logs: (options) =>
+        endable(async function* (ending) {
+          yield* masters.logs(id, ending.join(endless(options)));
+        }),
       done: async (options) => progressOf(await lastOf(masters.watch(id, calls.begin(options)))),
       cancel: async (options) => (await masters.cancel(id, calls.begin(options))).state === 'cancelled',
       retry: async (options) => this.job((await masters.retry(id, calls.begin(options))).jobId),

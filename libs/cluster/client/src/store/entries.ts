@@ -3,6 +3,7 @@ import { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder, rangeAfter, type Sc
 import type { Entries, Entry, Key, KeyRange, ListOptions } from '../api/key-values';
 import { checkInteger, wrong } from '../arguments';
 import type { Calls } from '../calls';
+import { endable, type Ending } from '../iteration';
 import { NOT_FOR_ENTRIES, NOT_FOR_RANGES } from '../refused-options';
 import { captureRange, LIST_OPTIONS } from './key-range';
 import { asBytes, entryOf, expiresAtOf } from './values';
@@ -15,6 +16,7 @@ export interface RowSource {
   pages(
     range: ScanRange,
     paging: { readonly limit: number; readonly reverse: boolean; readonly keysOnly: boolean },
+    ending: Ending,
     options: unknown,
   ): AsyncIterable<{
     readonly rows: readonly Row[];
@@ -34,7 +36,7 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
   /** Position behind the last entry; undefined before the first entry, and null at the end of the range. */
   let position: { readonly order: ListOrder; readonly key: Buffer } | undefined | null;
 
-  async function* iterate(): AsyncGenerator<Key> {
+  async function* iterate(ending: Ending): AsyncGenerator<Key, void> {
     const whole = captured();
     const { limit, reverse, keysOnly, metadata, after } = listOptionsOf(
       source.calls.check(
@@ -49,6 +51,7 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
     for await (const { rows, more } of source.pages(
       rest,
       { limit: Math.min(limit, source.pageRows), reverse, keysOnly },
+      ending,
       options,
     )) {
       for (const [index, { key, value, version, deadline }] of rows.entries()) {
@@ -63,7 +66,7 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
     position = null;
   }
 
-  return withCursor(iterate() as AsyncGenerator<Entry>, () => {
+  return withCursor(endable(iterate) as AsyncGenerator<Entry>, () => {
     if (position === undefined) return (options as ListOptions | undefined)?.after || undefined;
     return position === null ? undefined : cursorAfter(position.order, position.key);
   });

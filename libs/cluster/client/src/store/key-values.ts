@@ -117,7 +117,8 @@ export class StoredKeyValues implements KeyValues {
       calls,
       pageRows,
       // The time limit applies to each page, because the time between pages is the caller's.
-      pages: (rest, paging, given) => store.pages(rest, { ...paging, nextCall: () => calls.begin(given) }),
+      pages: (rest, paging, ending, given) =>
+        store.pages(rest, { ...paging, nextCall: () => ending.join(calls.begin(given)) }),
       check: (given) => {
         calls.checkOpen();
         (given as CallOptions | undefined)?.signal?.throwIfAborted();

@@ -20,6 +20,7 @@ import type {
 } from '../api/transactions';
 import { checkBigint, checkFunction, checkInteger, wrong } from '../arguments';
 import type { Calls } from '../calls';
+import type { Ending } from '../iteration';
 import {
   NOT_FOR_SNAPSHOTS,
   NOT_FOR_TRANSACTION_READS,
@@ -133,7 +134,7 @@ export class OpenTransaction implements StoreTransaction {
 
   entries(range?: KeyRange | Bytes, options?: ListOptions): Entries<Entry> {
     return entriesOf(
-      { calls: this.calls, pageRows: this.pageRows, pages: (rest, paging) => this.pages(rest, paging) },
+      { calls: this.calls, pageRows: this.pageRows, pages: (rest, paging, ending) => this.pages(rest, paging, ending) },
       range,
       options,
     );
@@ -189,12 +190,16 @@ export class OpenTransaction implements StoreTransaction {
     return value;
   }
 
-  private async *pages(range: ScanRange, paging: Parameters<RowSource['pages']>[1]): ReturnType<RowSource['pages']> {
+  private async *pages(
+    range: ScanRange,
+    paging: Parameters<RowSource['pages']>[1],
+    ending: Ending,
+  ): ReturnType<RowSource['pages']> {
     // Every page shows the same writes. Otherwise a loop would see its own writes only beyond the end of a page.
     const own = this.buffered.writes();
     for (let next: RangeOptions = { start: range.start, end: range.end, ...paging }; ;) {
       this.reading++;
-      const { rows, after } = await this.buffered.scan(next, own).finally(() => this.reading--);
+      const { rows, after } = await ending.race(this.buffered.scan(next, own)).finally(() => this.reading--);
       yield { rows, more: after !== undefined };
       if (after === undefined) return;
       // The transaction may have deleted many rows, so a short page is followed by longer ones.

@@ -4,6 +4,7 @@ import type { OpenWatch, StoreWatches, WatchOptions } from '@synod/routing';
 import type { ChangeBatch, KeyChange, KeyWatch, KeyWatchOptions } from '../api/watches';
 import { bytesOf, checkFields, invalid, wrong } from '../arguments';
 import type { Calls } from '../calls';
+import { endable, Ending } from '../iteration';
 import { NOT_FOR_WATCHES } from '../refused-options';
 import { asBytes, entryOf, expiresAtOf, keyOf } from './values';
 
@@ -18,19 +19,30 @@ export function watchOf(
   given: unknown,
 ): KeyWatch {
   const signal = (given as KeyWatchOptions | null | undefined)?.signal;
+  const ending = new Ending();
+  let hasBegun = false;
   // The executor runs at once, so later changes of the arguments do not matter.
   const opened = new Promise<OpenWatch>((resolve) =>
-    resolve(watches.open(watchedKeysOf(keys), { ...optionsOf(calls, given), pageRows })),
+    resolve(watches.open(watchedKeysOf(keys), { ...ending.join(optionsOf(calls, given)), pageRows })),
   );
-  const ready = opened.then((watch) => watch.ready);
-  ready.catch(() => undefined);
+  const ready = opened
+    .then((watch) => watch.ready)
+    .catch((error: unknown) => {
+      if (!ending.isLeft) throw error;
+    });
+  // A watch that is never iterated must leave no listener on the caller's signal.
+  const rest = (): void => (hasBegun ? undefined : ending.detach());
+  ready.then(rest, rest);
 
   async function* iterate(): AsyncGenerator<ChangeBatch, void> {
     if (signal?.aborted === true) return;
-    for await (const { changes, cursor, ts, partial } of (await opened).batches)
+    hasBegun = true;
+    const { batches } = await opened;
+    ending.join({ signal: signal ?? undefined });
+    for await (const { changes, cursor, ts, partial } of batches)
       yield { changes: changes.map(changeOf), cursor, timestamp: ts, partial };
   }
-  return Object.assign(iterate(), { ready });
+  return Object.assign(endable(iterate, ending), { ready });
 }
 
 function watchedKeysOf(given: unknown): WatchedKeys {

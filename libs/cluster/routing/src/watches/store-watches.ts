@@ -208,7 +208,10 @@ class Watch {
         const before = reader.position;
         const changes = await this.persist((call) => reads.next(reader, throughTs, call));
         if (reader.position === before)
-          await new Backoff(this.waitPorts(), PAUSE_MIN_US, PAUSE_MIN_US).pause(UNLIMITED);
+          await new Backoff(this.waitPorts(), PAUSE_MIN_US, PAUSE_MIN_US).pause({
+            ...UNLIMITED,
+            signal: this.options.signal,
+          });
         if (changes.length === 0 || this.hasEnded()) continue;
         owesBatch = false;
         yield batchOf(changes);
