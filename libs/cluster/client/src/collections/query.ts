@@ -12,6 +12,7 @@ import {
 import type { RowView } from '@synod/routing';
 import type { RecordEntry, RecordPage, RecordQuery } from '../api/collections';
 import { checkInteger } from '../arguments';
+import { endable, type Ending } from '../iteration';
 import { expiresAtOf } from '../store/values';
 import type { Context } from './context';
 import { begin, beginSteps, PAGE_OPTIONS, flagOf, pageRequestOf } from './options';
@@ -90,15 +91,24 @@ export class ScopedQuery implements RecordQuery<Fields> {
     });
   }
 
-  private async *iterate<T>(options: object | undefined, convert: (row: Row) => T): AsyncGenerator<T, void> {
+  private iterate<T>(options: object | undefined, convert: (row: Row) => T): AsyncGenerator<T, void> {
+    return endable((ending) => this.rows(options, convert, ending));
+  }
+
+  private async *rows<T>(
+    options: object | undefined,
+    convert: (row: Row) => T,
+    ending: Ending,
+  ): AsyncGenerator<T, void> {
     const { context, scope } = this;
     const { reader, pageRows: limit } = context;
-    const { view, close } = await scope.run(() => scope.open(beginSteps(context, options, ['reverse'])));
+    const nextCall = beginSteps(context, options, ['reverse']);
+    const { view, close } = await scope.run(() => scope.open(() => ending.join(nextCall())));
     try {
-      const selection = this.plan(await scope.run(() => reader.definition(view)));
+      const selection = this.plan(await scope.run(() => ending.race(reader.definition(view))));
       const batches = reader.records(view, selection, { limit, reverse: flagOf(options, 'reverse') });
       for (;;) {
-        const batch = await scope.run(() => batches.next());
+        const batch = await scope.run(() => ending.race(batches.next()));
         if (batch.done === true) return;
         for (const row of batch.value) yield convert(row);
       }
