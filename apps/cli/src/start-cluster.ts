@@ -51,7 +51,9 @@ const STOP_MS = 5_000;
  * await cluster.stop();
  * ```
  */
-export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+export function startCluster(options?: TestClusterOptions): Promise<TestCluster>;
+export async function startCluster(options: TestClusterOptions = {}, ...surplus: unknown[]): Promise<TestCluster> {
+  warnOfIgnored(options, surplus);
   const { program = installedProgram(), secure = false } = options;
   for (let attempt = 1; ; attempt++) {
     const folder = await mkdtemp(path.join(tmpdir(), 'synod-test-'));
@@ -65,6 +67,18 @@ export async function startCluster(options: TestClusterOptions = {}): Promise<Te
       if (attempt === ATTEMPTS_MAX || !PORT_TAKEN.test(String(error))) throw error;
     }
   }
+}
+
+function warnOfIgnored(options: unknown, surplus: readonly unknown[]): void {
+  const ignored =
+    typeof options === 'object'
+      ? Object.entries(options ?? {})
+          .filter(([name, value]) => value !== undefined && name !== 'program' && name !== 'secure')
+          .map(([name]) => `the option "${name}"`)
+      : ['an argument that is no object'];
+  if (surplus.some((each) => each != null)) ignored.push('further arguments');
+  if (ignored.length > 0)
+    process.emitWarning(`synod: startCluster({ secure, program }) ignores ${ignored.join(' and ')}`);
 }
 
 /** Returns the `synod` program of the package. If an application has bundled this module, the program is not beside it. */
