@@ -75,6 +75,9 @@ const MISTAKES: [named: string, call: (synod: Synod) => Promise<unknown>][] = [
   ['deduplication; use id', ({ queues }) => queues.enqueue('q', 1, any({ deduplication: { id: 'a' } }))],
   ['queueName; use group', (synod) => inTransaction(synod, 'enqueue', 'q', 1, { queueName: 'serial' })],
   ['limiter; use rate of queues.configure', async ({ queues }) => queues.work('q', any({ limiter: {} }), () => 1)],
+  ['such as { ttlMs }', ({ kv }) => kv.put(...(['k', 'v', 'EX', 10] as unknown as [string, string]))],
+  ['once for each key', (synod) => inTransaction(synod, 'delete', 'a', 'b')],
+  ['connect(options) takes no argument 2', () => connect(...([{ endpoints: [] }, { user: 'ada' }] as unknown as []))],
   ['port; use endpoints', () => connect(any({ port: 6379 }))],
   ['options is of type string', () => connect(any('127.0.0.1:1'))],
   ['mean endpoints', () => connect(any({ endpoint: '127.0.0.1:1' }))],
@@ -120,7 +123,7 @@ it('one object of options serves several calls, and may have fields of the appli
   expect(await time.until(use())).toMatchObject(['w', [{ key: 'k' }], [{ key: 'k' }]]);
 });
 
-it('an option that no call knows gets one warning, and an option of another call gets none', async () => {
+it('an option that no call knows gets one warning, and one that asks for nothing gets none', async () => {
   const { time, synod, warnings } = new MemoryClient();
   const use = async (): Promise<void> => {
     await synod.kv.put('k', 'v', any({ colour: 1, absent: undefined, maxAgeMs: 0 }));

@@ -39,9 +39,13 @@ export function checkInteger(given: unknown, name: string, min: number, max = Nu
 
 /** Checks that an argument is an ordinary object, and not an array, a promise, a signal or the like. */
 export function checkObject(given: unknown, name: string): asserts given is Readonly<Record<string, unknown>> {
+  if (!isOrdinary(given)) throw wrong(given, name, 'an object');
+}
+
+export function isOrdinary(given: unknown): given is Readonly<Record<string, unknown>> {
   const tag = Object.prototype.toString.call(given);
   // A controller has the field `signal`, so it serves as options.
-  if (tag !== '[object Object]' && tag !== '[object AbortController]') throw wrong(given, name, 'an object');
+  return tag === '[object Object]' || tag === '[object AbortController]';
 }
 
 /** Checks that an argument is an object with no fields but the allowed ones. */

@@ -1,11 +1,9 @@
 import { type Call, callWithin, type Clock, SynodError, UNLIMITED } from '@synod/runtime';
 import type { CallOptions } from './api/options';
-import { checkObject, checkSpelling, wrong } from './arguments';
-import { checkRefused, NOTHING, type Refused } from './refused-options';
-import { UnknownOptions } from './unknown-options';
+import { checkObject, wrong } from './arguments';
 
-/** Options whose misspelling is refused in every call. */
-const SPELLED = ['signal', 'timeoutMs', 'ttlMs', 'maxAgeMs', 'attemptsMax', 'lease', 'ifRevision', 'fromRevision'];
+/** Number of different warnings after which they end. An application may pass objects with ever new fields. */
+const WARNINGS_MAX = 200;
 /** Longest time limit, about 30 years. It stands for `Infinity`, which in a `Call` means that the caller has set no limit. */
 const TIMEOUT_MS_MAX = 1e12;
 
@@ -13,14 +11,12 @@ const TIMEOUT_MS_MAX = 1e12;
 export class Calls {
   private readonly closing = new AbortController();
   private isClosed = false;
-  private readonly unknown: UnknownOptions;
+  private readonly warned = new Set<string>();
 
   constructor(
     private readonly clock: Clock,
-    warn: (text: string) => void,
-  ) {
-    this.unknown = new UnknownOptions(warn);
-  }
+    private readonly warn: (text: string) => void,
+  ) {}
 
   /** Signal that aborts in `close`. Its reason is a `failed-precondition` error. */
   get closed(): AbortSignal {
@@ -29,13 +25,13 @@ export class Calls {
 
   /**
    * Starts a call.
-   * @param further options that only this call knows, and whose misspelling is refused
    * @throws the reason of an aborted signal; {SynodError} `failed-precondition` after `close`; `invalid-argument` for wrong options
    */
-  begin(options: unknown, refused = NOTHING, further?: readonly string[]): Call {
+  begin(options: unknown): Call {
     this.checkOpen();
     if (options === undefined) return UNLIMITED;
-    const { signal, timeoutMs } = this.check(options, refused, further);
+    checkObject(options, 'options');
+    const { signal, timeoutMs } = options;
     if (signal != null && !isSignal(signal)) throw wrong(signal, 'signal', 'an AbortSignal');
     signal?.throwIfAborted();
     if (timeoutMs === undefined) return signal == null ? UNLIMITED : { ...UNLIMITED, signal };
@@ -45,24 +41,19 @@ export class Calls {
   }
 
   /** Starts a call that consists of other public calls. Returns a function that gives the options of the next: the signal, and the time left. */
-  steps(options: unknown, refused?: Refused): () => CallOptions {
-    const { signal, deadlineUs } = this.begin(options, refused);
+  steps(options: unknown): () => CallOptions {
+    const { signal, deadlineUs } = this.begin(options);
     return () => ({
       ...(signal && { signal }),
       ...(deadlineUs < Infinity && { timeoutMs: Math.max(0, deadlineUs - this.clock.monotonicUs()) / 1_000 }),
     });
   }
 
-  /**
-   * Checks that options are an object, without refused and misspelt names, and returns them. Warns about names that no call knows.
-   * @param further options that only this call knows
-   */
-  check(options: unknown, refused: Refused, further?: readonly string[]): Readonly<Record<string, unknown>> {
-    checkObject(options, 'options');
-    checkRefused(options, refused);
-    checkSpelling(options, further === undefined ? SPELLED : [...further, ...SPELLED]);
-    this.unknown.check(options);
-    return options;
+  /** Tells a person about a mistake, unless this client has already emitted the same text. */
+  warnOnce(text: string): void {
+    if (this.warned.has(text) || this.warned.size === WARNINGS_MAX) return;
+    this.warned.add(text);
+    this.warn(text);
   }
 
   /** @throws {SynodError} `failed-precondition` after `close` */

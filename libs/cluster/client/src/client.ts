@@ -11,6 +11,8 @@ import { Masters } from './jobs/masters';
 import { openQueues } from './queues/queues';
 import { SoleMessages } from './queues/sole-messages';
 import { Suspects } from './queues/suspects';
+import { guard } from './signatures/guard';
+import { COLLECTION, COORDINATION, JOBS, KV, LOCKS, QUEUES, SYNOD } from './signatures/signatures';
 import { JsonLosses } from './store/json-losses';
 import { StoredKeyValues } from './store/key-values';
 import { Transactions } from './store/transactions';
@@ -99,13 +101,18 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   };
   const close = (): Promise<void> => (closing ??= closeParts());
 
-  return {
-    ...openCollections({ store, calls, pageRows, warn, waits: { ...ports, closed: calls.closed } }),
-    kv,
-    queues: queuing.queues,
-    locks: coordinating.locks,
-    coordination: coordinating.coordination,
-    jobs,
+  const collections = openCollections({ store, calls, pageRows, warn, waits: { ...ports, closed: calls.closed } });
+  const collection = async (...args: Parameters<Synod['collection']>): Promise<object> =>
+    guard(calls, COLLECTION, await collections.collection(...args));
+
+  return guard<Client>(calls, SYNOD, {
+    ...collections,
+    collection: collection as Synod['collection'],
+    kv: guard(calls, KV, kv),
+    queues: guard(calls, QUEUES, queuing.queues),
+    locks: guard(calls, LOCKS, coordinating.locks),
+    coordination: guard(calls, COORDINATION, coordinating.coordination),
+    jobs: guard(calls, JOBS, jobs),
     transaction: queuing.transaction,
     snapshot,
     execute: (transaction, options) => transactions.execute(transaction, options),
@@ -125,5 +132,5 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     store,
     masters,
     etcd,
-  };
+  });
 }

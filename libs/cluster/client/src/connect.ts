@@ -8,13 +8,14 @@ import { Calls, warnProcess } from './calls';
 import { createClient } from './client';
 import { identityOf } from './identity';
 import { Suspects } from './queues/suspects';
-import { NOT_FOR_CONNECT } from './refused-options';
+import { checkArguments } from './signatures/guard';
+import { CONNECT } from './signatures/signatures';
 import { clientTracing, traced } from './traced';
 
 /** Ports of the consensus members that `synod up` starts on this machine. */
 const LOCAL_PORTS = [2379, 2389, 2399];
 const TEXT_OPTIONS = ['certsDir', 'user', 'password', 'token', 'zone'] as const;
-const OPTIONS = ['endpoints', 'credentials', 'tls', 'cacheBytes', 'tracing', ...TEXT_OPTIONS];
+const NESTED_FIELDS = { credentials: ['user', 'password', 'token'], tls: ['ca', 'cert', 'key'] };
 /** A crash ends the handlers of all connections, so they share one record of suspect messages. */
 const suspects = new Suspects();
 
@@ -22,9 +23,12 @@ const suspects = new Suspects();
  * Connects to a cluster.
  * @throws {SynodError} `unavailable` if no cluster answers within `timeoutMs`, by default 8,000
  */
-export async function connect(options: ConnectOptions = {}): Promise<Synod> {
-  const call = new Calls(systemClock, warnProcess).begin(options, NOT_FOR_CONNECT, OPTIONS);
-  checkConnectOptions(options);
+export function connect(options?: ConnectOptions): Promise<Synod>;
+export async function connect(options: ConnectOptions = {}, ...surplus: unknown[]): Promise<Synod> {
+  const calls = new Calls(systemClock, warnProcess);
+  checkArguments(calls, CONNECT, [options, ...surplus]);
+  const call = calls.begin(options);
+  checkConnectOptions(calls, options);
   const identity = identityOf(options, process.env);
   const zone = options.zone ?? (process.env['SYNOD_ZONE'] || undefined);
   if (zone !== undefined && !ZONE_NAME.test(zone))
@@ -47,14 +51,25 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
 }
 
 /** Refuses options that would be ignored, because the client would then connect to another cluster or as another user. */
-function checkConnectOptions(options: unknown): void {
+function checkConnectOptions(calls: Calls, options: unknown): void {
   checkObject(options, 'options');
   const { endpoints = [], cacheBytes = 0 } = options;
   if (!Array.isArray(endpoints)) throw wrong(endpoints, 'endpoints', 'an array of addresses');
   endpoints.forEach((endpoint, index) => checkText(endpoint, `endpoints[${index}]`));
   checkInteger(cacheBytes, 'cacheBytes', 0, 0xffff_ffff);
   for (const name of TEXT_OPTIONS) if (options[name] !== undefined) checkText(options[name], name);
-  for (const name of ['credentials', 'tls']) if (options[name] !== undefined) checkObject(options[name], name);
+  if (typeof (options['tracing'] ?? false) !== 'boolean') calls.warnOnce('connect ignores tracing unless it is false');
+  for (const [name, fields] of Object.entries(NESTED_FIELDS)) {
+    const nested = options[name];
+    if (nested === undefined) continue;
+    checkObject(nested, name);
+    for (const [field, value] of Object.entries(nested)) {
+      if (value === undefined) continue;
+      if (!fields.includes(field)) calls.warnOnce(`connect has no option "${name}.${field}", so it is ignored`);
+      else if ((options[field] ?? value) !== value)
+        calls.warnOnce(`connect ignores ${field}, because it has ${name}.${field}`);
+    }
+  }
 }
 
 async function endpointsIn(environment: NodeJS.ProcessEnv): Promise<readonly string[]> {

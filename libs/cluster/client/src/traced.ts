@@ -1,11 +1,9 @@
 import { failureName, type Span } from '@synod/runtime';
 import { hasApplicationProvider, openTracing, type Tracing } from '@synod/tracing';
 import type { Collection } from './api/collections';
-import type { Entries, Entry, KeyRange, ListOptions } from './api/key-values';
-import type { Bytes } from './api/options';
+import type { Entries, Entry } from './api/key-values';
 import type { Synod } from './api/synod';
 import { relay } from './iteration';
-import { withCursor } from './store/entries';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 
@@ -40,7 +38,7 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
   }
 
   /** Records one span for the whole iteration. The request for each page becomes a child span. */
-  async function* entries(rows: AsyncIterator<Entry>): AsyncGenerator<Entry> {
+  async function* entries(rows: AsyncIterator<Entry>): AsyncGenerator<Entry, void> {
     const span = begin('kv.entries');
     try {
       for (;;) {
@@ -62,7 +60,7 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
     const withSpans = <T extends object>(owner: T, names: string[]): T =>
       Object.assign(Object.create(owner) as T, methods('collection.', owner, names));
     const plain = (await synod.collection(...args)) as Collection;
-    const find: Collection['find'] = (index, where) => withSpans(plain.find(index, where), QUERY_CALLS);
+    const find: Collection['find'] = (...query) => withSpans(plain.find(...query), QUERY_CALLS);
     return Object.assign(withSpans(plain, RECORD_CALLS), { find });
   }
 
@@ -73,14 +71,16 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
     kv: {
       ...methods('kv.', synod.kv),
       // A watch has no end, and so no span.
-      watch: (keys, options) => synod.kv.watch(keys, options),
-      entries: (range?: KeyRange | Bytes, options?: ListOptions) => {
-        const plain = synod.kv.entries(range, options as undefined) as Entries<Entry>;
+      watch: (...args) => synod.kv.watch(...args),
+      entries: (...args: unknown[]) => {
+        const plain = synod.kv.entries(...(args as [])) as Entries<Entry>;
         const rows = plain[Symbol.asyncIterator]();
-        return withCursor(
-          relay(rows, () => entries(rows)),
-          () => plain.cursor,
-        );
+        const { entries: toArray } = methods('kv.', { entries: plain.toArray.bind(plain) }, ['entries']);
+        const iteration: AsyncIterable<Entry> = relay(rows, () => entries(rows));
+        return Object.defineProperties(iteration, {
+          cursor: { get: () => plain.cursor },
+          toArray: { value: toArray },
+        }) as Entries<Entry>;
       },
     },
     // A worker outlives its call, and has no span.

@@ -13,7 +13,8 @@ import {
 import type { LeaseOptions } from '../api/coordination';
 import type { Lock } from '../api/locks';
 import type { Calls } from '../calls';
-import { NOT_FOR_LOCKS } from '../refused-options';
+import { guard } from '../signatures/guard';
+import { LOCK } from '../signatures/signatures';
 import { type LeasePorts, type Leases, leaveToExpire, ttlSecondsOf } from './leases';
 import { LockBusyError } from './lock-busy-error';
 import { LockQueue, type Place, PlaceLost } from './lock-queue';
@@ -52,7 +53,7 @@ export class Bidder {
 
   /** Begins a call of the application. */
   bid(name: Buffer, value: Buffer | undefined, options: LeaseOptions): Bid {
-    const call = this.ports.calls.begin(options, NOT_FOR_LOCKS);
+    const call = this.ports.calls.begin(options);
     const bid = { name, value, ttlSeconds: ttlSecondsOf(options), waits: true, call };
     // A time limit of 0 applies to the wait in the queue. Asking the cluster takes time even for a free lock.
     return call.timeoutUs > 0 ? bid : { ...bid, waits: false, call: { ...UNLIMITED, signal: call.signal } };
@@ -160,7 +161,12 @@ export class Bidder {
         `the cluster has not confirmed the release of ${place.what}; it ends with its lease at the latest`,
       );
     };
-    return { fencingToken, signal: place.signal, release, [Symbol.asyncDispose]: () => release().catch(leaveToExpire) };
+    return guard(this.ports.calls, LOCK, {
+      fencingToken,
+      signal: place.signal,
+      release,
+      [Symbol.asyncDispose]: () => release().catch(leaveToExpire),
+    });
   }
 
   private holderValue(): Buffer {

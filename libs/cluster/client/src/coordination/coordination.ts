@@ -11,13 +11,8 @@ import type {
 } from '../api/coordination';
 import type { Bytes, CallOptions } from '../api/options';
 import { bytesOf, invalid } from '../arguments';
-import {
-  NOT_FOR_COORDINATION_DELETIONS,
-  NOT_FOR_COORDINATION_GETS,
-  NOT_FOR_COORDINATION_LISTS,
-  NOT_FOR_COORDINATION_PUTS,
-  NOT_FOR_COORDINATION_WATCHES,
-} from '../refused-options';
+import { guard } from '../signatures/guard';
+import { LEADERSHIP, LEASE } from '../signatures/signatures';
 import type { Bidder, LockPorts } from './bidder';
 import { Changes, keyOf } from './changes';
 import { leaveToExpire, ttlSecondsOf } from './leases';
@@ -35,18 +30,18 @@ export class CoordinationKeys implements Coordination {
   ) {}
 
   async get(key: Bytes, options: CallOptions = {}): Promise<CoordinationKey | undefined> {
-    const call = this.ports.calls.begin(options, NOT_FOR_COORDINATION_GETS);
+    const call = this.ports.calls.begin(options);
     const [entry] = (await readFirst(this.ports.etcd, { key: bytesOf(key, 'key') }, call)).entries;
     return entry && keyOf(entry);
   }
 
   async list(prefix: Bytes, options: CallOptions = {}): Promise<readonly CoordinationKey[]> {
-    const call = this.ports.calls.begin(options, NOT_FOR_COORDINATION_LISTS);
+    const call = this.ports.calls.begin(options);
     return (await readAll(this.ports, rangeOf(prefix), call)).entries.map(keyOf);
   }
 
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<bigint | undefined> {
-    const call = this.ports.calls.begin(options, NOT_FOR_COORDINATION_PUTS);
+    const call = this.ports.calls.begin(options);
     const put = {
       key: bytesOf(key, 'key'),
       value: bytesOf(value, 'value', VALUE_BYTES_MAX),
@@ -60,7 +55,7 @@ export class CoordinationKeys implements Coordination {
   }
 
   async delete(key: Bytes, options: CallOptions = {}): Promise<boolean> {
-    const call = this.ports.calls.begin(options, NOT_FOR_COORDINATION_DELETIONS);
+    const call = this.ports.calls.begin(options);
     const deleteRange = { key: bytesOf(key, 'key') };
     const answer = await this.ports.etcd.send({ body: { deleteRange }, bytes: deleteRange.key.length }, 'once', call);
     return Number(answer.deleteRange?.deleted) > 0;
@@ -68,7 +63,7 @@ export class CoordinationKeys implements Coordination {
 
   async watch(prefix: Bytes, options: WatchOptions = {}): Promise<AsyncIterable<CoordinationChange>> {
     const { etcd, calls } = this.ports;
-    const call = calls.begin(options, NOT_FOR_COORDINATION_WATCHES);
+    const call = calls.begin(options);
     const range = rangeOf(prefix);
     const from = revisionOf(options.fromRevision, 'fromRevision') ?? 0n;
     const { clusterId, revision } = await readFirst(etcd, { key: range.key }, call);
@@ -82,19 +77,24 @@ export class CoordinationKeys implements Coordination {
     const call = this.ports.calls.begin(options);
     const lease = await this.ports.leases.grant(ttlSecondsOf(options), call);
     const revoke = (): Promise<void> => lease.revoke();
-    return { id: lease.id, signal: lease.signal, revoke, [Symbol.asyncDispose]: () => revoke().catch(leaveToExpire) };
+    return guard(this.ports.calls, LEASE, {
+      id: lease.id,
+      signal: lease.signal,
+      revoke,
+      [Symbol.asyncDispose]: () => revoke().catch(leaveToExpire),
+    });
   }
 
   async elect(election: string, value: Bytes = '', options: LeaseOptions = {}): Promise<Leadership> {
     const bid = this.bidder.bid(bytesOf(election, 'election'), bytesOf(value, 'value', VALUE_BYTES_MAX), options);
     const lock = await this.bidder.win(bid);
     const { fencingToken, signal } = lock;
-    return {
+    return guard(this.ports.calls, LEADERSHIP, {
       fencingToken,
       signal,
       resign: () => lock.release(),
       [Symbol.asyncDispose]: () => lock[Symbol.asyncDispose](),
-    };
+    });
   }
 }
 

@@ -16,14 +16,14 @@ export class QueuedLocks implements Locks {
       throw invalid('options must come before work: with(name, options, work)');
     const run = (typeof options === 'function' ? options : work) as (lock: Lock) => Promise<T>;
     checkFunction(run, 'work');
-    await using lock = await this.acquire(name, typeof options === 'function' ? {} : options);
+    await using lock = await this.win(name, typeof options === 'function' ? {} : options);
     const result = await run(lock);
     if (lock.signal.aborted && !(lock.signal.reason instanceof Released)) throw lock.signal.reason;
     return result;
   }
 
-  async acquire(name: string, options: LockOptions = {}): Promise<Lock> {
-    return this.bidder.win(this.bidder.bid(bytesOf(name, 'name'), undefined, options));
+  acquire(name: string, options?: LockOptions): Promise<Lock> {
+    return this.win(name, options);
   }
 
   async tryAcquire(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
@@ -32,5 +32,9 @@ export class QueuedLocks implements Locks {
       if (error instanceof LockBusyError && error !== bid.call.signal?.reason) return undefined;
       throw error;
     });
+  }
+
+  private async win(name: string, options: LockOptions = {}): Promise<Lock> {
+    return this.bidder.win(this.bidder.bid(bytesOf(name, 'name'), undefined, options));
   }
 }

@@ -4,7 +4,8 @@ import type { CallOptions } from '../api/options';
 import { checkInteger, checkObject, checkText, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { endable } from '../iteration';
-import { NOT_FOR_JOBS, NOT_FOR_WHOLE_LISTS } from '../refused-options';
+import { checkOptions, guard } from '../signatures/guard';
+import { JOB, JOB_ITERATION_OPTIONS, RESULT_FILE, SCHEDULED_JOB_OPTIONS } from '../signatures/signatures';
 import type { JobProgress as JobState } from './job-progress';
 import { loadProgram } from './job-request';
 import { resultsOf } from './job-results';
@@ -13,7 +14,6 @@ import { lastOf, type Masters } from './masters';
 const TEXT_OPTIONS = ['output', 'pattern', 'words', 'requestId'];
 const OBJECT_OPTIONS = ['inputs', 'params', 'sideFiles'];
 const NUMBER_OPTIONS = ['reducers', 'splitBytes'];
-const OPTIONS = ['input', ...TEXT_OPTIONS, ...NUMBER_OPTIONS, ...OBJECT_OPTIONS];
 
 /** Implements `Synod.jobs`. */
 export class ClusterJobs implements Jobs {
@@ -24,7 +24,7 @@ export class ClusterJobs implements Jobs {
   ) {}
 
   async run(name: string, options: JobOptions = {}): Promise<Job> {
-    const call = this.calls.begin(options, NOT_FOR_JOBS, OPTIONS);
+    const call = this.calls.begin(options);
     checkText(name, 'the program');
     checkJobOptions(options);
     const { input, inputs, params, sideFiles, output, reducers, splitBytes, pattern, words } = options;
@@ -41,7 +41,7 @@ export class ClusterJobs implements Jobs {
   }
 
   async list(options?: CallOptions): Promise<readonly ListedJob[]> {
-    return (await this.masters.list(this.calls.begin(options, NOT_FOR_WHOLE_LISTS))).map((state) => this.listed(state));
+    return (await this.masters.list(this.calls.begin(options))).map((state) => this.listed(state));
   }
 
   private listed(state: JobState): ListedJob {
@@ -51,37 +51,44 @@ export class ClusterJobs implements Jobs {
   private job(id: string): Job {
     const { masters, calls } = this;
     // An iteration takes only the signal. Its options may be shared with calls that have a short time limit.
-    const endless = (options: unknown): Call => ({ ...UNLIMITED, signal: calls.begin(options).signal });
-    return {
+    const endless = (name: string, options: CallOptions | undefined): Call => {
+      const { signal } = calls.begin(options);
+      checkOptions(calls, name, JOB_ITERATION_OPTIONS, { ...options });
+      return { ...UNLIMITED, signal };
+    };
+    return guard<Job>(calls, JOB, {
       id,
       progress: (options) =>
         endable(async function* (ending) {
-          for await (const state of masters.watch(id, ending.join(endless(options)))) yield progressOf(state);
+          for await (const state of masters.watch(id, ending.join(endless('job.progress', options))))
+            yield progressOf(state);
         }),
       logs: (options) =>
         endable(async function* (ending) {
-          yield* masters.logs(id, ending.join(endless(options)));
+          yield* masters.logs(id, ending.join(endless('job.logs', options)));
         }),
       done: async (options) => progressOf(await lastOf(masters.watch(id, calls.begin(options)))),
       cancel: async (options) => (await masters.cancel(id, calls.begin(options))).state === 'cancelled',
       retry: async (options) => this.job((await masters.retry(id, calls.begin(options))).jobId),
       results: async (options) => {
         const call = calls.begin(options);
-        return waitFor(
+        const files = await waitFor(
           this.ports,
           call,
           resultsOf(await masters.job(id, call), call.signal),
           `the results of job ${id}`,
         );
+        return files.map((file) => guard(calls, RESULT_FILE, file));
       },
       skipped: async (options) => masters.skipped(id, calls.begin(options)),
-    };
+    });
   }
 }
 
 /** Throws if a job's program or options are wrong, without asking a master. */
 export async function checkJob(calls: Calls, program: string, options: JobOptions): Promise<void> {
-  checkJobOptions(calls.check(options, NOT_FOR_JOBS, OPTIONS));
+  checkOptions(calls, 'the job of a schedule', SCHEDULED_JOB_OPTIONS, { ...options });
+  checkJobOptions(options);
   await loadProgram(program);
 }
 

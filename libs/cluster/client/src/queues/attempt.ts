@@ -3,6 +3,9 @@ import { encodeRow, type QueueKeys, type Row } from '@synod/queues';
 import { type Cancel, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Handler, Message } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
+import type { Calls } from '../calls';
+import { guard } from '../signatures/guard';
+import { MESSAGE } from '../signatures/signatures';
 import { fail, finish } from './moves';
 import type { QueuePorts, Store, StoreTransaction } from './ports';
 import type { Producer } from './producer';
@@ -18,6 +21,7 @@ export type Ending =
   { readonly kind: 'returned' | 'stopped' } | { readonly kind: 'failed' | 'lost'; readonly error: unknown };
 
 export interface AttemptParts {
+  readonly calls: Calls;
   readonly store: Store;
   readonly ports: QueuePorts;
   readonly producer: Producer;
@@ -133,7 +137,7 @@ export class Attempt {
     const data = this.row.data ?? (await store.kv.get(keys.data(name), { signal: aborter.signal }));
     if (data === undefined) throw new Error(`the data of the message is missing: somebody deleted ${keys.data(name)}`);
     const transaction: Message['transaction'] = (work, options) => this.transaction(work, options);
-    const returned = await handler({
+    const message: Message = {
       id,
       data: JSON.parse(data),
       group,
@@ -141,7 +145,8 @@ export class Attempt {
       enqueuedAtMs,
       signal: aborter.signal,
       transaction,
-    });
+    };
+    const returned = await handler(guard(this.parts.calls, MESSAGE, message));
     // A handler that forgot to await its transaction must not be acknowledged without it.
     await this.committing;
     if (!this.isAcknowledged) this.result = resultOf(this.row, returned);

@@ -4,9 +4,10 @@ import { SynodError, UNLIMITED } from '@synod/runtime';
 import type { CallOptions, MessageOptions } from '../api/options';
 import type { Enqueued } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
-import { checkFunction, checkInteger, invalid, wrong } from '../arguments';
+import { checkFunction, checkInteger, checkObject, invalid, wrong } from '../arguments';
 import type { Calls } from '../calls';
-import { NOT_FOR_MESSAGES, NOT_FOR_TRANSACTIONS } from '../refused-options';
+import { guard } from '../signatures/guard';
+import { TRANSACTION } from '../signatures/signatures';
 import { JsonLosses } from '../store/json-losses';
 import { timeOf } from '../store/time';
 import { checkReadsEnded } from '../store/transactions';
@@ -21,19 +22,6 @@ import { DAY_MS, DELAY_MS_MAX, dueTime, type StartTime, startTimeOf } from './st
 
 /** Number of consecutive messages that share a hash tag. Their enqueues, leases and acknowledgements then share batches. */
 const RUN_LENGTH = 1_024;
-const OPTIONS = [
-  'delayMs',
-  'runAt',
-  'attemptsMax',
-  'backoffMs',
-  'id',
-  'idTtlMs',
-  'replace',
-  'group',
-  'priority',
-  'limitKey',
-  'resultTtlMs',
-];
 const PRIORITY_MAX = 2 ** 31 - 1;
 /** Average number of enqueues after which a client makes sure that the queue has a dispatcher, so that no worker must wait for it to load. */
 const WAKE_EVERY = 997;
@@ -91,7 +79,7 @@ export class Producer {
     frame?: Frame,
   ): Promise<T> {
     checkFunction(work, 'the work of a transaction');
-    const limits = this.calls.steps(options, NOT_FOR_TRANSACTIONS);
+    const limits = this.calls.steps(options);
     return this.store.transaction(async (tx) => {
       /** Messages that need reads. `enqueue` returns nothing to await, so they are written before a cancel, or at the end. */
       let deferred: Request[] | undefined = [];
@@ -122,7 +110,7 @@ export class Producer {
       };
       try {
         if (frame !== undefined) await frame.before(tx);
-        const result = await work(Object.assign(tx, { enqueue, cancel }));
+        const result = await work(guard(this.calls, TRANSACTION, Object.assign(tx, { enqueue, cancel })));
         if (cancelCount > 0) throw unawaited();
         checkReadsEnded(tx);
         // A cancel that failed may have written a part, so the transaction fails even if its function caught the error.
@@ -196,9 +184,9 @@ export class Producer {
 
   private request(queue: unknown, value: unknown, options: unknown = {}): Request {
     const keys = keysOf(queue);
-    this.calls.check(options, NOT_FOR_MESSAGES, OPTIONS);
+    checkObject(options, 'options');
     const { id: given, idTtlMs = DAY_MS, replace = false, group } = options as MessageOptions;
-    const [start, policy] = [startTimeOf(options as MessageOptions), policyOf(options as MessageOptions)];
+    const [start, policy] = [startTimeOf(options), policyOf(options)];
     checkInteger(idTtlMs, 'idTtlMs', 1, DELAY_MS_MAX);
     if (given !== undefined) checkName(given, 'id', ID_BYTES_MAX);
     if (typeof replace !== 'boolean') throw wrong(replace, 'replace', 'true or false');
@@ -210,6 +198,8 @@ export class Producer {
     if (this.count % WAKE_EVERY === 0) this.dispatch.count(keys, UNLIMITED).catch(() => undefined);
     // A result is awaited through the index of ids.
     const id = given ?? (policy.resultTtlMs === undefined ? undefined : uid);
+    if (id === undefined && options['idTtlMs'] !== undefined)
+      this.calls.warnOnce('a message has idTtlMs but no id, so idTtlMs is ignored and duplicates are not dropped');
     const tag = group !== undefined ? groupTag(group) : id !== undefined ? idTag(id) : runTag;
     return { keys, data, start, policy, id, idTtlMs, replace, group, uid, tag };
   }

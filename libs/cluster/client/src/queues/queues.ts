@@ -19,7 +19,7 @@ import type {
 import type { Synod } from '../api/synod';
 import { checkFields, checkFunction, checkInteger, checkText, invalid, wrong } from '../arguments';
 import type { Calls } from '../calls';
-import { NOT_FOR_QUEUES, NOT_FOR_SCHEDULES, NOT_FOR_WHOLE_LISTS } from '../refused-options';
+import { checkRefused, NOT_FOR_QUEUES, NOT_FOR_SCHEDULES } from '../signatures/refused-options';
 import { ById } from './by-id';
 import { ClusterClock } from './cluster-clock';
 import { changeOf, changeSettings } from './configuration';
@@ -110,10 +110,7 @@ class Background {
   follow(name: string, keys: QueueKeys, job: ScheduledJob | undefined): void {
     this.leave(name);
     if (job !== undefined) {
-      this.starters.set(
-        name,
-        this.work(keys, settingsOf(this.shared.calls, {}), jobHandler(this.jobs, keys.queue, job)),
-      );
+      this.starters.set(name, this.work(keys, settingsOf({}), jobHandler(this.jobs, keys.queue, job)));
     } else if (!this.schedulers.has(keys.queue)) {
       const warnings = new Warnings(this.shared.ports, keys.queue);
       const scheduler = new Scheduler(this.shared, keys, this.closing.signal, (error) => warnings.error(error));
@@ -171,7 +168,8 @@ class StoredQueues implements Queues {
   }
 
   async configure(queue: string, changes: QueueChanges): Promise<QueueSettings> {
-    const limits = this.calls.steps(changes, NOT_FOR_QUEUES);
+    const limits = this.calls.steps(changes);
+    checkRefused({ ...changes }, NOT_FOR_QUEUES);
     return changeSettings(this.background.shared, keysOf(queue), changeOf(changes), limits);
   }
 
@@ -199,14 +197,15 @@ class StoredQueues implements Queues {
 
   work<T>(queue: string, given: WorkOptions | Handler<T>, last?: Handler<T>): Worker {
     const [options, handler] = typeof given === 'function' && last === undefined ? [{}, given] : [given, last];
-    const settings = settingsOf(this.calls, options);
+    const settings = settingsOf(options);
     this.calls.begin({ signal: settings.signal });
     checkFunction(handler, 'the handler');
     return this.background.work(keysOf(queue), settings, handler as Handler);
   }
 
   async schedule(name: string, options: ScheduleOptions): Promise<Schedule> {
-    const limits = this.calls.steps(options, NOT_FOR_SCHEDULES);
+    const limits = this.calls.steps(options);
+    checkRefused({ ...options }, NOT_FOR_SCHEDULES);
     const definition = definitionOf(name, options);
     const { keys, job } = definition;
     if (job !== undefined) {
@@ -229,11 +228,11 @@ class StoredQueues implements Queues {
   }
 
   async schedules(options?: CallOptions): Promise<Schedule[]> {
-    return listSchedules(this.store, this.calls.steps(options, NOT_FOR_WHOLE_LISTS)());
+    return listSchedules(this.store, this.calls.steps(options)());
   }
 
   async list(options?: CountOptions): Promise<QueueCounts[]> {
-    const [limits, countMax] = [this.calls.steps(options, NOT_FOR_WHOLE_LISTS), countMaxOf(options)];
+    const [limits, countMax] = [this.calls.steps(options), countMaxOf(options)];
     const firstKey = async (start: Buffer, end: Buffer): Promise<Uint8Array | undefined> =>
       (await this.store.kv.entries({ start, end }, { limit: 1, keysOnly: true, ...limits() }).toArray())[0]?.keyBytes;
     const all: QueueCounts[] = [];

@@ -1,7 +1,5 @@
 import type { WorkOptions } from '../api/queues';
-import { checkFunction, checkInteger } from '../arguments';
-import type { Calls } from '../calls';
-import { NOT_FOR_WORKERS } from '../refused-options';
+import { checkFunction, checkInteger, checkObject } from '../arguments';
 import { DAY_MS } from './start-time';
 
 const DEFAULTS = { concurrency: 1, attemptsMax: 5, backoffMs: 1_000, leaseMs: 30_000, timeoutMs: 600_000 };
@@ -10,8 +8,9 @@ const CONCURRENCY_MAX = 10_000;
 export type WorkSettings = Readonly<typeof DEFAULTS> & Pick<WorkOptions, 'signal' | 'onError'>;
 
 /** Checks the options of a worker, and adds the defaults. */
-export function settingsOf(calls: Calls, options: unknown): WorkSettings {
-  const given: WorkOptions = calls.check(options, NOT_FOR_WORKERS, [...Object.keys(DEFAULTS), 'onError']);
+export function settingsOf(options: unknown): WorkSettings {
+  checkObject(options, 'options');
+  const given: WorkOptions = options;
   const integer = (name: keyof typeof DEFAULTS, min: number, max: number): number => {
     const value = given[name] ?? DEFAULTS[name];
     if (value !== max) checkInteger(value, name, min, Math.min(max, Number.MAX_SAFE_INTEGER));

@@ -3,8 +3,7 @@ import { type Cancel, FORMATS, onAbort } from '@synod/runtime';
 import type { Entry } from '../api/key-values';
 import type { CallOptions } from '../api/options';
 import type { Handler, QueueMetrics, Worker, WorkOptions } from '../api/queues';
-import { checkInteger } from '../arguments';
-import { NOT_FOR_CLOSE } from '../refused-options';
+import { checkInteger, checkObject } from '../arguments';
 import { timeOf } from '../store/time';
 import { Attempt, type AttemptParts, type Ending, leaseLost } from './attempt';
 import { erase, fail } from './moves';
@@ -76,7 +75,7 @@ export class QueueWorker implements Worker {
   }
 
   async close(options?: Pick<CallOptions, 'timeoutMs'>): Promise<void> {
-    if (options != null) this.shared.calls.check(options, NOT_FOR_CLOSE);
+    if (options != null) checkObject(options, 'options');
     const { timeoutMs = DRAIN_MS } = options ?? {};
     if (timeoutMs !== Infinity) checkInteger(timeoutMs, 'timeoutMs', 0);
     this.closing.abort();

@@ -1,15 +1,20 @@
 import type { Row } from '@synod/messages';
 import { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder, rangeAfter, type ScanRange } from '@synod/routing';
 import type { Entries, Entry, Key, KeyRange, ListOptions } from '../api/key-values';
-import { checkInteger, wrong } from '../arguments';
+import { checkInteger, checkObject, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { endable, type Ending } from '../iteration';
-import { NOT_FOR_ENTRIES, NOT_FOR_RANGES } from '../refused-options';
-import { captureRange, LIST_OPTIONS } from './key-range';
+import { checkOptions } from '../signatures/guard';
+import { NOT_FOR_RANGES } from '../signatures/refused-options';
+import type { OptionRules } from '../signatures/signatures';
+import { captureRange, LIST_OPTIONS, warnOfLimits } from './key-range';
 import { asBytes, entryOf, expiresAtOf } from './values';
 
 /** Rows of a range, as the store or a transaction has them. */
 export interface RowSource {
+  /** Name of the call in warnings. */
+  readonly name: string;
+  readonly rules: OptionRules;
   readonly calls: Calls;
   /** Maximum number of rows to fetch at a time. */
   readonly pageRows: number;
@@ -38,13 +43,12 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
 
   async function* iterate(ending: Ending): AsyncGenerator<Key, void> {
     const whole = captured();
-    const { limit, reverse, keysOnly, metadata, after } = listOptionsOf(
-      source.calls.check(
-        options === undefined ? {} : options,
-        isShared ? NOT_FOR_RANGES : NOT_FOR_ENTRIES,
-        LIST_OPTIONS,
-      ),
-    );
+    const { calls, name, rules } = source;
+    const checked = options === undefined ? {} : options;
+    checkObject(checked, 'options');
+    checkOptions(calls, name, isShared ? withRange(rules) : rules, checked);
+    warnOfLimits(calls, name, range, checked);
+    const { limit, reverse, keysOnly, metadata, after } = listOptionsOf(checked);
     const order = { ...whole, reverse, scope: hasPrefix ? undefined : ALL_KEYS };
     const rest = after === undefined ? order : rangeAfter(order, keyOfCursor(order, after, 'after'), order);
     let left = limit;
@@ -73,14 +77,21 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
 }
 
 /** Adds the members of `Entries` to an iteration. */
-export function withCursor<T>(iteration: AsyncGenerator<T>, cursor: () => string | undefined): Entries<T> {
+function withCursor<T>(iteration: AsyncGenerator<T>, cursor: () => string | undefined): Entries<T> {
   const toArray = async (): Promise<T[]> => {
     const all: T[] = [];
     for await (const entry of iteration) all.push(entry);
     return all;
   };
-  return Object.defineProperties(iteration, { cursor: { get: cursor }, toArray: { value: toArray } }) as Entries<T> &
-    AsyncGenerator<T>;
+  return Object.defineProperties(iteration, {
+    cursor: { get: cursor },
+    toArray: { value: toArray, writable: true },
+  }) as Entries<T> & AsyncGenerator<T>;
+}
+
+/** Returns the rules for an object that is both the range and the options. */
+function withRange({ names }: OptionRules): OptionRules {
+  return { names: [...names, 'prefix', 'start', 'end'], refused: NOT_FOR_RANGES };
 }
 
 function listOptionsOf(options: Readonly<Record<string, unknown>>) {

@@ -1,8 +1,10 @@
 import { isUint8Array } from 'node:util/types';
 import { coversAllKeys, rangeOf, type ScanRange } from '@synod/routing';
 import type { KeyRange } from '../api/key-values';
-import { bytesOf, checkFields, checkObject, invalid, wrong } from '../arguments';
-import { checkRefused, NOT_FOR_RANGES } from '../refused-options';
+import type { CallOptions } from '../api/options';
+import { bytesOf, checkFields, checkObject, invalid, isOrdinary, wrong } from '../arguments';
+import type { Calls } from '../calls';
+import { checkRefused, NOT_FOR_RANGES } from '../signatures/refused-options';
 
 /** Fields of a range. The last two let an application pass one object as both range and options. */
 const FIELDS = ['prefix', 'start', 'end', 'signal', 'timeoutMs'];
@@ -40,6 +42,15 @@ export function rangeToDelete(given: unknown, { all = false }: { readonly all?: 
       throw invalid(`${bound} is empty or undefined; leave it out to delete without that bound`);
   }
   return range;
+}
+
+/** Warns about a signal or a time limit that only the range has. A call takes them from its options. */
+export function warnOfLimits(calls: Calls, call: string, range: unknown, options: CallOptions): void {
+  if (!isOrdinary(range)) return;
+  for (const name of ['signal', 'timeoutMs'] as const) {
+    if (range[name] !== undefined && range[name] !== options[name])
+      calls.warnOnce(`${call} ignores ${name} in the range; pass it in the options`);
+  }
 }
 
 function scanRangeOf(given: unknown, options: readonly string[]): ScanRange {

@@ -15,10 +15,10 @@ import type { Bytes, CallOptions } from '../api/options';
 import type { KeyWatch, KeyWatchOptions, WatchedKeys } from '../api/watches';
 import { checkFunction, checkInteger, wrong } from '../arguments';
 import type { Calls } from '../calls';
-import { NOT_FOR_GETS, NOT_FOR_RANGE_DELETIONS, NOT_FOR_WRITES } from '../refused-options';
+import { ENTRIES_OPTIONS } from '../signatures/signatures';
 import { entriesOf, type RowSource } from './entries';
 import type { JsonLosses } from './json-losses';
-import { rangeToDelete } from './key-range';
+import { rangeToDelete, warnOfLimits } from './key-range';
 import { asBytes, asJson, asText, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 import { watchOf } from './watch';
 
@@ -46,7 +46,7 @@ export class StoredKeyValues implements KeyValues {
   }
 
   async getEntry(given: Bytes, options?: GetOptions): Promise<Entry | undefined> {
-    const call = this.calls.begin(options, NOT_FOR_GETS);
+    const call = this.calls.begin(options);
     const key = keyOf(given);
     // A node of an earlier release leaves out the deadline.
     await this.store.router.require('key-deadlines', 'getEntry', { call });
@@ -61,7 +61,7 @@ export class StoredKeyValues implements KeyValues {
   async putJson(key: Bytes, value: unknown, options?: WriteOptions): Promise<void> {
     const json = toJson(value);
     this.losses.check(value, json);
-    await this.put(key, json, options);
+    await this.mutate({ kind: 'put', key: keyOf(key), value: valueOf(json), ttlMs: options?.ttlMs }, options);
   }
 
   async delete(key: Bytes, options?: CallOptions): Promise<void> {
@@ -69,9 +69,10 @@ export class StoredKeyValues implements KeyValues {
   }
 
   async deleteRange(given: KeyRange | Bytes, options: DeleteRangeOptions = {}): Promise<number> {
-    const nextCall = (): Call => this.calls.begin(options, NOT_FOR_RANGE_DELETIONS);
+    const nextCall = (): Call => this.calls.begin(options);
     nextCall();
     const range = rangeToDelete(given, options);
+    warnOfLimits(this.calls, 'kv.deleteRange', given, options);
     const { onProgress } = options;
     if (onProgress !== undefined) checkFunction(onProgress, 'onProgress');
     return deleteRange(this.store, range, {
@@ -114,6 +115,8 @@ export class StoredKeyValues implements KeyValues {
   entries(range?: KeyRange | Bytes, options?: ListOptions & CallOptions): Entries<Entry> {
     const { store, calls, pageRows } = this;
     const source: RowSource = {
+      name: 'kv.entries',
+      rules: ENTRIES_OPTIONS,
       calls,
       pageRows,
       // The time limit applies to each page, because the time between pages is the caller's.
@@ -136,7 +139,7 @@ export class StoredKeyValues implements KeyValues {
     options: GetOptions | undefined,
     convert: (key: Buffer, value: Buffer) => T,
   ): Promise<T | undefined> {
-    const call = this.calls.begin(options, NOT_FOR_GETS);
+    const call = this.calls.begin(options);
     const key = keyOf(given);
     const { value } = await this.fetch(key, options, call);
     return value && convert(key, value);
@@ -159,7 +162,7 @@ export class StoredKeyValues implements KeyValues {
   }
 
   private mutate(mutation: Mutation, options: CallOptions | undefined): Promise<Mutated> {
-    const call = this.calls.begin(options, NOT_FOR_WRITES);
+    const call = this.calls.begin(options);
     checkTtl(mutation.ttlMs, 'ttlMs');
     return this.store.direct.mutate(mutation, call);
   }

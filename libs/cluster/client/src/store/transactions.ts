@@ -18,15 +18,11 @@ import type {
   Transaction,
   TransactionOptions,
 } from '../api/transactions';
-import { checkBigint, checkFunction, checkInteger, wrong } from '../arguments';
+import { checkBigint, checkFunction, checkInteger, checkObject, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import type { Ending } from '../iteration';
-import {
-  NOT_FOR_SNAPSHOTS,
-  NOT_FOR_TRANSACTION_READS,
-  NOT_FOR_TRANSACTION_WRITES,
-  NOT_FOR_TRANSACTIONS,
-} from '../refused-options';
+import { guard } from '../signatures/guard';
+import { SNAPSHOT, TRANSACTION_ENTRIES_OPTIONS } from '../signatures/signatures';
 import { entriesOf, type RowSource } from './entries';
 import type { JsonLosses } from './json-losses';
 import { copyOneShot } from './one-shot';
@@ -55,11 +51,17 @@ export class Transactions {
   }
 
   async snapshot<T>(work: (snapshot: Snapshot) => Promise<T>, options: SnapshotOptions | undefined): Promise<T> {
-    const call = this.calls.begin(options, NOT_FOR_SNAPSHOTS);
+    const call = this.calls.begin(options);
     checkFunction(work, 'the work of a snapshot');
     const at = options?.at;
     if (at !== undefined) checkBigint(at, 'at');
-    return (await this.store.transactions.read((buffered) => work(this.open(buffered, call)), at, { call })).value;
+    return (
+      await this.store.transactions.read(
+        (buffered) => work(guard(this.calls, SNAPSHOT, this.open(buffered, call))),
+        at,
+        { call },
+      )
+    ).value;
   }
 
   async execute(transaction: OneShot, options: TransactionOptions | undefined): Promise<OneShotResult> {
@@ -77,7 +79,7 @@ export class Transactions {
     options: TransactionOptions | undefined,
     work: (buffered: BufferedTransaction, call: Call) => Promise<T>,
   ): Promise<T> {
-    const call = this.calls.begin(options, NOT_FOR_TRANSACTIONS);
+    const call = this.calls.begin(options);
     const maxAttempts = options?.attemptsMax;
     if (maxAttempts !== undefined && maxAttempts !== Infinity) checkInteger(maxAttempts, 'attemptsMax', 1);
     return (await this.store.transactions.run((buffered) => work(buffered, call), { call, maxAttempts })).value;
@@ -134,35 +136,43 @@ export class OpenTransaction implements StoreTransaction {
 
   entries(range?: KeyRange | Bytes, options?: ListOptions): Entries<Entry> {
     return entriesOf(
-      { calls: this.calls, pageRows: this.pageRows, pages: (rest, paging, ending) => this.pages(rest, paging, ending) },
+      {
+        name: 'entries of a transaction or snapshot',
+        rules: TRANSACTION_ENTRIES_OPTIONS,
+        calls: this.calls,
+        pageRows: this.pageRows,
+        pages: (rest, paging, ending) => this.pages(rest, paging, ending),
+      },
       range,
       options,
     );
   }
 
   put(key: Bytes, value: Bytes, options?: unknown): void {
-    const write = { key: keyOf(key), value: valueOf(value) };
-    if (options === undefined) return this.buffered.write(write);
-    this.buffered.write({
-      ...write,
-      ...expiryOf(this.calls.check(options, NOT_FOR_TRANSACTION_WRITES, ['expiresAt'])),
-    });
+    this.write(key, value, options);
   }
 
   putJson(key: Bytes, value: unknown, options?: unknown): void {
     const json = toJson(value);
     this.losses.check(value, json);
-    this.put(key, json, options);
+    this.write(key, json, options);
   }
 
   delete(key: Bytes): void {
     this.buffered.write({ key: keyOf(key), value: undefined });
   }
 
-  increment(key: Bytes, by = 1, given: unknown = {}): void {
-    const options = this.calls.check(given, NOT_FOR_TRANSACTION_WRITES);
+  increment(key: Bytes, by = 1, options: unknown = {}): void {
+    checkObject(options, 'options');
     checkInteger(by, 'the increment', Number.MIN_SAFE_INTEGER);
     this.buffered.increment(keyOf(key), by, expiryOf(options).ttlMs);
+  }
+
+  private write(key: Bytes, value: Bytes, options: unknown): void {
+    const write = { key: keyOf(key), value: valueOf(value) };
+    if (options === undefined) return this.buffered.write(write);
+    checkObject(options, 'options');
+    this.buffered.write({ ...write, ...expiryOf(options) });
   }
 
   private async read<T>(
@@ -172,7 +182,7 @@ export class OpenTransaction implements StoreTransaction {
   ): Promise<T | undefined> {
     const key = keyOf(given);
     // `keys.map(tx.get, tx)` passes an index.
-    const reading = readOptionsOf(this.calls, typeof options === 'number' ? undefined : options);
+    const reading = readOptionsOf(typeof options === 'number' ? undefined : options);
     this.reading++;
     try {
       const row = await this.buffered.getRow(key, reading).catch((error: unknown) => this.readAlone(key, error));
@@ -208,9 +218,10 @@ export class OpenTransaction implements StoreTransaction {
   }
 }
 
-function readOptionsOf(calls: Calls, options: unknown): ReadOptions {
+function readOptionsOf(options: unknown): ReadOptions {
   if (options === undefined) return {};
-  const { lock = false } = calls.check(options, NOT_FOR_TRANSACTION_READS);
+  checkObject(options, 'options');
+  const { lock = false } = options;
   if (typeof lock !== 'boolean') throw wrong(lock, 'lock', 'true or false');
   return { lock };
 }

@@ -2,13 +2,12 @@ import { isUint8Array } from 'node:util/types';
 import { type Change, KEY_BYTES_MAX, type WatchedKeys } from '@synod/messages';
 import type { OpenWatch, StoreWatches, WatchOptions } from '@synod/routing';
 import type { ChangeBatch, KeyChange, KeyWatch, KeyWatchOptions } from '../api/watches';
-import { bytesOf, checkFields, invalid, wrong } from '../arguments';
+import { bytesOf, checkFields, checkObject, invalid, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { endable, Ending } from '../iteration';
-import { NOT_FOR_WATCHES } from '../refused-options';
+import { checkOptions } from '../signatures/guard';
+import { WATCH_OPTIONS } from '../signatures/signatures';
 import { asBytes, entryOf, expiresAtOf, keyOf } from './values';
-
-const OPTIONS = ['after', 'snapshot', 'keysOnly', 'progress'];
 
 /** Implements `kv.watch`. Reports wrong arguments when `ready` or the iteration is awaited. */
 export function watchOf(
@@ -54,8 +53,9 @@ function watchedKeysOf(given: unknown): WatchedKeys {
   return key === undefined ? prefixOf(prefix) : { key: keyOf(key), isPrefix: false };
 }
 
-function optionsOf(calls: Calls, given: unknown = {}): WatchOptions {
-  const options = calls.check(given, NOT_FOR_WATCHES, OPTIONS);
+function optionsOf(calls: Calls, options: unknown = {}): WatchOptions {
+  checkObject(options, 'options');
+  checkOptions(calls, 'kv.watch', WATCH_OPTIONS, options);
   const { signal, timeoutUs } = calls.begin(options);
   const flag = (name: string): boolean => {
     const value = options[name] ?? false;

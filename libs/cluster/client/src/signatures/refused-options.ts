@@ -1,4 +1,4 @@
-import { invalid } from './arguments';
+import { invalid } from '../arguments';
 
 // Options that a call would ignore with harm: those of our other calls, and those of well-known libraries such as BullMQ, pg-boss,
 // Graphile Worker, Redis clients, Deno KV, Level, Prisma, etcd3 and Redlock.
