@@ -1,4 +1,5 @@
 import { decodeSettings, idTag, type QueueKeys } from '@synod/queues';
+import { SynodError } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { MessageState, QueueCounts, Selection, StoredMessage } from '../api/queues';
 import type { Snapshot } from '../api/transactions';
@@ -14,6 +15,13 @@ const BATCH_MAX = 200;
 type Choice = Pick<Selection, 'state' | 'id'>;
 /** Step for some messages that the transaction has read. Returns the number that it has changed. */
 type Move = (tx: StoreTransaction, batch: readonly Found[]) => Promise<number>;
+
+/** Progress of a retry or a purge. */
+interface Progress {
+  changed: number;
+  /** Whether a batch may be committing. The snapshot around it can reach the time limit first. */
+  isWriting: boolean;
+}
 
 const RANGES: Readonly<Record<MessageState, readonly Range[]>> = {
   waiting: ['due', 'held'],
@@ -68,7 +76,10 @@ export async function retry(
     return letters.length;
   };
   const choice = { id, state: 'dead' } as const;
-  return (await changeOnly(store, keys, choice, limits, move)) ?? change(store, keys, 'dead', choice, limits, move);
+  return (
+    (await changeOnly(store, keys, choice, limits, move)) ??
+    inBatches('retried', (progress) => change(store, keys, 'dead', choice, limits, move, progress))
+  );
 }
 
 export async function purge(store: Store, keys: QueueKeys, choice: Choice, limits: () => CallOptions): Promise<number> {
@@ -80,19 +91,35 @@ export async function purge(store: Store, keys: QueueKeys, choice: Choice, limit
     for (const found of repeated) await remove(tx, keys, found);
     return batch.length;
   };
-  let count = await changeOnly(store, keys, choice, limits, move);
+  const count = await changeOnly(store, keys, choice, limits, move);
   if (count !== undefined) return count;
-  count = 0;
-  // In the direction in which messages move, so that none slips from an unread range into one that is done.
-  for (const range of ['held', 'due', 'dead'] as const) {
-    if (choice.state !== undefined && !RANGES[choice.state].includes(range)) continue;
-    count += await change(store, keys, range, choice, limits, move);
+  return inBatches('purged', async (progress) => {
+    // In the direction in which messages move, so that none slips from an unread range into one that is done.
+    for (const range of ['held', 'due', 'dead'] as const) {
+      if (choice.state !== undefined && !RANGES[choice.state].includes(range)) continue;
+      await change(store, keys, range, choice, limits, move, progress);
+    }
+    if (choice.state === undefined && choice.id === undefined) {
+      await sweepPlaces(store, keys, limits);
+      await store.kv.delete(keys.about, limits());
+    }
+  });
+}
+
+/**
+ * Runs a change of many messages, and returns their number.
+ * @throws {SynodError} `outcome-unknown` if it fails halfway, because every other kind promises that nothing has changed
+ */
+async function inBatches(verb: string, work: (progress: Progress) => Promise<void>): Promise<number> {
+  const progress: Progress = { changed: 0, isWriting: false };
+  try {
+    await work(progress);
+    return progress.changed;
+  } catch (cause) {
+    if (!(cause instanceof SynodError) || (progress.changed === 0 && !progress.isWriting)) throw cause;
+    const done = `the call stopped after it had ${verb} ${progress.changed} or more messages`;
+    throw new SynodError('outcome-unknown', `${done}; call it again for the rest: ${cause.message}`, { cause });
   }
-  if (choice.state === undefined && choice.id === undefined) {
-    await sweepPlaces(store, keys, limits);
-    await store.kv.delete(keys.about, limits());
-  }
-  return count;
 }
 
 /** Deletes the places whose messages a worker of an earlier release has finished. */
@@ -125,7 +152,7 @@ async function changeOnly(
   }, limits());
 }
 
-/** Changes the chosen messages of one snapshot in batches. Leaves out those that run, or have changed since. Returns their number. */
+/** Changes the chosen messages of one snapshot in batches. Leaves out those that run, or have changed since. */
 function change(
   store: Store,
   keys: QueueKeys,
@@ -133,7 +160,8 @@ function change(
   choice: Choice,
   limits: () => CallOptions,
   move: Move,
-): Promise<number> {
+  progress: Progress,
+): Promise<void> {
   const commit = (batch: readonly Found[]): Promise<number> =>
     store.transaction(async (tx) => {
       const [present] = await Promise.all([
@@ -147,14 +175,21 @@ function change(
     }, limits());
   return store.snapshot(async (now) => {
     const batch: Found[] = [];
-    let count = 0;
+    const flush = async (): Promise<void> => {
+      progress.isWriting = true;
+      try {
+        progress.changed += await commit(batch.splice(0));
+      } finally {
+        progress.isWriting = false;
+      }
+    };
     for await (const found of scan(now, keys, [range])) {
       if (found.state === 'running' || !isChosen(found, choice)) continue;
       // A transaction may scan a hundred times, and the head of a group may need a scan.
       const batchMax = range === 'due' && found.row?.group !== undefined ? 50 : BATCH_MAX;
-      if (batch.push(found) >= batchMax) count += await commit(batch.splice(0));
+      if (batch.push(found) >= batchMax) await flush();
     }
-    return batch.length === 0 ? count : count + (await commit(batch));
+    if (batch.length > 0) await flush();
   }, limits());
 }
 
