@@ -108,7 +108,10 @@ async function list(names: readonly string[], options: ListOptions): Promise<voi
 
 async function peek(name: string, options: ChoiceOptions): Promise<void> {
   const { state, id, limit } = options;
-  printMessages(await withClient(options, ({ queues }) => queues.peek(name, { state, id, limit })), options);
+  printMessages(
+    await withClient(options, ({ queues }) => queues.peek(name, { state, limit, ...(id !== undefined && { id }) })),
+    options,
+  );
 }
 
 async function get(name: string, id: string, options: PrintOptions): Promise<void> {
@@ -157,7 +160,7 @@ function printMessages(messages: readonly StoredMessage[], options: PrintOptions
 
 async function retry(name: string, options: ChoiceOptions): Promise<void> {
   const { id } = options;
-  const count = await withClient(options, ({ queues }) => queues.retry(name, { id }));
+  const count = await withClient(options, ({ queues }) => queues.retry(name, id === undefined ? {} : { id }));
   if (count === 0 && id !== undefined)
     throw new SynodError('not-found', `the queue has no dead letter with the id ${id}`);
   process.stdout.write(`Enqueued ${count} ${count === 1 ? 'message' : 'messages'} again.\n`);
@@ -168,7 +171,7 @@ async function purge(name: string, options: ChoiceOptions): Promise<void> {
   if (state === undefined && id === undefined && all !== true)
     throw new UsageError('choose the messages to delete with --state, --id or --all');
   const count = await withClient(options, ({ queues }) =>
-    queues.purge(name, { state, ...(id !== undefined && { id }) }),
+    queues.purge(name, { ...(state !== undefined && { state }), ...(id !== undefined && { id }) }),
   );
   if (count === 0 && id !== undefined)
     throw new SynodError('not-found', `the queue has no such message with the id ${id}, or it is running`);

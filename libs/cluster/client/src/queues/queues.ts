@@ -248,6 +248,7 @@ class StoredQueues implements Queues {
 
   async peek<T>(queue: string, options: Parameters<Queues['peek']>[1] = {}): Promise<StoredMessage<T>[]> {
     const [limits, keys, choice] = [this.calls.steps(options), keysOf(queue), choiceOf(options, ['state', 'limit'])];
+    this.calls.warnOfUndefined('queues.peek', options, ['id']);
     const { limit = PEEK_LIMIT } = options;
     if (limit !== Infinity) checkInteger(limit, 'limit', 1);
     return (await this.store.snapshot((now) => peek(now, keys, choice, limit), limits())) as StoredMessage<T>[];
@@ -255,6 +256,7 @@ class StoredQueues implements Queues {
 
   async retry(queue: string, options: Omit<Selection, 'state'> = {}): Promise<number> {
     const limits = this.calls.steps(options);
+    this.calls.warnOfUndefined('queues.retry', options, ['id']);
     return retry(this.store, keysOf(queue), choiceOf(options, []).id, limits);
   }
 
@@ -263,6 +265,7 @@ class StoredQueues implements Queues {
     if (choice.state === 'running') throw invalid('running messages cannot be purged; close their workers first');
     if ('id' in options && options.id === undefined && options.state === undefined)
       throw invalid('id is undefined; to purge the whole queue, pass no id');
+    if (choice.id === undefined) this.calls.warnOfUndefined('queues.purge', options, ['id', 'state']);
     return purge(this.store, keys, choice, limits);
   }
 }

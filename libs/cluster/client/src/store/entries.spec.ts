@@ -20,3 +20,19 @@ it('a list continues at its cursor within bounds that have moved', async () => {
     await expect(next({ start: '7', end: '9' })).rejects.toThrow('not a cursor');
   }
 });
+
+it.each([undefined, null, {}, { start: 'a' }])('the prefix %j from a request is refused', async (given) => {
+  const { kv } = new MemoryClient().synod;
+  const range = { prefix: given as never };
+  await expect(kv.entries(range).toArray()).rejects.toThrow('prefix');
+  await expect(kv.deleteRange(range)).rejects.toThrow('prefix');
+  await expect(kv.watch(range).ready).rejects.toThrow('prefix');
+});
+
+it('an empty range in a list and an undefined bound in a deletion keep their meaning, and get a warning', async () => {
+  const { synod, time, warnings } = new MemoryClient();
+  await time.until(synod.kv.put('k', ''));
+  expect(await time.until(synod.kv.entries({}).toArray())).toHaveLength(1);
+  expect(await time.until(synod.kv.deleteRange({ start: 'a', end: undefined as never }, { all: true }))).toBe(1);
+  expect(warnings).toEqual([expect.stringContaining('{} selects all'), expect.stringContaining('end is undefined')]);
+});

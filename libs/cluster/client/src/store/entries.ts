@@ -1,7 +1,15 @@
 import type { Row } from '@synod/messages';
-import { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder, rangeAfter, type ScanRange } from '@synod/routing';
+import {
+  ALL_KEYS,
+  coversAllKeys,
+  cursorAfter,
+  keyOfCursor,
+  type ListOrder,
+  rangeAfter,
+  type ScanRange,
+} from '@synod/routing';
 import type { Entries, Entry, Key, KeyRange, ListOptions } from '../api/key-values';
-import { checkInteger, checkObject, wrong } from '../arguments';
+import { checkInteger, checkObject, isOrdinary, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { endable, type Ending } from '../iteration';
 import { checkOptions } from '../signatures/guard';
@@ -47,6 +55,8 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
     const checked = options === undefined ? {} : options;
     checkObject(checked, 'options');
     checkOptions(calls, name, isShared ? withRange(rules) : rules, checked);
+    if (isOrdinary(range) && Object.keys(range).length === 0 && coversAllKeys(whole))
+      calls.warnOnce(`${name}: the range {} selects all keys; pass no range if you mean that`);
     warnOfLimits(calls, name, range, checked);
     const { limit, reverse, keysOnly, metadata, after } = listOptionsOf(checked);
     const order = { ...whole, reverse, scope: hasPrefix ? undefined : ALL_KEYS };

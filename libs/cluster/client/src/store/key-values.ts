@@ -72,6 +72,7 @@ export class StoredKeyValues implements KeyValues {
     const nextCall = (): Call => this.calls.begin(options);
     nextCall();
     const range = rangeToDelete(given, options);
+    this.calls.warnOfUndefined('kv.deleteRange', given, ['prefix', 'start', 'end']);
     warnOfLimits(this.calls, 'kv.deleteRange', given, options);
     const { onProgress } = options;
     if (onProgress !== undefined) checkFunction(onProgress, 'onProgress');

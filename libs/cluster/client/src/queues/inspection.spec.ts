@@ -1,0 +1,42 @@
+import { aQueue } from '../testing/memory-queues';
+
+it('a purge that fails halfway says so, and the next one does the rest', async () => {
+  const { client, synod, queues, settle } = aQueue();
+  await settle(Promise.all(Array.from({ length: 250 }, (_, data) => queues.enqueue('mail', data))));
+  const { transactions } = synod.store;
+  const run = transactions.run.bind(transactions);
+  let endOutage = (): void => undefined;
+  jest
+    .spyOn(transactions, 'run')
+    .mockImplementationOnce((...args) => run(...args).finally(() => (endOutage = client.beginOutage())));
+  await expect(settle(queues.purge('mail', { timeoutMs: 5_000 }))).rejects.toMatchObject({
+    kind: 'outcome-unknown',
+    message: expect.stringContaining('purged 200 or more') as unknown,
+  });
+  await expect(settle(queues.purge('mail', { timeoutMs: 5_000 }))).rejects.toMatchObject({ kind: 'unavailable' });
+  endOutage();
+  expect(await settle(queues.purge('mail'))).toBe(50);
+});
+
+it('an undefined field keeps its meaning in a selection, and gets one warning', async () => {
+  const { queues, enqueue, settle, warnings } = aQueue();
+  for (const choice of [{ state: undefined }, { state: 'waiting', id: undefined }] as const) {
+    await enqueue(1);
+    await settle(queues.retry('mail', { id: undefined }));
+    expect(await settle(queues.purge('mail', choice))).toBe(1);
+  }
+  expect(warnings.map((text) => text.split(' is undefined')[0])).toEqual([
+    'queues.retry: id',
+    'queues.purge: state',
+    'queues.purge: id',
+  ]);
+});
+
+it.each([{}, { gt: '' }, ['a'], null].map((id) => [id]))('the id %j from a request is refused', async (given) => {
+  const { queues } = aQueue();
+  const id = given as never;
+  for (const call of ['peek', 'retry', 'purge'] as const)
+    await expect(queues[call]('mail', { id })).rejects.toThrow('id is');
+  for (const call of ['get', 'cancel', 'result'] as const)
+    await expect(queues[call]('mail', id)).rejects.toThrow('id is');
+});
