@@ -51,9 +51,8 @@ const STOP_MS = 5_000;
  * await cluster.stop();
  * ```
  */
-export function startCluster(options?: TestClusterOptions): Promise<TestCluster>;
-export async function startCluster(options: TestClusterOptions = {}, ...surplus: unknown[]): Promise<TestCluster> {
-  warnOfIgnored(options, surplus);
+export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  warnOfIgnored(options, arguments.length);
   const { program = installedProgram(), secure = false } = options;
   for (let attempt = 1; ; attempt++) {
     const folder = await mkdtemp(path.join(tmpdir(), 'synod-test-'));
@@ -69,14 +68,14 @@ export async function startCluster(options: TestClusterOptions = {}, ...surplus:
   }
 }
 
-function warnOfIgnored(options: unknown, surplus: readonly unknown[]): void {
+function warnOfIgnored(options: unknown, argumentCount: number): void {
   const ignored =
     typeof options === 'object'
       ? Object.entries(options ?? {})
           .filter(([name, value]) => value !== undefined && name !== 'program' && name !== 'secure')
           .map(([name]) => `the option "${name}"`)
       : ['an argument that is no object'];
-  if (surplus.some((each) => each != null)) ignored.push('further arguments');
+  if (argumentCount > 1) ignored.push('further arguments');
   if (ignored.length > 0)
     process.emitWarning(`synod: startCluster({ secure, program }) ignores ${ignored.join(' and ')}`);
 }
