@@ -22,7 +22,7 @@ export function guard<T extends object>(calls: Warnings, surface: Surface, owner
       try {
         checkArguments(calls, signature, args);
       } catch (error) {
-        if (signature.isSync) throw error;
+        if (signature.isSync || !(error instanceof Error)) throw error;
         return Promise.reject(error);
       }
       const result = method.apply(owner, args);
