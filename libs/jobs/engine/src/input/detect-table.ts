@@ -69,7 +69,9 @@ function tableIn(
     .map((title) => `skipped the title ${shown(title)} of ${file}; input.skipLines overrides this`);
   if (dialect.trim && reading.trim === undefined)
     remarks.push(`dropped the spaces around the fields of ${file}; input.trim overrides this`);
-  if (!dialect.trim && reading.trim === undefined && isPadded(rows.slice(1), dialect))
+  const [padsHeader, ...padsRows] = rows.map((row) => isPadded([row], dialect));
+  const seemsPadded = isPadded(rows.slice(1), dialect) || (padsHeader === true && padsRows.includes(true));
+  if (!dialect.trim && reading.trim === undefined && seemsPadded)
     remarks.push(`kept the spaces after the delimiters of ${file}; input.trim drops them`);
   const others = sample.width === 1 ? rivals : [sample];
   if (titleLines === 0 && skipLines === undefined && others.some((other) => provenTitles(other) > 0))
