@@ -20,6 +20,10 @@ export type { JobOutput } from './files/output';
 export { stagingFolderOf } from './files/output-folder';
 export { resultFiles } from './files/result-files';
 export { needsScan, parquetSizes, splitStarts, startOfIndivisible } from './files/file-cuts';
+// Records of one file, outside a job.
+export { type FileRecord, type FileRecords, openRecords } from './local/file-records';
+export type { Annotation } from './input/projection';
+export { type Reading, READING_RULES } from './settings/reading';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor } from './tasks/executor';
 export type { ExecutorPorts } from './attempt/ports';

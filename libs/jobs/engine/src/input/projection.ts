@@ -10,10 +10,15 @@ export interface Demand {
   readonly batchRows?: number | undefined;
 }
 
+/** Parquet type that a value no longer shows once it is text or a number. */
+export type Annotation = 'timestamp' | 'local timestamp' | 'day' | 'time of day' | 'decimal' | 'int64' | 'JSON text';
+
 /** Settings for reading one file. */
 export interface FileReading extends Reading, Demand {
   /** Columns that the folders above the file give. */
   readonly folders?: readonly FolderColumn[];
+  /** Function whose result takes the place of each Parquet value with such a type. JSON arrives unparsed. */
+  readonly annotate?: (annotation: Annotation, value: unknown) => unknown;
 }
 
 /** Columns that the rows of one file have. */

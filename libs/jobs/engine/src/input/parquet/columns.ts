@@ -168,7 +168,7 @@ class EntryQueue {
 
 /** Returns the key of a map as text. Older writers store text as bytes without an annotation. */
 function keyText(key: unknown): string {
-  if (typeof key !== 'object') return (key as string | number | bigint | boolean).toString();
+  if (key !== null && !ArrayBuffer.isView(key)) return (key as string | number | bigint | boolean).toString();
   if (key !== null && isUtf8(key as Uint8Array)) return Buffer.from(key as Uint8Array).toString();
   throw new Error('it is a map whose keys cannot be text; name the other columns in input.columns');
 }

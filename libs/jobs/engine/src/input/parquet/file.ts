@@ -16,7 +16,7 @@ import { columnReader } from './columns';
 import { type Library, loadLibrary } from './library';
 import { type Leaf, Pages } from './pages';
 import { type Shape, shapeOf } from './schema';
-import { leafType } from './types';
+import { annotated, leafType } from './types';
 
 /** Maximum number of cells in a batch, so that a wide table has short batches. */
 const BATCH_CELLS_MAX = 2 ** 17;
@@ -82,7 +82,7 @@ export class ParquetFile {
     if (repeated !== undefined)
       throw badInput(`in ${document.name}, the column ${JSON.stringify(repeated)} occurs twice`);
     const tools = {
-      typeOf: (element: Hyparquet.SchemaElement) => leafType(library, element, reading.invalidUtf8),
+      typeOf: (element: Hyparquet.SchemaElement) => annotated(leafType(library, element, reading.invalidUtf8), reading),
       refuse: ({ path }: Hyparquet.SchemaTree, problem: string) => this.refuse(path, problem),
     };
     // Unused columns are checked too, so that a task accepts the same files as the planner.

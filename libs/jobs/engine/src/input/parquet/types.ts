@@ -4,6 +4,7 @@ import type { SchemaElement } from 'hyparquet' with { 'resolution-mode': 'import
 import { narrowIntegers } from '@synod/kernel';
 import type { Reading } from '../../settings/reading';
 import { narrowed, parseJson } from '../../values/exact-json';
+import type { Annotation, FileReading } from '../projection';
 import type { Library } from './library';
 import { dates, timesOfDay, timestamp, timestamps } from './times';
 
@@ -48,6 +49,26 @@ export function leafType(library: Library, element: SchemaElement, invalidUtf8: 
     convert: (column) => (column.length === 0 ? [] : convert(column as never)),
     mutable: isBytes && !['UTF8', 'STRING', 'ENUM', 'UUID', 'FLOAT16', 'DECIMAL'].includes(kind),
   };
+}
+
+/** Returns a type whose values pass through `annotate`, if the reader has that function. */
+export function annotated(type: LeafType, { annotate }: FileReading): LeafType {
+  const annotation = annotationOf(type.element);
+  if (annotate === undefined || annotation === undefined) return type;
+  const convert = annotation === 'JSON text' ? unchanged : type.convert;
+  return { ...type, convert: (column) => Array.from(convert(column), (value) => annotate(annotation, value)) };
+}
+
+function annotationOf(element: SchemaElement): Annotation | undefined {
+  const { type, logical_type: logical } = element;
+  const kind = kindOf(element) ?? '';
+  if (logical?.type === 'TIMESTAMP' && !logical.isAdjustedToUTC) return 'local timestamp';
+  if (type === 'INT96' || kind.startsWith('TIMESTAMP')) return 'timestamp';
+  if (kind.startsWith('TIME')) return 'time of day';
+  if (kind === 'JSON') return 'JSON text';
+  if (kind === 'DATE') return 'day';
+  if (kind === 'DECIMAL') return 'decimal';
+  return type === 'INT64' ? 'int64' : undefined;
 }
 
 function each(convert: Convert): (column: Column) => Column {
