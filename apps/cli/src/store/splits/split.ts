@@ -1,9 +1,8 @@
-import { createInterface } from 'node:readline';
 import { Command } from 'commander';
 import { outlineShards, readStoreState, type ShardOutline, type SpannedState } from '@synod/metadata';
 import { spanText } from '@synod/records';
 import { storeSupports } from '@synod/runtime';
-import { UsageError } from '@synod/service-kit';
+import { confirm } from '../../confirmation';
 import { type EndpointOptions, withClient, withEndpoints } from '../../session';
 import { SYNOD } from '../../terminal';
 import { countText, parseCount } from '../../units';
@@ -41,7 +40,7 @@ function split(shards: readonly number[], options: SplitOptions): Promise<void> 
     const outlines = outlineShards(before);
     const cuts = [...new Set(shards)].map((shard) => ({ shard, slot: cutOf(shard, outlines) }));
     process.stderr.write(WARNING);
-    if (options.yes !== true) await confirm(`Split ${countText(cuts.length, 'shard')}?`);
+    if (options.yes !== true) await confirm(`Split ${countText(cuts.length, 'shard')}?`, 'nothing was split');
     const children: number[] = [];
     for (const cut of cuts) children.push((await order(etcd, ADMIN.SplitShard, cut)).child);
     const { descriptors } = await followStore(etcd, (store) => progressOf(store, children));
@@ -61,15 +60,6 @@ function cutOf(shard: number, outlines: readonly ShardOutline[]): number {
   const [first, end] = outline.slots;
   if (end - first < 2) throw new Error(`shard ${shard} has a single hash slot`);
   return outlines.find(({ splitsFrom }) => splitsFrom === shard)?.slots?.[0] ?? (first + end) >> 1;
-}
-
-async function confirm(question: string): Promise<void> {
-  if (!process.stdin.isTTY) throw new UsageError('nothing was split; without a terminal, confirm with --yes');
-  process.stderr.write(`${question} [y/N] `);
-  const lines = createInterface({ input: process.stdin });
-  const answer = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  if (answer.done === true || !/^y(es)?$/i.test(answer.value.trim())) throw new Error('nothing was split');
 }
 
 function progressOf(store: SpannedState, children: readonly number[]): Progress | undefined {
