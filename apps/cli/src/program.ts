@@ -2,6 +2,7 @@ import { RELEASE } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { Command, CommanderError, Help, type Option } from 'commander';
 import { exitCodeOf, lineOf } from './failure';
+import { refusingRepeats } from './repeated-options';
 import { CONNECTION_OPTIONS } from './session';
 import { colorsOf, SYNOD, type TextStream } from './terminal';
 import { collectionCommand } from './collections/collection';
@@ -51,7 +52,10 @@ export const COMMANDS = {
     settingsCommand(),
     upgradeCommand(),
   ],
-  'Use the sharded store': () => [kvCommand(), collectionCommand(), txnCommand(), queueCommand(), backupCommand()],
+  'Use the sharded store': () => [
+    ...[kvCommand(), collectionCommand(), txnCommand(), queueCommand()].map(refusingRepeats),
+    backupCommand(),
+  ],
   'Run jobs': () => [mrCommand()],
   'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],
   'Operate the coordination service': () => [memberCommand()],

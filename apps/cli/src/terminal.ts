@@ -88,5 +88,15 @@ export function progressBar(stream: NodeJS.WriteStream, firstText: string): Prog
   };
 }
 
+/** Shows a bar on standard error while `work` runs. */
+export function withProgress<T>(firstText: string, work: (update: ProgressBar['update']) => Promise<T>): Promise<T> {
+  const bar = progressBar(process.stderr, firstText);
+  return work((share, text) => bar.update(share, text)).finally(() => bar.stop());
+}
+
+export function warn(text: string): void {
+  process.stderr.write(`warning: ${text}\n`);
+}
+
 /** Command that runs this CLI. Under npm it is `npx synod`, because `synod` may be missing from the user's PATH. */
 export const SYNOD = process.env['npm_command'] === undefined ? 'synod' : 'npx synod';

@@ -3,6 +3,7 @@ import { UsageError } from '@synod/service-kit';
 import { Command, InvalidArgumentError } from 'commander';
 import type { Entries, Key, KeyValue } from '@synod/sdk';
 import { SynodError } from '@synod/runtime';
+import { fitsNumber, isDecimal } from '../exact-values';
 import { ConditionError } from '../failure';
 import { escapeBytes } from '../format';
 import { addRangeCommands } from '../keys/range-commands';
@@ -176,5 +177,6 @@ function atLeast(least: number): (text: string) => number {
 }
 
 function isInteger(text: string): boolean {
-  return text.trim() !== '' && Number.isSafeInteger(Number(text));
+  const isRounded = isDecimal(text.trim()) && !fitsNumber(text.trim());
+  return text.trim() !== '' && Number.isSafeInteger(Number(text)) && !isRounded;
 }

@@ -2,6 +2,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { SynodError } from '@synod/runtime';
 import type { MessageOptions, MessageState, QueueCounts, Schedule, StoredMessage } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
+import { lossIn, parseTime } from '../exact-values';
 import { escapeBytes, table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { parseDuration } from '../units';
@@ -256,16 +257,20 @@ function timeText(timeMs: number): string {
 }
 
 function jsonOf(given: string): unknown {
+  let data: unknown;
   try {
-    return JSON.parse(given);
+    data = JSON.parse(given);
   } catch {
     throw new InvalidArgumentError('expected JSON; text needs double quotes');
   }
+  const loss = lossIn(given);
+  if (loss !== undefined) throw new InvalidArgumentError(loss);
+  return data;
 }
 
 function dateOf(given: string): Date {
-  const date = new Date(given);
-  if (/^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(given) && !Number.isNaN(date.getTime())) return date;
+  const date = parseTime(given)?.date;
+  if (/^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(given) && date !== undefined) return date;
   throw new InvalidArgumentError('expected a time with its zone, such as 2030-01-31T08:00:00Z');
 }
 

@@ -1,0 +1,71 @@
+// `Number`, `Date` and `JSON.parse` change some values without a word. These functions notice that.
+
+const DECIMAL = /^[+-]?(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
+const TIME =
+  /^((?:[+-]\d\d)?\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i;
+/** Strings, names with their colon, braces and numbers of valid JSON. */
+export const JSON_TOKENS = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:\s*)?|[{}]|-?\d[\d.eE+-]*/g;
+
+export function isDecimal(text: string): boolean {
+  return DECIMAL.test(text);
+}
+
+/** Reports whether a number gives back all digits of a decimal text. */
+export function fitsNumber(text: string): boolean {
+  const number = Number(text);
+  if (!Number.isFinite(number)) return false;
+  const { digits, exponent } = significandOf(text);
+  const isSame = (printed: string): boolean => {
+    const other = significandOf(printed);
+    return other.digits === digits && other.exponent === exponent;
+  };
+  if (isSame(String(number))) return true;
+  // C prints the double 0.1 as 0.10000000000000001. A long integer may be an id, which must print as it was written.
+  return /[.e]/i.test(text) && digits.length <= 100 && isSame(number.toPrecision(digits.length));
+}
+
+/** Returns the digits of a decimal text without the zeros around them, and the power of ten of the last digit. */
+function significandOf(text: string): { digits: string; exponent: number } {
+  const [, whole = '', fraction = '', power = '0'] = DECIMAL.exec(text) ?? [];
+  const padded = (whole + fraction).replace(/^0+/, '');
+  let end = padded.length;
+  while (padded[end - 1] === '0') end--;
+  const exponent = end === 0 ? 0 : Number(power) - fraction.length + padded.length - end;
+  return { digits: padded.slice(0, end), exponent };
+}
+
+/** Describes the first part of valid JSON that `JSON.parse` loses; undefined if it loses nothing. */
+export function lossIn(json: string): string | undefined {
+  const open: Set<string>[] = [];
+  for (const [token, text, colon] of json.matchAll(JSON_TOKENS)) {
+    if (token === '{') open.push(new Set());
+    else if (token === '}') open.pop();
+    else if (text === undefined) {
+      if (!fitsNumber(token)) return `the number ${token} would become ${Number(token)}`;
+    } else if (colon !== undefined) {
+      const name = JSON.parse(text) as string;
+      if (open.at(-1)?.has(name) === true) return `the field ${text} occurs twice`;
+      open.at(-1)?.add(name);
+    }
+  }
+  return undefined;
+}
+
+export interface ParsedTime {
+  readonly date: Date;
+  /** Whether the text has a time of day, but no zone. `date` then assumes UTC. */
+  readonly lacksZone: boolean;
+  /** Whether the text has digits below a millisecond, which `date` lacks. */
+  readonly isRounded: boolean;
+}
+
+/** Parses ISO 8601, also as SQL databases print it. A day alone is midnight in UTC. Returns undefined for a day such as 30 February. */
+export function parseTime(text: string): ParsedTime | undefined {
+  const [, day, minute, second = '00', fraction = '', zone] = TIME.exec(text) ?? [];
+  const midnight = `${day}T00:00:00.000Z`;
+  if (new Date(midnight).toJSON() !== midnight) return undefined;
+  const offset = zone === undefined || /^[ZU]/i.test(zone) ? 'Z' : zone.padEnd(5, '0');
+  const date = new Date(`${day}T${minute ?? '00:00'}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}${offset}`);
+  if (Number.isNaN(date.getTime())) return undefined;
+  return { date, lacksZone: minute !== undefined && zone === undefined, isRounded: /[1-9]/.test(fraction.slice(3)) };
+}
