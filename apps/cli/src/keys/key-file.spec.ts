@@ -21,6 +21,10 @@ const line = (key: string, value: string, expiresAt?: Date): KeyLine => ({
   expiresAt,
 });
 
+it('a key of a collection is refused with its line', async () => {
+  await expect(read(`${GOOD}\n{"key":"\\u0000synod/c/x","value":"1"}`)).rejects.toThrow('line 2: key is reserved');
+});
+
 it('an export of any bytes is read as it was written', async () => {
   const bytes = fc
     .oneof(

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { checkKey, checkValue, TTL_MS_MAX } from '@synod/messages';
+import { checkHashedKey, checkKey, checkValue, TTL_MS_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 
 // One line of the JSON Lines format of `synod kv export` and `synod kv import`.
@@ -42,6 +42,7 @@ export function parseKeyLine(line: string, assumed?: Encoding): KeyLine & { read
   if (encoding === undefined) throw invalid(`encoding is ${quoted(named)}: write "utf8" or "base64"`);
   const [key, value] = [bytesOf(keyText, encoding, 'key'), bytesOf(valueText, encoding, 'value')];
   checkKey(key, 'key');
+  checkHashedKey(key, 'key');
   checkValue(value, 'value');
   const expiresAt = fields['expiresAt'] == null ? undefined : timeOf(fields['expiresAt']);
   // `JSON.parse` keeps only the last of two fields with one name. All values are plain by now, so each colon belongs to a field.
