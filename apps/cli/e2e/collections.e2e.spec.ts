@@ -89,6 +89,25 @@ it('an export imports whole, and a file with one bad line writes nothing', async
   expect(await printed('export', 'copy')).toBe(exported);
 });
 
+it('a copy keeps its unique index, refuses keys of another type, and is dropped only with --yes', async () => {
+  const indexes = { byMail: { fields: ['mail'], unique: true } };
+  await (await synod.collection('people', { key: ['id'], indexes })).put({ id: 1, mail: 'a' });
+  const exported = fileWith('people.jsonl', await printed('export', 'people', '--declaration'));
+  expect(await printed('import', 'twins', exported)).toBe('1 record written\n');
+  const csv = fileWith('people.csv', 'id,mail\n2,a\n');
+  expect(await printed('import', 'twins', csv)).toContain('stored records have number');
+  const typed = ['import', 'twins', csv, '--types', 'id:number'];
+  expect(await printed(...typed)).toMatch(/line 2: .*byMail.*0 records written/);
+
+  expect(await printed('drop-index', 'twins', 'byMail', '--yes')).toContain('Dropped the index');
+  expect(await printed(...typed, '--dry-run')).toContain('1 record checked');
+  expect(await printed('drop', 'twins')).toContain('confirm with --yes');
+  const twins = await synod.collection('twins');
+  expect([(await twins.describe()).indexes, await twins.find('key').count()]).toEqual([[], 1]);
+  expect(await printed('drop', 'twins', '--yes')).toContain('Dropped the collection');
+  await expect(synod.collection('twins')).rejects.toThrow('does not exist');
+});
+
 it('a job reads the records with their types, in several splits', async () => {
   const program = fileWith(
     'years.ts',

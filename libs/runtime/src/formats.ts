@@ -31,6 +31,8 @@ export const FORMATS = {
   collectionRows: 1,
   /** Cursor of a list or a query, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
   listCursor: 2,
+  /** Export of a collection that begins with its declaration. An export without that line carries no number. */
+  collectionExport: 1,
   /** Segment of a write-ahead log. */
   logSegment: 1,
   /** Snapshot file of release 0.1, which is only read. Later snapshots have etcd's format, and carry etcd's numbers. */

@@ -3,11 +3,15 @@ import { parseRecord, stringifyRecord } from '@synod/records';
 import type { Collection, CollectionInfo } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { Command } from 'commander';
+import { lossIn } from '../exact-values';
 import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { SYNOD, warn } from '../terminal';
 import { countText } from '../units';
-import { importRecords } from './import';
-import { formatRecordLine } from './record-file';
+import { dropCollection, dropIndex } from './drop';
+import { formatDeclaration, formatRecordLine } from './export-lines';
+import { importRecords } from './import/import';
+import { parseNames, withFileOptions } from './import/options';
 
 interface FindOptions extends EndpointOptions {
   readonly limit?: string;
@@ -17,7 +21,7 @@ interface FindOptions extends EndpointOptions {
 }
 
 export function collectionCommand(): Command {
-  const collection = new Command('collection').description('Query, export, import and check collections.');
+  const collection = new Command('collection').description('Query, export, import, check and drop collections.');
   const subcommand = (name: string, description: string): Command =>
     withEndpoints(collection.command(name)).description(description);
   subcommand('list', 'Show the collections with their keys and indexes.').option('--json', 'print JSON').action(list);
@@ -32,16 +36,27 @@ export function collectionCommand(): Command {
     .action(find);
   subcommand('export', 'Print all records as JSON lines, with their deadlines, from one snapshot.')
     .argument('<name>')
+    .option('--declaration', 'begin with the key and the indexes, which an import then declares')
     .action(exportRecords);
-  subcommand('import', 'Write the records of an export. Checks the whole file first.')
+  const importing = subcommand('import', 'Write the records of a file. Checks the whole file first.')
     .argument('<name>')
-    .argument('[file]', 'JSON lines, or - for standard input', '-')
-    .option('--key-fields <fields>', 'create the collection with these key fields, separated by commas')
+    .argument('[file]', "an export, JSON, mongoexport's JSON, CSV or Parquet; - for standard input", '-')
+    .option('--key-fields <fields>', 'create the collection with these key fields, separated by commas', parseNames)
     .option('--keep-existing', 'do not overwrite records that exist')
-    .action(importRecords);
+    .option('--dry-run', 'check the file and report its conversions, but write nothing');
+  withFileOptions(importing).action(importRecords);
   subcommand('check', 'Compare the indexes with the records, and fail if they differ.')
     .argument('<name>')
     .action(check);
+  subcommand('drop', 'Remove a collection with all its records. Asks first.')
+    .argument('<name>')
+    .option('--yes', 'do not ask')
+    .action(dropCollection);
+  subcommand('drop-index', 'Remove one index, and keep the records. Asks first.')
+    .argument('<name>')
+    .argument('<index>')
+    .option('--yes', 'do not ask')
+    .action(dropIndex);
   return collection;
 }
 
@@ -66,6 +81,9 @@ async function find(name: string, index: string, condition: string, options: Fin
   if (count && after !== undefined) throw new UsageError('--count counts from the first record, and takes no --after');
   const limit = options.limit === undefined ? undefined : Number(options.limit);
   const where = parseRecord(condition, 'the condition');
+  const loss = lossIn(condition);
+  if (loss !== undefined) throw new UsageError(`in the condition, ${loss}`);
+  if (count && reverse === true) warn('--reverse has no effect on --count');
   await withCollection(name, options, async (collection) => {
     const query = collection.find(index, where);
     if (count) return print(`${await query.count({ limit })}\n`);
@@ -75,8 +93,15 @@ async function find(name: string, index: string, condition: string, options: Fin
   });
 }
 
-function exportRecords(name: string, options: EndpointOptions): Promise<void> {
+function exportRecords(name: string, options: EndpointOptions & { readonly declaration?: boolean }): Promise<void> {
   return withCollection(name, options, async (collection) => {
+    if (options.declaration === true) {
+      const { key, indexes } = await collection.describe();
+      // Until a unique index is ready, the records may have duplicates, which would stop the import.
+      for (const index of indexes)
+        if (index.state !== 'ready') warn(`the index ${index.name} is still being built, and is left out`);
+      await print(formatDeclaration({ key, indexes: indexes.filter(({ state }) => state === 'ready') }));
+    }
     for await (const entry of collection.find('key').entries()) await print(formatRecordLine(entry));
   });
 }
@@ -86,7 +111,9 @@ function check(name: string, options: EndpointOptions): Promise<void> {
     const { records, entries, problems } = await collection.check();
     for (const problem of problems) await print(`${problem}\n`);
     if (problems.length > 0)
-      throw new Error('the indexes differ from the records; drop these indexes, and declare them again');
+      throw new Error(
+        `the indexes differ from the records; drop these indexes with "${SYNOD} collection drop-index", and declare them again`,
+      );
     await print(`${countText(records, 'record')} and ${countText(entries, 'index row')} agree\n`);
   });
 }

@@ -23,7 +23,7 @@ export async function* readKeyFile(chunks: AsyncIterable<Buffer>, encoding?: Enc
 }
 
 /** Yields the result of `parse` for each line that is not blank. Adds the number of the line to its errors. */
-export async function* parseLines<T>(chunks: AsyncIterable<Buffer>, parse: (text: string) => T): AsyncGenerator<T> {
+async function* parseLines<T>(chunks: AsyncIterable<Buffer>, parse: (text: string) => T): AsyncGenerator<T> {
   let number = 1;
   try {
     for await (const bytes of linesOf(asUtf8(chunks))) {

@@ -7,7 +7,7 @@ import { SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
-import { progressBar } from '../terminal';
+import { progressBar, warn } from '../terminal';
 import { countText } from '../units';
 import { type Imported, importKeys } from './import';
 import { readKeyFile } from './key-file';
@@ -64,6 +64,7 @@ function exportKeys(prefix: string, options: EndpointOptions): Promise<void> {
 }
 
 async function importFile(file: string, options: ImportOptions): Promise<void> {
+  if (options.prefix === '') warn('--prefix is empty, so all keys of the file are imported');
   const prefix = Buffer.from(options.prefix ?? '');
   const handle = await openForTwoReads(file);
   async function* lines(): AsyncGenerator<KeyLine> {
@@ -123,7 +124,7 @@ export async function openForTwoReads(file: string): Promise<FileHandle> {
   }
 }
 
-export async function* chunksOf(handle: FileHandle): AsyncGenerator<Buffer> {
+async function* chunksOf(handle: FileHandle): AsyncGenerator<Buffer> {
   for (let position = 0; ;) {
     const { buffer, bytesRead } = await handle.read({ buffer: Buffer.allocUnsafe(CHUNK_BYTES), position });
     if (bytesRead === 0) return;

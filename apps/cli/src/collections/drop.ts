@@ -1,0 +1,34 @@
+import { checkName } from '@synod/records';
+import { SynodError } from '@synod/sdk';
+import { UsageError } from '@synod/service-kit';
+import { confirm } from '../confirmation';
+import { type EndpointOptions, withClient } from '../session';
+
+interface DropOptions extends EndpointOptions {
+  readonly yes?: boolean;
+}
+
+const REFUSAL = 'nothing was dropped';
+
+export function dropCollection(name: string, options: DropOptions): Promise<void> {
+  checkName(name, 'a collection');
+  return withClient(options, async (synod) => {
+    const collection = await synod.collection(name);
+    if (options.yes !== true) await confirm(`Drop the collection ${name} with all its records?`, REFUSAL);
+    await collection.drop();
+    process.stdout.write(`Dropped the collection ${name}.\n`);
+  });
+}
+
+/** Drops one index. As an optional argument of `drop`, an empty shell variable would drop the whole collection. */
+export function dropIndex(name: string, index: string, options: DropOptions): Promise<void> {
+  checkName(index, 'an index');
+  if (index === 'key') throw new UsageError('the key of a collection cannot be dropped');
+  return withClient(options, async (synod) => {
+    const collection = await synod.collection(name);
+    if (options.yes !== true) await confirm(`Drop the index ${index} of the collection ${name}?`, REFUSAL);
+    if (!(await collection.dropIndex(index)))
+      throw new SynodError('not-found', `collection ${name}: there is no index ${index}`);
+    process.stdout.write(`Dropped the index ${index}. A process that declares it builds it again.\n`);
+  });
+}

@@ -1,0 +1,73 @@
+// An export has one record on each line. A record with a deadline has the further field `$expiresAt`; a field of the application with such
+// a name gets one more dollar sign.
+//
+// The first line may be a declaration (`FORMATS.collectionExport`). Its only field is an object, so it has no key and cannot be a record:
+//
+//   {"$collection":{"format":1,"key":["id"],"indexes":[{"name":"byMail","fields":["mail"],"unique":true}]}}
+import { isDate } from 'node:util/types';
+import {
+  type Declaration,
+  type DeclaredIndex,
+  type Fields,
+  isPlain,
+  parseRecord,
+  stringifyRecord,
+} from '@synod/records';
+import { FORMATS, SynodError } from '@synod/runtime';
+
+export interface RecordLine {
+  readonly record: Fields;
+  readonly expiresAt: Date | undefined;
+}
+
+const RESERVED = /^\$+expiresAt$/;
+
+export function formatRecordLine({ record, expiresAt }: RecordLine): string {
+  return `${stringifyRecord({ ...renamed(record, (name) => `$${name}`), $expiresAt: expiresAt })}\n`;
+}
+
+/** Separates the fields of a line into the record and its deadline. */
+export function recordLineOf({ $expiresAt: expiresAt, ...fields }: Fields): RecordLine {
+  if (expiresAt != null && !isDate(expiresAt)) throw invalid('write $expiresAt as in {"$date":"2030-01-31T12:00:00Z"}');
+  return { record: renamed(fields, (name) => name.slice(1)), expiresAt: expiresAt ?? undefined };
+}
+
+export function formatDeclaration({ key, indexes: stored }: Declaration): string {
+  const indexes = stored.map(({ name, fields, unique }) => ({ name, fields, unique }));
+  return `${JSON.stringify({ $collection: { format: FORMATS.collectionExport, key, indexes } })}\n`;
+}
+
+/** Returns the declaration in a line; undefined if the line is a record. */
+export function declarationIn(line: string): Declaration | undefined {
+  if (!/^\{\s*"\$collection"/.test(line)) return undefined;
+  const { $collection: declared, ...others } = parseRecord(line);
+  if (!isPlain(declared) || Object.keys(others).length > 0) return undefined;
+  const { format, key, indexes, ...unknown } = declared;
+  const known = FORMATS.collectionExport;
+  if (typeof format === 'number' && format > known)
+    throw invalid(`the export has format ${format}, and this release reads ${known}; upgrade the package synod`);
+  const isKnown = format === known && Object.keys(unknown).length === 0;
+  if (isKnown && isNames(key) && Array.isArray(indexes) && indexes.every(isIndex)) return { key, indexes };
+  const example = { key: ['id'], indexes: [{ name: 'byMail', fields: ['mail'], unique: true }] };
+  throw invalid(`write the declaration as in ${formatDeclaration(example)}`);
+}
+
+function isIndex(given: unknown): given is DeclaredIndex {
+  if (!isPlain(given) || Object.keys(given).length !== 3) return false;
+  return typeof given['name'] === 'string' && isNames(given['fields']) && typeof given['unique'] === 'boolean';
+}
+
+function isNames(given: unknown): given is string[] {
+  return Array.isArray(given) && given.length > 0 && given.every((name) => typeof name === 'string');
+}
+
+function renamed(record: Fields, rename: (name: string) => string): Fields {
+  if (!Object.keys(record).some((name) => RESERVED.test(name))) return record;
+  return Object.fromEntries(
+    Object.entries(record).map(([name, value]) => [RESERVED.test(name) ? rename(name) : name, value]),
+  );
+}
+
+function invalid(message: string): SynodError {
+  return new SynodError('invalid-argument', message);
+}

@@ -1,0 +1,91 @@
+// An import passes three stages, and holds only a batch of records in each:
+//   1. open   detects the format, and reads the declaration (input-file.ts)
+//   2. check  converts every record, and compares it with the collection (record-file.ts)
+//   3. write  declares the collection, and reads the file again (writes.ts)
+// Only stage 3 changes the cluster.
+import { type Declaration, Layout, withDeclaration } from '@synod/records';
+import { type Synod, SynodError, timeOf } from '@synod/sdk';
+import { UsageError } from '@synod/service-kit';
+import { openForTwoReads, summaryOf } from '../../keys/range-commands';
+import { type EndpointOptions, withClient } from '../../session';
+import { warn, withProgress } from '../../terminal';
+import { countText } from '../../units';
+import { IndexedTypes, sampleOf } from './indexed-types';
+import { openInput } from './input-file';
+import type { FileOptions } from './options';
+import { type CheckedFile, checkRecordFile, type Destination } from './record-file';
+import { writeRecords } from './writes';
+
+interface ImportOptions extends EndpointOptions, FileOptions {
+  readonly keyFields?: readonly string[];
+  readonly keepExisting?: boolean;
+  readonly dryRun?: boolean;
+}
+
+/** Checks a whole file, and then writes its records. */
+export async function importRecords(name: string, path: string, options: ImportOptions): Promise<void> {
+  if (options.key !== undefined && options.cert === undefined)
+    throw new UsageError('--key is the private key for --cert; name the key of a collection with --key-fields');
+  const layout = new Layout(name);
+  const handle = await openForTwoReads(path);
+  try {
+    const file = await openInput(handle, path, options);
+    const indexes = file.declaration?.indexes ?? [];
+    const summary = await withClient(options, async (synod) => {
+      const destination = await destinationOf(synod, layout, options.keyFields ?? file.declaration?.key, indexes);
+      const checked = await withProgress('checking', (update) => checkRecordFile(file, destination, options, update));
+      for (const note of checked.notes) process.stderr.write(`note: ${note}\n`);
+      for (const warning of checked.warnings) warn(warning);
+      if (options.dryRun === true) return `${countText(checked.count, 'record')} checked, none written`;
+      return store(synod, layout, { key: destination.definition.key, indexes }, checked, options);
+    });
+    process.stdout.write(`${summary}\n`);
+  } finally {
+    await handle.close();
+  }
+}
+
+/** Returns the collection as it will be with the given key and indexes. */
+async function destinationOf(
+  synod: Pick<Synod, 'collection'>,
+  layout: Layout,
+  key: Declaration['key'] | undefined,
+  indexes: Declaration['indexes'],
+): Promise<Destination> {
+  const { name } = layout;
+  const collection = await synod.collection(name).catch((error: unknown) => {
+    if (!(error instanceof SynodError) || error.kind !== 'not-found') throw error;
+    if (key !== undefined) return undefined;
+    throw new SynodError('not-found', `${error.message}; to create it, name its key fields with --key-fields`);
+  });
+  const info = await collection?.describe();
+  const stored = info && withDeclaration(name, undefined, info);
+  const definition = withDeclaration(name, stored, { key: key ?? info?.key ?? [], indexes });
+  const storedTypes = new IndexedTypes(definition);
+  if (collection && info) for await (const record of sampleOf(collection, info)) storedTypes.add(record);
+  return { layout, definition, storedTypes };
+}
+
+/** Declares the collection, writes the records, and returns the summary. */
+function store(
+  synod: Pick<Synod, 'collection' | 'snapshot'>,
+  layout: Layout,
+  { key, indexes }: Declaration,
+  checked: CheckedFile,
+  { keepExisting }: ImportOptions,
+): Promise<string> {
+  return withProgress('importing', async (update) => {
+    const collection = await synod.collection(
+      layout.name,
+      { key, indexes: Object.fromEntries(indexes.map(({ name, fields, unique }) => [name, { fields, unique }])) },
+      { onProgress: ({ index, visited }) => update(0, `building the index ${index}: ${countText(visited, 'record')}`) },
+    );
+    const counts = await writeRecords(collection, checked.lines(), {
+      keepExisting,
+      nowMs: await synod.snapshot(({ timestamp }) => Promise.resolve(timeOf(timestamp))),
+      keyText: ({ record }) => layout.keyText(key, layout.recordPlace(key, record)),
+      onProgress: (now) => update((now.written + now.expired + now.kept) / checked.count, summaryOf(now, 'record')),
+    });
+    return summaryOf(counts, 'record');
+  });
+}

@@ -1,0 +1,79 @@
+// Opens the file of an import with the readers of jobs.
+import type { FileHandle } from 'node:fs/promises';
+import { type Annotation, AttemptError, type FileRecord, type FileRecords, openRecords } from '@synod/engine';
+import type { Source } from '@synod/files';
+import type { Declaration } from '@synod/records';
+import { SynodError } from '@synod/runtime';
+import { declarationIn } from '../export-lines';
+import { Literal } from './literal';
+import { checkApplicable, type FileOptions, readingOf, withFlags } from './options';
+
+export interface InputFile extends FileRecords {
+  /** Declaration in the first line of an export. `read` skips that line. */
+  readonly declaration: Declaration | undefined;
+}
+
+export async function openInput(handle: FileHandle, name: string, options: FileOptions): Promise<InputFile> {
+  const annotate = (annotation: Annotation, value: unknown): Literal => parquetLiteral(annotation, value, options);
+  const file = await openRecords(await sourceOf(handle), name, { ...readingOf(options), annotate }).catch(rethrow);
+  checkApplicable(options, file.format);
+  const declaration = await declarationOf(file).catch(rethrow);
+  async function* read(): AsyncGenerator<FileRecord> {
+    try {
+      const records = file.read();
+      if (declaration !== undefined) await records.next();
+      yield* records;
+    } catch (error) {
+      rethrow(error);
+    }
+  }
+  return { ...file, remarks: file.remarks.map(withFlags), declaration, read };
+}
+
+/** Runs `work`, and adds the place of a record to its error. */
+export function atPlace<T>(place: string, work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw error instanceof SynodError ? new SynodError('invalid-argument', `${place}: ${error.message}`) : error;
+  }
+}
+
+async function declarationOf(file: FileRecords): Promise<Declaration | undefined> {
+  for await (const { place, content } of file.read())
+    return typeof content === 'string' ? atPlace(place, () => declarationIn(content)) : undefined;
+  return undefined;
+}
+
+function parquetLiteral(annotation: Annotation, value: unknown, { utc = false }: FileOptions): Literal {
+  const text = String(value);
+  if (annotation === 'decimal') return new Literal(annotation, text, typeof value === 'bigint' ? 'bigint' : 'number');
+  if (annotation === 'int64') return new Literal(annotation, text, 'integer');
+  if (annotation === 'JSON text') return new Literal(annotation, text, 'json');
+  const isInstant = annotation === 'timestamp' || (annotation === 'local timestamp' && utc);
+  return new Literal(annotation, text, isInstant ? 'date' : 'string');
+}
+
+/** Returns the bytes that a file has now. Lines that are appended later would be written without a check. */
+async function sourceOf(handle: FileHandle): Promise<Source> {
+  const { size } = await handle.stat();
+  const read = async (offset: number, into: Uint8Array): Promise<number> => {
+    const wanted = Math.max(0, Math.min(into.length, size - offset));
+    for (let filled = 0; filled < wanted;) {
+      const { bytesRead } = await handle.read(into, filled, wanted - filled, offset + filled);
+      if (bytesRead === 0) throw new SynodError('failed-precondition', 'the file became shorter during the import');
+      filled += bytesRead;
+    }
+    return wanted;
+  };
+  const slice = async (start: number, end: number): Promise<Buffer<ArrayBuffer>> => {
+    const bytes = Buffer.allocUnsafeSlow(Math.max(0, Math.min(end, size) - start));
+    await read(start, bytes);
+    return bytes;
+  };
+  return { size, read, slice, state: () => 'intact', close: () => undefined };
+}
+
+function rethrow(error: unknown): never {
+  throw error instanceof AttemptError ? new SynodError('invalid-argument', withFlags(error.message)) : error;
+}

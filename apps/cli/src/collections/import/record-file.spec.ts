@@ -1,0 +1,82 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import type { Declaration } from '@synod/records';
+import fc from 'fast-check';
+import { formatDeclaration, formatRecordLine } from '../export-lines';
+import { readFile } from './testing/read-file';
+
+const SAMPLE = readFileSync(path.join(__dirname, '../../../testdata/collection-export-1.jsonl'), 'utf8');
+
+async function read(file: string | Buffer): Promise<unknown[]> {
+  return (await readFile(file)).lines;
+}
+
+it('an export reads back with its deadlines, also as UTF-16 with CRLF', async () => {
+  const lines = [
+    { record: { id: 1n, $expiresAt: 'mine', text: 'ä\n' }, expiresAt: new Date(5) },
+    { record: { id: 2, $expiresAt: new Date(6) }, expiresAt: undefined },
+  ];
+  const file = lines.map(formatRecordLine).join('');
+  expect(await read(file)).toMatchObject(lines);
+  expect(await read(Buffer.from(`\ufeff${file.replaceAll('\n', '\r\n')}`, 'utf16le'))).toMatchObject(lines);
+});
+
+it.each([
+  ['{"id":1}', 'same key'],
+  ['{"n":1}', '"id" is missing'],
+  ['{"id":2,"n":{}}', '"n"'],
+  ['{"id":2,"x":1e999}', '"x" is Infinity'],
+  ['{"id":2,"$expiresAt":5}', 'expiresAt'],
+  ['[{"id":2}]', 'on each line'],
+  ['{"id":2', 'not JSON'],
+])('the line %s is refused with its number', async (line, problem) => {
+  await expect(read(`{"id":1}\n\n${line}`)).rejects.toThrow(new RegExp(`^line 3: .*${problem}`));
+});
+
+it('any export reads back unchanged, also with fields that look like wrappers', async () => {
+  const objects = fc.object({
+    key: fc.constantFrom('a', '"', '__proto__', '$date', '$$date', '$oid', '$numberInt', '$collection', '$expiresAt'),
+    values: [
+      fc.string({ unit: 'binary' }),
+      fc.constantFrom(null, '3', -0, 2 ** 60, '{"$oid":1e999'),
+      fc.double({ noNaN: true, noDefaultInfinity: true }),
+      fc.bigInt(),
+      fc.date({ noInvalidDate: true }),
+      fc.uint8Array(),
+    ],
+  });
+  const records = fc.sample(objects, { seed: 1, numRuns: 500 }).map((fields, id) => ({ ...fields, id }));
+  const file = records.map((record) => formatRecordLine({ record, expiresAt: undefined })).join('');
+  expect((await readFile(file)).lines.map(formatRecordLine).join('')).toBe(file);
+});
+
+it('the sample of format 1 is read, and written again as it is', async () => {
+  const { declaration, lines, warnings } = await readFile(SAMPLE);
+  expect(declaration?.indexes[0]).toEqual({ name: 'byMail', fields: ['mail'], unique: true });
+  expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(SAMPLE);
+  expect(warnings).toEqual([]);
+});
+
+it('a declaration of a later format, or with a typing error, is refused', async () => {
+  await expect(read(SAMPLE.replace('"format":1', '"format":2'))).rejects.toThrow('upgrade the package');
+  await expect(read(SAMPLE.replace('unique', 'uniqe'))).rejects.toThrow('line 1: write the declaration');
+});
+
+it.each(['id', 'n'])('another type than the stored one in the field %s needs a flag', async (field) => {
+  const [csv, situation] = ['id,n\n1,2\n', { stored: { [field]: 7 } }];
+  const problem = `line 2: the field "${field}" has the type string, but stored records have number`;
+  await expect(readFile(csv, '', situation)).rejects.toThrow(problem);
+  expect((await readFile(csv, '--allow-mixed-types', situation)).warnings.join()).toContain(problem);
+  expect((await readFile(csv, `--types ${field}:number`, situation)).warnings).toEqual([]);
+});
+
+it('an export with keys of several types imports with warnings', async () => {
+  expect((await readFile('{"id":1}\n{"id":"1"}', '', { stored: { id: 1 } })).warnings).toEqual([
+    expect.stringContaining('stored records have number'),
+    expect.stringContaining('number (line 1) and string (line 2)'),
+  ]);
+});
+
+it('keys that a conversion makes equal are refused', async () => {
+  await expect(readFile('id,a\n7,x\n007,y', '--types id:number')).rejects.toThrow(/line 3: .*same key/);
+});

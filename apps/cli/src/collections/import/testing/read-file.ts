@@ -1,0 +1,50 @@
+import { mkdtemp, open, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { type Declaration, type Fields, Layout, withDeclaration } from '@synod/records';
+import { Command } from 'commander';
+import { IndexedTypes } from '../indexed-types';
+import { openInput } from '../input-file';
+import { type FileOptions, withFileOptions } from '../options';
+import { type CheckedFile, checkRecordFile, type ImportLine } from '../record-file';
+
+interface Situation {
+  readonly name?: string;
+  readonly key?: string;
+  readonly stored?: Fields;
+}
+
+interface Result extends Pick<CheckedFile, 'notes' | 'warnings'> {
+  readonly declaration: Declaration | undefined;
+  readonly lines: ImportLine[];
+  readonly records: Fields[];
+}
+
+/** Checks and reads a file as an import does, for a collection with the key `id` and an index of `n`. */
+export async function readFile(
+  content: string | Buffer,
+  flags = '',
+  { name = '-', key = 'id', stored = {} }: Situation = {},
+): Promise<Result> {
+  const command = withFileOptions(new Command().exitOverride());
+  const options = command.parse(flags.split(' ').filter(Boolean), { from: 'user' }).opts<FileOptions>();
+  const definition = withDeclaration('things', undefined, {
+    key: [key],
+    indexes: [{ name: 'byN', fields: ['n'], unique: false }],
+  });
+  const destination = { layout: new Layout('things'), definition, storedTypes: new IndexedTypes(definition) };
+  destination.storedTypes.add(stored);
+  const folder = await mkdtemp(path.join(tmpdir(), 'synod-import-test-'));
+  const handle = await open(path.join(folder, 'file'), 'w+');
+  try {
+    await handle.writeFile(content);
+    const file = await openInput(handle, name, options);
+    const checked = await checkRecordFile(file, destination, options, () => undefined);
+    const lines: ImportLine[] = [];
+    for await (const line of checked.lines()) lines.push(line);
+    return { ...checked, declaration: file.declaration, lines, records: lines.map(({ record }) => record) };
+  } finally {
+    await handle.close();
+    await rm(folder, { recursive: true });
+  }
+}
