@@ -108,14 +108,14 @@ export class ShardHost {
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
     const { pipeline, recovery, resolves } = this;
     this.gate = new Gate(state, leadership, { pipeline, recovery, resolves }, options, ports);
+    this.expiry = new KeyExpiry(state, pipeline, this.gate, parts, ports);
     this.gc = new GcRequests(state, leadership, timestamps, parts.retentionMs);
     this.collector = new ShardCollector(state, leadership, parts.flow, options, ports);
-    this.reads = new ShardReads(shard, state, leadership, this.gate, ports);
-    this.replicaReads = new ReplicaReads(shard, state, leadership, router, parts.recentGets, ports);
+    this.reads = new ShardReads(shard, state, leadership, this.gate, this.expiry, options, ports);
+    this.replicaReads = new ReplicaReads(shard, state, leadership, router, this.expiry.due, parts.recentGets, ports);
     this.changes = new ShardChanges(shard, state, this.gate, ports.probes);
-    this.mutations = new ShardMutations(pipeline, this.gate, options, ports);
-    this.prepares = new ShardPrepares(state, leadership, pipeline, this.gate, ports);
-    this.expiry = new KeyExpiry(state, pipeline, this.gate, parts, ports);
+    this.mutations = new ShardMutations(this.expiry, this.gate, options, ports);
+    this.prepares = new ShardPrepares(state, leadership, pipeline, this.gate, this.expiry, ports);
     this.load = new ShardLoad(ports.clock, options.loadPeriodUs);
     state.memory.listener = {
       written: (key, ts) => parts.watches.written(shard, key, ts, leadership.leads),
@@ -167,7 +167,7 @@ export class ShardHost {
 
   /** Reports whether `sweep` may have work within the given time, even if no further command is applied. */
   needsSweepWithin(us: number): boolean {
-    return this.serves && (this.recovery.inDoubtCount > 0 || this.expiry.mayBeDue(us));
+    return this.serves && (this.recovery.inDoubtCount > 0 || this.expiry.due.mayExist(us));
   }
 
   private locksChanged({ kind, lock }: LockEvent): void {

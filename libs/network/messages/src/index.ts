@@ -58,6 +58,7 @@ export {
   TRANSACTION_KEYS_MAX,
   TRANSACTION_RANGES_MAX,
   TTL_MS_MAX,
+  EXPIRED_VISIBLE_MS,
   VALUE_BYTES_MAX,
 } from './limits';
 // Requests that services send to each other, and their codecs.

@@ -25,6 +25,8 @@ export const BATCH_OPERATIONS_MAX = 1_024;
 export const CONDITIONAL_BYTES_MAX = 2 << 20;
 /** Maximum time to live of a key: 100 years. */
 export const TTL_MS_MAX = 36_525 * 86_400_000;
+/** Time after its deadline for which a list may show a key, and for which a transaction that began earlier may rely on the key. */
+export const EXPIRED_VISIBLE_MS = 1_000;
 
 const TXN_ID = /^[0-9a-f]{32}$/;
 /** Highest shard number. In the store, a shard number has two bytes. */

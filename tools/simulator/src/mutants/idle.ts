@@ -26,7 +26,7 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     area: 'idle',
     breaks: 'A storage node returns to short ticks before a key is due to expire.',
     file: 'apps/storage-shard/src/leader/shard-host.ts',
-    find: 'this.expiry.mayBeDue(us)',
+    find: 'this.expiry.due.mayExist(us)',
     replace: 'us < 0',
     killedBy: ['idle-key-expires'],
     seed: 5,

@@ -33,6 +33,8 @@ export interface UnstampedWrite {
    * @param firstTs first of the timestamps reserved for the command
    */
   stamp(firstTs: Timestamp): ShardCommand;
+  /** Builds a command that the log needs directly before that of `stamp`, if any. */
+  stampBefore?(firstTs: Timestamp): ShardCommand | undefined;
 }
 
 interface Queued extends Traced {
@@ -178,9 +180,12 @@ export class WritePipeline implements ReadyShard {
       // Invariant `proposed-in-its-term`: if another replica has led meanwhile, it may have served reads above this timestamp.
       leadership.assertStill(term);
       const command = write.stamp(ts);
-      return tracer === undefined
-        ? leadership.propose(command)
-        : tracer.within(span, () => leadership.propose(command));
+      const before = write.stampBefore?.(ts);
+      const first = before && leadership.propose(before);
+      const result =
+        tracer === undefined ? leadership.propose(command) : tracer.within(span, () => leadership.propose(command));
+      // Invariant `latch-until-applied`: the first command needs the latch even if the second is refused at once.
+      return first === undefined ? result : Promise.allSettled([first, result]).then(() => result);
     } catch (error) {
       // An `async` method would wrap the promise of its result in two more.
       return Promise.reject(error); // oxlint-disable-line typescript/prefer-promise-reject-errors

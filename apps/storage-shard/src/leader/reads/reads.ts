@@ -17,9 +17,14 @@ import { keyText } from '../../state/rows/key-text';
 import type { ShardRowsReader, ShardRows } from '../../state/rows/shard-rows';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
+import type { ShardHostOptions } from '../options';
+import type { KeyExpiry } from '../writes/key-expiry';
 
 /** Size limit for a `get` response, in bytes. The client requests any remaining keys separately. */
 const GET_BYTES_MAX = 1 << 20;
+
+/** Time for which a batch of gets waits for the deletion of expired keys. The client then asks for each of these keys alone. */
+const BATCH_WAIT_US = 50_000;
 
 const NEVER_WRITTEN = { value: undefined, version: 0n } as const;
 
@@ -54,11 +59,17 @@ export class ShardReads {
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
     private readonly gate: Gate,
+    private readonly expiry: KeyExpiry,
+    private readonly options: ShardHostOptions,
     private readonly ports: { readonly probes: Probes },
   ) {}
 
-  /** Reads the newest value of each key, without asking the oracle. Each key is a separate linearizable read. */
-  async get({ keys, wait, attested }: Request<'get'>, work: Work): Promise<StorageResponse> {
+  /**
+   * Reads the newest value of each key. Each key is a separate linearizable read. Only a key that seems to have expired needs the oracle.
+   * @param onExpired whether to delete such a key, or to answer that it is locked
+   */
+  async get(request: Request<'get'>, work: Work, onExpired: 'delete' | 'refuse' = 'delete'): Promise<StorageResponse> {
+    const { keys, wait, attested } = request;
     const names = keys.map(keyText);
     const lead = await this.gate.catchUp((latched) => names.some((name) => latched.has(name)), attested);
     const slice = this.slice(work);
@@ -72,7 +83,15 @@ export class ShardReads {
       keys,
       (_, index) => this.gate.intentAtOrBelow(names[index] as Key, horizon) !== undefined,
     );
-    return { kind: 'got', values, lead };
+    const isDue = (found: NewestValue | undefined): boolean =>
+      found !== 'locked' && this.expiry.due.seemsOver(found?.deadline);
+    if (!values.some(isDue)) return { kind: 'got', values, lead };
+    if (onExpired === 'refuse')
+      return { kind: 'got', values: values.map((found) => (isDue(found) ? 'locked' : found)), lead };
+    const due = keys.filter((_, index) => isDue(values[index]));
+    const hasEnded = await this.expiry.awaitDeletion(due, wait ? this.options.readWaitUs : BATCH_WAIT_US);
+    if (hasEnded || !wait) return this.get(request, work, 'refuse');
+    throw new SynodError('unavailable', `shard ${this.shard} cannot delete an expired key at the moment; try again`);
   }
 
   /**
@@ -93,8 +112,9 @@ export class ShardReads {
         const slice = this.slice(work);
         if (slice !== undefined) await slice;
       }
-      let found = this.state.rows.newest(key) ?? NEVER_WRITTEN;
+      let found: Version = this.state.rows.newest(key) ?? NEVER_WRITTEN;
       if (found.version > readTs) found = (await this.state.rows.readAt(key, readTs)) ?? NEVER_WRITTEN;
+      if (found.deadline !== undefined && found.deadline <= readTs) this.expiry.due.reached(found.deadline);
       sliceBytes += KEY_COST_BYTES + (found.value?.length ?? 0);
       bytes += found.value?.length ?? 0;
       if (bytes > TRANSACTION_BYTES_MAX)

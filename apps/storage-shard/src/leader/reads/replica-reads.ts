@@ -6,6 +6,7 @@ import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
 import { newestValues } from './reads';
 import type { ShardRouter } from '../ports';
+import type { DueKeys } from '../writes/due-keys';
 
 /**
  * Log position (read index) that covers every write completed before `askedUs`. `askedUs` is the local time at which this replica requested
@@ -35,6 +36,7 @@ export class ReplicaReads {
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
     private readonly router: ShardRouter,
+    private readonly due: DueKeys,
     private readonly counts: RecentGetCounts,
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
   ) {}
@@ -60,7 +62,9 @@ export class ReplicaReads {
     ownership.checkKeys(keys);
     dispute?.checkKeys(keys.map(keyText));
     // An intent may belong to a transaction that committed long ago. The client then asks the leader, which waits for the decision.
-    const values = newestValues(rows, keys, (key) => locks.intent(keyText(key)) !== undefined);
+    const stored = newestValues(rows, keys, (key) => locks.intent(keyText(key)) !== undefined);
+    // Only the leader can delete an expired key.
+    const values = stored.map((found) => (found !== 'locked' && this.due.seemsOver(found.deadline) ? 'locked' : found));
     this.counts.answered += values.length;
     return { kind: 'got-recent', values, ageUs };
   }

@@ -3,7 +3,7 @@ import { LOGICAL_BITS } from '@synod/metadata';
 import { readRange } from '@synod/runtime';
 import { prefixOf } from '../../state/shard-groups';
 import { RowKeys, ROWS } from '../../state/rows/shard-rows';
-import { aborted, handleOf, onePhaseOf, prepareOf, resolveOf, scanOf } from '../../testing/requests';
+import { aborted, committed, handleOf, onePhaseOf, prepareOf, resolveOf, scanOf } from '../../testing/requests';
 import { type BenchShard, ShardBench } from '../../testing/shard-bench';
 
 const keyOf = (name: string): Buffer => Buffer.from(`0/${name}`);
@@ -92,10 +92,11 @@ describe('a key with a time to live', () => {
 
   it('survives if a renewal overtakes the deletion, but not if an increment does', async () => {
     await write(put('counted', 100), put('permanent', 100), put('renewed', 100));
-    await pass(200);
     bench.oracleHeld = true;
     void send(increment('counted'), put('permanent'), put('renewed', 1_000));
     await pass(1);
+    // The writes have their timestamps from before the deadline.
+    await pass(200);
     bench.oracleHeld = false;
     await sweepAfter(0);
     bench.releaseOracle();
@@ -129,6 +130,74 @@ describe('a key with a time to live', () => {
 
   it.each([0, -1, 1.5, 2 ** 53])('is refused with a time to live of %d', async (ttlMs) => {
     await expect(write(put('a', ttlMs))).rejects.toThrow(`mutations[0].ttl_ms is ${ttlMs}`);
+  });
+});
+
+describe('an expired key before the sweep', () => {
+  const get = (wait: boolean, ...keys: string[]) => bench.ask({ kind: 'get', shard: 0, keys: keys.map(keyOf), wait });
+  let version: bigint;
+  beforeEach(async () => {
+    await write(put('live', 60_000), put('a', 100, '5'));
+    version = bench.clock;
+    await pass(200);
+  });
+
+  it('is missing for a batch, which asks the oracle only once', async () => {
+    const before = bench.now();
+    const answer = send(swap('a', '5'), { kind: 'renew', key: keyOf('a') }, increment('a', 1_000), increment('live'));
+    const issued = jest.spyOn(bench, 'now');
+    expect(await bench.time.until(answer)).toMatchObject({
+      results: [{ outcome: 'mismatch' }, { outcome: 'mismatch' }, { number: 1 }, { number: 2 }],
+    });
+    expect(issued).toHaveBeenCalledTimes(1);
+    await sweepAfter(0);
+    expect(await names()).toEqual(['a', 'live']);
+    expect((await rowsAt(before))[0]?.version).toBe(version);
+  });
+
+  it('is missing for a write while a new leader searches its deadlines', async () => {
+    await bench.failOver(0);
+    bench.oracleHeld = true;
+    bench.successor(0).sweep();
+    const answer = send(increment('a'));
+    await pass(1);
+    bench.releaseOracle();
+    expect(await bench.time.until(answer)).toMatchObject({ results: [{ number: 1 }] });
+  });
+
+  it('is missing for a write while its own transaction is not resolved yet', async () => {
+    await bench.ask({
+      ...prepareOf(0, { txn: 't', anchor: 1 }),
+      writes: [{ key: keyOf('b'), value: Buffer.from('5'), ttlMs: 1 }],
+    });
+    void bench.send(resolveOf(0, handleOf('t', 1), committed(bench.now())));
+    bench.host(0).resolves.flush();
+    bench.clock += 2n << LOGICAL_BITS;
+    expect(await write(increment('b'))).toMatchObject({ results: [{ number: 1 }] });
+  });
+
+  it('is missing for a get at a new leader, whose wrong clock ends no other key', async () => {
+    await bench.failOver(0);
+    bench.time.stepWall(3_600_000);
+    expect(await get(false, 'a', 'live')).toMatchObject({
+      values: [{ value: undefined }, { value: Buffer.from('1') }],
+    });
+  });
+
+  it('fails only its own get while the oracle is silent', async () => {
+    await write(put('b', 100));
+    await sweepAfter(0);
+    await pass(200);
+    bench.oracleHeld = true;
+    expect(await get(false, 'b', 'live')).toMatchObject({ values: ['locked', { value: Buffer.from('1') }] });
+    await expect(get(true, 'b')).rejects.toMatchObject({ kind: 'unavailable' });
+  });
+
+  it('is a conflict for a later transaction that has read it, and is then deleted', async () => {
+    const request = onePhaseOf(0, { txn: bench.now(), reads: { '0/a': version }, writes: { '0/a': '6' } });
+    expect(await bench.ask(request)).toMatchObject({ kind: 'conflict', key: keyOf('a') });
+    await pass(20);
+    expect(await names()).toEqual(['live']);
   });
 });
 

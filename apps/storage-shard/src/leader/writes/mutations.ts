@@ -1,5 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
-import { checkedKeysOf, mutationBytes, type StorageRequest, type StorageResponse, writesOf } from '@synod/messages';
+import {
+  checkedKeysOf,
+  isOrderedKey,
+  type Mutation,
+  mutationBytes,
+  type StorageRequest,
+  type StorageResponse,
+  writesOf,
+} from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { type Probes, SynodError } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
@@ -9,7 +17,7 @@ import { keyText } from '../../state/rows/key-text';
 import type { SessionRefusal } from '../../state/rows/sessions';
 import { hasSplit } from '../../state/splits/ownership';
 import type { ShardHostOptions } from '../options';
-import type { WritePipeline } from '../pipeline/write-pipeline';
+import type { KeyExpiry } from './key-expiry';
 
 type Mutate = StorageRequest & { kind: 'mutate' };
 
@@ -21,9 +29,9 @@ export class ShardMutations {
   private readonly running = new Map<Timestamp, { request: Mutate; response: Promise<StorageResponse> }>();
 
   constructor(
-    private readonly pipeline: WritePipeline,
+    private readonly expiry: KeyExpiry,
     private readonly gate: Gate,
-    options: ShardHostOptions,
+    private readonly options: ShardHostOptions,
     private readonly ports: { readonly probes: Probes },
   ) {
     this.retention = BigInt(options.sessionRetentionMs) << LOGICAL_BITS;
@@ -48,6 +56,13 @@ export class ShardMutations {
   private waitAndRun(request: Mutate): Promise<StorageResponse> {
     const keys = writesOf(request.mutations).map(({ key }) => keyText(key));
     if (!request.wait) return this.run(request, keys);
+    const due = this.dueRecords(request, this.expiry.due.estimate());
+    if (due.length === 0) return this.runAfterLocks(request, keys);
+    // The deletion may be a transaction, which would yield to this write if the write had its place in the lock queue already.
+    return this.expiry.awaitDeletion(due, this.options.lockWaitUs).then(() => this.runAfterLocks(request, keys));
+  }
+
+  private runAfterLocks(request: Mutate, keys: readonly Key[]): Promise<StorageResponse> {
     const checked = checkedKeysOf(request.mutations).map(keyText);
     return this.gate.afterClaimsAndLocks(keys, async () => {
       await this.gate.awaitIntents(checked, this.gate.newestIntentTs(checked));
@@ -59,7 +74,7 @@ export class ShardMutations {
     const { mutations } = request;
     let bytes = 0;
     for (const mutation of mutations) bytes += mutationBytes(mutation);
-    const result = await this.pipeline.submit({
+    const result = await this.expiry.submitAfterDeletion(this.expiringKeys(mutations), {
       keys,
       timestampCount: mutations.length,
       bytes,
@@ -72,13 +87,31 @@ export class ShardMutations {
     throw errorOf(result.refusal, request);
   }
 
+  /** Returns the keys of `kv` that have a deadline, and on whose values the mutations depend. */
+  private expiringKeys(mutations: readonly Mutation[]): Buffer[] {
+    const keys = checkedKeysOf(mutations);
+    for (const { kind, key } of mutations) if (kind !== 'put' && kind !== 'conditional') keys.push(key);
+    return keys.filter((key) => !isOrderedKey(key) && this.expiry.due.isExpiring(key));
+  }
+
+  /** Returns the expired records whose versions a batch checks. */
+  private dueRecords({ mutations }: Mutate, ts: Timestamp): Buffer[] {
+    return checkedKeysOf(mutations).filter((key) => isOrderedKey(key) && this.expiry.due.has(key, ts));
+  }
+
   private commandOf(batch: Mutate, keys: readonly Key[], firstTs: Timestamp): ShardCommand {
     // A session from the future would still look new after the shard has removed it.
     if (batch.session >= firstTs) {
       throw new SynodError('invalid-argument', `session is ${batch.session}: the oracle has only reached ${firstTs}`);
     }
     // The refusal must be logged: a repeat of the batch has to get the same answer. A later claim leads to a snapshot above `firstTs`.
-    const claimed = this.gate.claims.among(keys);
+    let claimed = this.gate.claims.among(keys);
+    const due = this.dueRecords(batch, firstTs);
+    if (due.length > 0) {
+      // The entries of a record may be locked or lie on other shards, so a command before this one could fail to delete the record.
+      this.expiry.startDeletion(due);
+      claimed = [...(claimed ?? []), ...due.map(keyText)];
+    }
     return { kind: 'mutate', batch, firstTs, sessionExpiryTs: firstTs - this.retention, claimed };
   }
 }

@@ -1,6 +1,22 @@
-import { counterError, isJobRowKey, type ReadRange, type StorageRequest, type StorageResponse } from '@synod/messages';
+import {
+  counterError,
+  EXPIRED_VISIBLE_MS,
+  isJobRowKey,
+  isOrderedKey,
+  type ReadRange,
+  type StorageRequest,
+  type StorageResponse,
+} from '@synod/messages';
 import { type Probes, SynodError } from '@synod/runtime';
-import { isFinal, type Key, type Refusal, type ShardId, type Timestamp, type Work } from '@synod/two-phase-commit';
+import {
+  isFinal,
+  type Key,
+  type Refusal,
+  type ShardId,
+  type Timestamp,
+  validate,
+  type Work,
+} from '@synod/two-phase-commit';
 import type { Gate, VoteOutcome, Yielded } from '../gate/gate';
 import type { ShardWork } from '../../state/commands';
 import { keyBytes, keyText, printableKey } from '../../state/rows/key-text';
@@ -9,7 +25,8 @@ import type { ShardResult, ShardStateMachine } from '../../state/shard-state-mac
 import type { Leadership, Term } from '../leadership';
 import { oracleBehind, type WritePipeline } from '../pipeline/write-pipeline';
 import type { ShardRowsReader } from '../../state/rows/shard-rows';
-import { later } from '../../state/rows/timestamps';
+import { later, spanOf } from '../../state/rows/timestamps';
+import type { KeyExpiry } from './key-expiry';
 
 type Prepare = StorageRequest & { kind: 'prepare' | 'commit-one-phase' };
 
@@ -20,6 +37,7 @@ export class ShardPrepares {
     private readonly leadership: Leadership,
     private readonly pipeline: WritePipeline,
     private readonly gate: Gate,
+    private readonly expiry: KeyExpiry,
     private readonly ports: { readonly probes: Probes },
   ) {}
 
@@ -32,6 +50,10 @@ export class ShardPrepares {
     const work = workOf(request);
     const inOneEntry = request.kind === 'commit-one-phase' && request.ranges.length === 0;
     const term = this.leadership.current();
+    if (this.expiredReads(request, this.expiry.due.estimate()).length > 0) {
+      const refusal = await this.expiryConflict(request, work);
+      if (refusal !== undefined) return refusal;
+    }
     const outcome = await this.gate.vote(request, work, () =>
       inOneEntry ? this.commit(work, request.afterTs, otherShards) : this.lock(work),
     );
@@ -48,6 +70,44 @@ export class ShardPrepares {
     } finally {
       if (response?.kind !== 'record') await this.abort(request);
     }
+  }
+
+  /**
+   * Returns the keys that a transaction has read although they expired before it began, or long before `now`. A more recent deadline does
+   * not count, or a batch of the oldest rows could never commit while rows expire all the time.
+   */
+  private expiredReads({ attempt, reads, writes }: Prepare, now: Timestamp): Buffer[] {
+    const ts = later(attempt.priority, now - spanOf(EXPIRED_VISIBLE_MS));
+    const expired = reads.filter(({ key }) => this.expiry.due.has(key, ts));
+    if (expired.length === 0) return [];
+    // The deletion of a record with entries on other shards is such a transaction itself.
+    const deletions = writes.filter(({ value, by }) => value === undefined && by === undefined);
+    const deleted = new Set(deletions.map(({ key }) => keyText(key)));
+    return expired.map(({ key }) => key).filter((key) => !deleted.has(keyText(key)));
+  }
+
+  /** Returns a conflict if the oracle confirms that the transaction has read expired keys, and starts their deletion. */
+  private async expiryConflict(request: Prepare, work: ShardWork): Promise<StorageResponse | undefined> {
+    this.state.dispute?.checkWork(work);
+    // A repeat gets the answer of the first copy.
+    const known = validate(this.state.rows, work);
+    if (known !== undefined && known.kind !== 'refused') return undefined;
+    const term = this.leadership.current();
+    const now = await this.expiry.readTime();
+    this.leadership.assertStill(term);
+    const expired = this.expiredReads(request, now);
+    if (expired[0] === undefined) return undefined;
+    this.expiry.startDeletion(expired);
+    const key = keyText(expired[0]);
+    return conflict(`key ${printableKey(key)} has expired`, key);
+  }
+
+  /** Returns the keys with a deadline that a transaction increments. */
+  private expiringCounters({ writes }: Work<Update>): Buffer[] {
+    return writes
+      .filter(({ value }) => typeof (isExpiring(value) ? value.change : value) === 'number')
+      .map(({ key }) => keyBytes(key))
+      .filter((key) => !isOrderedKey(key) && this.expiry.due.isExpiring(key));
   }
 
   /** Returns a conflict if a key range has changed since the prepared transaction scanned it. */
@@ -81,11 +141,15 @@ export class ShardPrepares {
    * this shard has voted. For the same reason, the step does not have to block concurrent reads.
    */
   private async lock(work: Work<Update>): Promise<VoteOutcome> {
-    return outcomeIn(await this.pipeline.append({ kind: 'prepare', work }, bytesOf(work)));
+    const command = { kind: 'prepare', work } as const;
+    const counters = this.expiringCounters(work);
+    if (counters.length === 0) return outcomeIn(await this.pipeline.append(command, bytesOf(work)));
+    const write = { keys: [], timestampCount: 0, bytes: bytesOf(work), stamp: () => command };
+    return outcomeIn(await this.expiry.submitAfterDeletion(counters, write));
   }
 
   private async commit(work: Work<Update>, afterTs: Timestamp, otherShards?: readonly ShardId[]): Promise<VoteOutcome> {
-    const result = await this.pipeline.submit({
+    const result = await this.expiry.submitAfterDeletion(this.expiringCounters(work), {
       keys: work.writes.map(({ key }) => key),
       timestampCount: 1,
       bytes: bytesOf(work),

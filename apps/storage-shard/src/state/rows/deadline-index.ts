@@ -1,6 +1,7 @@
 import { TIMESTAMP_MAX } from '@synod/messages';
 import { ByteWriter, type Entry, type PointStore, type PointTransaction, readRange, successor } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
+import { earlier } from './timestamps';
 
 /** Value of `earliest` while the deadline index is empty. */
 export const NEVER = TIMESTAMP_MAX;
@@ -17,6 +18,8 @@ const EMPTY = Buffer.alloc(0);
 export class DeadlineIndex {
   /** Lower bound on the expiry deadlines of all keys. It is cached to avoid disk reads, and is not replicated. */
   earliest: Timestamp = 0n;
+  /** Value that `earliest` had before the running `findEarliest`. */
+  private searchedFrom = NEVER;
 
   constructor(
     /** Prefix of the index that is sorted by deadline. Each row has the key `(deadline, key)` and an empty value. */
@@ -24,6 +27,11 @@ export class DeadlineIndex {
     /** Prefix of the rows `key → deadline`. */
     private readonly byKey: Buffer,
   ) {}
+
+  /** Lower bound on all deadlines. Unlike `earliest`, it also holds while `findEarliest` runs. */
+  get lowerBound(): Timestamp {
+    return earlier(this.earliest, this.searchedFrom);
+  }
 
   /** Sets a key's deadline in the index, replacing any earlier deadline. */
   set(transaction: PointTransaction, key: Uint8Array, deadline: Timestamp): void {
@@ -49,6 +57,7 @@ export class DeadlineIndex {
   /** Reads the first deadline in the index, and updates the cached lower bound `earliest` to that deadline. Calls must not overlap. */
   async findEarliest(store: PointStore): Promise<void> {
     let found = this.earliest;
+    this.searchedFrom = found;
     // Entries that are added during the read lower the bound themselves.
     this.earliest = NEVER;
     try {
@@ -56,6 +65,7 @@ export class DeadlineIndex {
       found = first?.key.readBigInt64BE(this.byDeadline.length) ?? NEVER;
     } finally {
       this.lower(found);
+      this.searchedFrom = NEVER;
     }
   }
 

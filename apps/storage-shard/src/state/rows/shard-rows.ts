@@ -1,5 +1,5 @@
 import { invariant } from '@synod/invariant';
-import { dependentsOf, isOrderedKey } from '@synod/messages';
+import { dependentsOf, expires, isOrderedKey } from '@synod/messages';
 import { deadlineAt } from '@synod/metadata';
 import {
   type GarbagePage,
@@ -253,6 +253,12 @@ export class ShardRows implements ShardView {
   /** Returns the timestamp at which a key expires; undefined for a permanent or missing key. */
   newestDeadline(key: Uint8Array): Timestamp | undefined {
     return this.keys.versions.newestDeadline(this.reader, key);
+  }
+
+  /** Reports whether a key has an uncommitted value with a time to live or a deadline. */
+  intentExpires(key: Key): boolean {
+    const row = this.reader.get(this.keys.intent(key));
+    return row !== undefined && expires(decodeIntent(row));
   }
 
   /** Returns the version of a key's value; 0 if the key does not exist. */

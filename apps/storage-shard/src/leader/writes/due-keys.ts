@@ -1,0 +1,80 @@
+import type { Clock } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
+import { keySubject } from '../../state/disputes/subject';
+import { NEVER } from '../../state/rows/deadline-index';
+import { keyText } from '../../state/rows/key-text';
+import { later, spanOf } from '../../state/rows/timestamps';
+import type { ShardStateMachine } from '../../state/shard-state-machine';
+
+/**
+ * Finds the keys of a replica whose deadline has passed. For requests without a timestamp, it estimates the cluster's time from the local
+ * clocks. The estimate alone never deletes or hides a key.
+ */
+export class DueKeys {
+  /** Recent timestamp of the oracle, and the local times at which this node saw the timestamp. */
+  private seen: { readonly ts: Timestamp; readonly atUs: number; readonly atWallMs: number } | undefined;
+
+  constructor(
+    private readonly state: ShardStateMachine,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Records a timestamp that the oracle has just issued. */
+  setTime(ts: Timestamp): void {
+    this.seen = { ts, atUs: this.clock.monotonicUs(), atWallMs: this.clock.wallMs() };
+  }
+
+  /** Records that the cluster's time has reached `ts`. A new oracle may have started seconds ahead of the estimate. */
+  reached(ts: Timestamp): void {
+    if (ts > this.estimate()) this.setTime(ts);
+  }
+
+  /** Estimates the cluster's time, without asking the oracle. */
+  estimate(): Timestamp {
+    const { seen, clock } = this;
+    const { highestTs } = this.state;
+    if (seen === undefined) return later(highestTs, spanOf(Math.floor(clock.wallMs())));
+    // The monotonic clock stands still while the machine sleeps.
+    const elapsedMs = Math.max((clock.monotonicUs() - seen.atUs) / 1_000, clock.wallMs() - seen.atWallMs);
+    const estimate = seen.ts + spanOf(Math.floor(elapsedMs));
+    if (highestTs <= estimate) return estimate;
+    this.setTime(highestTs);
+    return highestTs;
+  }
+
+  /** Estimates whether any key has expired, or expires within the given time. */
+  mayExist(withinUs = 0): boolean {
+    const { earliest } = this.state.rows.keys.deadlines;
+    if (earliest === NEVER) return false;
+    return this.seen === undefined || earliest <= this.estimate() + spanOf(Math.floor(withinUs / 1_000));
+  }
+
+  /** Estimates whether a deadline has passed. */
+  seemsOver(deadline: Timestamp | undefined): boolean {
+    return deadline !== undefined && deadline <= this.estimate();
+  }
+
+  /** Reports whether a key has a deadline at or below `ts`. Reads no row if the shard has no such deadline. */
+  has(key: Buffer, ts: Timestamp): boolean {
+    const { rows } = this.state;
+    if (rows.keys.deadlines.lowerBound > ts || this.isDisputed(key)) return false;
+    return (rows.newestDeadline(key) ?? NEVER) <= ts;
+  }
+
+  /** Reports whether a key has a deadline, or gets one from an intent. */
+  isExpiring(key: Buffer): boolean {
+    return this.has(key, NEVER - 1n) || this.hasExpiringIntent(key);
+  }
+
+  /** Reports whether an intent gives a key a deadline. The intent may be acknowledged, and be resolved just before the next command. */
+  hasExpiringIntent(key: Buffer): boolean {
+    const { locks, rows } = this.state;
+    if (locks.isEmpty || locks.intent(keyText(key)) === undefined) return false;
+    return !this.isDisputed(key) && rows.intentExpires(keyText(key));
+  }
+
+  /** Reports whether the rows of a key may be unreadable. */
+  private isDisputed(key: Buffer): boolean {
+    return this.state.dispute?.subjects.covers(keySubject(keyText(key))) === true;
+  }
+}
