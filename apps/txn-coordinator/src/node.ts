@@ -1,5 +1,6 @@
 import { identifyWith, type Guard, Permit } from '@synod/access';
 import {
+  DirectClient,
   Routing,
   ShardRouter,
   SnapshotHolds,
@@ -103,6 +104,7 @@ export class CoordinatorNode {
       timestamps,
       holds,
       committer: commits,
+      direct: new DirectClient(ports, routing, router, timestamps),
     });
     this.thin = new ThinTransactions(
       identity.nodeId,

@@ -15,6 +15,8 @@ import {
 import { datedTxnId, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 import type { AttemptOutcome, Committer } from './committer';
 import { divide } from '../routing/divide';
+import { awaitDeletion, checkNoneExpired, ExpiredReads } from './expired-reads';
+import type { DirectClient } from '../key-value/direct-client';
 import { LocalTurns } from './local-turns';
 import { commitAtAnchor } from './one-shard-commit';
 import { OutcomeUnknownError } from './outcome-unknown-error';
@@ -119,6 +121,8 @@ export class TransactionClient {
       readonly holds: SnapshotHolds;
       readonly timestamps: TimestampClient;
       readonly committer: Pick<Committer, 'commit' | 'outcome'>;
+      /** Absent if the transactions must see expired keys, in order to delete them. */
+      readonly direct?: Pick<DirectClient, 'get'>;
     },
   ) {
     this.waves = new Waves(ports, parts.router.roundTripUs, ports.tracer);
@@ -157,7 +161,7 @@ export class TransactionClient {
     pace: Pace,
   ): Promise<Committed<T>> {
     const { call = UNLIMITED, maxAttempts = DEFAULTS.maxAttempts, settleUs = DEFAULTS.settleUs } = options;
-    const { routing, router, timestamps } = this.parts;
+    const { routing, router, timestamps, direct } = this.parts;
     const { clock, timers, random } = this.ports;
     const lineage: Lineage = {
       id: datedTxnId(hold.ts, random.bytes(4).toString('hex')),
@@ -189,8 +193,21 @@ export class TransactionClient {
       for (let attempt = 1, runs = 0; ; attempt++) {
         if (run === undefined) {
           const readTs =
-            ++runs === 1 ? hold.ts : (claims.readTs ?? (await this.paced(pace, () => timestamps.nextFor(call))));
-          run = await this.attempt(work, readTs, call, limited.deadlineUs - clock.monotonicUs(), pace, claims);
+            attempt === 1 ? hold.ts : (claims.readTs ?? (await this.paced(pace, () => timestamps.nextFor(call))));
+          try {
+            const leftUs = limited.deadlineUs - clock.monotonicUs();
+            run = await this.attempt(work, readTs, call, leftUs, pace, claims, direct && hold.ts);
+            runs++;
+          } catch (error) {
+            if (!(error instanceof ExpiredReads) || direct === undefined) throw error;
+            // The deletion may be a transaction, which would wait for these claims.
+            claims.release();
+            await awaitDeletion(direct, error.keys, hold.ts, backoff, limited);
+            // Every such run removes keys, so only a limit that the caller has chosen counts it.
+            if (options.maxAttempts !== undefined && ++runs >= maxAttempts)
+              throw new SynodError('conflict', error.message);
+            continue;
+          }
         }
         const { value, footprint, transaction } = run;
         const done = { value, attempts: attempt };
@@ -266,7 +283,10 @@ export class TransactionClient {
     return this.parts.committer.outcome(txn, attempt, callWithin(this.ports.clock, timeoutUs));
   }
 
-  /** @param timeoutUs time limit for each read, if the call has no limit */
+  /**
+   * @param timeoutUs time limit for each read, if the call has no limit
+   * @throws {ExpiredReads} in place of the function's result or error, if it has read keys that had expired at `beginTs`
+   */
   private async attempt<T>(
     work: (transaction: BufferedTransaction) => Promise<T>,
     readTs: Timestamp,
@@ -274,6 +294,7 @@ export class TransactionClient {
     timeoutUs: number,
     pace: Pace,
     claims?: TransactionClaims,
+    beginTs?: Timestamp,
   ): Promise<Run<T>> {
     const reader: Pick<SnapshotReader, 'read' | 'scan'> = {
       read: (...args) => this.paced(pace, () => this.parts.reader.read(...args)),
@@ -289,6 +310,7 @@ export class TransactionClient {
       return { value, transaction, footprint: transaction.footprint(), workUs: clock.monotonicUs() - startUs };
     } finally {
       transaction.end();
+      if (beginTs !== undefined) checkNoneExpired(transaction, beginTs);
     }
   }
 

@@ -85,6 +85,8 @@ export class BufferedTransaction implements Transaction {
   private ended = false;
   /** Ranges that the scans have asked for. */
   readonly scanned: ScanRange[] = [];
+  /** Keys that the transaction has read after their deadline. */
+  private readonly expired: { readonly key: Buffer; readonly deadline: Timestamp }[] = [];
   /** Keys that were claimed when they were read. */
   private readonly contended: Buffer[] = [];
   /** Locking reads that were requested together and have not asked for their claims yet. */
@@ -143,6 +145,7 @@ export class BufferedTransaction implements Transaction {
       reverse,
       keysOnly,
     });
+    for (const { key, deadline } of stored) this.noteDeadline(key, deadline);
     const after = more ? stored.at(-1)?.key : undefined;
     // Changes beyond this page are no conflict.
     const read =
@@ -183,6 +186,11 @@ export class BufferedTransaction implements Transaction {
     return this.contended.find((key) => this.buffered.has(name(key)) && this.claims?.holds(key) === false);
   }
 
+  /** Returns the keys that the transaction has read although their deadline is at or below `ts`. `ts` must not exceed `readTs`. */
+  keysExpiredAt(ts: Timestamp): Buffer[] {
+    return this.expired.filter(({ deadline }) => deadline <= ts).map(({ key }) => key);
+  }
+
   /** Returns the writes so far. */
   writes(): Write[] {
     return [...this.buffered.values()];
@@ -197,6 +205,10 @@ export class BufferedTransaction implements Transaction {
   footprint(): Footprint {
     const writes = this.writes().sort(byKey);
     return { reads: [...this.versions.values()], ranges: [...this.ranges], writes };
+  }
+
+  private noteDeadline(key: Buffer, deadline: Timestamp | undefined): void {
+    if (deadline !== undefined && deadline <= this.readTs && !this.isReadOnly) this.expired.push({ key, deadline });
   }
 
   /** Records a page that was read. The pages of one iteration become one range, so their number has no limit. */
@@ -225,6 +237,7 @@ export class BufferedTransaction implements Transaction {
       (values) => {
         const found = values[index] as VersionedValue;
         this.versions.set(text, { key, version: found.version });
+        this.noteDeadline(key, found.deadline);
         if (found.claimed) this.contended.push(key);
         return found;
       },
