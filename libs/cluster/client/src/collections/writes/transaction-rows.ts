@@ -60,6 +60,8 @@ export class TransactionRows {
       if (this.wasEdited([key, ...uniqueKeys], since)) continue;
       const index = taken.find((_, at) => (owners[at] ?? edit.place) !== edit.place)?.index;
       if (index !== undefined) {
+        // An entry has no deadline. If its record has expired, this read makes the transaction run again without the record.
+        await this.read(owners.flatMap((owner) => (owner === undefined ? [] : [layout.keyAt(owner)])));
         const problem = `another record has the same ${index.fields.join(', ')} in the unique index ${index.name}`;
         throw layout.error('already-exists', problem, { index: index.name });
       }
