@@ -9,7 +9,7 @@ import {
   readDefinitions,
   type RowView,
   SnapshotReader,
-  SnapshotView,
+  PresentView,
 } from '@synod/routing';
 import type { ServiceHandlers } from '@synod/rpc';
 import { callWithin, SynodError, systemClock } from '@synod/runtime';
@@ -37,7 +37,7 @@ export function collectionsService(
     permit.checkScan(start, end);
     const call = callWithin(clock, Math.min(remainingMs * 1_000, TIMEOUT_US_MAX));
     if (!(await new OrderedSpan(router).exists(call))) return undefined;
-    return new SnapshotView(new SnapshotReader(routing, router), await timestamps.nextFor(call), () => call);
+    return new PresentView(new SnapshotReader(routing, router), await timestamps.nextFor(call), () => call);
   }
 
   async function open(name: string, remainingMs: number, permit: Permit): Promise<[Layout, RowView]> {

@@ -43,7 +43,7 @@ export {
   type PageRequest,
   readDefinitions,
 } from './collections/collection-reader';
-export { readInParts, type RowView, SnapshotView } from './collections/row-view';
+export { PresentView, readInParts, type RowView, SnapshotView } from './collections/row-view';
 
 // Watches.
 export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';

@@ -13,6 +13,7 @@ import { Committer } from './transactions/committer';
 import { DirectClient } from './key-value/direct-client';
 import type { ClientPorts } from './ports';
 import { type CacheOptions, RecentReader } from './key-value/recent-reader';
+import { grownLimit, isOverdue } from './key-value/overdue';
 import { MergedScan } from './key-value/scan';
 import type { ScanRange } from './key-value/scan-range';
 import { readTimestamp } from './read-timestamp';
@@ -52,6 +53,8 @@ export interface PageOptions {
   readonly reverse?: boolean | undefined;
   /** Whether the values may be left out. */
   readonly keysOnly?: boolean | undefined;
+  /** Whether to leave out expired keys whose deletion is late. A page may then be empty, or exceed the limit. */
+  readonly hidesOverdue?: boolean;
   /** Returns the call that fetches the next page. */
   readonly nextCall?: () => Call;
 }
@@ -113,7 +116,7 @@ export class StoreClient<C extends Coordination = Coordination> {
   /** Yields the pages of a key range from one snapshot. Protects the snapshot from garbage collection until the iteration ends or aborts. */
   async *pages(
     range: ScanRange,
-    { limit, reverse, keysOnly, readTs: asked, nextCall = () => UNLIMITED }: PageOptions,
+    { limit, reverse, keysOnly, hidesOverdue, readTs: asked, nextCall = () => UNLIMITED }: PageOptions,
   ): AsyncGenerator<ScanPage> {
     let call = nextCall();
     await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
@@ -128,8 +131,10 @@ export class StoreClient<C extends Coordination = Coordination> {
     const hold = this.holds.hold(readTs);
     const cancelAbort = onAbort(call.signal, () => hold.release());
     try {
-      for (; ; call = nextCall()) {
-        const { rows, more } = await scan.nextPage(call);
+      for (let hiddenCount = 0; ; call = nextCall()) {
+        const { rows: stored, more } = await scan.nextPage(call, grownLimit(limit, hiddenCount));
+        const rows = hidesOverdue === true ? stored.filter((row) => !isOverdue(row, readTs)) : stored;
+        hiddenCount += stored.length - rows.length;
         yield { rows, more, readTs };
         if (!more) return;
       }

@@ -1,5 +1,5 @@
 import type { Row } from '@synod/messages';
-import { type RowView, SnapshotView } from '@synod/routing';
+import { PresentView, type RowView, SnapshotView } from '@synod/routing';
 import { type Call, onAbort } from '@synod/runtime';
 import type { ReadOptions } from '../api/transactions';
 import { OpenTransaction } from '../store/transactions';
@@ -35,7 +35,7 @@ export function ownScope(context: Context): Scope {
         cancel();
         hold.release();
       };
-      return { view: new SnapshotView(store.reader, hold.ts, nextCall), close };
+      return { view: new PresentView(store.reader, hold.ts, nextCall), close };
     },
   };
 }

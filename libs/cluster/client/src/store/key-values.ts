@@ -122,7 +122,7 @@ export class StoredKeyValues implements KeyValues {
       pageRows,
       // The time limit applies to each page, because the time between pages is the caller's.
       pages: (rest, paging, ending, given) =>
-        store.pages(rest, { ...paging, nextCall: () => ending.join(calls.begin(given)) }),
+        store.pages(rest, { ...paging, hidesOverdue: true, nextCall: () => ending.join(calls.begin(given)) }),
       check: (given) => {
         calls.checkOpen();
         (given as CallOptions | undefined)?.signal?.throwIfAborted();

@@ -103,7 +103,7 @@ export class CollectionReader {
         const { record, previous } = index
           ? decodeEntry(row.value)
           : { record: this.layout.placeOf(row.key), previous: '' };
-        if (previous < start) matches.push({ row, record });
+        if (previous < start && view.hides?.(row) !== true) matches.push({ row, record });
       }
       yield matches;
       after = page.after;
@@ -153,6 +153,7 @@ export class CollectionReader {
     const rows: Row[] = [];
     let last: Match | undefined;
     let bytes = 0;
+    let missingCount = 0;
     // One more match tells whether this page is the last.
     for await (const matches of this.matches(view, selection, { limit: limit + 1, reverse, after, prefetch: true })) {
       let fetched: (Row | undefined)[] = [];
@@ -163,10 +164,13 @@ export class CollectionReader {
           fetched = await this.rowsOf(
             view,
             selection,
-            matches.slice(at, at + Math.min(READ_ROWS, limit - rows.length)),
+            matches.slice(at, at + Math.min(READ_ROWS, limit - rows.length + missingCount)),
           );
         const row = fetched.shift();
-        if (row === undefined) continue;
+        if (row === undefined) {
+          missingCount++;
+          continue;
+        }
         rows.push(row);
         bytes += row.value.length;
         last = match;
@@ -175,7 +179,7 @@ export class CollectionReader {
     return { rows, cursor: undefined, selection, next: undefined };
   }
 
-  /** A row is undefined if the reading transaction has deleted the record since its scan. */
+  /** A row is undefined if the reading transaction has deleted the record since its scan, or if the view hides the record. */
   private async rowsOf(view: RowView, { index }: Selection, matches: readonly Match[]): Promise<(Row | undefined)[]> {
     if (index === undefined) return matches.map(({ row }) => row);
     const rows = await view.read(matches.map(({ record }) => this.layout.keyAt(record)));
@@ -184,7 +188,7 @@ export class CollectionReader {
         'corrupt',
         `the index ${index.name} lists a missing record; run "synod collection check"`,
       );
-    return rows;
+    return rows.map((row) => (row && view.hides?.(row) === true ? undefined : row));
   }
 
   private orderOf({ start, end, scope }: Selection, { reverse = false }: Pick<MatchOptions, 'reverse'>): ListOrder {

@@ -3,6 +3,7 @@ import { packed } from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { ListOrder } from '../key-value/cursor';
+import { grownLimit, isOverdue } from '../key-value/overdue';
 import type { SnapshotReader } from '../transactions/snapshot-reader';
 import type { TransactionPage } from '../transactions/transaction';
 
@@ -19,6 +20,8 @@ export interface RowView {
   scan(range: ViewRange, limit: number): Promise<TransactionPage>;
   /** Whether rows can change between two reads, by the writes of the reading transaction. */
   readonly isWritable?: boolean;
+  /** Reports whether a query must leave out a record. */
+  hides?(row: Row): boolean;
 }
 
 /** Time limit for one request of a call that has none. */
@@ -52,6 +55,21 @@ export class SnapshotView implements RowView {
     const options = { reverse, keysOnly, onLinked, call: this.nextCall(), timeoutUs: TIMEOUT_US };
     const { rows, more } = await this.reader.scan({ start, end }, limit, this.readTs, options);
     return { rows, after: more ? rows.at(-1)?.key : undefined };
+  }
+}
+
+/** Rows for a query outside any snapshot or transaction. Such a query leaves out overdue records. */
+export class PresentView extends SnapshotView {
+  private hiddenCount = 0;
+
+  hides(row: Row): boolean {
+    if (!isOverdue(row, this.readTs)) return false;
+    this.hiddenCount++;
+    return true;
+  }
+
+  override scan(range: ViewRange, limit: number): Promise<TransactionPage> {
+    return super.scan(range, grownLimit(limit, this.hiddenCount));
   }
 }
 
