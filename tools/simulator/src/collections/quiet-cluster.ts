@@ -7,6 +7,7 @@ import { SimulatedCluster } from '../simulated-cluster';
 
 /** Process of a test. */
 export interface TestProcess {
+  readonly cluster: SimulatedCluster;
   readonly synod: Client;
   /** Second connection, whose pages and batches have five rows. */
   readonly other: Client;
@@ -47,6 +48,7 @@ export function onCluster(test: (process: TestProcess) => Promise<void>): () => 
       const sleep = (ms: number): Promise<void> =>
         new Promise((resolve) => void ports.timers.after(ms * 1_000, resolve));
       const running = test({
+        cluster,
         synod: client(1_000),
         other: client(5),
         requests,

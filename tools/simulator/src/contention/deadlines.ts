@@ -24,6 +24,7 @@ export class Deadlines implements Workload {
   readonly name = 'deadlines';
   readonly clients = 2;
   private readonly anomalies: Anomaly[] = [];
+  private readonly revivals: Anomaly[] = [];
   /** Keys beside the deleted folders, which must stay. */
   private readonly neighbours: string[] = [];
   private folders = 0;
@@ -49,7 +50,10 @@ export class Deadlines implements Workload {
   }
 
   check() {
-    return [{ name: 'keys-keep-their-deadlines', verdict: verdictOf(this.anomalies) }];
+    return [
+      { name: 'keys-keep-their-deadlines', verdict: verdictOf(this.anomalies) },
+      { name: 'writes-miss-expired-keys', verdict: verdictOf(this.revivals) },
+    ];
   }
 
   private async useFolder(host: ClientHost, folder: string): Promise<void> {
@@ -94,6 +98,13 @@ export class Deadlines implements Workload {
     const ttlMs = TTLS_MS[random.below(TTLS_MS.length)];
     const { outcome, ts } = await client.store.direct.mutate({ kind: 'renew', key: Buffer.from(key), ttlMs });
     const before = expected.get(key) as Expected;
+    // The deletion precedes the whole batch, so the comparison is exact only to the millisecond.
+    if (outcome === 'written' && before.deadline !== undefined && before.deadline >> LOGICAL_BITS < ts >> LOGICAL_BITS)
+      this.revivals.push({
+        name: 'renewed after its deadline',
+        detail: `${key} ended at ${before.deadline}, and was renewed at ${ts}`,
+        operations: [],
+      });
     if (outcome === 'written') expected.set(key, { ...before, version: ts, deadline: after(ts, ttlMs) });
     else this.checkEntry(key, undefined, before, ts);
   }

@@ -113,4 +113,14 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     killedBy: ['keys-keep-their-deadlines'],
     seed: 1,
   },
+  {
+    name: 'write-sees-an-expired-key',
+    area: 'contention',
+    breaks: 'The deletion of an expired key is logged before a write that depends on the key.',
+    file: 'apps/storage-shard/src/leader/writes/key-expiry.ts',
+    find: 'expiring.length === 0',
+    replace: 'true',
+    killedBy: ['writes-miss-expired-keys'],
+    seed: 1,
+  },
 ];
