@@ -213,7 +213,9 @@ class IdleArea {
     await run.finished('key-written', () => counted(this.context, kv.put('expiring', 'value', { ttlMs })));
     await world.run(world.now + ttlMs * 1_000 + EXPIRY_LATE_US);
     await run.finished('key-read', async () => {
-      if ((await kv.get('expiring')) === undefined) return world.probes.sometimes('idle-key-expired');
+      // A get would delete the key itself.
+      const value = await this.client.client.snapshot((snapshot) => snapshot.get('expiring'));
+      if (value === undefined) return world.probes.sometimes('idle-key-expired');
       throw new Broken(
         'liveness',
         'idle-key-expires',
