@@ -51,17 +51,20 @@ export function collectionsService(
     List: {
       admits: ['store-user'],
       handle: async (_request, { remainingMs }, permit) => {
-        const view = await snapshotOf(ORDERED_PREFIX, remainingMs, permit);
-        const collections = [...(view ? await readDefinitions(view) : [])].map(([name, { key, indexes }]) => ({
-          name,
-          key: [...key],
-          indexes: indexes.map(({ name, fields, unique, state }) => ({
+        const prefixes = permit.user?.rights.collectionPrefixes();
+        const view = await snapshotOf(prefixes?.[0] ?? ORDERED_PREFIX, remainingMs, permit);
+        const collections = [...(view ? await readDefinitions(view, prefixes) : [])].map(
+          ([name, { key, indexes }]) => ({
             name,
-            fields: [...fields],
-            unique,
-            ready: state === 'ready',
-          })),
-        }));
+            key: [...key],
+            indexes: indexes.map(({ name, fields, unique, state }) => ({
+              name,
+              fields: [...fields],
+              unique,
+              ready: state === 'ready',
+            })),
+          }),
+        );
         return { collections };
       },
     },

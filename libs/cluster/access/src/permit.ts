@@ -1,4 +1,12 @@
-import { type Claim, collectionOf, type Footprint, isJobRowKey, jobRowKey, queueNameOf } from '@synod/messages';
+import {
+  type Claim,
+  collectionOf,
+  type Footprint,
+  isJobRowKey,
+  isOrderedKey,
+  jobRowKey,
+  queueNameOf,
+} from '@synod/messages';
 import { prefixEnd, SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
 import { ownedTxnId } from './ownership';
@@ -116,10 +124,10 @@ export class Permit {
 
 /** Describes denied keys, and the flags that grant them. Users of a collection or a queue never see its keys, so these go by their names. */
 function deniedThing(use: KeyUse, key: Buffer, noun: string): { named: string; unnamed: string; flags: string } {
-  const collection = collectionOf(key);
-  if (collection !== undefined) {
-    const flags = use === 'read' ? '--read-collection NAME' : '--collection NAME';
-    return { named: `the collection ${JSON.stringify(collection)}`, unnamed: 'a collection', flags };
+  if (isOrderedKey(key)) {
+    const collection = collectionOf(key);
+    const named = collection === undefined ? 'the collections' : `the collection ${JSON.stringify(collection)}`;
+    return { named, unnamed: 'a collection', flags: use === 'read' ? '--read-collection NAME' : '--collection NAME' };
   }
   const queue = queueNameOf(key);
   if (queue !== undefined)

@@ -34,3 +34,11 @@ it('an allowed scan contains only readable keys', () => {
     { numRuns: 3_000, seed: 1 },
   );
 });
+
+it.each([
+  [[''], ['\0synod/c/']],
+  [['app/', '\0synod/c/users/', '\0synod/c/orders/r'], ['\0synod/c/users/']],
+])('the prefixes %j open the collections below %j', (prefixes, expected) => {
+  const rights = new Rights(prefixes.map((prefix) => ({ kind: 'store', prefix: Buffer.from(prefix), use: 'read' })));
+  expect(rights.collectionPrefixes().map(String)).toEqual(expected);
+});

@@ -1,3 +1,4 @@
+import { definitionKeyOf, isOrderedKey, ORDERED_PREFIX } from '@synod/messages';
 import { compareBytes, prefixEnd } from '@synod/runtime';
 
 export type KeyUse = 'read' | 'write';
@@ -83,6 +84,15 @@ export class Rights {
   /** Reports whether these rights allow the given kind of access to at least one key. */
   allowsSome(use: KeyUse): boolean {
     return this.prefixes[use].length > 0;
+  }
+
+  /** Returns the readable prefixes that hold whole collections. */
+  collectionPrefixes(): Buffer[] {
+    const all = Buffer.from(ORDERED_PREFIX);
+    if (this.allows('read', all)) return [all];
+    return this.prefixes.read.filter(
+      (prefix) => isOrderedKey(prefix) && (definitionKeyOf(prefix) ?? prefix).equals(prefix),
+    );
   }
 
   /** Reports whether the range `[start, end)` lies within one prefix that allows `use`. An empty `end` means that the range has no end. */

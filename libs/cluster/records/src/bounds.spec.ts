@@ -1,7 +1,7 @@
 import { ORDERED_PREFIX, ORDERED_SPAN } from '@synod/messages';
-import { spanText } from './bounds';
+import { rowText, spanText } from './bounds';
 import { withDeclaration } from './definition';
-import { indexPlace } from './layout';
+import { indexPlace, Layout } from './layout';
 import { encodeElement } from './tuple';
 
 const indexes = [{ name: 'byTime', fields: ['at'], unique: false }];
@@ -17,4 +17,15 @@ it.each([
   ['orders key ["aaaaaaaaaaaaaa…aaaaaaaaaaaaaz"]', `r${tuple(`${'a'.repeat(99)}z`)}`],
 ])('a span begins at %s', (text, place) => {
   expect(spanText({ ...ORDERED_SPAN, start: `${ORDERED_PREFIX}orders/${place}` }, definitions)).toBe(`${text} – …`);
+});
+
+it('an error names a row by its meaning, and shows no indexed value', () => {
+  const users = new Layout('users');
+  const places = ['', users.recordPlace(['id'], { id: 'ada' }), `${indexPlace(1)}secret`, 'p1'];
+  expect(places.map((place) => rowText(users.keyAt(place)))).toEqual(
+    ['the declaration', 'the record ["ada"]', 'an index', 'the progress of a bulk change'].map(
+      (row) => `${row} of the collection users`,
+    ),
+  );
+  expect(rowText(Buffer.from('users/ada'))).toBeUndefined();
 });

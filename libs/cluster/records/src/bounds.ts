@@ -37,6 +37,16 @@ export function spanText(span: Span, definitions?: ReadonlyMap<string, Definitio
   return bounds.every((bound) => bound === null) ? 'collections' : bounds.map(boundText).join(' – ');
 }
 
+/** Names a row of a collection for an error; undefined for any other key. Shows no indexed value, which may be a secret. */
+export function rowText(key: Buffer): string | undefined {
+  const bound = boundAt(packed(key));
+  if (bound === null) return undefined;
+  const owner = `of the collection ${bound.collection}`;
+  if (bound.index === 'key') return `the record ${bound.key} ${owner}`;
+  if (bound.index !== null) return `an index ${owner}`;
+  return bound.key === '' ? `the declaration ${owner}` : `the progress of a bulk change ${owner}`;
+}
+
 function boundText(bound: Bound | null): string {
   if (bound === null) return '…';
   const characters = Array.from(bound.key);

@@ -1,7 +1,7 @@
 // Values.
 export { type Fields, isPlain, parseRecord, parseStored, stringifyRecord } from './record-json';
 export { HIGHEST, NULL, packed, unpacked } from './tuple';
-export { naming } from './field-error';
+export { describe, FieldError, naming } from './field-error';
 
 // Shape of a collection, and its rows.
 export {
@@ -34,5 +34,5 @@ export {
 export { ALL_RECORDS, type Filter, filterOf, leadingElements, positionIn, select, type Selection } from './selection';
 export { readableRecord, recordsPrefix, standInRows } from './job-input';
 
-// Spans of shards, for people.
-export { type Bound, boundAt, spanText } from './bounds';
+// Rows and spans of shards, for people.
+export { type Bound, boundAt, rowText, spanText } from './bounds';

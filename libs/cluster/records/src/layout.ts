@@ -7,7 +7,15 @@
 //   i ID FIELDS             the same in a unique index, unless a field is null
 //   p NAME                  progress of a migration
 //   r KEY                   record: the entries that expire with it, and its JSON
-import { collectionPrefix, decodeDependents, encodeDependents, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
+import {
+  collectionPrefix,
+  decodeDependents,
+  encodeDependents,
+  KEY_BYTES_MAX,
+  PROGRESS_MARK,
+  TRANSACTION_KEYS_MAX,
+  VALUE_BYTES_MAX,
+} from '@synod/messages';
 import type { ErrorKind, SynodError } from '@synod/runtime';
 import { checkName, type Index } from './definition';
 import { collectionError, describe, FieldError, naming } from './field-error';
@@ -38,7 +46,7 @@ export function indexPlace(id: number): Place {
 }
 
 export function progressPlace(id: string): Place {
-  return `p${encodeElement(id, 'id')}`;
+  return PROGRESS_MARK + encodeElement(id, 'id');
 }
 
 /** Returns the places that the value of an entry names. `previous` is empty in a record's first entry. */
@@ -125,9 +133,14 @@ export class Layout {
 
   /** @param dependents entries that the shard deletes when the record expires */
   recordValue(json: string, dependents: readonly Place[]): Buffer {
+    if (dependents.length > TRANSACTION_KEYS_MAX) {
+      const limit = `one that expires may have ${TRANSACTION_KEYS_MAX}`;
+      throw this.error('invalid-argument', `the record has ${dependents.length} index entries: ${limit}`);
+    }
     const value = Buffer.concat([encodeDependents(dependents.map((place) => this.keyAt(place))), Buffer.from(json)]);
     if (value.length <= VALUE_BYTES_MAX) return value;
-    throw this.error('invalid-argument', `the record has ${value.length} bytes: at most ${VALUE_BYTES_MAX}`);
+    const parts = dependents.length === 0 ? '' : ' with the index entries that expire with it';
+    throw this.error('invalid-argument', `the record has ${value.length} bytes${parts}: at most ${VALUE_BYTES_MAX}`);
   }
 
   dependentsOf(row: { readonly key: Buffer; readonly value: Buffer }): Place[] {

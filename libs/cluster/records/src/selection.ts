@@ -8,6 +8,10 @@ import { encodeElement, HIGHEST, NULL, type Packed } from './tuple';
 export interface Filter {
   readonly equal: ReadonlyMap<string, Packed>;
   readonly ranges: ReadonlyMap<string, readonly [from: Packed, to: Packed]>;
+  /** Field whose condition is `{}`, if there is one. */
+  readonly emptyField: string | undefined;
+  /** Field with a bound that is undefined, if there is one. */
+  readonly openField: string | undefined;
 }
 
 /** Rows that a query reads. */
@@ -16,6 +20,10 @@ export interface Selection {
   readonly index: Index | undefined;
   readonly start: Place;
   readonly end: Place;
+  /** Whether the query has a value for each field, so that its records sort by their keys. */
+  readonly isExact?: boolean;
+  /** Whether only the row at `start` can match. */
+  readonly isUnique?: boolean;
   /** Rows that the query would read without its range. A cursor is valid for all of them. */
   readonly scope?: { readonly start: Place; readonly end: Place };
 }
@@ -37,7 +45,13 @@ export function filterOf(layout: Layout, where: unknown = {}): Filter {
       else filter.equal.set(field, encodeElement(value, field));
     }
   });
-  return filter;
+  const fieldWith = (holds: (bounds: unknown[]) => boolean): string | undefined =>
+    [...filter.ranges.keys()].find((field) => holds(Object.values(where[field] as Fields)));
+  return {
+    ...filter,
+    emptyField: fieldWith((bounds) => bounds.length === 0),
+    openField: fieldWith((bounds) => bounds.includes(undefined)),
+  };
 }
 
 /**
@@ -60,7 +74,16 @@ export function select(layout: Layout, definition: Definition, name: string, fil
   const [from, to] = range ?? [lowest, HIGHEST];
   // A bound may be one byte longer than a key.
   for (const bound of [from, to]) layout.checkSize(base + bound.slice(1), 'the condition', used);
-  return { index, start: base + from, end: base + to, scope: { start: base + lowest, end: base + HIGHEST } };
+  const isExact = elements.length === fields.length;
+  const isUnique = isExact && index?.unique !== false && !elements.includes(NULL);
+  return {
+    index,
+    start: base + from,
+    end: base + to,
+    isExact,
+    isUnique,
+    scope: { start: base + lowest, end: base + HIGHEST },
+  };
 }
 
 /** Returns the values that a filter gives for the first of `fields`, up to the first gap. */

@@ -84,6 +84,7 @@ export {
   isDefinitionKey,
   isOrderedKey,
   ORDERED_PREFIX,
+  PROGRESS_MARK,
 } from './ordered-keys';
 export {
   type Epochs,

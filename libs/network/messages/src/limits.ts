@@ -240,7 +240,10 @@ function countRewritten({ reads, writes }: Footprint): number {
 
 function checkRanges(ranges: readonly ReadRange[]): void {
   if (ranges.length > TRANSACTION_RANGES_MAX) {
-    throw invalid(`ranges has ${ranges.length} entries: a transaction has at most ${TRANSACTION_RANGES_MAX}`);
+    const advice = 'read by key or with findOne, or use fewer and wider ones';
+    throw invalid(
+      `the transaction has ${ranges.length} queries and lists: one that writes has at most ${TRANSACTION_RANGES_MAX}; ${advice}`,
+    );
   }
   // The bound right after the longest key has one more byte than that key.
   const bytesMax = KEY_BYTES_MAX + 1;

@@ -1,4 +1,5 @@
 import type { Timestamp } from '@synod/two-phase-commit';
+import { isUpkeepKey } from './ordered-keys';
 import type { ReadVersion, Write } from './transaction';
 
 /** Atomic change outside any transaction. */
@@ -72,10 +73,14 @@ export interface MutationBatch {
   readonly mutations: readonly Mutation[];
 }
 
-/** Reports whether a write may store a value. True for every write except a deletion. */
-export function addsData(write: Mutation | { readonly value: Buffer | undefined }): boolean {
+/** Size up to which a definition or a row of progress may use the reserve of a full disk. */
+const UPKEEP_BYTES_MAX = 64 << 10;
+
+/** Reports whether a write needs free space. All do, except deletions and the small rows that deleting from a collection must write. */
+export function addsData(write: Mutation | Write): boolean {
   if ('writes' in write) return write.writes.some(addsData);
-  return 'by' in write || !('value' in write) || write.value !== undefined;
+  if ('by' in write || !('value' in write)) return true;
+  return write.value !== undefined && (write.value.length > UPKEEP_BYTES_MAX || !isUpkeepKey(write.key));
 }
 
 /** Returns the total size of a mutation's key and values, in bytes. */

@@ -1,11 +1,14 @@
-// Keys of the ordered span, in which collections lie. A shard knows two things about a collection:
+// Keys of the ordered span, in which collections lie. A shard knows three things about a collection:
 //
 // - The key that equals its prefix holds its definition. Invariant `writers-know-the-definition`: a write under the prefix commits only
 //   together with a check of that row's version. A new index thus binds all writers from one log position on.
 // - The value of an expiring row begins with its dependents. Invariant `dependents-expire-together`: they are deleted at one timestamp.
+// - A deletion needs the definition and the rows of progress, so these may change on a full disk.
 import { ByteReader, ByteWriter, SynodError } from '@synod/runtime';
 
 export const ORDERED_PREFIX = '\0synod/c/';
+/** First character, after the prefix, of a row with the progress of a bulk change. */
+export const PROGRESS_MARK = 'p';
 const SLASH = 0x2f;
 
 export function isOrderedKey(key: Uint8Array): boolean {
@@ -38,6 +41,12 @@ export function collectionOf(key: Buffer): string | undefined {
 
 export function isDefinitionKey(key: Buffer): boolean {
   return definitionKeyOf(key)?.length === key.length;
+}
+
+/** Reports whether a key holds the definition of a collection, or the progress of a bulk change. */
+export function isUpkeepKey(key: Buffer): boolean {
+  const at = definitionKeyOf(key)?.length;
+  return at !== undefined && (at === key.length || key[at] === PROGRESS_MARK.charCodeAt(0));
 }
 
 /** Encodes the keys that expire with a row. They are stored without the collection's prefix, so no row can name one of another collection. */

@@ -337,7 +337,11 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
         },
       };
     case 'identity':
-      return { id, identity: body.user === undefined ? {} : { user: body.user } };
+      return {
+        id,
+        identity:
+          body.user === undefined ? {} : { user: body.user, collectionPrefixes: [...(body.collectionPrefixes ?? [])] },
+      };
     case 'mutated':
       return { id, mutated: { firstTs: wireInt64(body.firstTs), results: body.results.map(resultToWire) } };
     case 'read':
@@ -431,8 +435,10 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
         cutoverTs: BigInt(cutoverTs) || undefined,
       };
     }
-    case 'identity':
-      return { kind: 'identity', user: required(message.identity, 'identity').user };
+    case 'identity': {
+      const { user, collectionPrefixes } = required(message.identity, 'identity');
+      return { kind: 'identity', user, collectionPrefixes };
+    }
     case 'mutated': {
       const { firstTs, results } = required(message.mutated, 'mutated');
       return { kind: 'mutated', firstTs: BigInt(firstTs), results: results.map(resultFromWire) };

@@ -201,7 +201,7 @@ export type StorageResponse =
   | { readonly kind: 'held'; readonly leaseMs: number }
   | ({ readonly kind: 'floor' } & GcReport)
   /** Name of the calling user; undefined in a cluster without users. */
-  | { readonly kind: 'identity'; readonly user: string | undefined }
+  | { readonly kind: 'identity'; readonly user: string | undefined; readonly collectionPrefixes?: readonly Buffer[] }
   | ({ readonly kind: 'mutated' } & BatchResult)
   /**
    * Values and versions of the requested keys, in the order of the request. `value` is undefined if the key does not exist. `version` has

@@ -13,7 +13,7 @@ import {
 } from '@synod/two-phase-commit';
 import type { ShardWork } from '../../state/commands';
 import { reachesInto } from '../../state/splits/ownership';
-import { keyBytes, printableKey } from '../../state/rows/key-text';
+import { keyBytes, keyName } from '../../state/rows/key-text';
 import type { Update } from '../../state/rows/row-codec';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
@@ -111,7 +111,7 @@ export class Gate {
     const intentOf = (key: Key): Lock | undefined => this.intentAtOrBelow(key, readTs);
     const held = await this.awaitUnlocked(keys, intentOf, this.options.readWaitUs, 'read-met-intent');
     if (held !== undefined)
-      throw new SynodError('unavailable', `key ${printableKey(held)} waits for another transaction; try again`);
+      throw new SynodError('unavailable', `${keyName(held)} waits for another transaction; try again`);
   }
 
   /**

@@ -19,7 +19,7 @@ import {
 } from '@synod/two-phase-commit';
 import type { Gate, VoteOutcome, Yielded } from '../gate/gate';
 import type { ShardWork } from '../../state/commands';
-import { keyBytes, keyText, printableKey } from '../../state/rows/key-text';
+import { keyBytes, keyText, keyName, rangeName } from '../../state/rows/key-text';
 import { isExpiring, type Update, updateOf } from '../../state/rows/row-codec';
 import type { ShardResult, ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership, Term } from '../leadership';
@@ -99,7 +99,7 @@ export class ShardPrepares {
     if (expired[0] === undefined) return undefined;
     this.expiry.startDeletion(expired);
     const key = keyText(expired[0]);
-    return conflict(`key ${printableKey(key)} has expired`, key);
+    return conflict(`${keyName(key)} has expired`, key);
   }
 
   /** Returns the keys with a deadline that a transaction increments. */
@@ -117,7 +117,7 @@ export class ShardPrepares {
       if (await isUnchanged(this.state.rows, range)) continue;
       this.ports.probes.sometimes('phantom-detected');
       const start = keyText(range.start);
-      return conflict(`the range from ${printableKey(start)} has changed since it was read`, start);
+      return conflict(`${rangeName(start)} has changed since it was read`, start);
     }
     this.leadership.assertStill(term);
     return undefined;
@@ -209,7 +209,7 @@ function responseTo(outcome: VoteOutcome | Yielded): StorageResponse {
       };
     case 'yielded': {
       const older = outcome.to === 'claim' ? 'transaction has claimed' : 'write waits for';
-      return conflict(`an older ${older} key ${printableKey(outcome.key)}`, outcome.key);
+      return conflict(`an older ${older} ${keyName(outcome.key)}`, outcome.key);
     }
     case 'refused': {
       const { refusal } = outcome;
@@ -222,11 +222,11 @@ function responseTo(outcome: VoteOutcome | Yielded): StorageResponse {
 function reasonOf(refusal: Refusal): string {
   switch (refusal.kind) {
     case 'changed':
-      return `key ${printableKey(refusal.key)} has changed since it was read`;
+      return `${keyName(refusal.key)} has changed since it was read`;
     case 'unknown-version':
-      return `key ${printableKey(refusal.key)} does not have the version that was read`;
+      return `${keyName(refusal.key)} does not have the version that was read`;
     case 'locked':
-      return `key ${printableKey(refusal.key)} is held by another transaction`;
+      return `${keyName(refusal.key)} is held by another transaction`;
     case 'earlier-attempt':
       return `attempt ${refusal.earlier.attempt} of this transaction is still in doubt`;
     case 'too-old':

@@ -13,7 +13,11 @@ export const identify: NodeRequest<'identify'> = {
   keys: {},
   cost: 'urgent',
   needsNoData: true,
-  runAtNode: (_node, _request, _work, permit) => ({ kind: 'identity', user: permit.user?.name }),
+  runAtNode: (_node, _request, _work, permit) => ({
+    kind: 'identity',
+    user: permit.user?.name,
+    collectionPrefixes: permit.user?.rights.collectionPrefixes() ?? [],
+  }),
 };
 
 export const foundSpan: NodeRequest<'found-span'> = {

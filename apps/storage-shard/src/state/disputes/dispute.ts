@@ -2,7 +2,7 @@ import { checkedKeysOf, type Ruling, writesOf } from '@synod/messages';
 import { ByteReader, ByteWriter, FORMATS, SynodError } from '@synod/runtime';
 import type { Key, ShardId, TxnHandle, Work } from '@synod/two-phase-commit';
 import type { ShardCommand } from '../commands';
-import { keyBytes, keyText, printableKey } from '../rows/key-text';
+import { keyBytes, keyText, keyName } from '../rows/key-text';
 import type { LockTable } from '../rows/lock-table';
 import { laterRelease, readValue, type Value, writeValue } from '../rows/row-codec';
 import { ROWS } from '../rows/shard-rows';
@@ -89,7 +89,7 @@ export class Dispute {
   /** @throws {SynodError} `disputed` if one of the keys is disputed */
   checkKeys(keys: readonly Key[]): void {
     const key = keys.find((each) => this.subjects.covers(keySubject(each)));
-    if (key !== undefined) throw this.error(`key ${printableKey(key)}`);
+    if (key !== undefined) throw this.error(keyName(key));
   }
 
   /** @throws {SynodError} `disputed` if a key in `[start, end)` is disputed, even a key that this replica lacks */
@@ -165,7 +165,7 @@ export class Dispute {
   }
 
   private error(what: string): SynodError {
-    // `printableKey` leaves the control characters above ASCII as they are.
+    // `keyName` leaves the control characters above ASCII as they are.
     const safe = what.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
     return new SynodError(
       'disputed',

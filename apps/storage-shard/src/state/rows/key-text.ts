@@ -1,3 +1,5 @@
+import { collectionOf } from '@synod/messages';
+import { rowText } from '@synod/records';
 import type { Key } from '@synod/two-phase-commit';
 
 /** Encodes a key as a Latin-1 string, which preserves sort order. */
@@ -12,4 +14,15 @@ export function keyBytes(text: Key): Buffer {
 /** Formats a key for messages: as a JSON string, shortened to 64 characters. */
 export function printableKey(text: Key): string {
   return JSON.stringify(text.length > 64 ? `${text.slice(0, 64)}…` : text);
+}
+
+/** Names a key for a message. Users never see the keys of a collection, so these go by their meaning. */
+export function keyName(text: Key): string {
+  return rowText(keyBytes(text)) ?? `key ${printableKey(text)}`;
+}
+
+export function rangeName(start: Key): string {
+  const collection = collectionOf(keyBytes(start));
+  if (collection === undefined) return `the range from ${printableKey(start)}`;
+  return `the result of a query of the collection ${collection}`;
 }

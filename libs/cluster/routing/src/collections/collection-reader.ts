@@ -62,6 +62,8 @@ const READ_ROWS = 128;
 export class CollectionReader {
   /** Definition that was read last. It is a guess: each use checks its version. */
   known: KnownDefinition | undefined;
+  /** Highest version of a definition that was read. An old snapshot can set `known` back, but not this. */
+  newestVersion: Timestamp = 0n;
 
   /** @param accept throws if the caller cannot work with a definition */
   constructor(
@@ -82,12 +84,13 @@ export class CollectionReader {
     if (definition.dropping) throw this.layout.error('not-found', 'it is being dropped; drop() finishes that');
     this.accept?.(definition);
     this.known = { definition, version: row.version };
+    if (row.version > this.newestVersion) this.newestVersion = row.version;
     return definition;
   }
 
   /** Yields the matches of a selection in batches, which may be empty. A record with several entries in the range counts at its first. */
   async *matches(view: RowView, selection: Selection, options: MatchOptions): AsyncGenerator<Match[], void> {
-    const { index, start } = selection;
+    const { index, start, isUnique } = selection;
     const order = this.orderOf(selection, options);
     const keysOnly = options.keysOnly === true && index === undefined;
     let { after, limit } = options;
@@ -95,7 +98,7 @@ export class CollectionReader {
       const rest = after === undefined ? order : rangeAfter(order, after, order);
       if (rest.start.compare(rest.end) >= 0) return;
       const page = await view.scan(
-        { start: rest.start, end: rest.end, reverse: order.reverse, keysOnly, prefetch: options.prefetch },
+        { start: rest.start, end: rest.end, reverse: order.reverse, keysOnly, prefetch: options.prefetch, isUnique },
         Math.min(limit, SCAN_ROWS),
       );
       const matches: Match[] = [];
@@ -213,17 +216,25 @@ export class CollectionReader {
   }
 }
 
-/** Returns the definitions of all collections, by name. A definition is the first row of its collection, so each costs one short scan. */
-export async function readDefinitions(view: RowView): Promise<Map<string, Definition>> {
+/**
+ * Returns the definitions of collections, by name. A definition is the first row of its collection, so each costs one short scan.
+ * @param prefixes beginnings of their keys; by default that of all collections
+ */
+export async function readDefinitions(
+  view: RowView,
+  prefixes: readonly Buffer[] = [Buffer.from(ORDERED_PREFIX)],
+): Promise<Map<string, Definition>> {
   const definitions = new Map<string, Definition>();
-  const first: Buffer = Buffer.from(ORDERED_PREFIX);
-  for (let start = first; ;) {
-    const [row] = (await view.scan({ start, end: prefixEnd(first) as Buffer, reverse: false, keysOnly: false }, 1))
-      .rows;
-    if (row === undefined) return definitions;
-    const prefix = row.key.subarray(0, row.key.indexOf('/', first.length) + 1);
-    const name = prefix.subarray(first.length, -1).toString();
-    if (prefix.length === row.key.length) definitions.set(name, decodeDefinition(name, row.value));
-    start = prefixEnd(prefix) as Buffer;
+  for (const first of prefixes.toSorted((a, b) => a.compare(b))) {
+    const end = prefixEnd(first) as Buffer;
+    for (let start = first; start.compare(end) < 0;) {
+      const [row] = (await view.scan({ start, end, reverse: false, keysOnly: false }, 1)).rows;
+      if (row === undefined) break;
+      const prefix = row.key.subarray(0, row.key.indexOf('/', ORDERED_PREFIX.length) + 1);
+      const name = prefix.subarray(ORDERED_PREFIX.length, -1).toString();
+      if (prefix.length === row.key.length) definitions.set(name, decodeDefinition(name, row.value));
+      start = prefixEnd(prefix) as Buffer;
+    }
   }
+  return definitions;
 }

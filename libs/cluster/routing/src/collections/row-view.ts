@@ -9,6 +9,8 @@ import type { TransactionPage } from '../transactions/transaction';
 
 export interface ViewRange extends ListOrder {
   readonly keysOnly: boolean;
+  /** Whether the range can hold only the key `start`. */
+  readonly isUnique?: boolean | undefined;
   /** Whether the caller will read the definition, and the records that the rows name. */
   readonly prefetch?: boolean | undefined;
 }

@@ -1,4 +1,5 @@
 import { BATCH_OPERATIONS_MAX } from '@synod/messages';
+import { rowText } from '@synod/records';
 import {
   abortError,
   type Call,
@@ -336,7 +337,7 @@ function takeBatch<T extends { readonly bytes: number }>(queue: T[], bytesMax: n
 }
 
 function timedOut({ shard, key, call, delivery, wasLocked }: Entry<unknown, never>): SynodError {
-  const lock = `a transaction kept ${JSON.stringify(key.toString())} locked until the time limit`;
+  const lock = `a transaction kept ${rowText(key) ?? JSON.stringify(key.toString())} locked until the time limit`;
   if (delivery?.inDoubt === true) {
     const cause = wasLocked ? lock : gaveUp({ name: `shard ${shard}` }, call, delivery.failure).message;
     return new SynodError('outcome-unknown', `${cause}; the call may have taken effect`);
