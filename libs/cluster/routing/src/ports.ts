@@ -11,5 +11,7 @@ export interface ClientPorts {
   readonly tokens?: TokenSource | undefined;
   /** Zone in which this process runs. Where several nodes could answer, it prefers those of this zone. */
   readonly zone?: string | undefined;
+  /** Function that receives the writes of each call, in the asynchronous context of its caller. */
+  readonly onWrites?: ((writes: readonly { readonly key: Buffer }[]) => void) | undefined;
   readonly tracer?: Tracer | undefined;
 }

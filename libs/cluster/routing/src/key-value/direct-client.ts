@@ -45,7 +45,7 @@ export class DirectClient {
   private spareIds = { first: 0n, count: 0 };
 
   constructor(
-    private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'tracer'>,
+    private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'tracer' | 'onWrites'>,
     private readonly routing: Routing,
     private readonly router: ShardRouter,
     private readonly timestamps: TimestampClient,
@@ -85,6 +85,7 @@ export class DirectClient {
     if (mutation.kind !== 'conditional') checkHashedKey(mutation.key, 'the key');
     if (mutation.kind === 'renew') await this.router.require('key-deadlines', 'a renewal', { call });
     if (mutation.ttlMs !== undefined && !this.routing.store.supports('time-to-live')) await this.checkUpgraded(call);
+    this.ports.onWrites?.(mutation.kind === 'conditional' ? mutation.writes : [mutation]);
     const result = await this.mutations.run(mutation.key, mutation, mutationBytes(mutation), call);
     if (result.outcome === 'written' || result.outcome === 'mismatch') return result;
     const name = JSON.stringify(mutation.key.toString());

@@ -308,7 +308,7 @@ describe('a scan in a transaction', () => {
       await Promise.all(Array.from({ length: 101 }, (_, index) => txn.scan({ prefix: `{t}${index}/` })));
       txn.put('a', '1');
     });
-    await expect(time.until(work)).rejects.toThrow('ranges has 101 entries: a transaction has at most 100');
+    await expect(time.until(work)).rejects.toThrow('has 101 queries and lists: one that writes has at most 100');
   });
 });
 

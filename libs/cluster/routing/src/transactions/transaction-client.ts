@@ -1,6 +1,7 @@
 import { ownedTxnId } from '@synod/access';
 import { invariant } from '@synod/invariant';
 import { checkTransaction, type Claim, expires, type Footprint, type Write } from '@synod/messages';
+import { rowText } from '@synod/records';
 import {
   Backoff,
   type Call,
@@ -15,7 +16,7 @@ import {
 import { datedTxnId, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 import type { AttemptOutcome, Committer } from './committer';
 import { divide } from '../routing/divide';
-import { awaitDeletion, checkNoneExpired, ExpiredReads } from './expired-reads';
+import { awaitDeletion, checkNotOutdated, OutdatedRun } from './outdated-run';
 import type { DirectClient } from '../key-value/direct-client';
 import { LocalTurns } from './local-turns';
 import { commitAtAnchor } from './one-shard-commit';
@@ -27,6 +28,7 @@ import type { ShardRouter } from '../routing/shard-router';
 import type { SnapshotHold, SnapshotHolds } from '../snapshot-holds';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from '../timestamp-client';
+import { TimeUse } from './time-use';
 import { BufferedTransaction } from './transaction';
 import { TransactionClaims } from './transaction-claims';
 import { contains } from '../key-value/scan-range';
@@ -96,6 +98,14 @@ interface Run<T> {
   readonly workUs: number;
 }
 
+/** Parts of an attempt that a read-only transaction lacks. */
+interface Writer {
+  readonly claims: TransactionClaims;
+  readonly time: TimeUse;
+  /** Timestamp up to which expired keys count as missing; undefined if the function must see them. */
+  readonly beginTs: Timestamp | undefined;
+}
+
 /** Whether a transaction has met contention. Others then wait for it, so it leaves the waves (but see `BUSY_WAITERS`). */
 interface Pace {
   isQueued: boolean;
@@ -142,12 +152,14 @@ export class TransactionClient {
     options: TransactionOptions = {},
   ): Promise<Committed<T>> {
     const pace: Pace = { isQueued: false };
+    const { call = UNLIMITED, timeoutUs = DEFAULTS.timeoutUs } = options;
+    const time = new TimeUse(this.ports.clock, orWithin(call, this.ports.clock, timeoutUs));
     this.running++;
     try {
-      const { call = UNLIMITED, timeoutUs = DEFAULTS.timeoutUs } = options;
-      const limited = orWithin(call, this.ports.clock, timeoutUs);
       const beginTs = await this.paced(pace, () => this.parts.timestamps.nextFor(call));
-      return await this.parts.holds.during(beginTs, (hold) => this.runAttempts(work, options, hold, limited, pace));
+      return await this.parts.holds.during(beginTs, (hold) => this.runAttempts(work, options, hold, time, pace));
+    } catch (error) {
+      throw time.explain(error);
     } finally {
       this.leaveWaves(pace);
     }
@@ -157,9 +169,10 @@ export class TransactionClient {
     work: (transaction: BufferedTransaction) => Promise<T>,
     options: TransactionOptions,
     hold: SnapshotHold,
-    limited: Call,
+    time: TimeUse,
     pace: Pace,
   ): Promise<Committed<T>> {
+    const limited = time.limit;
     const { call = UNLIMITED, maxAttempts = DEFAULTS.maxAttempts, settleUs = DEFAULTS.settleUs } = options;
     const { routing, router, timestamps, direct } = this.parts;
     const { clock, timers, random } = this.ports;
@@ -196,16 +209,16 @@ export class TransactionClient {
             attempt === 1 ? hold.ts : (claims.readTs ?? (await this.paced(pace, () => timestamps.nextFor(call))));
           try {
             const leftUs = limited.deadlineUs - clock.monotonicUs();
-            run = await this.attempt(work, readTs, call, leftUs, pace, claims, direct && hold.ts);
+            run = await this.attempt(work, readTs, call, leftUs, pace, { claims, time, beginTs: direct && hold.ts });
             runs++;
           } catch (error) {
-            if (!(error instanceof ExpiredReads) || direct === undefined) throw error;
+            if (!(error instanceof OutdatedRun) || direct === undefined) throw error;
             // The deletion may be a transaction, which would wait for these claims.
             claims.release();
-            await awaitDeletion(direct, error.keys, hold.ts, backoff, limited);
-            // Every such run removes keys, so only a limit that the caller has chosen counts it.
-            if (options.maxAttempts !== undefined && ++runs >= maxAttempts)
-              throw new SynodError('conflict', error.message);
+            await awaitDeletion(direct, error.expiredKeys, hold.ts, backoff, limited);
+            // A run that removes keys makes progress, so only a limit that the caller has chosen counts it.
+            const isCounted = options.maxAttempts !== undefined || error.expiredKeys.length === 0;
+            if (isCounted && ++runs >= maxAttempts) throw new SynodError('conflict', error.message);
             continue;
           }
         }
@@ -226,6 +239,7 @@ export class TransactionClient {
           if (lineage.owner !== undefined && ended.outcome.attempt !== attempt) throw idReused();
           invariant(ended.outcome.attempt === attempt, 'one-attempt-commits', () => `${lineage.id}: ${attempt}`);
           committed = footprint;
+          this.ports.onWrites?.(footprint.writes);
           return { ...done, ts: ended.outcome.commitTs, settled: lineage.settled, txn: named.txn };
         }
         const { key } = ended;
@@ -241,6 +255,7 @@ export class TransactionClient {
         // A shard ends claims by the number of their attempt, so claims that are given back use up a number.
         for (; !(await claims.queue()); attempt++) claims.release();
         if (clock.monotonicUs() >= limited.deadlineUs) throw aborted(ended, attempt);
+        if (ended.conflict) time.retryAfterConflict(ended.reason);
       }
     } finally {
       claims.release(committed);
@@ -285,7 +300,7 @@ export class TransactionClient {
 
   /**
    * @param timeoutUs time limit for each read, if the call has no limit
-   * @throws {ExpiredReads} in place of the function's result or error, if it has read keys that had expired at `beginTs`
+   * @throws {OutdatedRun} in place of the function's result or error, if it needs a newer snapshot
    */
   private async attempt<T>(
     work: (transaction: BufferedTransaction) => Promise<T>,
@@ -293,14 +308,19 @@ export class TransactionClient {
     call: Call,
     timeoutUs: number,
     pace: Pace,
-    claims?: TransactionClaims,
-    beginTs?: Timestamp,
+    { claims, time, beginTs }: Partial<Writer> = {},
   ): Promise<Run<T>> {
+    const timed = <R>(request: Promise<R>): Promise<R> => time?.waitingFor(request) ?? request;
     const reader: Pick<SnapshotReader, 'read' | 'scan'> = {
-      read: (...args) => this.paced(pace, () => this.parts.reader.read(...args)),
-      scan: (...args) => this.parts.reader.scan(...args),
+      read: (...args) => timed(this.paced(pace, () => this.parts.reader.read(...args))),
+      scan: (...args) => timed(this.parts.reader.scan(...args)),
     };
-    const transaction = new BufferedTransaction(reader, readTs, { call, timeoutUs }, claims);
+    const locks: Pick<TransactionClaims, 'lock' | 'holds'> | undefined = claims && {
+      lock: (keys) => timed(claims.lock(keys)),
+      holds: (key) => claims.holds(key),
+    };
+    const transaction = new BufferedTransaction(reader, readTs, { call, timeoutUs }, locks);
+    time?.addRuns(1);
     try {
       call.signal?.throwIfAborted();
       const { clock, timers } = this.ports;
@@ -309,8 +329,9 @@ export class TransactionClient {
       const value = await waitFor(ports, call, Promise.resolve(work(transaction)), "the transaction's function");
       return { value, transaction, footprint: transaction.footprint(), workUs: clock.monotonicUs() - startUs };
     } finally {
+      time?.addRuns(-1);
       transaction.end();
-      if (beginTs !== undefined) checkNoneExpired(transaction, beginTs);
+      if (beginTs !== undefined) checkNotOutdated(transaction, beginTs);
     }
   }
 
@@ -412,7 +433,7 @@ function mayCommitAgain({ reads, ranges, writes }: Footprint, cause: Buffer | un
 
 /** Returns the outcome of an attempt that was not sent to any shard. */
 function withdrawn(attempt: number, key: Buffer): AttemptOutcome {
-  const reason = `another transaction has claimed key ${JSON.stringify(key.toString())}`;
+  const reason = `another transaction has claimed ${rowText(key) ?? `key ${JSON.stringify(key.toString())}`}`;
   return { outcome: { state: 'aborted', attempt }, conflict: true, reason, key };
 }
 

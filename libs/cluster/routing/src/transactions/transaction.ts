@@ -83,6 +83,8 @@ export class BufferedTransaction implements Transaction {
   /** Reads that were requested together and have not been sent yet. */
   private round: { readonly keys: Buffer[]; readonly values: Promise<VersionedValue[]> } | undefined;
   private ended = false;
+  /** Whether the function has used a collection or an index that is newer than the snapshot. It then runs again. */
+  needsNewerDefinition = false;
   /** Ranges that the scans have asked for. */
   readonly scanned: ScanRange[] = [];
   /** Keys that the transaction has read after their deadline. */

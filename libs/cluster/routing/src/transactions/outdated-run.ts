@@ -1,5 +1,6 @@
 // A snapshot holds an expired key until its deletion is logged. A transaction that has read such a key therefore has the key deleted, and
 // runs again in a newer snapshot (invariant `writes-miss-expired-keys`). Only deadlines before its first run count, so the runs end.
+// A transaction also runs again if it has used a collection or an index that its snapshot does not have yet.
 import { BATCH_OPERATIONS_MAX } from '@synod/messages';
 import type { Backoff, Call } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
@@ -7,16 +8,20 @@ import type { DirectClient } from '../key-value/direct-client';
 import type { BufferedTransaction } from './transaction';
 
 /** End of a run whose result does not count. */
-export class ExpiredReads extends Error {
-  constructor(readonly keys: readonly Buffer[]) {
-    super('the transaction has read an expired key or record, and nothing was written; run it again');
+export class OutdatedRun extends Error {
+  constructor(readonly expiredKeys: readonly Buffer[]) {
+    const cause =
+      expiredKeys.length > 0
+        ? 'read an expired key or record'
+        : 'used a collection or index that is newer than its snapshot';
+    super(`the transaction has ${cause}, and nothing was written; run it again`);
   }
 }
 
-/** @throws {ExpiredReads} if the transaction has read keys that had expired at `beginTs` */
-export function checkNoneExpired(transaction: BufferedTransaction, beginTs: Timestamp): void {
+/** @throws {OutdatedRun} if the transaction needs a newer definition, or has read keys that had expired at `beginTs` */
+export function checkNotOutdated(transaction: BufferedTransaction, beginTs: Timestamp): void {
   const keys = transaction.keysExpiredAt(beginTs);
-  if (keys.length > 0) throw new ExpiredReads(keys);
+  if (keys.length > 0 || transaction.needsNewerDefinition) throw new OutdatedRun(keys);
 }
 
 /** Waits until expired keys are gone. A get makes the leader delete its key, but a leader of release 0.3.0 leaves that to its sweep. */
