@@ -10,10 +10,11 @@ module.exports = {
   maxWorkers: 2,
   setupFilesAfterEnv: ['<rootDir>/tools/test/equal-buffers.cjs'],
   transform: {
-    '^.+\\.ts$|/tools/.+\\.mjs$|/node_modules/hy(parquet|snappy).+\\.js$': '<rootDir>/tools/build/jest-transform.cjs',
+    '^.+\\.ts$|/tools/.+\\.mjs$|/node_modules/(hyparquet|hysnappy|@?ark).+\\.js$':
+      '<rootDir>/tools/build/jest-transform.cjs',
   },
-  // The Parquet libraries come only as ES modules.
-  transformIgnorePatterns: ['/node_modules/(?!hyparquet|hysnappy)'],
+  // ArkType and the Parquet libraries come only as ES modules.
+  transformIgnorePatterns: ['/node_modules/(?!hyparquet|hysnappy|@?ark)'],
   moduleNameMapper: Object.fromEntries([
     ...Object.entries(paths).map(([name, [file]]) => [`^${name}$`, file.replace('.', '<rootDir>')]),
     // The playground loads its stages with `import()`, for which TypeScript demands the name of the compiled file.

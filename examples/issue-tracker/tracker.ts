@@ -55,7 +55,7 @@ export class Tracker {
   }
 
   async userOf(token: string): Promise<User> {
-    const user = await this.model.users.find('byToken', { token }).first();
+    const user = await this.model.users.findOne({ token });
     if (user === undefined) throw new Refusal(401, 'Sign up, or open the link from your invitation.');
     return user;
   }

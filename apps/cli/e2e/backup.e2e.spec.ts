@@ -88,6 +88,8 @@ it('collections come back with their indexes, and with the rights of their users
     await using root = await old.connect();
     await (await alice.collection('teas', declaration)).insert(green, { ttlMs: 3_600_000 });
     await (await root.collection('prices', declaration)).insert(green);
+    await root.collection('teas-hidden', declaration);
+    expect((await alice.collections()).map(({ name }) => name)).toEqual(['prices', 'teas']);
   }
   expect(await old.succeed('shards')).toMatch(/^\d+ +collections /m);
   await old.succeed('backup save backup');

@@ -15,11 +15,14 @@ import { guard } from './signatures/guard';
 import { COLLECTION, COORDINATION, JOBS, KV, LOCKS, QUEUES, SYNOD } from './signatures/signatures';
 import { JsonLosses } from './store/json-losses';
 import { StoredKeyValues } from './store/key-values';
+import { type CallContext, OutsideWrites } from './store/outside-writes';
 import { Transactions } from './store/transactions';
 
 /** Ports of a client. `connect` passes real ones, and the simulator its own. */
 export interface Ports extends ClientPorts {
   readonly channels: Channels;
+  /** Context by which the client recognizes the calls that the function of a transaction makes. */
+  readonly callContext?: CallContext;
   /** Process that the client names as the holder of its locks; by default the one that runs it. */
   readonly process?: { readonly host: string; readonly pid: number };
 }
@@ -64,7 +67,13 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const etcd = options.etcd ?? new EtcdCoordination(ports, { endpoints, identity: 'client' });
   const { warn = warnProcess } = options;
   const calls = new Calls(ports.clock, warn);
-  const store = new StoreClient(etcd, () => endpoints, ports, { cacheBytes });
+  const outside = new OutsideWrites(ports.callContext);
+  const store = new StoreClient(
+    etcd,
+    () => endpoints,
+    { ...ports, onWrites: (writes) => outside.note(writes) },
+    { cacheBytes },
+  );
   const masters = new Masters(ports, () => store.routing.nodes('mapreduce-master').map(({ address }) => address));
   const losses = new JsonLosses('putJson', warn);
   const transactions = new Transactions(store, calls, pageRows, losses);
@@ -81,7 +90,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
       get: (id, options) => jobs.get(id, options),
       check: (program, options) => checkJob(calls, program, options),
     },
-    { ...ports, warn, suspects: options.suspects ?? new Suspects() },
+    { ...ports, warn, outside, suspects: options.suspects ?? new Suspects() },
     calls,
   );
 
@@ -101,7 +110,14 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   };
   const close = (): Promise<void> => (closing ??= closeParts());
 
-  const collections = openCollections({ store, calls, pageRows, warn, waits: { ...ports, closed: calls.closed } });
+  const collections = openCollections({
+    store,
+    calls,
+    outside,
+    pageRows,
+    warn,
+    waits: { ...ports, closed: calls.closed },
+  });
   const collection = async (...args: Parameters<Synod['collection']>): Promise<object> =>
     guard(calls, COLLECTION, await collections.collection(...args));
 

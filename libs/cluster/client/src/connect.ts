@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { ZONE_NAME, ZONE_WANTED } from '@synod/metadata';
 import { dialCluster } from '@synod/routing';
 import { listening, localAddress } from '@synod/rpc';
@@ -43,7 +44,10 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
     link.release();
     await tracer?.close();
   };
-  const client = createClient({ ...link.ports, zone }, { ...link, cacheBytes: options.cacheBytes, release, suspects });
+  const client = createClient(
+    { ...link.ports, zone, callContext: new AsyncLocalStorage() },
+    { ...link, cacheBytes: options.cacheBytes, release, suspects },
+  );
   // The parts are no public interface.
   // oxlint-disable-next-line no-unused-vars
   const { store, masters, etcd, ...synod } = client;

@@ -58,6 +58,8 @@ export type {
   RecordWrites,
   SchemaResult,
   Sortable,
+  UniqueValues,
+  UpdateManyOptions,
   VersionOptions,
   Where,
 } from './api/collections';

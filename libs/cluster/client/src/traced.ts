@@ -7,7 +7,7 @@ import { relay } from './iteration';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 
-const RECORD_CALLS = ['get', 'getEntry', 'insert', 'put', 'update', 'delete'];
+const RECORD_CALLS = ['get', 'getEntry', 'findOne', 'insert', 'put', 'update', 'delete'];
 const QUERY_CALLS = ['page', 'first', 'count', 'toArray'];
 
 /**

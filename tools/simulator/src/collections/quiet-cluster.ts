@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { type Client, createClient } from '@synod/client';
 import type { Coordination } from '@synod/metadata';
 import { World } from '@synod/simulation';
@@ -42,7 +43,7 @@ export function onCluster(test: (process: TestProcess) => Promise<void>): () => 
       const transport = { connect, serve: ports.transport.serve.bind(ports.transport) };
       const client = (pageRows: number): Client =>
         createClient(
-          { ...ports, transport, channels: simulatedChannels(ports) },
+          { ...ports, transport, channels: simulatedChannels(ports), callContext: new AsyncLocalStorage() },
           { endpoints: ['consensus-1:1'], pageRows, warn: (text) => void warnings.push(text) },
         );
       const sleep = (ms: number): Promise<void> =>

@@ -68,7 +68,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     area: 'collections',
     breaks: 'Of two processes with the same migration, one commits each batch.',
     file: `${COLLECTIONS}/upkeep/sweep.ts`,
-    find: 'stored?.after !== before.after || stored?.done === true',
+    find: 'stored?.after !== this.storedAfter || stored?.done === true',
     replace: 'stored?.done === true',
     killedBy: ['migrated-once'],
     seed: 1,

@@ -137,6 +137,18 @@ export type IndexFields<K, I, Name> = Name extends 'key'
     ? Fields
     : I[Name & keyof I];
 
+/** Values for all fields of the key, or of one unique index. */
+export type UniqueValues<T, K extends readonly string[], I> =
+  | RecordKey<T, K>
+  | {
+      [Name in keyof I]: I[Name] extends {
+        readonly fields: readonly (infer Field extends string)[];
+        readonly unique: boolean;
+      }
+        ? { readonly [F in Field]: NonNullable<FieldValue<T, F>> }
+        : never;
+    }[keyof I];
+
 /** Options that select a page of a query. */
 export interface RecordPageOptions {
   /** Maximum number of records; 100 by default, at most 10,000. */
@@ -180,6 +192,12 @@ export interface BulkOptions extends CallOptions {
   readonly onProgress?: ((progress: BulkProgress) => void) | undefined;
 }
 
+/** Options of `updateMany` and `migrate`. */
+export interface UpdateManyOptions extends BulkOptions {
+  /** Maximum number of calls of `change` that run at once; by default those of a whole batch, 250. */
+  readonly concurrency?: number | undefined;
+}
+
 /** Query outside a transaction. */
 export interface Query<T, Input = T> extends RecordQuery<T, CallOptions> {
   /** Yields a page at once, and again whenever it has changed. A slow reader skips to the newest. The signal ends the loop without an error. */
@@ -187,7 +205,7 @@ export interface Query<T, Input = T> extends RecordQuery<T, CallOptions> {
   /** Updates the records that match at the start, and still match at their turn. Each batch is a transaction. */
   updateMany(
     change: Partial<Input> | ((record: T) => Input | undefined | Promise<Input | undefined>),
-    options?: BulkOptions,
+    options?: UpdateManyOptions,
   ): Promise<BulkProgress>;
   /** Deletes the records that match at the start, and still match at their turn. A query without a condition needs `all`. */
   deleteMany(options?: BulkOptions & { readonly all?: boolean | undefined }): Promise<BulkProgress>;
@@ -197,6 +215,17 @@ export interface Query<T, Input = T> extends RecordQuery<T, CallOptions> {
 export interface RecordReads<T, K extends readonly string[], I, Options = unknown> {
   get(key: RecordKey<T, K>, options?: Options): Promise<T | undefined>;
   getEntry(key: RecordKey<T, K>, options?: Options): Promise<RecordEntry<T> | undefined>;
+  /**
+   * Returns the record with these values in a unique index or in the key. The values may come straight from a request.
+   * @throws {SynodError} `invalid-argument` if a value is an object, an array, null or undefined; `failed-precondition` without such an index
+   * @example
+   * ```ts
+   * const indexes = { byToken: { fields: ['token'], unique: true } } as const;
+   * const sessions = await synod.collection('sessions', { key: ['id'], indexes });
+   * console.log(await sessions.findOne({ token: 'secret' }));
+   * ```
+   */
+  findOne(values: UniqueValues<T, K, I>, options?: Omit<Options, 'lock'>): Promise<T | undefined>;
   /** Returns a query of an index, or of `key`. Nothing is read yet. */
   find<Name extends (keyof I & string) | 'key'>(index: Name, where?: Where<T, IndexFields<K, I, Name>>): RecordQuery<T>;
 }
@@ -211,7 +240,8 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
   /** Adds a record, or replaces the one with its key, including the deadline. Returns it as stored. */
   put(record: Input, options?: ExpiryOptions & VersionOptions & Options): Promise<T>;
   /**
-   * Changes a record, and returns it as stored. The deadline stays, unless the options give a new one.
+   * Changes a record, and returns it as stored. The deadline stays, unless the options give a new one. The schema takes the changed values
+   * as input, and does not transform the others again.
    * @param change fields to replace, or a function that returns the new record. The function runs again after a concurrent write.
    * @throws {SynodError} `not-found`
    */
@@ -277,7 +307,7 @@ export interface Collection<
    */
   migrate<Old = T>(
     change: (record: Old) => Input | undefined | Promise<Input | undefined>,
-    options?: BulkOptions,
+    options?: UpdateManyOptions,
   ): Promise<BulkProgress>;
   /** Waits until the declared indexes are built, and builds them if no other process does. */
   ready(options?: BuildOptions): Promise<void>;
@@ -318,6 +348,6 @@ export interface Collections {
     declaration: CollectionDeclaration<T, K, I, Input>,
     options?: CollectionOptions,
   ): Promise<Collection<T, K, I, Input>>;
-  /** Lists all collections. */
+  /** Lists the collections that the user may read. */
   collections(options?: CallOptions): Promise<CollectionInfo[]>;
 }

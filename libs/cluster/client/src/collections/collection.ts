@@ -14,7 +14,7 @@ import type {
 import type { CallOptions } from '../api/options';
 import { checkFunction } from '../arguments';
 import { livePages, watchRecords } from './changes';
-import { type Context, hasKind, inSnapshot } from './context';
+import { type Context, hasKind, inSnapshot, warnOnce } from './context';
 import { begin, beginSteps, flagOf } from './options';
 import { ScopedQuery } from './query';
 import { ScopedRecords } from './records';
@@ -57,7 +57,8 @@ export class StoredCollection extends ScopedRecords implements Collection {
 
   async ready(options?: BuildOptions): Promise<void> {
     try {
-      await buildIndexes(this.context, beginSteps(this.context, options, ['onProgress']), options);
+      const nextCall = beginSteps(this.context, options, ['onProgress']);
+      await this.context.outside.allowing(() => buildIndexes(this.context, nextCall, options));
     } catch (error) {
       // If the build in the background has dropped the index, its error names the reason.
       if (hasKind(error, 'failed-precondition')) await this.background;
@@ -109,11 +110,14 @@ class StoredQuery extends ScopedQuery implements Query<Fields> {
     return livePages(this.context, this.filter, this.plan, options);
   }
 
-  updateMany(change: unknown, options?: BulkOptions): Promise<BulkProgress> {
+  async updateMany(change: unknown, options?: BulkOptions): Promise<BulkProgress> {
+    this.refuseEmpty();
+    this.warnIfOpen();
     return updateMany(this.context, this.plan, change, options);
   }
 
   async deleteMany(options?: BulkOptions): Promise<BulkProgress> {
+    this.refuseEmpty();
     const { equal, ranges } = this.filter;
     const selectsAll = equal.size === 0 && [...ranges.values()].every(([from, to]) => from === NULL && to === HIGHEST);
     if (selectsAll && !flagOf(options, 'all'))
@@ -121,7 +125,15 @@ class StoredQuery extends ScopedQuery implements Query<Fields> {
         'invalid-argument',
         'the query selects all records; pass all: true to delete them',
       );
+    this.warnIfOpen();
     return deleteMany(this.context, this.plan, options);
+  }
+
+  private warnIfOpen(): void {
+    const { openField } = this.filter;
+    if (openField === undefined) return;
+    const effect = 'so a bulk change has no limit on that side; leave the bound out if you mean that';
+    warnOnce(this.context, `a bound of the field ${JSON.stringify(openField)} is undefined, ${effect}`);
   }
 }
 

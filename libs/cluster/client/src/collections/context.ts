@@ -3,11 +3,13 @@ import { type CollectionReader, SnapshotView, type StoreClient } from '@synod/ro
 import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
 import type { RecordSchema } from '../api/collections';
 import type { Calls } from '../calls';
+import type { OutsideWrites } from '../store/outside-writes';
 
 /** Parts of a client that its collections use. */
 export interface ClientParts {
   readonly store: StoreClient;
   readonly calls: Calls;
+  readonly outside: OutsideWrites;
   readonly waits: WaitPorts;
   /** Number of rows that an iteration fetches at a time. */
   readonly pageRows: number;
@@ -30,6 +32,11 @@ export async function inSnapshot<T>(
 ): Promise<T> {
   const readTs = await store.timestamps.nextFor(nextCall());
   return store.holds.during(readTs, () => read(new SnapshotView(store.reader, readTs, nextCall)));
+}
+
+/** Warns once about a use that keeps its meaning, but is probably a mistake. */
+export function warnOnce({ calls, layout }: Context, problem: string): void {
+  calls.warnOnce(`collection ${layout.name}: ${problem}`);
 }
 
 export function hasKind(error: unknown, ...kinds: SynodError['kind'][]): error is SynodError {

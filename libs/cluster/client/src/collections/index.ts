@@ -3,9 +3,12 @@
 //   scope                                 runs a call by itself, or in a transaction
 //   upkeep/                               definitions, index builds, migrations and the check
 //   writes/                               a record with its index entries
+//   schema/                               the schema's part in an update
 // `CollectionReader` of @synod/routing reads the pages, and @synod/records has the stored formats.
-import { checkSameKey, decodeDefinition, Layout } from '@synod/records';
+import { ORDERED_PREFIX } from '@synod/messages';
+import { checkSameKey, decodeDefinition, type Definition, Layout } from '@synod/records';
 import { CollectionReader, readDefinitions } from '@synod/routing';
+import type { Call } from '@synod/runtime';
 import type { Collection, CollectionOptions, Collections } from '../api/collections';
 import { infoOf, StoredCollection } from './collection';
 import { type ClientParts, type Context, inSnapshot } from './context';
@@ -19,18 +22,31 @@ export function openCollections(parts: ClientParts): Collections {
     const layout = new Layout(name);
     return declaration === undefined
       ? openStored(parts, layout, options)
-      : openDeclared(parts, layout, declaration, options);
+      : parts.outside.allowing(() => openDeclared(parts, layout, declaration, options));
   };
   return {
     collection,
     async collections(options) {
       const call = begin(parts, options);
       if (!(await parts.store.spans.exists(call))) return [];
-      return [...(await inSnapshot(parts, () => call, readDefinitions))]
+      return [...(await readableDefinitions(parts, call))]
         .map(([name, definition]) => infoOf(name, definition))
         .sort((a, b) => (a.name < b.name ? -1 : 1));
     },
   };
+}
+
+async function readableDefinitions(parts: ClientParts, call: Call): Promise<Map<string, Definition>> {
+  const shard = parts.store.routing.shardOf(Buffer.from(ORDERED_PREFIX));
+  const answer = await parts.store.router.request(shard, { kind: 'identify', shard }, { call });
+  // A cluster without users names no prefixes, and neither does a node of release 0.3.0.
+  const prefixes =
+    answer.kind === 'identity' && answer.collectionPrefixes?.length ? answer.collectionPrefixes : undefined;
+  return inSnapshot(
+    parts,
+    () => call,
+    (view) => readDefinitions(view, prefixes),
+  );
 }
 
 async function openDeclared(

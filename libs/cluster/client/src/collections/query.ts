@@ -14,7 +14,7 @@ import type { RecordEntry, RecordPage, RecordQuery } from '../api/collections';
 import { checkInteger } from '../arguments';
 import { endable, type Ending } from '../iteration';
 import { expiresAtOf } from '../store/values';
-import type { Context } from './context';
+import { type Context, warnOnce } from './context';
 import { begin, beginSteps, PAGE_OPTIONS, flagOf, pageRequestOf } from './options';
 import type { Scope } from './scope';
 
@@ -45,6 +45,7 @@ export class ScopedQuery implements RecordQuery<Fields> {
 
   async first(options?: object): Promise<Fields | undefined> {
     begin(this.context, options, ['reverse']);
+    this.refuseEmpty();
     return (await this.page({ ...options, limit: 1 })).records[0];
   }
 
@@ -77,11 +78,18 @@ export class ScopedQuery implements RecordQuery<Fields> {
   protected readonly plan = (definition: Definition): Selection => {
     const { layout, declared } = this.context;
     const selection = select(layout, definition, this.index, this.filter);
+    if (this.filter.emptyField !== undefined) warnOnce(this.context, emptyText(this.filter.emptyField));
     // Another process may have dropped the index, and given its name to a different one.
     const expected = declared.indexes.find(({ name }) => name === this.index);
     if (selection.index && expected) checkSameIndex(layout.name, selection.index, expected);
     return selection;
   };
+
+  /** Refuses the condition `{}`, which mostly comes from the body of a request. */
+  protected refuseEmpty(): void {
+    const { emptyField } = this.filter;
+    if (emptyField !== undefined) throw this.context.layout.error('invalid-argument', emptyText(emptyField));
+  }
 
   private read<T>(options: unknown, names: readonly string[], read: (view: RowView) => Promise<T>): Promise<T> {
     return this.scope.run(async () => {
@@ -105,7 +113,7 @@ export class ScopedQuery implements RecordQuery<Fields> {
     const nextCall = beginSteps(context, options, ['reverse']);
     const { view, close } = await scope.run(() => scope.open(() => ending.join(nextCall())));
     try {
-      const selection = this.plan(await scope.run(() => ending.race(reader.definition(view))));
+      const selection = await scope.run(async () => this.plan(await ending.race(reader.definition(view))));
       const batches = reader.records(view, selection, { limit, reverse: flagOf(options, 'reverse') });
       for (;;) {
         const batch = await scope.run(() => ending.race(batches.next()));
@@ -116,6 +124,10 @@ export class ScopedQuery implements RecordQuery<Fields> {
       close?.();
     }
   }
+}
+
+function emptyText(field: string): string {
+  return `the field ${JSON.stringify(field)} is {}, which matches every value; leave it out, or look up a value with findOne`;
 }
 
 export function recordEntryOf(row: Row): RecordEntry<Fields> {

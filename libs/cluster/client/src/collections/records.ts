@@ -11,11 +11,13 @@ import type {
 import type { ExpiryOptions } from '../api/transactions';
 import { checkBigint } from '../arguments';
 import { expiryOf } from '../store/values';
-import type { Context } from './context';
+import { type Context, warnOnce } from './context';
+import { findOne } from './find-one';
 import { begin, flagOf } from './options';
 import { recordEntryOf, ScopedQuery } from './query';
+import { childOf, isSame } from './schema/paths';
 import type { Scope } from './scope';
-import { changeOf, draftOf } from './writes/draft';
+import { changeOf, draftOf, updatedDraft } from './writes/draft';
 import type { Replacement } from './writes/write-plan';
 
 type WriteOptions = ExpiryOptions & VersionOptions;
@@ -38,6 +40,10 @@ export class ScopedRecords
 
   getEntry(key: unknown, options?: object): Promise<RecordEntry<Fields> | undefined> {
     return this.read(key, options, recordEntryOf);
+  }
+
+  findOne(values: unknown, options?: object): Promise<Fields | undefined> {
+    return findOne(this.context, this.scope, values, options);
   }
 
   find(index: string, where?: unknown): RecordQuery<Fields> {
@@ -82,13 +88,17 @@ export class ScopedRecords
       const decide = async (row: Row | undefined): Promise<Replacement> => {
         if (row === undefined) throw context.layout.error('not-found', `${this.nameOf(place)} does not exist`);
         this.checkVersion(place, row, options);
-        const changed = change(recordOf(row));
+        this.checkBesideKey(key, row);
+        const changed = change.apply(recordOf(row));
         if (changed == null || typeof (changed as Fields)['then'] === 'function')
           throw context.layout.error(
             'invalid-argument',
             'the function of an update must return the new record, and not a promise',
           );
-        return { draft: await draftOf(context, changed, row), expiry: expiry ?? { deadline: row.deadline } };
+        return {
+          draft: await updatedDraft(context, row, changed, change),
+          expiry: expiry ?? { deadline: row.deadline },
+        };
       };
       return (await scope.edit({ place, decide }, call))?.draft?.record as Fields;
     });
@@ -100,6 +110,7 @@ export class ScopedRecords
       const place = this.placeOf(key);
       const decide = (row: Row | undefined): Replacement | undefined => {
         this.checkVersion(place, row, options);
+        this.checkBesideKey(key, row);
         return row && { draft: undefined };
       };
       return (await this.scope.edit({ place, decide }, call)) !== undefined;
@@ -111,6 +122,7 @@ export class ScopedRecords
     return scope.run(async () => {
       const call = begin(context, options, ['lock']);
       const row = await scope.get(context.layout.keyAt(this.placeOf(key)), call, { lock: flagOf(options, 'lock') });
+      this.checkBesideKey(key, row);
       return row && convert(row);
     });
   }
@@ -123,6 +135,21 @@ export class ScopedRecords
         'failed-precondition',
         `${this.nameOf(place)} has changed since version ${ifVersion}`,
       );
+  }
+
+  /** Warns if a key looks like a condition that the record does not meet, as in `delete({ id, owner })`. */
+  private checkBesideKey(given: unknown, row: Row | undefined): void {
+    const { key } = this.context.declared;
+    const others = Object.keys(given as Fields).filter((field) => !key.includes(field));
+    if (row === undefined || others.length === 0) return;
+    const record = recordOf(row);
+    const field = others.find((name) => !isSame((given as Fields)[name], childOf(record, name)));
+    if (field === undefined) return;
+    const rule = `only the key (${key.join(', ')}) selects a record, so compare other fields in a transaction`;
+    warnOnce(
+      this.context,
+      `the field ${JSON.stringify(field)} differs from the stored record, and is ignored; ${rule}`,
+    );
   }
 
   private placeOf(key: unknown): Place {

@@ -1,9 +1,9 @@
 import type { Row } from '@synod/messages';
 import { PresentView, type RowView, SnapshotView } from '@synod/routing';
-import { type Call, onAbort } from '@synod/runtime';
+import { type Call, onAbort, SynodError } from '@synod/runtime';
 import type { ReadOptions } from '../api/transactions';
 import { OpenTransaction } from '../store/transactions';
-import type { Context } from './context';
+import { type Context, hasKind, warnOnce } from './context';
 import { newestRow, writeAlone } from './writes/single-write';
 import { TransactionRows } from './writes/transaction-rows';
 import type { Edit, Replacement } from './writes/write-plan';
@@ -41,7 +41,7 @@ export function ownScope(context: Context): Scope {
 }
 
 export function transactionScope(context: Context, tx: unknown): Scope {
-  const { layout, store, calls } = context;
+  const { layout, store, calls, reader } = context;
   if (!(tx instanceof OpenTransaction) || tx.calls !== calls)
     throw layout.error(
       'invalid-argument',
@@ -49,6 +49,10 @@ export function transactionScope(context: Context, tx: unknown): Scope {
     );
   const { buffered } = tx;
   const rows = new TransactionRows(context, buffered);
+  const warnIfTimed = ({ timeoutUs }: Call): void => {
+    if (timeoutUs < Infinity)
+      warnOnce(context, 'timeoutMs is ignored after in(tx); pass it to the transaction or snapshot');
+  };
   return {
     // The count makes a transaction fail whose function has not awaited the call.
     async run(work) {
@@ -56,15 +60,31 @@ export function transactionScope(context: Context, tx: unknown): Scope {
       tx.reading++;
       try {
         return await work();
+      } catch (error) {
+        if (!hasKind(error, 'not-found', 'failed-precondition') || reader.newestVersion <= buffered.readTs) throw error;
+        buffered.needsNewerDefinition = true;
+        // The calls of `toArray` lie within each other.
+        if (error.cause !== undefined) throw error;
+        throw new SynodError(error.kind, `${error.message}; the declaration is newer than the snapshot`, {
+          cause: error,
+        });
       } finally {
         tx.reading--;
       }
     },
-    get: async (key, _call, options) => (await rows.read([key], options))[0],
-    edit: (edit) => rows.edit(edit),
-    open: () =>
-      Promise.resolve({
+    async get(key, call, options) {
+      warnIfTimed(call);
+      return (await rows.read([key], options))[0];
+    },
+    edit(edit, call) {
+      warnIfTimed(call);
+      return rows.edit(edit);
+    },
+    open(nextCall) {
+      warnIfTimed(nextCall());
+      return Promise.resolve({
         view: buffered.isReadOnly ? new SnapshotView(store.reader, buffered.readTs, () => buffered.call) : rows.view(),
-      }),
+      });
+    },
   };
 }

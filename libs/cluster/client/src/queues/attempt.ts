@@ -162,7 +162,7 @@ export class Attempt {
   }
 
   private async commit<R>(work: (tx: Transaction) => R | Promise<R>, options?: TransactionOptions): Promise<R> {
-    const result = await this.parts.producer.transaction(work, options, {
+    const result = await this.parts.producer.transaction(this.parts.ports.outside.guarded(work), options, {
       before: async (tx) => {
         if (!(await this.isHeld(tx))) throw this.lose();
       },

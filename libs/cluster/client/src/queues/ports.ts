@@ -2,6 +2,7 @@ import type { Clock, Random, Timers } from '@synod/runtime';
 import type { KeyValues } from '../api/key-values';
 import type { Synod } from '../api/synod';
 import type { TransactionOptions } from '../api/transactions';
+import type { OutsideWrites } from '../store/outside-writes';
 import type { StoreTransaction } from '../store/transactions';
 import type { SoleMessages } from './sole-messages';
 import type { Suspects } from './suspects';
@@ -21,6 +22,7 @@ export interface QueuePorts {
   readonly timers: Timers;
   readonly random: Random;
   readonly suspects: Suspects;
+  readonly outside: OutsideWrites;
   /** Tells a person about an error that no caller receives. */
   readonly warn: (text: string) => void;
 }

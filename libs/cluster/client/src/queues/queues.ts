@@ -69,7 +69,7 @@ export function openQueues(
   const background = new Background({ calls, store, dispatch, ports, clock, producer }, jobs);
   return {
     queues: new StoredQueues(background, jobs, calls),
-    transaction: (work, options) => producer.transaction(work, options),
+    transaction: (work, options) => producer.transaction(ports.outside.guarded(work), options),
     metrics: () => Object.fromEntries([...background.counters].map(([queue, counters]) => [queue, { ...counters }])),
     close: () => background.close(),
   };

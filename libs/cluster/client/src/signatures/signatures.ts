@@ -250,6 +250,7 @@ const find = { ...strict('index where'), advice: 'pass options such as limit to 
 const recordCalls = {
   get: lenient('key options'),
   getEntry: lenient('key options'),
+  findOne: strict('values options'),
   find: sync(find, surface<RecordQuery<unknown>>('query', queryReads)),
   insert: strict('record options'),
   put: strict('record options'),

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { StorageRequest } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
 import {
@@ -32,12 +33,15 @@ export class MemoryClient {
     };
     const ports = { ...cluster.ports('client:0'), timers: this.countedTimers(), channels: {} as Channels };
     const etcd = Object.assign(cluster.coordination, { close: () => undefined }) as unknown as EtcdCoordination;
-    this.synod = createClient(ports, {
-      endpoints: ORACLE_NODES,
-      etcd,
-      pageRows,
-      warn: (text) => void this.warnings.push(text),
-    });
+    this.synod = createClient(
+      { ...ports, callContext: new AsyncLocalStorage() },
+      {
+        endpoints: ORACLE_NODES,
+        etcd,
+        pageRows,
+        warn: (text) => void this.warnings.push(text),
+      },
+    );
   }
 
   /** Number of the client's timers that are set. */

@@ -1,37 +1,76 @@
 import type { Row } from '@synod/messages';
-import { jsonOf, positionIn, progressPlace, recordOf } from '@synod/records';
-import { SynodError } from '@synod/runtime';
-import type { BulkOptions, BulkProgress } from '../../api/collections';
-import { bytesOf, checkText } from '../../arguments';
-import { type Context, hasKind } from '../context';
+import { type Definition, type Fields, jsonOf, positionIn, progressPlace, recordOf } from '@synod/records';
+import { type Call, SynodError } from '@synod/runtime';
+import type { BulkOptions, BulkProgress, UpdateManyOptions } from '../../api/collections';
+import { bytesOf, checkInteger, checkText } from '../../arguments';
+import { type Context, hasKind, warnOnce } from '../context';
 import { beginSteps } from '../options';
-import { changeOf, draftOf } from '../writes/draft';
+import { isSame, leavesOf, valueAt } from '../schema/paths';
+import { changeOf, updatedDraft } from '../writes/draft';
 import { allEnded } from '../writes/transaction-rows';
-import type { Replacement } from '../writes/write-plan';
+import type { Edit } from '../writes/write-plan';
+import { type Decide, Decisions } from './decisions';
 import { Sweep, type SweepTask } from './sweep';
 
-type Decide = (row: Row) => Promise<Replacement | undefined> | Replacement;
+interface BulkTask extends Pick<SweepTask, 'plan' | 'visitsOnce' | 'prepare' | 'isMistaken'> {
+  readonly decide: (row: Row) => ReturnType<Edit['decide']>;
+}
 
+const OPTIONS = ['id', 'onProgress', 'all'];
 const ID_BYTES_MAX = 200;
+/** Time after which a batch commits the records that are ready. It is shorter than the time after which another process takes over. */
+const BATCH_US = 500_000;
 
 export async function updateMany(
   context: Context,
   plan: SweepTask['plan'],
   given: unknown,
-  options?: BulkOptions,
+  options: UpdateManyOptions = {},
 ): Promise<BulkProgress> {
   const change = changeOf(context, given);
+  const nextCall = beginSteps(context, options, [...OPTIONS, 'concurrency']);
+  const { concurrency = Infinity } = options;
+  if (concurrency !== Infinity) checkInteger(concurrency, 'concurrency', 1);
+  let mistake = change.assigned?.length === 0 ? 'all fields of the change are undefined' : undefined;
   const decide: Decide = async (row) => {
-    const record = await change(recordOf(row));
-    if (record === undefined) return undefined;
-    const draft = await draftOf(context, record, row);
-    return draft.json === jsonOf(row) ? undefined : { draft, expiry: { deadline: row.deadline } };
+    const argument = recordOf(row);
+    const record = await change.apply(argument);
+    if (record === undefined) {
+      if (!isSame(argument, recordOf(row))) mistake ??= 'the function changed its argument, but did not return it';
+      return undefined;
+    }
+    const draft = await updatedDraft(context, row, record, change);
+    // A schema may change only the order of the fields.
+    const isUnchanged = context.schema ? isSame(draft.record, recordOf(row)) : draft.json === jsonOf(row);
+    if (!isUnchanged) return { draft, expiry: { deadline: row.deadline } };
+    mistake ??= strippedField(record, draft.record);
+    return undefined;
   };
-  return editMany(context, { plan, visitsOnce: true }, decide, options);
+  const decisions = new Decisions(context, decide, concurrency);
+  const task: BulkTask = {
+    plan,
+    visitsOnce: true,
+    async prepare(rows, definition) {
+      const matching = stillMatching(context, plan, definition, rows);
+      return matching[await decisions.prepare(matching, Math.min(BATCH_US, Math.ceil(nextCall().timeoutUs / 4)))];
+    },
+    decide: (row) => decisions.resultOf(row),
+    isMistaken: () => mistake !== undefined,
+  };
+  const progress = await editMany(context, task, nextCall, options).finally(() => decisions.stop());
+  const id = options.id === undefined ? '' : `; the id ${JSON.stringify(options.id)} is not used up`;
+  if (mistake !== undefined && progress.changed === 0)
+    warnOnce(context, `a bulk change has changed no record, because ${mistake}${id}`);
+  return progress;
 }
 
-export function deleteMany(context: Context, plan: SweepTask['plan'], options?: BulkOptions): Promise<BulkProgress> {
-  return editMany(context, { plan }, () => ({ draft: undefined }), options);
+export function deleteMany(
+  context: Context,
+  plan: SweepTask['plan'],
+  options: BulkOptions = {},
+): Promise<BulkProgress> {
+  const task: BulkTask = { plan, decide: () => ({ draft: undefined }) };
+  return editMany(context, task, beginSteps(context, options, OPTIONS), options);
 }
 
 /** Adds the key of a record to an error about its fields. */
@@ -41,26 +80,40 @@ export function atRecord({ layout, declared }: Context, row: Row, error: unknown
   return new SynodError(error.kind, `${error.message} (at the record ${key})`, error.details);
 }
 
+function strippedField(given: unknown, stored: Fields): string | undefined {
+  const paths = [...Object.keys(given as Fields).map((name) => [name]), ...leavesOf(given).map(([path]) => path)];
+  const path = paths.find(
+    (each) =>
+      typeof each.at(-1) === 'string' && valueAt(given, each) !== undefined && valueAt(stored, each) === undefined,
+  );
+  return path && `the schema has no field ${JSON.stringify(path.join('.'))}`;
+}
+
+function stillMatching(
+  { layout }: Context,
+  plan: SweepTask['plan'],
+  definition: Definition,
+  rows: readonly Row[],
+): readonly Row[] {
+  const selection = plan(definition);
+  if (selection.index === undefined) return rows;
+  return rows.filter((row) => positionIn(layout, selection, layout.placeOf(row.key), recordOf(row)) !== undefined);
+}
+
 async function editMany(
   context: Context,
-  task: Pick<SweepTask, 'plan' | 'visitsOnce'>,
-  decide: Decide,
-  options: BulkOptions = {},
+  task: BulkTask,
+  nextCall: () => Call,
+  { id, onProgress }: BulkOptions,
 ): Promise<BulkProgress> {
-  const { layout } = context;
-  const nextCall = beginSteps(context, options, ['id', 'onProgress', 'all']);
-  const { id, onProgress } = options;
   if (id !== undefined) {
     checkText(id, 'id');
     bytesOf(id, 'id', ID_BYTES_MAX);
   }
   const visit: SweepTask['visit'] = async (tx, rows, definition) => {
-    const selection = task.plan(definition);
-    const edits = rows.map(async (row) => {
-      const place = layout.placeOf(row.key);
-      if (selection.index && positionIn(layout, selection, place, recordOf(row)) === undefined) return undefined;
+    const edits = stillMatching(context, task.plan, definition, rows).map(async (row) => {
       try {
-        return await tx.edit({ place, decide: () => decide(row) });
+        return await tx.edit({ place: context.layout.placeOf(row.key), decide: () => task.decide(row) });
       } catch (error) {
         throw atRecord(context, row, error);
       }

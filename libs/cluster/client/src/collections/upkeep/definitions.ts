@@ -10,7 +10,7 @@ import {
   type Place,
   withDeclaration,
 } from '@synod/records';
-import { writeConditionally } from '@synod/routing';
+import { noSpace, writeConditionally } from '@synod/routing';
 import type { Call } from '@synod/runtime';
 import type { Context } from '../context';
 import { newestRow } from '../writes/single-write';
@@ -19,9 +19,14 @@ import { newestRow } from '../writes/single-write';
 export async function declare(context: Context, call: Call): Promise<void> {
   const { store, layout, reader, declared } = context;
   await store.spans.found(layout.prefix, call);
-  const row = await changeDefinition(context, call, (stored) =>
-    stored?.dropping ? stored : withDeclaration(layout.name, stored, declared),
-  );
+  const row = await changeDefinition(context, call, (stored) => {
+    const changed = stored?.dropping ? stored : withDeclaration(layout.name, stored, declared);
+    // A full node accepts a definition, so that a drop works. A new index would then stay half built.
+    const shard = store.routing.shardOf(layout.prefix);
+    const fullNode = changed === stored ? undefined : store.routing.fullNodeOf(shard);
+    if (fullNode !== undefined) throw noSpace(shard, fullNode);
+    return changed;
+  });
   reader.definitionIn(row);
 }
 

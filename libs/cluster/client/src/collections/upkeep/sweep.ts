@@ -2,6 +2,7 @@ import type { Row } from '@synod/messages';
 import type { Definition, Place, Selection } from '@synod/records';
 import { type Match, SnapshotView } from '@synod/routing';
 import { type Call, crc32, pause } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
 import type { BulkProgress } from '../../api/collections';
 import { type Context, hasKind } from '../context';
 import { newestRow } from '../writes/single-write';
@@ -14,6 +15,10 @@ export interface SweepTask {
   readonly progressAt: Place | undefined;
   /** Whether a record that moves ahead in an index must not be visited again. A resumed sweep then needs its first snapshot. */
   readonly visitsOnce?: boolean;
+  /** Does the slow work for the rows of a batch. Returns the first row that is not ready; the batch then ends before it. */
+  readonly prepare?: (rows: readonly Row[], definition: Definition) => Promise<Row | undefined>;
+  /** Reports whether the task has left a record alone by an evident mistake. Until it changes one, no progress is stored then. */
+  readonly isMistaken?: () => boolean;
   /** Handles the present rows of a batch in its transaction, and returns the number of changed records. */
   visit(tx: TransactionRows, rows: readonly Row[], definition: Definition): Promise<number>;
   readonly onProgress?: ((progress: BulkProgress) => void) | undefined;
@@ -34,6 +39,8 @@ interface Progress extends BulkProgress {
 const BATCH_RECORDS = 250;
 /** Time without stored progress after which a process takes the work over from another. */
 const TAKEOVER_US = 1_000_000;
+/** Time of a task's own work above which it may be the reason why a batch has missed its time limit. */
+const SLOW_US = 10_000_000;
 
 /**
  * Visits the records of a selection. A snapshot lists them. Each batch is a transaction that reads its records again, so it overwrites no
@@ -43,6 +50,10 @@ const TAKEOVER_US = 1_000_000;
 export class Sweep {
   private readonly progressKey: Buffer | undefined;
   private batchRecords = BATCH_RECORDS;
+  /** Value of `after` in the stored progress. */
+  private storedAfter: Place | undefined;
+  /** Whether the task's own work has taken long for the present batch, and has ended. */
+  private wasSlow = false;
 
   constructor(
     private readonly context: Context,
@@ -69,19 +80,43 @@ export class Sweep {
     if (progress.query !== query)
       throw layout.error('invalid-argument', 'the id belongs to another query or call; choose a new one');
     if (progress.done) return progress;
-    const readTs = this.task.visitsOnce === true && selection.index ? BigInt(progress.readTs) : nowTs;
+    this.storedAfter = progress.after;
+    const needsFirst = stored !== undefined && this.task.visitsOnce === true && selection.index !== undefined;
+    const firstTs = BigInt(progress.readTs);
+    const hasFirst = needsFirst && firstTs <= nowTs && (await this.isFirstSnapshot(firstTs));
+    // With a value for each field, the records sort by key, so none can have moved ahead.
+    if (needsFirst && !hasFirst && selection.isExact !== true) throw this.cannotContinue(progress);
+    const readTs = hasFirst ? firstTs : nowTs;
     try {
       return await store.holds.during(readTs, () =>
         this.walk(new SnapshotView(store.reader, readTs, this.nextCall), selection, progress),
       );
     } catch (error) {
-      if (!hasKind(error, 'expired') || readTs === nowTs) throw error;
-      throw layout.error(
-        'expired',
-        'updateMany was interrupted for longer than the retention time; begin again with a new id',
-        { cause: error },
-      );
+      // The next round finds that the snapshot has gone.
+      if (hasKind(error, 'expired') && hasFirst && !(await this.isFirstSnapshot(firstTs))) return undefined;
+      throw error;
     }
+  }
+
+  /** Reports whether the store has the snapshot at which the work began. A restored store has the progress, but nothing of its past. */
+  private async isFirstSnapshot(readTs: Timestamp): Promise<boolean> {
+    const { store, layout } = this.context;
+    try {
+      const view = new SnapshotView(store.reader, readTs, this.nextCall);
+      const [definition, progress] = await view.read([layout.prefix, this.progressKey as Buffer]);
+      return definition !== undefined && progress === undefined;
+    } catch (error) {
+      if (hasKind(error, 'expired')) return false;
+      throw error;
+    }
+  }
+
+  private cannotContinue({ visited, changed }: Progress): Error {
+    return this.context.layout.error(
+      'expired',
+      `updateMany has changed ${changed} of its first ${visited} records, and cannot continue after a restore or a pause beyond the ` +
+        'retention time; begin again with a new id, and with a change that skips the records that are done',
+    );
   }
 
   private async walk(view: SnapshotView, selection: Selection, start: Progress): Promise<Progress | undefined> {
@@ -102,13 +137,16 @@ export class Sweep {
 
   /** Commits the first matches. Halves a batch that exceeds the limits of a transaction, or that keeps losing to other writers. */
   private async commitSome(matches: readonly Match[], progress: Progress): Promise<Progress | undefined> {
-    for (;;) {
+    for (let isFirstTry = true; ; isFirstTry = false) {
       const batch = matches.slice(0, this.batchRecords);
+      this.wasSlow = false;
       try {
         const next = await this.commit(batch, progress);
         this.batchRecords = Math.min(BATCH_RECORDS, Math.ceil(this.batchRecords * 1.1));
         return next;
       } catch (error) {
+        // The task keeps its results, so the next try is quick.
+        if (isFirstTry && this.wasSlow && hasKind(error, 'unavailable')) continue;
         if (!hasKind(error, 'invalid-argument', 'conflict') || batch.length === 1) throw error;
         this.batchRecords = batch.length >> 1;
       }
@@ -119,7 +157,6 @@ export class Sweep {
   private async commit(batch: readonly Match[], before: Progress): Promise<Progress | undefined> {
     const { context, progressKey } = this;
     const { store, layout, reader } = context;
-    const last = batch.at(-1);
     const committed = await store.transactions.run(
       async (buffered) => {
         const tx = new TransactionRows(context, buffered);
@@ -128,25 +165,34 @@ export class Sweep {
         const definition = reader.definitionIn(definitionRow);
         if (progressKey !== undefined) {
           const stored = progressIn(rows.pop());
-          if (stored?.after !== before.after || stored?.done === true) return undefined;
+          if (stored?.after !== this.storedAfter || stored?.done === true) return undefined;
         }
-        const changed = await this.task.visit(
-          tx,
-          rows.filter((row) => row !== undefined),
-          definition,
-        );
+        const count = await this.readyCount(rows, definition);
+        const changed = await this.task.visit(tx, present(rows.slice(0, count)), definition);
+        const last = batch[count - 1];
         const progress: Progress = {
           ...before,
           ...(last ? { after: layout.placeOf(last.row.key) } : { done: true }),
-          visited: before.visited + batch.length,
+          visited: before.visited + count,
           changed: before.changed + changed,
         };
-        if (progressKey) tx.write([{ key: progressKey, value: Buffer.from(JSON.stringify(progress)) }]);
-        return progress;
+        const isStored = progressKey !== undefined && (progress.changed > 0 || this.task.isMistaken?.() !== true);
+        if (isStored) tx.write([{ key: progressKey, value: Buffer.from(JSON.stringify(progress)) }]);
+        return { progress, isStored };
       },
       { call: this.nextCall() },
     );
-    return committed.value;
+    if (committed.value?.isStored === true) this.storedAfter = committed.value.progress.after;
+    return committed.value?.progress;
+  }
+
+  /** Returns the number of leading rows that the task can visit now. */
+  private async readyCount(rows: readonly (Row | undefined)[], definition: Definition): Promise<number> {
+    const { clock } = this.context.waits;
+    const startUs = clock.monotonicUs();
+    const unready = await this.task.prepare?.(present(rows), definition);
+    this.wasSlow = clock.monotonicUs() - startUs > SLOW_US;
+    return unready === undefined ? rows.length : rows.indexOf(unready);
   }
 
   /** Waits while another process advances the work, and returns its last progress. */
@@ -167,6 +213,10 @@ export class Sweep {
   private report({ visited, changed }: Progress): void {
     this.task.onProgress?.({ visited, changed });
   }
+}
+
+function present(rows: readonly (Row | undefined)[]): Row[] {
+  return rows.filter((row) => row !== undefined);
 }
 
 function progressIn(row: Row | undefined): Progress | undefined {

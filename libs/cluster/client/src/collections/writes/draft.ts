@@ -1,8 +1,17 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { Row } from '@synod/messages';
-import { type Fields, isPlain, naming, parseStored, type Place, recordOf, stringifyRecord } from '@synod/records';
-import type { SchemaResult } from '../../api/collections';
-import type { Context } from '../context';
+import {
+  FieldError,
+  type Fields,
+  isPlain,
+  naming,
+  parseStored,
+  type Place,
+  recordOf,
+  stringifyRecord,
+} from '@synod/records';
+import { type Context, warnOnce } from '../context';
+import { validateUpdate } from '../schema/update';
+import { issuesText, type Trial } from '../schema/validation';
 
 /** Checked record, ready to be written. It shares nothing with the caller, who could otherwise change it before its entries are computed. */
 export interface Draft {
@@ -11,29 +20,44 @@ export interface Draft {
   readonly record: Fields;
 }
 
-const ISSUES_MAX = 5;
+/** Argument `change` of an update. */
+export interface Change {
+  readonly apply: (record: Fields) => unknown;
+  /** Fields that the caller has set by name; undefined for a function. */
+  readonly assigned: readonly string[] | undefined;
+}
 
-/**
- * Validates and encodes a record.
- * @param before row that an update replaces
- */
-export async function draftOf({ layout, schema, declared }: Context, given: unknown, before?: Row): Promise<Draft> {
-  const answer = schema?.['~standard'].validate(given) ?? { value: given };
-  const { value, issues } = 'then' in answer ? await answer : answer;
-  if (issues !== undefined)
-    throw layout.error('invalid-argument', `the record fails its schema: ${textOf(issues)}`, { cause: issues });
-  const whole = before === undefined || value === given ? value : withUnknownFields(value, given, recordOf(before));
-  const json = naming(layout.name, () => stringifyRecord(whole));
-  const record = parseStored(json);
-  const place = layout.recordPlace(declared.key, record);
-  if (before === undefined || place === layout.placeOf(before.key)) return { place, json, record };
+/** Validates and encodes a new record. */
+export async function draftOf(context: Context, given: unknown): Promise<Draft> {
+  const answer = context.schema?.['~standard'].validate(given) ?? { value: given };
+  return encoded(context, 'then' in answer ? await answer : answer);
+}
+
+/** Validates and encodes the record that a change has made of a row. */
+export async function updatedDraft(context: Context, row: Row, given: unknown, { assigned }: Change): Promise<Draft> {
+  const { layout, schema, declared } = context;
+  let result: Trial = { value: given };
+  try {
+    const warn = (text: string): void => warnOnce(context, text);
+    if (schema !== undefined)
+      result = await validateUpdate(schema, {
+        stored: recordOf(row),
+        given,
+        assigned,
+        clock: context.waits.clock,
+        warn,
+      });
+  } catch (error) {
+    throw error instanceof FieldError ? layout.error(error.kind, error.message) : error;
+  }
+  const draft = encoded(context, result);
+  if (draft.place === layout.placeOf(row.key)) return draft;
   const advice = 'delete the record and insert a new one, in a transaction';
   throw layout.error('invalid-argument', `an update cannot change the key (${declared.key.join(', ')}); ${advice}`);
 }
 
-/** Converts the argument `change` of an update to a function. */
-export function changeOf({ layout }: Context, change: unknown): (record: Fields) => unknown {
-  if (typeof change === 'function') return change as (record: Fields) => unknown;
+export function changeOf({ layout, declared }: Context, change: unknown): Change {
+  if (typeof change === 'function') return { apply: change as Change['apply'], assigned: undefined };
   if (!isPlain(change))
     throw layout.error('invalid-argument', 'an update takes a function, or an object with the fields to replace');
   const operator = Object.keys(change).find((field) => /^\$|\./.test(field));
@@ -43,31 +67,20 @@ export function changeOf({ layout }: Context, change: unknown): (record: Fields)
       `an update has no operators and no paths such as ${JSON.stringify(operator)}; pass a function`,
     );
   const fields = Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined));
-  return (record) => ({ ...record, ...fields });
+  // An object with the key is a record that the caller has read, so its fields are not all new.
+  const isRecord = declared.key.every((field) => Object.hasOwn(fields, field));
+  return { apply: (record) => ({ ...record, ...fields }), assigned: isRecord ? undefined : Object.keys(fields) };
 }
 
-/**
- * Restores the stored fields that an update has kept and the schema has stripped. During a deploy, a process with the older schema would
- * otherwise erase what the newer one writes.
- */
-function withUnknownFields(validated: unknown, given: unknown, stored: unknown): unknown {
-  if (Array.isArray(validated) && Array.isArray(given) && Array.isArray(stored) && validated.length === given.length)
-    return validated.map((item, at) => withUnknownFields(item, given[at], stored[at]));
-  if (!isPlain(validated) || !isPlain(given) || !isPlain(stored)) return validated;
-  const known = Object.entries(validated).map(([name, item]) => [
-    name,
-    withUnknownFields(item, given[name], stored[name]),
-  ]);
-  const kept = Object.entries(stored).filter(
-    ([name, item]) => !Object.hasOwn(validated, name) && isDeepStrictEqual(given[name], item),
-  );
-  return Object.fromEntries([...known, ...kept]);
-}
-
-function textOf(issues: NonNullable<SchemaResult['issues']>): string {
-  const lines = issues.slice(0, ISSUES_MAX).map(({ message, path = [] }) => {
-    const field = path.map((step) => String(typeof step === 'object' ? step.key : step)).join('.');
-    return field === '' ? message : `${field}: ${message}`;
-  });
-  return lines.join('; ');
+function encoded({ layout, declared }: Context, { value, issues, advice, thrown }: Trial): Draft {
+  if (thrown !== undefined) throw thrown.error;
+  if (issues !== undefined)
+    throw layout.error(
+      'invalid-argument',
+      `the record fails its schema: ${issuesText(issues)}${advice ? `; ${advice}` : ''}`,
+      { cause: issues },
+    );
+  const json = naming(layout.name, () => stringifyRecord(value));
+  const record = parseStored(json);
+  return { place: layout.recordPlace(declared.key, record), json, record };
 }

@@ -39,7 +39,11 @@ export class TransactionRows {
     return {
       isWritable: true,
       read: (keys) => this.read(keys),
-      scan: (range, limit) => this.tx.scan({ ...range, limit }, own),
+      scan: async (range, limit) => {
+        if (range.isUnique !== true) return this.tx.scan({ ...range, limit }, own);
+        // A transaction may read far more keys than ranges. The commit checks a missing key too.
+        return { rows: (await this.read([range.start])).filter((row) => row !== undefined), after: undefined };
+      },
     };
   }
 

@@ -1,0 +1,89 @@
+import { inMemory, numbered } from '../testing/memory-collections';
+
+const UNIQUE_N = { indexes: { byN: { fields: ['n'], unique: true }, byOwner: ['owner'] } };
+
+it(
+  'findOne finds a record by a unique index or by its key',
+  inMemory(async (client) => {
+    const things = await client.things(UNIQUE_N, numbered(3));
+    const found = await Promise.all([{ n: 1 }, { id: 2 }, { n: '1' }].map((values) => things.findOne(values)));
+    expect(found).toEqual([{ id: 1, n: 1 }, { id: 2, n: 2 }, undefined]);
+  }),
+);
+
+it(
+  'findOne refuses whatever could match a stranger',
+  inMemory(async (client) => {
+    const things = await client.things(UNIQUE_N, [...numbered(1), { id: 1 }]);
+    for (const n of [{}, { gte: 0 }, Object.create(null), [], [0], null, undefined, /./])
+      await expect(things.findOne({ n })).rejects.toThrow('the field "n"');
+    for (const values of [{}, { owner: 'ada' }, { n: 0, owner: 'ada' }])
+      await expect(things.findOne(values)).rejects.toThrow('findOne takes { id } or { n }');
+    await expect(things.findOne(undefined as never)).rejects.toThrow('findOne got undefined');
+  }),
+);
+
+it(
+  'first and bulk writes refuse the condition {}, and lists warn once',
+  inMemory(async (client) => {
+    const query = (await client.things(UNIQUE_N, numbered(2))).find('byN', { n: {} });
+    for (const call of [() => query.first(), () => query.updateMany({ a: 1 }), () => query.deleteMany({ all: true })])
+      await expect(call()).rejects.toThrow('"n" is {}');
+    expect([await query.toArray(), await query.count()]).toEqual([numbered(2), 2]);
+    expect(client.warnings).toEqual([expect.stringContaining('"n" is {}')]);
+  }),
+);
+
+it(
+  'find refuses options',
+  inMemory(async (client) => {
+    const things = await client.things();
+    // @ts-expect-error no third argument
+    expect(() => things.find('key', {}, { limit: 1 })).toThrow(/takes no argument 3/);
+  }),
+);
+
+it(
+  'an undefined bound is left out, with one warning in bulk writes',
+  inMemory(async (client) => {
+    const query = (await client.things(UNIQUE_N, numbered(3))).find('byN', { n: { gte: 1, lt: undefined } });
+    expect([await query.count(), client.warnings]).toEqual([2, []]);
+    await query.updateMany({ a: 1 });
+    expect(await query.deleteMany()).toEqual({ visited: 2, changed: 2 });
+    expect(client.warnings).toEqual([expect.stringContaining('"n" is undefined')]);
+  }),
+);
+
+it.each(['get', 'update', 'delete'] as const)('%s warns once about a field beside the key that differs', (call) =>
+  inMemory(async (client) => {
+    const things = await client.things({}, numbered(3));
+    await things[call]({ id: 0, n: 0 }, {});
+    expect(client.warnings).toEqual([]);
+    for (const id of [1, 2]) expect(await things[call]({ id, n: 0 }, {})).toBeTruthy();
+    expect(client.warnings).toEqual([expect.stringContaining('"n" differs')]);
+  })(),
+);
+
+it(
+  'a live query yields its page, and again after a change',
+  inMemory(async (client) => {
+    const things = await client.things(UNIQUE_N, numbered(2));
+    const pages = [];
+    for await (const { records } of things.find('byN').live({ limit: 1 })) {
+      if (pages.push(records) === 2) break;
+      await things.put({ id: 7, n: -1 });
+    }
+    expect(pages).toEqual([numbered(1), [{ id: 7, n: -1 }]]);
+  }),
+);
+
+it(
+  'an expiring record with too many index entries is refused in the words of collections',
+  inMemory(async (client) => {
+    const things = await client.things({
+      indexes: Object.fromEntries(numbered(11).map((_, at) => [`by${at}`, ['n']])),
+    });
+    const record = { id: 1, n: numbered(1_000).map(({ n }) => n) };
+    await expect(things.put(record, { ttlMs: 1_000 })).rejects.toThrow('things: the record has 11000 index entries');
+  }),
+);

@@ -1,0 +1,81 @@
+import { groupsOf, idOf, isSame, leavesOf, textOf } from './paths';
+
+/** Element of another array that is a version of this one. */
+export interface Partner {
+  readonly at: number;
+  /** Whether only the order speaks for the pair. */
+  readonly isGuess: boolean;
+}
+
+interface Element {
+  readonly at: number;
+  /** Leaves, with their paths, that occur in the other array too. */
+  readonly marks: readonly string[];
+}
+
+/** Number of pairs above which elements are not compared each with each. */
+const COMPARISONS_MAX = 250_000;
+
+/**
+ * Finds the partner of each element by its content, because callers and schemas both sort, add and remove elements. Elements that agree in
+ * all comparable values come first, then those that are more like each other than like any other, and the rest in order.
+ */
+export function partnersOf(ours: readonly unknown[], theirs: readonly unknown[]): (Partner | undefined)[] {
+  const partners = ours.map((): Partner | undefined => undefined);
+  const [ourMarks, theirMarks] = [ours.map(marksOf), theirs.map(marksOf)];
+  const [left, right] = [elementsOf(ourMarks, theirMarks), elementsOf(theirMarks, ourMarks)];
+  const pair = (mine: readonly Element[], others: readonly Element[]): void => {
+    const isGuess =
+      mine.length > others.length
+        ? !areAlike(ours, mine)
+        : !areAlike(theirs, others) && (mine.length < others.length || !areAlike(ours, mine));
+    for (const [at, element] of mine.entries()) {
+      const other = others[at];
+      if (other === undefined) return;
+      partners[element.at] = { at: other.at, isGuess };
+      left.delete(element);
+      right.delete(other);
+    }
+  };
+  const equals = groupsOf(right, signatureOf);
+  for (const [signature, mine] of groupsOf(left, signatureOf))
+    if (signature !== '') pair(mine, equals.get(signature) ?? []);
+  if (left.size * right.size <= COMPARISONS_MAX) {
+    for (const element of left) {
+      const nearest = nearestTo(element, right);
+      if (nearest !== undefined && nearestTo(nearest, left) === element) pair([element], [nearest]);
+    }
+  }
+  if (left.size === right.size) pair([...left], [...right]);
+  return partners;
+}
+
+function marksOf(element: unknown): string[] {
+  return leavesOf(element).map(([path, leaf]) => idOf(path) + JSON.stringify(textOf(leaf)));
+}
+
+function elementsOf(ours: readonly string[][], theirs: readonly string[][]): Set<Element> {
+  const comparable = new Set(theirs.flat());
+  return new Set(ours.map((marks, at) => ({ at, marks: marks.filter((mark) => comparable.has(mark)).sort() })));
+}
+
+function signatureOf({ marks }: Element): string {
+  return marks.join();
+}
+
+function areAlike(array: readonly unknown[], [first, ...rest]: readonly Element[]): boolean {
+  return first === undefined || rest.every(({ at }) => isSame(array[at], array[first.at]));
+}
+
+/** Returns the one element that shares the most values; undefined after a tie. */
+function nearestTo(element: Element, others: Iterable<Element>): Element | undefined {
+  const marks = new Set(element.marks);
+  let nearest: Element | undefined;
+  let most = 0;
+  for (const other of others) {
+    const count = other.marks.filter((mark) => marks.has(mark)).length;
+    if (count >= most) nearest = count > most ? other : undefined;
+    most = Math.max(most, count);
+  }
+  return nearest;
+}

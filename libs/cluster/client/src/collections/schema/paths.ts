@@ -1,0 +1,89 @@
+import { isDeepStrictEqual } from 'node:util';
+import { isDate } from 'node:util/types';
+import { type Fields, isPlain } from '@synod/records';
+
+/** Names and array positions that lead to a value in a record. */
+export type Path = readonly (string | number)[];
+
+/** Value for one path; undefined removes the field. */
+export type Assignment = readonly [Path, unknown];
+
+export function idOf(path: Path): string {
+  return JSON.stringify(path);
+}
+
+export function isContainer(value: unknown): value is Fields {
+  return Array.isArray(value) || isPlain(value);
+}
+
+export function childOf(value: unknown, step: string | number): unknown {
+  return isContainer(value) && Object.hasOwn(value, step) ? value[step] : undefined;
+}
+
+export function valueAt(root: unknown, path: Path): unknown {
+  return path.reduce(childOf, root);
+}
+
+/** Returns the positions of an array, or the names of an object's fields. A field that is undefined counts as missing. */
+export function stepsOf(value: unknown): (string | number)[] {
+  if (Array.isArray(value)) return [...value.keys()];
+  return isPlain(value) ? Object.keys(value).filter((name) => value[name] !== undefined) : [];
+}
+
+/** Returns the values that are neither arrays nor objects. */
+export function leavesOf(value: unknown, path: Path = []): Assignment[] {
+  if (!isContainer(value)) return [[path, value]];
+  return stepsOf(value).flatMap((step) => leavesOf(value[step], [...path, step]));
+}
+
+export function hasCycle(value: unknown, parents: readonly unknown[] = []): boolean {
+  if (!isContainer(value)) return false;
+  const chain = [...parents, value];
+  return parents.includes(value) || Object.values(value).some((item) => hasCycle(item, chain));
+}
+
+/** Reports whether two values would be stored alike, apart from the order of fields. */
+export function isSame(a: unknown, b: unknown): boolean {
+  if (a === b) return true;
+  if (isDate(a) && isDate(b)) return a.getTime() === b.getTime();
+  if (!isContainer(a) || !isContainer(b)) return isDeepStrictEqual(a, b);
+  const steps = stepsOf(a);
+  if (Array.isArray(a) !== Array.isArray(b) || steps.length !== stepsOf(b).length) return false;
+  return steps.every((step) => isSame(a[step], childOf(b, step)));
+}
+
+/** Returns a deep copy with some values replaced. Skips a path whose parent is missing. */
+export function withValues(root: unknown, assignments: Iterable<Assignment> = []): unknown {
+  const copy = copyOf(root);
+  for (const [path, value] of assignments) {
+    const [parent, step] = [valueAt(copy, path.slice(0, -1)), path.at(-1)];
+    if (!isContainer(parent) || step === undefined) continue;
+    // A plain assignment would treat the name `__proto__` specially.
+    const field = { value: copyOf(value), enumerable: true, writable: true, configurable: true };
+    if (value === undefined) Reflect.deleteProperty(parent, step);
+    else Object.defineProperty(parent, step, field);
+  }
+  return copy;
+}
+
+function copyOf(value: unknown): unknown {
+  if (typeof value !== 'object') return value;
+  if (Array.isArray(value)) return value.map(copyOf);
+  if (isPlain(value)) return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, copyOf(item)]));
+  return isDate(value) ? new Date(value) : value;
+}
+
+/** Returns the items by their names, each group in its original order. */
+export function groupsOf<T>(items: Iterable<T>, nameOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const name = nameOf(item);
+    if (groups.get(name)?.push(item) === undefined) groups.set(name, [item]);
+  }
+  return groups;
+}
+
+/** Returns a text that differs for different leaves. */
+export function textOf(leaf: unknown): string {
+  return `${typeof leaf} ${isDate(leaf) ? leaf.getTime() : String(leaf)}`;
+}

@@ -1,0 +1,130 @@
+import { Layout } from '@synod/records';
+import { z } from 'zod';
+import type { AnyRecord, Collection } from '../../api/collections';
+import { inMemory, type MemoryCollections, numbered } from '../../testing/memory-collections';
+
+const raise = (thing: AnyRecord) => ({ ...thing, n: Number(thing['n']) + 100 });
+const all = (things: Collection) => things.find('key').toArray();
+
+describe('a slow change', () => {
+  it.each([
+    [140, 300, {}],
+    [140, 30, { timeoutMs: 400 }],
+    [40_000, 3, {}],
+  ])('that takes %i ms in turn changes %i records with one call each', (ms, count, options) =>
+    inMemory(async (client) => {
+      const things = await client.things({}, numbered(count));
+      let turn = Promise.resolve();
+      const change = jest.fn((thing: AnyRecord) => (turn = turn.then(() => client.sleep(ms))).then(() => raise(thing)));
+      await things.migrate(change, { ...options, id: 'slow' });
+      expect(await all(things)).toEqual(numbered(count).map(raise));
+      expect(change).toHaveBeenCalledTimes(count);
+    })(),
+  );
+
+  it(
+    'keeps its concurrency, and runs again only for a record that was written meanwhile',
+    inMemory(async (client) => {
+      const things = await client.things({}, numbered(20));
+      let [running, most, calls] = [0, 0, 0];
+      const change = async (thing: AnyRecord) => {
+        calls++;
+        most = Math.max(most, ++running);
+        await client.sleep(300);
+        running--;
+        return raise(thing);
+      };
+      await Promise.all([
+        things.migrate(change, { concurrency: 3 }),
+        client.sleep(100).then(() => things.put({ id: 0, n: 7 })),
+      ]);
+      expect([most, calls, await things.get({ id: 0 })]).toEqual([3, 21, { id: 0, n: 107 }]);
+    }),
+  );
+
+  it(
+    'is not called again after the call has failed',
+    inMemory(async (client) => {
+      const things = await client.things({}, numbered(5));
+      const change = jest.fn((thing: AnyRecord) => client.sleep(2_000).then(() => thing));
+      await expect(things.migrate(change, { concurrency: 1, timeoutMs: 1_000 })).rejects.toThrow('function');
+      await client.sleep(20_000);
+      expect(change).toHaveBeenCalledTimes(1);
+    }),
+  );
+});
+
+it.each<[string, (thing: AnyRecord) => AnyRecord | undefined]>([
+  ['did not return it', (thing) => void (thing['n'] = -1)],
+  ['the schema has no field "m"', (thing) => ({ ...thing, m: 1 })],
+])('a migration that changes nothing by mistake keeps its id free: %s', (warning, mistaken) =>
+  inMemory(async (client) => {
+    const things = await client.things({ schema: z.object({ id: z.number(), n: z.number() }) }, numbered(12));
+    expect(await things.migrate(mistaken, { id: 'raise' })).toEqual({ visited: 12, changed: 0 });
+    expect(client.warnings).toEqual([expect.stringContaining(warning)]);
+    await things.migrate(raise, { id: 'raise' });
+    expect(await all(things)).toEqual(numbered(12).map(raise));
+  }, 5)(),
+);
+
+it(
+  'a migration that finds nothing to change is done',
+  inMemory(async (client) => {
+    const things = await client.things({}, numbered(3));
+    await things.migrate(() => undefined, { id: 'raise' });
+    await things.migrate(raise, { id: 'raise' });
+    expect([await all(things), client.warnings]).toEqual([numbered(3), []]);
+  }),
+);
+
+it(
+  'a change that writes its record itself runs once',
+  inMemory(async (client) => {
+    const things = await client.things({}, numbered(1));
+    await expect(things.migrate((thing) => things.update(thing, raise))).rejects.toThrow('the record {"id":0} itself');
+    expect(await all(things)).toEqual(numbered(1).map(raise));
+  }),
+);
+
+describe.each([
+  ['later', 1_000],
+  ['earlier', 0],
+])('in a restored store with a %s time', (_time, ticks) => {
+  const DECLARATION = { indexes: { byPlan: ['plan'], byN: ['n'] } };
+  const RECORDS = numbered(12).map((thing) => ({ ...thing, plan: 'gold' }));
+
+  /** Interrupts an update after one batch, copies the rows to a new store, and calls the update there. */
+  async function continued(index: string, where: AnyRecord) {
+    const { prefix } = new Layout('things');
+    const update = (things: Collection, options = {}) =>
+      things.find(index, where).updateMany(raise, { ...options, id: 'raise' });
+    const rowsOf = ({ synod }: MemoryCollections) => synod.kv.entries(prefix).toArray();
+    let rows: Awaited<ReturnType<typeof rowsOf>> = [];
+    let end: unknown;
+    await inMemory(async (client) => {
+      client.cluster.nextTs(500);
+      const halt = new AbortController();
+      const things = await client.things(DECLARATION, RECORDS);
+      await expect(update(things, { signal: halt.signal, onProgress: () => halt.abort() })).rejects.toThrow('abort');
+      rows = await rowsOf(client);
+    }, 5)();
+    await inMemory(async (client) => {
+      client.cluster.nextTs(ticks);
+      const things = await client.things(DECLARATION);
+      await client.synod.transaction(async (tx) => {
+        await tx.getBytes(prefix);
+        for (const { keyBytes, bytes } of rows) tx.put(keyBytes, bytes);
+      });
+      end = await update(things).then(() => all(things), String);
+    })();
+    return end;
+  }
+
+  it('an update by values changes each remaining record once', async () => {
+    expect(await continued('byPlan', { plan: 'gold' })).toEqual(RECORDS.map(raise));
+  });
+
+  it('an update of a range says that it cannot continue', async () => {
+    expect(await continued('byN', { n: { gte: 0 } })).toMatch(/has changed 5 .* cannot continue/);
+  });
+});

@@ -1,0 +1,141 @@
+import type { AnyRecord } from '../api/collections';
+import { inMemory, numbered } from '../testing/memory-collections';
+
+const KEY = { id: 0 };
+const UNIQUE_N = { indexes: { byN: { fields: ['n'], unique: true } } };
+const add = (thing: AnyRecord) => ({ ...thing, n: Number(thing['n']) + 1 });
+
+describe('a write outside the transaction', () => {
+  it.each(['alone', 'in another transaction'])('ends the transaction at its first conflict: %s', (how) =>
+    inMemory(async (client) => {
+      const [{ synod }, things] = [client, await client.things({}, numbered(1))];
+      const work = synod.transaction(async (tx) => {
+        await things.in(tx).get(KEY);
+        await (how === 'alone'
+          ? things.update(KEY, add)
+          : synod.transaction((inner) => things.in(inner).update(KEY, add)));
+        tx.put('receipt', '');
+      });
+      await expect(work).rejects.toThrow(/the record \[0\] of the collection things.*in\(tx\)/);
+      expect([await things.get(KEY), await synod.kv.get('receipt')]).toEqual([{ id: 0, n: 1 }, undefined]);
+    })(),
+  );
+
+  it(
+    'is found for a key too',
+    inMemory(async ({ synod }) => {
+      const work = synod.transaction(async (tx) => {
+        await synod.kv.put('a', `${(await tx.get('a')) ?? ''}x`);
+        tx.put('b', '');
+      });
+      await expect(work).rejects.toMatchObject({ kind: 'failed-precondition' });
+      expect(await synod.kv.get('a')).toBe('x');
+    }),
+  );
+
+  it(
+    'is no reason to stop if it comes from another task, or concerns another key',
+    inMemory(async ({ synod, sleep }) => {
+      const work = synod.transaction(async (tx) => {
+        tx.put('b', (await tx.get('a')) ?? '');
+        await synod.kv.put('log', '');
+        await sleep(100);
+      });
+      await Promise.all([work, sleep(50).then(() => synod.kv.put('a', 'new'))]);
+      expect(await synod.kv.get('b')).toBe('new');
+    }),
+  );
+});
+
+describe('a time limit', () => {
+  it.each([{}, { timeoutMs: 1_000 }])('names the function that has used it up: %j', (options) =>
+    inMemory(async ({ synod, sleep }) => {
+      const work = synod.transaction((tx) => sleep(31_000).then(() => tx.put('a', '')), options);
+      await expect(work).rejects.toThrow("the transaction's function used up the time limit");
+    })(),
+  );
+
+  it(
+    'names the conflicts that have used it up',
+    inMemory(async ({ synod, sleep }) => {
+      const rivals = numbered(40).map((_, at) => sleep(at * 100).then(() => synod.kv.put('a', '')));
+      const work = synod.transaction(
+        async (tx) => {
+          tx.put('b', (await tx.get('a')) ?? '');
+          await sleep(700);
+        },
+        { timeoutMs: 3_300 },
+      );
+      await expect(work).rejects.toThrow('conflicts used up the time limit of 3300 ms');
+      await Promise.all(rivals);
+    }),
+  );
+
+  it(
+    'does not blame a function that has waited for the cluster',
+    inMemory(async (client) => {
+      client.beginOutage();
+      for (const lock of [false, true])
+        expect(await client.synod.transaction((tx) => tx.get('a', { lock })).catch(String)).toMatch(
+          /^(?!.*used up).*shard/,
+        );
+    }),
+  );
+});
+
+it(
+  'a collection or an index that is newer than the snapshot makes the function run again',
+  inMemory(async (client) => {
+    await client.synod.transaction(async (tx) => (await client.things()).in(tx).put({ id: 0, n: 0 }));
+    const found = await client.synod.transaction(async (tx) => {
+      // The run is void even if the function catches the error.
+      return (await client.things(UNIQUE_N)).in(tx).findOne({ n: 0 }).catch(String);
+    });
+    expect(found).toEqual({ id: 0, n: 0 });
+  }),
+);
+
+it(
+  'a snapshot says that a collection is newer than it',
+  inMemory(async (client) => {
+    const work = client.synod.snapshot(async (past) => (await client.things()).in(past).find('key').count());
+    await expect(work).rejects.toThrow('newer than the snapshot');
+  }),
+);
+
+it(
+  'a transaction looks up more unique values than it may read ranges',
+  inMemory(async (client) => {
+    const things = await client.things(UNIQUE_N, numbered(150));
+    await client.synod.transaction(async (tx) => {
+      for (const { n } of numbered(150)) {
+        await things.in(tx).delete((await things.in(tx).find('byN', { n }).first()) as AnyRecord);
+        expect(await things.in(tx).findOne({ n })).toBeUndefined();
+      }
+    });
+    expect(await things.find('key').count()).toBe(0);
+  }),
+);
+
+it(
+  'a unique value that appears after a look-up is a conflict',
+  inMemory(async (client) => {
+    const things = await client.things(UNIQUE_N);
+    const work = client.synod.transaction(async (tx) => {
+      const found = await things.in(tx).findOne({ n: 0 });
+      tx.put('seen', '');
+      return client.sleep(100).then(() => found);
+    });
+    await client.sleep(50).then(() => things.put({ id: 0, n: 0 }));
+    expect(await work).toEqual({ id: 0, n: 0 });
+  }),
+);
+
+it(
+  'a time limit for one call in a transaction gets a warning',
+  inMemory(async (client) => {
+    const things = await client.things();
+    await client.synod.transaction((tx) => things.in(tx).put(KEY, { timeoutMs: 5 } as object));
+    expect(client.warnings).toEqual([expect.stringContaining('timeoutMs is ignored')]);
+  }),
+);
