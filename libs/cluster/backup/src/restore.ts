@@ -140,6 +140,9 @@ async function remainingMs({ timestamps }: StoreClient, timestamp: Timestamp, de
   return Math.min(Number((deadline - present - 1n) >> LOGICAL_BITS) + 1, TTL_MS_MAX);
 }
 
+/** Deadline for a record that has expired since the backup. No query shows such a record, whatever the clock of the new cluster. */
+const LONG_AGO: Timestamp = 1n << LOGICAL_BITS;
+
 /**
  * Writes a row only if its key does not exist. With a plain put, a delayed request from an interrupted restore could overwrite a newer
  * value.
@@ -152,8 +155,8 @@ async function restoreRow(
   const hasExpired = ttlMs !== undefined && ttlMs <= 0;
   if (isOrderedKey(key)) {
     // An expired row is written too, so that the shard deletes its dependents.
-    if (await collections.insert({ key, value, ttlMs: hasExpired ? 1 : ttlMs }))
-      return hasExpired ? 'expired' : 'written';
+    const expiry = hasExpired ? { deadline: LONG_AGO } : { ttlMs };
+    if (await collections.insert({ key, value, ...expiry })) return hasExpired ? 'expired' : 'written';
   } else {
     if (hasExpired) return 'expired';
     const { outcome } = await client.direct.mutate({ kind: 'compare-and-set', key, expected: undefined, value, ttlMs });
