@@ -69,8 +69,10 @@ export function withValues(root: unknown, assignments: Iterable<Assignment> = []
 function copyOf(value: unknown): unknown {
   if (typeof value !== 'object') return value;
   if (Array.isArray(value)) return value.map(copyOf);
-  if (isPlain(value)) return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, copyOf(item)]));
-  return isDate(value) ? new Date(value) : value;
+  if (!isPlain(value)) return isDate(value) ? new Date(value) : value;
+  const copy = { ...value };
+  for (const name of Object.keys(copy)) copy[name] = copyOf(copy[name]);
+  return copy;
 }
 
 /** Returns the items by their names, each group in its original order. */
