@@ -51,7 +51,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     find: 'host.reads.retire();',
     replace: '',
     killedBy: ['no-read-after-removal'],
-    seed: 41,
+    seed: 169,
   },
   {
     name: 'applied-index-not-atomic',

@@ -19,7 +19,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     find: 'beginTsOf(lock.txn) ?? cutoverTs ?? safePoint',
     replace: 'safePoint',
     killedBy: ['horizon-respects-locks', 'no-orphan-intents'],
-    seed: 1,
+    seed: 25,
   },
   {
     name: 'record-dropped-early',
@@ -69,7 +69,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     find: 'else if (replacedAt <= floor)',
     replace: 'else',
     killedBy: ['reads-stay-above-the-safe-point'],
-    seed: 1,
+    seed: 25,
   },
   {
     name: 'future-id-accepted',

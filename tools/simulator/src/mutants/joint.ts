@@ -10,7 +10,7 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     find: 'proposal?.members.isQuorum(proposal.votes)',
     replace: 'proposal?.members.after.hasMajority(proposal.votes)',
     killedBy: ['chosen-by-a-majority'],
-    seed: 41,
+    seed: 9,
   },
   {
     name: 'joint-counts-old-voters',

@@ -17,7 +17,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
       'group-runs-in-order',
       'one-message-per-due-time',
     ],
-    seed: 2,
+    seed: 82,
   },
   {
     name: 'effect-commits-before-acknowledgement',
@@ -118,7 +118,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     find: '    await remove(tx, this.keys, found);\n',
     replace: '',
     killedBy: ['cancelled-message-never-runs'],
-    seed: 1,
+    seed: 17,
   },
   {
     name: 'replacement-is-a-duplicate',

@@ -30,7 +30,7 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     find: 'locks.intent(keyText(key)) !== undefined',
     replace: 'false',
     killedBy: ['entries-equal-records'],
-    seed: 4,
+    seed: 12,
   },
   {
     name: 'conditional-write-skips-a-check',

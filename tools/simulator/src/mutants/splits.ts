@@ -32,7 +32,7 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     find: "if (row?.kind === 'owner') return undefined;",
     replace: "if (row?.kind === 'owner') return row;",
     killedBy: ['copies-never-go-back'],
-    seed: 17,
+    seed: 41,
   },
   {
     name: 'child-takes-older-rows',
@@ -52,7 +52,7 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     find: 'const settledTs = reports.map(',
     replace: 'const settledTs = reports.slice(0, this.node.routing.map.hashedCount + 1).map(',
     killedBy: ['horizon-respects-locks'],
-    seed: 68,
+    seed: 60,
   },
   {
     name: 'split-commits-over-a-lock',
@@ -62,7 +62,7 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     find: 'exclusive.some((key) => spanHolds(span, keyBytes(key))) ||',
     replace: '',
     killedBy: WRONG_VALUES,
-    seed: 17,
+    seed: 33,
   },
   {
     name: 'parent-writes-a-moved-key',
@@ -103,7 +103,7 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     replace:
       "if (this.ownership.runnable(mutations).length === 0) return { kind: 'moved' }; let session = this.sessions.admit(",
     killedBy: WRONG_VALUES,
-    seed: 81,
+    seed: 49,
   },
   {
     name: 'child-denies-a-commit',
@@ -133,7 +133,7 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     find: 'if (!hasSplits || !isDefinitionKey(key))',
     replace: 'if (true)',
     killedBy: WRONG_VALUES,
-    seed: 202,
+    seed: 110,
   },
   {
     name: 'entries-outlive-their-record',
@@ -173,6 +173,6 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     find: 'if (orderedShard !== undefined) divideSpans(copies, orderedShard);',
     replace: '',
     killedBy: WRONG_VALUES,
-    seed: 21,
+    seed: 29,
   },
 ];

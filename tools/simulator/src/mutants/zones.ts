@@ -83,6 +83,6 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     find: 'this.latches.toSpliced(index, 1)',
     replace: '[]',
     killedBy: STALE,
-    seed: 2,
+    seed: 10,
   },
 ];
