@@ -236,13 +236,14 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.value', 'This record does not exist.');
   });
 
-  it('a user who may read one collection opens it by its name', async () => {
+  it('a user who may read one collection sees only that one in the list', async () => {
+    const hidden = await cluster.client.collection('salaries', { key: ['id'] });
     await addUser('ida', { kind: 'store', prefix: collectionPrefix('issues'), use: 'read' });
     await switchTo('ida');
     await visitor.open('collections');
-    await visitor.page.getByLabel('Name of a collection').fill('issues');
-    await visitor.page.keyboard.press('Enter');
     await visitor.sees('.found', '29 records');
+    expect(await visitor.page.locator('.collection-list a').allTextContents()).toEqual(['issues']);
+    await hidden.drop();
     await switchTo('admin');
   });
 

@@ -23,11 +23,7 @@ export function Collections({ query }: PageProps) {
   const { name = listed.result?.[0], record } = query;
   return (
     <div class="grid">
-      <Panel
-        name="collection-list"
-        title={words.list}
-        aside={listed.failure?.kind === 'permission-denied' && <NameField />}
-      >
+      <Panel name="collection-list" title={words.list}>
         <Loaded live={listed}>
           {(names) =>
             names.length === 0 ? (
@@ -50,17 +46,6 @@ export function Collections({ query }: PageProps) {
         </div>
       )}
     </div>
-  );
-}
-
-/** Opens a collection by its name, for a visitor who may not list all collections. */
-function NameField() {
-  const { collections: words, show } = useWords();
-  return (
-    <form role="search" onSubmit={(event) => showForm(event, {})}>
-      <input type="search" name="name" aria-label={words.name} placeholder={words.name} autocapitalize="off" />
-      <button>{show}</button>
-    </form>
   );
 }
 

@@ -139,7 +139,6 @@ export const EN = {
   },
   collections: {
     list: 'All collections',
-    name: 'Name of a collection',
     none: 'There is no collection yet. An application declares one with synod.collection().',
     index: 'Index',
     unique: '(unique)',

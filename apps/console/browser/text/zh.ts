@@ -133,7 +133,6 @@ export const ZH: Words = {
   },
   collections: {
     list: '所有集合',
-    name: '集合名称',
     none: '还没有集合。应用可以用 synod.collection() 声明一个。',
     index: '索引',
     unique: '（唯一）',
