@@ -23,6 +23,15 @@ const RECIPE = `${version}\0${readFileSync(__filename, 'utf8')}`;
  */
 const IMPORT = /^var (import_\w+) = (require\("(?:\.|@synod\/)[^"]*"\));$/gm;
 
+/** Patch of the mutant whose directed test runs, as JSON. `npm run sim -- --mutants` sets it. */
+const MUTANT = JSON.parse(process.env['SYNOD_MUTANT'] ?? 'null');
+
+/** Returns a source with the mutant's bug, if the mutant patches this file. */
+function withMutant(source, filename) {
+  if (MUTANT === null || !filename.endsWith(`/${MUTANT.file}`)) return source;
+  return source.replace(MUTANT.find, () => MUTANT.replace);
+}
+
 /** Returns whether a source file only re-exports names from other files. */
 function isIndex(source) {
   return (
@@ -52,7 +61,7 @@ function withCopiedImports(code) {
 
 module.exports = {
   process(source, filename) {
-    const { code, map } = transformSync(source, {
+    const { code, map } = transformSync(withMutant(source, filename), {
       loader: 'ts',
       format: 'cjs',
       target: 'node20',
@@ -69,6 +78,6 @@ module.exports = {
   // The key must contain the settings of Jest and of coverage, because Jest does not add them itself.
   getCacheKey: (source, filename, { instrument, configString }) =>
     createHash('sha256')
-      .update([RECIPE, String(instrument), configString, filename, source].join('\0'))
+      .update([RECIPE, String(instrument), configString, filename, withMutant(source, filename)].join('\0'))
       .digest('hex'),
 };
