@@ -8,6 +8,9 @@ import { WriteFlow } from '../leader/pipeline/write-flow';
 import { GroupCommit } from '../leader/pipeline/group-commit';
 import type { ShardHostOptions } from '../leader/options';
 import { runAtShard } from '../requests/dispatch';
+import type { ShardCommand } from '../state/commands';
+import { Dispute, DISPUTE_ROW, Subjects } from '../state/disputes/dispute';
+import { keySubject } from '../state/disputes/subject';
 import { prefixOf } from '../state/shard-groups';
 import type { ShardResult } from '../state/shard-state-machine';
 import { MemoryGroup } from './memory-group';
@@ -87,6 +90,17 @@ export class ShardBench {
   send(request: StorageRequest): Promise<StorageResponse> {
     const { hosts } = this.shards[request.shard] as BenchShard;
     return sendTo(hosts.find((host) => host.leads) ?? hosts[0], request);
+  }
+
+  /** Proposes a command at node `s1`, and advances the time until both replicas have applied it. */
+  propose(shard: ShardId, command: ShardCommand): Promise<ShardResult> {
+    return this.time.until(this.host(shard).leadership.propose(command));
+  }
+
+  /** Opens a dispute about a key, as if a consistency check had found no majority for its value. */
+  async dispute(shard: ShardId, key: string): Promise<void> {
+    const value = new Dispute(shard, new Subjects([keySubject(key)])).encode();
+    await this.propose(shard, { kind: 'overwrite', rows: [{ key: DISPUTE_ROW, value }] });
   }
 
   /** Fails a shard over to node `s2`. That node first reloads its state from disk, as after a restart. */

@@ -47,6 +47,17 @@ it('a delayed read index does not make a follower fresh', async () => {
   await expectRedirect();
 });
 
+// Invariant `age-within-the-bound`.
+it('a follower redirects gets until it has applied the log up to its read index', async () => {
+  const { leadership } = bench.successor(0);
+  const lag = jest.spyOn(leadership, 'appliedThrough', 'get').mockReturnValue(bench.group(0).instance - 1);
+  await expectRedirect();
+  await bench.time.advance(MAX_AGE_US / 10);
+  await expectRedirect();
+  lag.mockRestore();
+  expect(await atFollower()).toMatchObject(FOUND);
+});
+
 it('a leader gives neither a value nor a read index until a majority confirms it', async () => {
   bench.group(0).barriersHeld = true;
   const [get, index] = [watch(bench.send(GET)), watch(bench.send({ kind: 'read-index', shard: 0 }))];
@@ -63,4 +74,13 @@ it('a follower does not return the value under the intent of a committed transac
   await expectRedirect();
   await bench.time.advance(1_000);
   expect(await atFollower()).toMatchObject({ values: ['locked'] });
+});
+
+// Invariant `disputed-rows-are-not-served`.
+it('a follower rejects a get of a disputed key', async () => {
+  await expectRedirect();
+  await bench.time.advance(MAX_AGE_US / 10);
+  expect(await atFollower()).toMatchObject(FOUND);
+  await bench.dispute(0, '0/a');
+  await expect(atFollower()).rejects.toMatchObject({ kind: 'disputed' });
 });

@@ -1,4 +1,11 @@
-import { type Mutation, type StorageRequest, type StorageResponse, VALUE_BYTES_MAX } from '@synod/messages';
+import {
+  type Mutation,
+  placeOfKey,
+  spanOfRoot,
+  type StorageRequest,
+  type StorageResponse,
+  VALUE_BYTES_MAX,
+} from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { encodeCommand } from '../../state/commands';
 import { aborted, commitOf, committed, decideOf, handleOf, prepareOf, readOf, resolveOf } from '../../testing/requests';
@@ -247,4 +254,25 @@ it('repeats of a slow batch share its log entry, unless their content differs', 
   await bench.time.advance(1_000);
   expect(copies.map(({ value, error }) => value ?? error)).toMatchObject([[1], [1], { kind: 'invalid-argument' }, [1]]);
   expect(group.log).toHaveLength(2);
+});
+
+it('a repeat of a batch that wrote nothing still fails its comparison after the key has changed', async () => {
+  const batch = batchOf(swap('a', 'later', 'x'));
+  expect(await ask(batch)).toEqual(['mismatch']);
+  await ask(batchOf(put('a', 'later')));
+  expect(await ask(batch)).toEqual(['mismatch']);
+  expect(await ask(getOf('a'))).toEqual(['later']);
+});
+
+// Invariant `repeats-come-before-ownership`. After `wrong-shard`, the client would run the batch a second time at the child.
+it('a parent answers the repeat of a batch that ran before a split took its key', async () => {
+  const { start, end } = spanOfRoot(0, 1);
+  const kept = { start, end: placeOfKey(keyOf('n')) };
+  const given = { start: kept.end, end };
+  const batch = batchOf(increment('n'));
+  expect(await ask(batch)).toEqual([1]);
+  await bench.propose(0, { kind: 'split', step: { kind: 'begin', child: 2, kept, given } });
+  await bench.propose(0, { kind: 'split', step: { kind: 'commit', child: 2 } });
+  await expect(ask(batch)).resolves.toEqual([1]);
+  await expect(ask({ ...batch, sequence: 2 })).rejects.toMatchObject({ kind: 'wrong-shard' });
 });

@@ -108,6 +108,15 @@ it.each(['move', 'repair'])(
   },
 );
 
+it('a shard compares its replicas after a repair, without waiting for the periodic comparison', async () => {
+  const bench = await ledByS1(1, 3_600);
+  bench.lose('s2');
+  await bench.move('s2', 's4');
+  await bench.pass(10);
+  const { members, comparedThroughId } = bench.report;
+  expect(comparedThroughId).toBe(members.find(({ nodeId }) => nodeId === 's4')!.replicaId);
+});
+
 it('no replica is outvoted until the upgrade is finalized', async () => {
   const bench = await ledByS1(6, 2);
   bench.set({ storeVersion: 2 });

@@ -42,3 +42,36 @@ it('idle shards take turns, and the horizon never passes the last answer of any 
   expect(await cycle()).toContain(190);
   expect(overtakes).toBe(0);
 });
+
+// Invariant `horizon-respects-locks`.
+it('the horizon waits for an old transaction at the child of a split', async () => {
+  const time = new ManualTime();
+  // Shards 0 and 1 are hashed, shard 2 is the first shard of the collections, and shard 3 is its child.
+  const [map, settled] = [{ hashedCount: 2 }, [900n, 900n, 900n, 5n]];
+  const store = { settings: DEFAULT_SETTINGS, supports: () => true };
+  const node = {
+    replicas: { hosts: new Map([[0, { leads: true }]]) },
+    routing: { shardCount: settled.length, map, store, readMap: () => Promise.resolve() },
+    timestamps: { next: () => Promise.resolve(spanOf(3_600_000)) },
+  };
+  let horizon = 0n;
+  const driver = new SafePointDriver({ clock: time, log: silentLog }, node, {
+    request: (shard, request) => {
+      if (request.kind !== 'raise-floor') throw new Error(request.kind);
+      const { safePoint } = request;
+      ({ horizon } = request);
+      return Promise.resolve({ kind: 'floor', safePoint, settledTs: settled[shard]!, cutoverTs: 1n, idle: false });
+    },
+  });
+  const runCycles = async (): Promise<void> => {
+    for (let count = 0; count < 4; count++) {
+      driver.tick();
+      await time.advance(60_000_000);
+    }
+  };
+  await runCycles();
+  expect(horizon).toBe(5n);
+  settled[3] = 900n;
+  await runCycles();
+  expect(horizon).toBe(900n);
+});

@@ -34,7 +34,6 @@ const rowsAsOf = (asOf: number, next = receiver(asOf)): Inheritance => ({
 it.each<[string, Partial<Prepared>, boolean]>([
   ['writes a key that stays', { exclusive: [STAYS], shared: [DEFINITION] }, true],
   ['has scanned keys that stay', { ranges: [{ start: STAYS, end: kept.end }] }, true],
-  ['writes a moving key', { exclusive: [MOVES] }, false],
   ['has read a moving key', { shared: [MOVES] }, false],
   ['has scanned across the cut', { ranges: [{ start: STAYS, end: MOVES }] }, false],
   ['writes the definition', { exclusive: [DEFINITION] }, false],
@@ -42,6 +41,17 @@ it.each<[string, Partial<Prepared>, boolean]>([
   const locks = new LockTable();
   locks.add({ phase: 'prepared', lock: { ...attempt, prepTs: 1n }, exclusive: [], shared: [], ranges: [], ...held });
   expect(afterStep(copying, commit, locks)).toEqual(commits ? committed : undefined);
+});
+
+// Invariant `locks-never-move`.
+it('a split commits only after a prepared transaction that writes a moving key has ended', () => {
+  const locks = new LockTable();
+  const lock = { ...attempt, prepTs: 1n };
+  const writer: Prepared = { phase: 'prepared', lock, exclusive: [MOVES], shared: [], ranges: [] };
+  locks.add(writer);
+  expect(afterStep(copying, commit, locks)).toBeUndefined();
+  locks.remove(writer);
+  expect(afterStep(copying, commit, locks)).toEqual(committed);
 });
 
 it('a step out of its order has no effect', () => {

@@ -1,0 +1,33 @@
+import { URGENT } from '@synod/runtime';
+import { onePhaseOf } from '../../testing/requests';
+import { ShardBench } from '../../testing/shard-bench';
+import { readPage } from './reads';
+
+/** Time after which a request has done all that it can do without the test. */
+const SETTLE_US = 20_000;
+
+let bench: ShardBench;
+beforeEach(() => (bench = new ShardBench(2)));
+
+// Invariant `reads-see-stamped-writes`.
+it('a page of two shards waits for a write that has its timestamp at the second shard', async () => {
+  bench.group(1).holding = true;
+  void bench.send(onePhaseOf(1, { txn: 't', writes: { '1/a': 'x' } }));
+  await bench.time.advance(SETTLE_US);
+  const [start, end, readTs] = [Buffer.from('0/'), Buffer.from('2/'), bench.now()];
+  const reads = new Map([0, 1].map((shard) => [shard, bench.host(shard).reads.range(start, end, readTs)]));
+  // The shards of the bench share no store, so their rows cannot be merged. Only the second shard has any.
+  const page = readPage(reads, { start, end }, URGENT, ([, second]) => second!.page(start, end, readTs, 10));
+  await bench.time.advance(SETTLE_US);
+  bench.group(1).release();
+  expect((await bench.time.until(page)).entries).toMatchObject([{ value: Buffer.from('x') }]);
+});
+
+// Invariant `disputed-rows-are-not-served`.
+it('a leader rejects a get of a disputed key, and answers for other keys', async () => {
+  const get = (key: string) => bench.ask({ kind: 'get', shard: 0, keys: [Buffer.from(key)], wait: false });
+  await bench.ask(onePhaseOf(0, { txn: 't', writes: { '0/a': 'x', '0/b': 'y' } }));
+  await bench.dispute(0, '0/a');
+  await expect(get('0/a')).rejects.toMatchObject({ kind: 'disputed' });
+  expect(await get('0/b')).toMatchObject({ values: [{ value: Buffer.from('y') }] });
+});
