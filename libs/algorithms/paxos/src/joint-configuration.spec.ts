@@ -104,6 +104,14 @@ describe('in a joint configuration, both majorities', () => {
   });
 });
 
+it('a candidate with a majority of the new voters waits for a majority of the old voters', () => {
+  const group = inJoint();
+  group.receive(2, 1, { kind: 'take-over', ballot: group.replica(1).promised });
+  runInJoint(group, [2, 4]);
+  expect(group.replica(2).role).toBe('candidate');
+  expect(settle(group, 2, 3, 4).replica(2).role).toBe('leader');
+});
+
 describe('the replacement of a voter', () => {
   it('ends by itself, without the old voter', () => {
     const group = withLearner();

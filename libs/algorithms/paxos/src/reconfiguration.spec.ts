@@ -1,5 +1,6 @@
 import { Leadership } from './leadership';
 import type { Value } from './messages';
+import { DEFAULT_LIMITS } from './options';
 import { Group } from './testing/group';
 import { formatValue } from './testing/format';
 
@@ -82,4 +83,16 @@ describe('a removed voter', () => {
     group.runAmong(2, 3);
     expect(group.outcome(removal)?.outcome).toBe('chosen');
   });
+});
+
+// Invariant `configuration-follows-the-log`.
+it('the vote of a removed replica does not count for the first instance after its removal', () => {
+  const group = new Group(3).elect(1);
+  const removal = group.changeTo(1, '1,2');
+  expect(group.run().outcome(removal)?.outcome).toBe('chosen');
+  const { token } = group.propose(1, 'x');
+  group.tick(1, DEFAULT_LIMITS.retransmitTicks);
+  expect(group.runAmong(1, 3).outcome(token)).toBeUndefined();
+  group.tick(1, DEFAULT_LIMITS.retransmitTicks);
+  expect(group.runAmong(1, 2).outcome(token)?.outcome).toBe('chosen');
 });

@@ -89,6 +89,16 @@ it('rights outlast an outage of 10 s, and no longer', async () => {
   expect(await keepAsking(21)).toEqual([...Array<string>(20).fill('admitted'), 'unavailable']);
 });
 
+// Invariant `rights-are-recent`.
+it('a busy user is refused during a long outage, and admitted again after it', async () => {
+  const { ask, keepAsking, resolve } = bench();
+  await ask(ADA);
+  resolve.mockRejectedValue(new SynodError('outcome-unknown', 'lost'));
+  expect((await keepAsking(30)).at(-1)).toBe('unavailable');
+  resolve.mockResolvedValue(tenant('ada'));
+  expect(await ask(ADA)).toBe('admitted');
+});
+
 it('an answer that took longer than 10 s admits nobody', async () => {
   const { ask, resolve, time } = bench();
   resolve.mockImplementation(() => time.advance(10_000_001).then(() => tenant('ada')));

@@ -184,6 +184,17 @@ describe('one oracle', () => {
   });
 
   // Checks the invariant `time-keeps-moving`.
+  // Invariant `time-keeps-moving`.
+  it('keeps its time moving after a predecessor whose clock was a day ahead', async () => {
+    const bench = new Bench();
+    const bound = BigInt(bench.time.wallMs() + 86_400_000) << LOGICAL_BITS;
+    bench.store.put(oracleKey(), oracleCodec.encode({ holder: 'hasty', bound }));
+    const oracle = await bench.started();
+    await bench.time.advance(60_000_000);
+    const { first } = await bench.time.until(oracle.timestamps(1));
+    expect(Number((first - bound) >> LOGICAL_BITS)).toBeGreaterThan(20_000);
+  });
+
   it('runs at half speed while it is far ahead of the wall clock, and then follows the wall clock', async () => {
     const bench = new Bench();
     const aheadMs = bench.time.wallMs() + 60_000;

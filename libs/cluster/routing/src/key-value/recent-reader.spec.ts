@@ -36,6 +36,17 @@ it('the age at the replica, the round trip and the time in the cache add up to a
   expect(reader.cache.metrics()).toMatchObject({ hits: 1, misses: 2 });
 });
 
+it('the cache does not serve a value that is too old only with its age at the replica', async () => {
+  const { time, get, sent } = await readerOf(FOUND);
+  await time.until(get(100));
+  await time.until(get(100));
+  expect(sent).toHaveLength(1);
+  // The request is then 75 ms old, and the value 105 ms.
+  await time.advance(55_000);
+  await time.until(get(100));
+  expect(sent).toHaveLength(2);
+});
+
 it('a batch asks for the strictest bound of its gets', async () => {
   const { time, get, sent } = await readerOf(FOUND);
   await time.until(Promise.all([get(500), get(100), get(300)]));

@@ -16,6 +16,13 @@ describe('the journal', () => {
     expect([master.flush().seen('acknowledge').length, master.open.size]).toEqual([2, 1]);
   });
 
+  // Invariant `job-outcome-is-final`: the next master would continue a job whose outcome is not in the journal.
+  it('holds back the release of a cancelled job until the outcome is durable', () => {
+    const master = new TestMaster().register('a').submit(1).flush(0).step({ kind: 'cancel', job: 'j', reason: '' });
+    expect(master.seen('release')).toEqual([]);
+    expect(master.flush().seen('release')).toMatchObject([{ job: 'j' }]);
+  });
+
   it('does not grow when a map is repeated', () => {
     const master = new TestMaster().register('a').submit(2).finish();
     const keys = [...master.journal.keys()];

@@ -1,0 +1,29 @@
+import { decodeRow, encodeRow, QueueKeys, type Row } from '@synod/queues';
+import type { Message } from '../api/queues';
+import { aQueue } from '../testing/memory-queues';
+
+/** Time of a lease. It is so long that no renewal notices a loss during the test. */
+const LEASE_MS = 60_000;
+
+// Invariant `only-the-holder-acknowledges`.
+it('the transaction of a handler writes nothing after another attempt has taken its lease', async () => {
+  const { synod, queues, enqueue, settle, sleep, peek } = aQueue();
+  await enqueue(1);
+  const started = new Promise<Message>((resolve) => {
+    queues.work('mail', { leaseMs: LEASE_MS, onError: () => undefined }, (message) => {
+      resolve(message);
+      return sleep(LEASE_MS);
+    });
+  });
+  const message = await settle(started);
+  for (const { key, value } of await settle(synod.kv.entries(new QueueKeys('mail').due).toArray())) {
+    const taken = { ...(decodeRow({ value }) as Row), attempts: 2, lease: { token: 'other', ms: LEASE_MS } };
+    await settle(synod.kv.put(key, encodeRow(taken)));
+  }
+
+  await expect(settle(message.transaction((tx) => tx.put('sent', 'yes')))).rejects.toThrow(
+    'lease of the message is lost',
+  );
+  expect(await settle(synod.kv.get('sent'))).toBeUndefined();
+  expect(await peek()).toMatchObject([{ data: 1, attempts: 2 }]);
+});
