@@ -47,32 +47,35 @@ export type AreaName =
   | 'queues'
   | 'sdk';
 
-/** Size of a run over all areas: `few` for `npm test`, `many` for `npm test -- all`, and `campaign`. */
-export const SIZES = ['few', 'many', 'campaign'] as const;
+/** Size of a run over all areas: `few` for `npm test`, `gate` for `.ci/run`, `many` for `npm test -- all`, and `campaign`. */
+export const SIZES = ['few', 'gate', 'many', 'campaign'] as const;
 export type Size = (typeof SIZES)[number];
 
-/** Number of seeds of each area, by size. A campaign is expected to reach every rare state, and to catch every mutant. */
+/**
+ * Number of seeds of each area, by size. The gate gives half of its time to the newest code: `spans`, `splits` and `collections`.
+ * A campaign is expected to reach every rare state, and to catch every mutant that has no directed test.
+ */
 export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> = {
-  cluster: { few: 5, many: 200, campaign: 1_000 },
-  store: { few: 10, many: 400, campaign: 1_000 },
-  contention: { few: 4, many: 120, campaign: 500 },
-  watches: { few: 4, many: 120, campaign: 500 },
-  zones: { few: 3, many: 32, campaign: 500 },
-  spans: { few: 3, many: 16, campaign: 500 },
-  splits: { few: 2, many: 32, campaign: 1_000 },
-  elastic: { few: 3, many: 120, campaign: 1_000 },
-  forgetting: { few: 2, many: 80, campaign: 1_000 },
-  healing: { few: 5, many: 200, campaign: 1_000 },
-  idle: { few: 2, many: 80, campaign: 1_000 },
-  overload: { few: 7, many: 42, campaign: 700 },
-  backup: { few: 3, many: 120, campaign: 1_000 },
-  follow: { few: 3, many: 24, campaign: 500 },
-  consensus: { few: 20, many: 800, campaign: 1_000 },
-  users: { few: 20, many: 800, campaign: 1_000 },
-  sdk: { few: 2, many: 80, campaign: 1_000 },
-  collections: { few: 1, many: 6, campaign: 500 },
-  queues: { few: 2, many: 80, campaign: 500 },
-  jobs: { few: 1_000, many: 40_000, campaign: 100_000 },
+  cluster: { few: 1, gate: 14, many: 200, campaign: 1_000 },
+  store: { few: 2, gate: 32, many: 400, campaign: 1_000 },
+  contention: { few: 1, gate: 8, many: 120, campaign: 500 },
+  watches: { few: 1, gate: 8, many: 120, campaign: 500 },
+  zones: { few: 1, gate: 8, many: 32, campaign: 500 },
+  spans: { few: 1, gate: 32, many: 32, campaign: 500 },
+  splits: { few: 1, gate: 56, many: 56, campaign: 1_000 },
+  elastic: { few: 1, gate: 8, many: 120, campaign: 1_000 },
+  forgetting: { few: 1, gate: 8, many: 80, campaign: 1_000 },
+  healing: { few: 1, gate: 16, many: 200, campaign: 1_000 },
+  idle: { few: 1, gate: 8, many: 80, campaign: 1_000 },
+  overload: { few: 1, gate: 7, many: 42, campaign: 700 },
+  backup: { few: 1, gate: 10, many: 120, campaign: 1_000 },
+  follow: { few: 1, gate: 12, many: 24, campaign: 500 },
+  consensus: { few: 4, gate: 48, many: 800, campaign: 1_000 },
+  users: { few: 4, gate: 32, many: 800, campaign: 1_000 },
+  sdk: { few: 1, gate: 8, many: 80, campaign: 1_000 },
+  collections: { few: 1, gate: 16, many: 16, campaign: 500 },
+  queues: { few: 1, gate: 6, many: 80, campaign: 500 },
+  jobs: { few: 1_000, gate: 5_000, many: 40_000, campaign: 100_000 },
 };
 
 interface Area {

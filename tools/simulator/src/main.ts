@@ -1,18 +1,9 @@
 import { availableParallelism } from 'node:os';
-import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { AREAS, type AreaName, SEEDS, type Size, SIZES } from './areas';
-import { Campaign } from './campaign';
-import { huntAll, recordSeed } from './mutant-hunt';
-import { MUTANTS, SAMPLED_MUTANTS } from './mutants';
-import { runSeeds } from './seed-pool';
-import type { SeedResult } from './seed-result';
-
-/** Path of the bundled `seed-main.ts`. */
-const SEED_PROGRAM = path.join(__dirname, 'seed-main.js');
-
-/** Time between two lines of progress. */
-const PROGRESS_MS = 30_000;
+import { huntAll } from './hunt/mutant-hunt';
+import { type Counts, printFailure, runManySeeds } from './many-seeds';
+import { EASY_MUTANTS, MUTANTS } from './mutants';
 
 type NumbersByArea = Partial<Record<AreaName, number>>;
 
@@ -24,10 +15,11 @@ interface Options {
   readonly first: number;
   readonly seed?: number;
   readonly mutants?: boolean | readonly string[];
-  readonly recorded?: boolean;
-  readonly record?: boolean;
-  readonly sample?: boolean;
-  readonly soundThrough: NumbersByArea;
+  readonly easy?: boolean;
+  readonly search?: boolean;
+  readonly processes: number;
+  readonly totals?: string;
+  readonly plan?: boolean;
   readonly counts?: boolean;
   readonly trace?: boolean;
 }
@@ -48,7 +40,10 @@ async function main(): Promise<void> {
         .conflicts(['area', 'seeds', 'seed', 'mutants']),
     )
     .addOption(
-      new Option('--size <size>', 'all areas, with the seeds of npm test, of npm test -- all, or of a campaign')
+      new Option(
+        '--size <size>',
+        'all areas, with the seeds of npm test, of the gate, of npm test -- all, or of a campaign',
+      )
         .choices(SIZES)
         .conflicts(['area', 'areas', 'seeds', 'seed', 'mutants']),
     )
@@ -56,23 +51,33 @@ async function main(): Promise<void> {
     .option('--seed <seed>', 'run only this seed, and print the digest of its trace', whole)
     .option('--trace', 'with --seed: print the full trace')
     .option('--mutants [name...]', 'plant known bugs, all or the named ones, and check that each is caught')
-    .option('--recorded', 'with --mutants: run only the seed recorded for each mutant; it must pass without the bug')
-    .option('--record', 'with --mutants: write the seeds that a search finds into the sources')
-    .option('--sample', 'with --mutants: plant only the first three of each area')
-    .option(
-      '--sound-through <area=seed...>',
-      'with --mutants: seeds of an area up to this one are known to pass without a bug',
-      withPair,
-      process.env['SYNOD_RUNS_MANY_SEEDS'] === 'yes' ? Object.fromEntries(seedsOfSize('many')) : {},
+    .option('--easy', 'with --mutants: plant only the easy mutant of each area')
+    .option('--search', 'with --mutants: search seeds also for the mutants that have a directed test')
+    .option('--processes <count>', 'number of simulations that run at once', positive, availableParallelism())
+    .addOption(
+      new Option('--totals <file>', 'add to the totals in this file, and judge the area by their sum').conflicts([
+        'areas',
+        'size',
+        'seed',
+        'mutants',
+      ]),
     )
+    .option('--plan', 'print the number of seeds of each area as JSON, and run nothing')
     .option('--counts', 'print "N passed, N failed" as the last line')
     // The library Commander exits with 1 if a flag is invalid. Here, 1 means that a run failed, so exit with 2.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
     .parse();
   process.stdout.on('error', endOfOutput);
   const options = program.opts<Options>();
+  if (options.plan === true) {
+    process.stdout.write(`${JSON.stringify(planOf(options))}\n`);
+    return;
+  }
   if (options.seed !== undefined) return one(options.seed, options);
-  const { passed, failed } = options.mutants !== undefined ? await mutants(options) : await campaign(options);
+  // An orderly exit removes the bundle of the mutants.
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+  const { passed, failed } =
+    options.mutants !== undefined ? await mutants(options) : await runManySeeds(planOf(options), options);
   if (options.counts === true) process.stdout.write(`${passed} passed, ${failed} failed\n`);
   process.exitCode = failed === 0 ? 0 : 1;
 }
@@ -92,67 +97,32 @@ async function one(seed: number, options: Options): Promise<void> {
   process.exitCode = result.fault === undefined ? 0 : 1;
 }
 
-/** Simulates many seeds. All test areas share one process pool, because a new process needs several runs to warm up. */
-async function campaign(options: Options): Promise<{ passed: number; failed: number }> {
-  const plan = planOf(options);
-  const sums = new Map(plan.map(([area]) => [area, new Campaign()]));
-  const runs = plan.flatMap(([area, length]) =>
-    Array.from({ length }, (_, index) => ({ area, seed: options.first + index })),
-  );
-  const total = { passed: 0, failed: 0 };
-  let nextReportAt = performance.now() + PROGRESS_MS;
-  for await (const result of runSeeds(SEED_PROGRAM, runs, { processes: availableParallelism() })) {
-    sums.get(result.area)?.add(result);
-    total[result.fault === undefined ? 'passed' : 'failed']++;
-    if (result.fault !== undefined) printFailure(result, result.area);
-    const done = total.passed + total.failed;
-    if (performance.now() < nextReportAt) continue;
-    nextReportAt = performance.now() + PROGRESS_MS;
-    process.stderr.write(`${done} of ${runs.length} seeds, ${total.failed} failed, now in ${result.area}\n`);
-  }
-  for (const [area, sum] of sums) {
-    if (sums.size > 1) process.stdout.write(`\narea ${area}\n`);
-    total.failed += printSum(sum, area);
-  }
-  return total;
-}
-
-/** Prints the result of one area. Returns the number of rare states that its seeds should have reached, but did not. */
-function printSum(sum: Campaign, area: AreaName): number {
-  const { rareStates, rareStatesFromSeeds } = AREAS[area];
-  process.stdout.write(`${sum.lines(rareStates).join('\n')}\n`);
-  const missing = sum.seeds >= rareStatesFromSeeds ? sum.neverReached(rareStates) : [];
-  for (const state of missing) process.stdout.write(`FAILED: no seed reached the rare state ${state}\n`);
-  const failed = sum.failures.length + missing.length;
-  const named = sum.failures.map(({ seed, fault }) => `${seed} (${fault?.name ?? ''})`).join(', ');
-  process.stdout.write(failed === 0 ? 'clean\n' : `FAILED: ${failed}${named === '' ? '' : `; seeds ${named}`}\n`);
-  return missing.length;
-}
-
-async function mutants(options: Options): Promise<{ passed: number; failed: number }> {
-  const { area, mutants: names, soundThrough, recorded = false, record = false, sample = false } = options;
+async function mutants(options: Options): Promise<Counts> {
+  const { area, mutants: names, first, easy = false, search = false } = options;
   const unknown = typeof names === 'object' ? names.filter((name) => !MUTANTS.some((each) => each.name === name)) : [];
   for (const name of unknown) process.stdout.write(`FAILED  no mutant has the name ${name}\n`);
-  const wanted = (sample ? SAMPLED_MUTANTS : MUTANTS).filter(
+  const wanted = MUTANTS.filter(
     (mutant) =>
-      (area === undefined || mutant.area === area) && (typeof names !== 'object' || names.includes(mutant.name)),
+      (area === undefined || mutant.area === area) &&
+      (typeof names !== 'object' || names.includes(mutant.name)) &&
+      (!easy || EASY_MUTANTS[mutant.area] === mutant.name),
   );
-  let [passed, byHistory, moved] = [0, 0, 0];
-  await huntAll(wanted, { searches: !recorded, soundThrough }, (mutant, verdict) => {
-    process.stdout.write(`${verdict.caught ? 'caught' : 'FAILED'}  ${mutant.name.padEnd(36)} ${verdict.how}\n`);
-    if (!verdict.caught) return;
+  let [passed, byHistory, byTest] = [0, 0, 0];
+  await huntAll(wanted, options, ({ name }, verdict) => {
+    if (!verdict.caught) {
+      const replay = `npm run sim -- --mutants ${name} --first ${first}${search ? ' --search' : ''}`;
+      process.stdout.write(`FAILED  ${name.padEnd(36)} ${verdict.how}\n  replay: ${replay}\n`);
+      return;
+    }
+    process.stdout.write(`caught  ${name.padEnd(36)} ${verdict.how}\n`);
     passed++;
     if (verdict.by === 'history') byHistory++;
-    if (verdict.seed === mutant.seed) return;
-    if (record) recordSeed(mutant, verdict.seed);
-    else moved++;
+    if (verdict.by === 'test') byTest++;
   });
-  if (moved > 0)
-    process.stdout.write(`${moved} mutants needed a search; --record keeps their seeds for the next run\n`);
   // A selection says nothing about the share among all mutants.
-  const half = wanted.length < MUTANTS.length || byHistory * 2 >= wanted.length;
+  const half = wanted.length < MUTANTS.length || byHistory * 2 >= wanted.length - byTest;
   process.stdout.write(
-    `${passed} of ${wanted.length} mutants caught, ${byHistory} of them from client histories alone${half ? '' : ': FEWER THAN HALF'}\n`,
+    `${passed} of ${wanted.length} mutants caught: ${byTest} by directed tests, and ${byHistory} of the others from client histories alone${half ? '' : ': FEWER THAN HALF'}\n`,
   );
   return { passed, failed: wanted.length - passed + unknown.length + (half ? 0 : 1) };
 }
@@ -165,13 +135,6 @@ function planOf(options: Options): [AreaName, number][] {
 
 function seedsOfSize(size: Size): [AreaName, number][] {
   return Object.entries(SEEDS).map(([area, seeds]) => [area as AreaName, seeds[size]]);
-}
-
-function printFailure({ seed, fault, trace }: SeedResult, area: AreaName): void {
-  const last = trace.slice(-40).map((line) => `    ${line}\n`);
-  process.stdout.write(
-    `seed ${seed} FAILED: ${fault?.name ?? ''} (${fault?.by ?? ''}): ${fault?.message ?? ''}\n${last.join('')}  replay: npm run sim -- --area ${area} --seed ${seed} --trace\n`,
-  );
 }
 
 function areaOf({ area = 'cluster' }: Options): AreaName {

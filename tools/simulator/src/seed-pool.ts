@@ -24,12 +24,6 @@ export interface Run {
   readonly mutant?: string | undefined;
 }
 
-export interface PoolOptions {
-  readonly processes: number;
-  /** Name of the bug to turn on. */
-  readonly mutant?: string;
-}
-
 /** Child process that simulates one run at a time. The process starts when `run` is called. */
 export class SeedProcess {
   private child: ChildProcess | undefined;
@@ -65,17 +59,14 @@ export class SeedProcess {
 
 /**
  * Runs simulations in a pool of child processes. Yields results as they finish.
- * @param program path of the bundled `seed-main.ts`, which may contain a planted bug
+ * @param program path of the bundled `seed-main.ts`
+ * @param count number of processes
  */
-export async function* runSeeds(
-  program: string,
-  runs: Iterable<Run>,
-  { processes: count, mutant }: PoolOptions,
-): AsyncGenerator<Run & SeedResult> {
+export async function* runSeeds(program: string, runs: Iterable<Run>, count: number): AsyncGenerator<Run & SeedResult> {
   const queue = runs[Symbol.iterator]();
   const finished: (Run & SeedResult)[] = [];
   let wake: () => void = () => undefined;
-  const processes = Array.from({ length: count }, () => new SeedProcess(program, mutant));
+  const processes = Array.from({ length: count }, () => new SeedProcess(program));
   let running = count;
   let over = false;
 

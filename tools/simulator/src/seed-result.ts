@@ -5,7 +5,7 @@ export interface SeedFault {
   /**
    * Kind of check that failed. `invariant`: an assertion in the product or in the simulator. `history`: a checker that reads only what
    * clients saw. `liveness`: the cluster did not work again after all faults had ended. `floor`: the run completed fewer operations than
-   * the required minimum. `crash`: any other error.
+   * the required minimum, and passed all other checks. `crash`: any other error.
    */
   readonly by: 'invariant' | 'history' | 'liveness' | 'floor' | 'crash';
   readonly message: string;

@@ -23,7 +23,7 @@ export interface SeedRunOptions<H> {
   readonly thinkUsMax: number;
   /** Maximum virtual time to wait for each condition, such as the recovery of the cluster. */
   readonly patienceUs: number;
-  /** Minimum number of acknowledged operations. A run with fewer proves nothing. */
+  /** Minimum number of acknowledged operations. A run with fewer proves little, so an area may have only a few such runs. */
   readonly acknowledgedMin: number;
   /** Callback that runs after a timeout. It throws if an invariant is broken, so that the run reports the cause instead of the timeout. */
   readonly excuse: () => void;
@@ -54,6 +54,8 @@ export async function runSeed(begin: () => Area): Promise<SeedResult> {
 export class SeedRun<H extends { readonly random: Random; readonly timers: Timers }> {
   private working = 0;
   private ending = false;
+  /** Whether the clients got no further although the faults had long ended. */
+  private stalled = false;
 
   constructor(private readonly options: SeedRunOptions<H>) {}
 
@@ -78,7 +80,12 @@ export class SeedRun<H extends { readonly random: Random; readonly timers: Timer
   async endClients(): Promise<void> {
     const { world, tally, acknowledgedMin, patienceUs } = this.options;
     // With many faults, the clients may need more time to reach the minimum.
-    await world.run(() => tally.acknowledged >= acknowledgedMin, patienceUs);
+    const enough = (): boolean => tally.acknowledged >= acknowledgedMin;
+    if (!(await world.run(enough, patienceUs / 2))) {
+      const halfway = tally.acknowledged;
+      await world.run(enough, patienceUs / 2);
+      this.stalled = tally.acknowledged === halfway;
+    }
     this.ending = true;
     await this.until('clients-answered', () => this.working === 0);
   }
@@ -132,10 +139,12 @@ export class SeedRun<H extends { readonly random: Random; readonly timers: Timer
     }
   }
 
+  /** Throws if the clients did too little. It must be a run's last check, because a merely slow run does not fail its area. */
   checkFloor(): void {
     const { tally, acknowledgedMin } = this.options;
     if (tally.acknowledged >= acknowledgedMin) return;
     const message = `only ${tally.acknowledged} operations were acknowledged, expected at least ${acknowledgedMin}`;
+    if (this.stalled) throw new Broken('liveness', 'clients-progress', message);
     throw new Broken('floor', 'seed-floor', message);
   }
 

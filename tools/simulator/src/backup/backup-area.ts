@@ -94,7 +94,7 @@ export class BackupArea {
     run.startClients(this.oldClients.map(({ host }) => host));
     await this.saveUnderFaults();
     await run.finished('expired-keys-are-deleted', () => this.expiring.finish(this.host));
-    await run.until('seed-floor', () => this.tally.acknowledged >= ACKNOWLEDGED_MIN);
+    await run.until('clients-progress', () => this.tally.acknowledged >= ACKNOWLEDGED_MIN);
     const diverged = cluster.diverged();
     if (diverged.length > 0) throw new Broken('invariant', 'replicas-agree', diverged.join(', '));
     world.network.cut(this.oldClients.flatMap(({ name: from }) => SERVERS.map((to) => ({ from, to }))));

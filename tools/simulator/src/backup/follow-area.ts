@@ -112,13 +112,13 @@ class FollowArea {
     const { currentTs } = this;
     await run.until('backup-becomes-current', () => this.currentTs > currentTs);
     const sampleCount = this.samples.taken.length;
-    await run.until('seed-floor', () => this.samples.taken.length >= sampleCount + 2 * RESTORED_MIN);
+    await run.until('clients-progress', () => this.samples.taken.length >= sampleCount + 2 * RESTORED_MIN);
     await run.endClients();
     // One more change makes the follower write the time since the last.
     await run.finished('last-change', () => this.markEnd());
     await run.finished('followed-folder-is-intact', () => this.checkMoments());
-    run.checkFloor();
     run.checkHistories();
+    run.checkFloor();
   }
 
   result(fault: SeedFault | undefined, cpuSeconds: number): SeedResult {
@@ -182,7 +182,8 @@ class FollowArea {
     const catalog = await verifyFollowed(this.folder);
     let restoredCount = 0;
     for (const sample of this.samples.taken) if (await this.checkMoment(catalog, sample)) restoredCount++;
-    if (restoredCount < RESTORED_MIN) throw new Broken('floor', 'seed-floor', `only ${restoredCount} moments`);
+    if (restoredCount < RESTORED_MIN)
+      throw new Broken('liveness', 'moments-are-restorable', `only ${restoredCount} moments`);
   }
 
   /** Compares one moment of the folder with the store. Returns false if the folder may lack the moment, and does. */

@@ -102,7 +102,7 @@ export class RescueRun {
     await run.until('cluster-bootstrapped', () => cluster.healthy);
     if (this.draws.chance(1, 3)) await run.finished('retention-set', () => this.shortenRetention());
     run.startClients(cluster.clients.map(({ host }) => host));
-    await run.until('seed-floor', () => this.tally.acknowledged >= ACKNOWLEDGED_MIN);
+    await run.until('clients-progress', () => this.tally.acknowledged >= ACKNOWLEDGED_MIN);
     const survivors = [...cluster.storage];
     const count = this.draws.pick([1, 1, 2, survivors.length - 2, survivors.length]);
     while (survivors.length > count) survivors.splice(this.draws.below(survivors.length), 1);

@@ -8,8 +8,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/apply/mutate.ts',
     find: 'deadline > ts',
     replace: 'false',
-    killedBy: ['keys-live-until-their-deadline'],
-    seed: 1,
   },
   {
     name: 'backup-reads-each-shard-anew',
@@ -18,8 +16,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/backup/src/save.ts',
     find: 'shard.id, readTs)',
     replace: 'shard.id, await client.timestamps.next())',
-    killedBy: ['backup-shows-one-moment', 'bank-total-constant'],
-    seed: 3,
   },
   {
     name: 'restore-skips-an-unfinished-part',
@@ -28,8 +24,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/backup/src/restore.ts',
     find: 'await inWorkers(await read()',
     replace: 'await marker.advance(index + 1); await inWorkers(await read()',
-    killedBy: ['backup-shows-one-moment', 'bank-total-constant'],
-    seed: 13,
   },
   {
     name: 'restore-keeps-old-sessions',
@@ -38,8 +32,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'libs/runtime/src/request-server.ts',
     find: 'wanted === own',
     replace: 'own !== undefined',
-    killedBy: ['requests-stay-in-their-cluster'],
-    seed: 1,
   },
   {
     name: 'rescue-keeps-torn-transactions',
@@ -48,8 +40,10 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/rescue/torn-transactions.ts',
     find: 'if (torn === undefined) continue;',
     replace: 'if (torn?.isProven !== false) continue;',
-    killedBy: ['rescue-is-atomic'],
-    seed: 17,
+    test: {
+      file: 'apps/storage-shard/src/maintenance/rescue/torn-transactions.spec.ts',
+      title: 'is undone if a participant lacks its prepare',
+    },
   },
   {
     name: 'rescue-drops-committed-intents',
@@ -58,8 +52,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/rescue/torn-transactions.ts',
     find: 'if (commits) await copy.commit(lock.txn, decision);',
     replace: '',
-    killedBy: ['rescue-is-atomic'],
-    seed: 17,
   },
   {
     name: 'rescue-trusts-a-minority',
@@ -68,8 +60,10 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/disk/stopped-logs.ts',
     find: 'hasQuorum(each, isWitness)',
     replace: 'each.members.some(isWitness)',
-    killedBy: ['rescue-keeps-its-word', 'rescue-is-atomic'],
-    seed: 64,
+    test: {
+      file: 'libs/replication/groups/src/disk/stopped-logs.spec.ts',
+      title: 'an erased replica, a replaced disk, a second copy and a truncated log make no quorum',
+    },
   },
   {
     name: 'restore-jumps-a-gap',
@@ -78,8 +72,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/backup/src/follow/catalog.ts',
     find: 'segment.afterTs > reachedTs ||',
     replace: '',
-    killedBy: ['moment-equals-store'],
-    seed: 6,
   },
   {
     name: 'moment-lacks-its-last-commit',
@@ -88,8 +80,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/backup/src/follow/moment-rows.ts',
     find: 'version <= ts',
     replace: 'version < ts',
-    killedBy: ['moment-equals-store'],
-    seed: 1,
   },
   {
     name: 'segment-is-named-before-its-sync',
@@ -98,7 +88,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/backup/src/files.ts',
     find: 'await file.sync();',
     replace: '',
-    killedBy: ['followed-folder-is-intact'],
-    seed: 1,
+    livenessChecks: ['followed-folder-is-intact'],
   },
 ];

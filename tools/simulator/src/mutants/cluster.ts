@@ -1,4 +1,4 @@
-import { HISTORIES, type Mutant } from './mutant';
+import type { Mutant } from './mutant';
 
 export const CLUSTER_MUTANTS: readonly Mutant[] = [
   {
@@ -9,8 +9,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/gate/gate.ts',
     find: "? this.leadership.barrier('local') :",
     replace: '? Promise.resolve(undefined) :',
-    killedBy: HISTORIES,
-    seed: 2,
   },
   {
     name: 'skip-read-validation',
@@ -19,8 +17,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
     find: 'if (newest > version)',
     replace: 'if (false)',
-    killedBy: HISTORIES,
-    seed: 2,
   },
   {
     name: 'ignore-an-intent',
@@ -29,8 +25,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/gate/gate.ts',
     find: 'lock !== undefined && lock.prepTs <= readTs',
     replace: 'lock !== undefined && lock.prepTs < 0n',
-    killedBy: HISTORIES,
-    seed: 1,
   },
   {
     name: 'commit-without-all-votes',
@@ -40,8 +34,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     find: 'if (this.others.length === 0) return this.count(this.state.votes);',
     replace:
       "return [...this.others.map((shard) => ({ kind: 'prepare', shard })), ...this.count(new Map(this.others.map((shard) => [shard, 0n])))];",
-    killedBy: ['one-attempt-commits', 'decision-never-changes', ...HISTORIES],
-    seed: 2,
   },
   {
     name: 'ignore-a-latch',
@@ -50,8 +42,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/reads.ts',
     find: 'names.some((key) => latched.has(key))',
     replace: 'false',
-    killedBy: HISTORIES,
-    seed: 1,
   },
   {
     name: 'unknown-reported-as-aborted',
@@ -61,8 +51,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     find: "if (!(error instanceof SynodError) || error.kind !== 'outcome-unknown') throw error;\n      lineage.settled++;",
     replace:
       "if (!(error instanceof SynodError)) throw error;\n      if (error.kind === 'outcome-unknown') throw new SynodError('unavailable', error.message);",
-    killedBy: HISTORIES,
-    seed: 19,
   },
   {
     name: 'lost-write-sent-again',
@@ -71,7 +59,9 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     file: 'libs/runtime/src/retry.ts',
     find: 'return request.idempotent;',
     replace: 'return request.idempotent || true;',
-    killedBy: HISTORIES,
-    seed: 103,
+    test: {
+      file: 'libs/runtime/src/retry.spec.ts',
+      title: 'a request whose answer was lost is resent only if it is idempotent',
+    },
   },
 ];

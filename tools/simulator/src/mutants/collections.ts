@@ -10,8 +10,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: `${COLLECTIONS}/writes/write-plan.ts`,
     find: 'draft ? indexes.flatMap(',
     replace: "draft ? indexes.filter(({ state }) => state === 'ready').flatMap(",
-    killedBy: ['index-equals-records'],
-    seed: 1,
   },
   {
     name: 'writer-keeps-only-its-own-indexes',
@@ -20,8 +18,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: `${COLLECTIONS}/writes/single-write.ts`,
     find: 'planWrite(layout, known.definition,',
     replace: 'planWrite(layout, { ...known.definition, indexes: known.definition.indexes.slice(0, 2) },',
-    killedBy: ['index-equals-records'],
-    seed: 1,
   },
   {
     name: 'update-ignores-the-version',
@@ -30,8 +26,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: `${COLLECTIONS}/writes/single-write.ts`,
     find: '{ key, version: row?.version ?? 0n },',
     replace: '...(row ? [] : [{ key, version: 0n }]),',
-    killedBy: ['index-equals-records', 'no-write-is-overwritten'],
-    seed: 1,
   },
   {
     name: 'unique-value-is-not-checked',
@@ -40,8 +34,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: `${COLLECTIONS}/writes/single-write.ts`,
     find: '...taken.map(',
     replace: '...taken.slice(0, 0).map(',
-    killedBy: ['index-equals-records'],
-    seed: 1,
   },
   {
     name: 'concurrent-edits-miss-each-other',
@@ -50,8 +42,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: `${COLLECTIONS}/writes/transaction-rows.ts`,
     find: 'if (this.wasEdited([key, ...uniqueKeys], since)) continue;',
     replace: '',
-    killedBy: ['index-equals-records'],
-    seed: 1,
   },
   {
     name: 'built-entries-outlive-their-record',
@@ -60,8 +50,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: `${COLLECTIONS}/upkeep/index-build.ts`,
     find: 'if (deadline === undefined) continue;',
     replace: 'if (deadline !== 0n) continue;',
-    killedBy: ['index-equals-records'],
-    seed: 1,
   },
   {
     name: 'batch-ignores-stored-progress',
@@ -70,7 +58,5 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: `${COLLECTIONS}/upkeep/sweep.ts`,
     find: 'stored?.after !== this.storedAfter || stored?.done === true',
     replace: 'stored?.done === true',
-    killedBy: ['migrated-once'],
-    seed: 1,
   },
 ];

@@ -1,4 +1,4 @@
-import { HISTORIES, type Mutant } from './mutant';
+import type { Mutant } from './mutant';
 
 export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   {
@@ -8,8 +8,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/replica-host.ts',
     find: 'void this.persist(records).then(() => {',
     replace: 'void this.persist(records);\n      void Promise.resolve().then(() => {',
-    killedBy: ['acked-is-durable'],
-    seed: 1,
   },
   {
     name: 'last-batch-believed-as-found',
@@ -18,8 +16,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/wal/src/last-batch.ts',
     find: 'if (lastBatch === undefined) return Math.max(newestSegment, oldestSegment);',
     replace: 'return Math.max(newestSegment + Number(lastBatch?.segment === newestSegment), oldestSegment);',
-    killedBy: ['acked-is-durable', 'only-corruption-is-quarantined'],
-    seed: 27,
   },
   {
     name: 'last-batch-cut-off-first',
@@ -29,8 +25,10 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'const file = await createSegment(disk, folder, headerOf(number, sequence), batch);',
     replace:
       'if (!isAlone) await cut(disk, folder, lastBatch);\n  const file = await createSegment(disk, folder, headerOf(number, sequence), batch);',
-    killedBy: ['acked-is-durable', 'only-corruption-is-quarantined', ...HISTORIES],
-    seed: 18,
+    test: {
+      file: 'libs/replication/wal/src/last-batch.spec.ts',
+      title: 'the last batch survives a start that fails to write its new copy',
+    },
   },
   {
     name: 'zeros-left-in-a-full-segment',
@@ -39,8 +37,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/wal/src/wal.ts',
     find: 'await this.writer.trim();\n    const file',
     replace: 'const file',
-    killedBy: ['only-corruption-is-quarantined'],
-    seed: 27,
   },
   {
     name: 'forget-a-promise',
@@ -49,8 +45,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/replica.ts',
     find: 'else this.acceptor.restore(record);',
     replace: "else if (record.kind === 'voted') this.acceptor.restore(record);",
-    killedBy: ['acked-is-durable', 'one-command-per-instance'],
-    seed: 9,
   },
   {
     name: 'carry-the-wrong-value',
@@ -59,8 +53,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/leadership.ts',
     find: 'this.found.carried.get(this.next) ?? NO_OP',
     replace: 'NO_OP',
-    killedBy: ['one-command-per-instance', ...HISTORIES],
-    seed: 7,
   },
   {
     name: 'minority-is-a-quorum',
@@ -69,8 +61,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/members.ts',
     find: 'return count >= this.majority;',
     replace: 'return count >= Math.min(2, this.majority);',
-    killedBy: ['one-command-per-instance', ...HISTORIES],
-    seed: 15,
   },
   {
     name: 'coordination-read-without-confirmation',
@@ -80,8 +70,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/coordination-host.ts',
     find: "checkOperation(request, 'client', this.limits);\n    if (!serializable) await this.gate.pass();",
     replace: "checkOperation(request, 'client', this.limits);",
-    killedBy: HISTORIES,
-    seed: 9,
   },
   {
     name: 'read-before-applied',
@@ -90,8 +78,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/coordination-host.ts',
     find: 'await this.waits.until(() => this.group.status().appliedThrough >= applied);',
     replace: 'void applied;',
-    killedBy: HISTORIES,
-    seed: 21,
   },
   {
     name: 'oracle-starts-at-the-wall-clock',
@@ -100,8 +86,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/metadata/src/oracle.ts',
     find: 'const base = oldBound > wall ? oldBound : wall;',
     replace: 'const base = wall;',
-    killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 1,
   },
   {
     name: 'snapshot-of-another-index',
@@ -110,8 +94,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/snapshots/snapshot-server.ts',
     find: 'const snapshot = { snapshotId, appliedThrough, term, configuration };',
     replace: 'const snapshot = { snapshotId, appliedThrough: appliedThrough + 1, term, configuration };',
-    killedBy: ['replicas-agree', 'snapshot-is-of-its-index', ...HISTORIES],
-    seed: 1,
   },
   {
     name: 'truncation-past-the-flushed-index',
@@ -120,8 +102,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/replica-host.ts',
     find: 'await this.options.store.flush();\n    if (this.stopped) return;',
     replace: 'await Promise.resolve();\n    if (this.stopped) return;',
-    killedBy: ['truncated-is-applied', 'applied-is-logged'],
-    seed: 2,
   },
   {
     name: 'state-outside-the-log',
@@ -131,8 +111,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'const { authority, command } = decodeCommand(bytes);',
     replace:
       "const { authority, command } = decodeCommand(bytes);\n    const self = this as unknown as { n?: number };\n    self.n = (self.n ?? 0) + 1;\n    if (self.n % 50 === 0) transaction.put(Buffer.from('\\x01z'), Buffer.from(String(self.n)));",
-    killedBy: ['replicas-are-equal', 'replicas-agree'],
-    seed: 2,
   },
   {
     name: 'read-one-instance-short',
@@ -142,8 +120,10 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/coordination-host.ts',
     find: 'await this.waits.until(() => this.group.status().appliedThrough >= applied);',
     replace: 'await this.waits.until(() => this.group.status().appliedThrough >= applied - 1);',
-    killedBy: HISTORIES,
-    seed: 44,
+    test: {
+      file: 'apps/consensus/src/coordination-host.spec.ts',
+      title: 'at a member that lags waits until the member has applied all acknowledged writes',
+    },
   },
   {
     name: 'entry-applied-one-instance-late',
@@ -158,8 +138,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
           self.held = this.replica.role === 'follower' && this.proposals.size === 0 ? run : undefined;
           return self.held === undefined ? run(transaction) : [];
         })(this as never),`,
-    killedBy: ['replicas-are-equal', 'replicas-agree', ...HISTORIES],
-    seed: 1,
   },
   {
     name: 'configuration-one-instance-late',
@@ -170,15 +148,10 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     replace: `const self = this as unknown as { late?: [Instance, Value] };
       if (self.late !== undefined) this.membership.delivered(...self.late);
       self.late = [instance, value];`,
-    killedBy: [
-      'configuration-follows-the-log',
-      'adjacent-quorums-overlap',
-      'removed-is-not-needed',
-      'one-command-per-instance',
-      'replicas-agree',
-      ...HISTORIES,
-    ],
-    seed: 34,
+    test: {
+      file: 'libs/algorithms/paxos/src/reconfiguration.spec.ts',
+      title: 'the vote of a removed replica does not count for the first instance after its removal',
+    },
   },
   {
     name: 'configuration-not-stored',
@@ -188,17 +161,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/replica-host.ts',
     find: 'writeConfiguration(transaction, group.bootstrap.group, latestConfiguration(entries));',
     replace: 'latestConfiguration(entries);',
-    killedBy: [
-      'acked-is-durable',
-      'configuration-follows-the-log',
-      'adjacent-quorums-overlap',
-      // A restarted leader builds its next change on an old configuration, which lacks the voters that joined since.
-      'tolerance-never-drops',
-      'one-command-per-instance',
-      'replicas-agree',
-      ...HISTORIES,
-    ],
-    seed: 4,
   },
   {
     name: 'old-quorum-only',
@@ -207,8 +169,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/replica.ts',
     find: "    this.outbox.reached('paxos.prepared-again');\n    if (current.kind === 'pre-vote') this.startPreVote();",
     replace: "    if (current.kind === 'preparing') return;\n    if (current.kind === 'pre-vote') this.startPreVote();",
-    killedBy: ['one-command-per-instance', ...HISTORIES],
-    seed: 17,
   },
   {
     name: 'ballot-reused-after-restart',
@@ -217,8 +177,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/acceptor.ts',
     find: "if (compareBallots(ballot, this.promised_) > 0) this.record({ kind: 'promised', ballot });",
     replace: "if (compareBallots(ballot, this.promised_) > 0) this.apply({ kind: 'promised', ballot });",
-    killedBy: ['acked-is-durable', 'one-value-per-ballot', 'one-command-per-instance', ...HISTORIES],
-    seed: 1,
   },
   {
     name: 'read-joins-a-running-round',
@@ -227,8 +185,10 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/requests/read-gate.ts',
     find: 'for (const { resolve } of group) resolve();',
     replace: 'for (const { resolve } of [...group, ...this.waiting.splice(0)]) resolve();',
-    killedBy: HISTORIES,
-    seed: 29,
+    test: {
+      file: 'apps/consensus/src/requests/read-gate.spec.ts',
+      title: 'a read that arrives during a read barrier waits for the next barrier',
+    },
   },
   {
     name: 'lease-not-checked-after-pause',
@@ -238,8 +198,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/leader-lease.ts',
     find: 'return nowUs < held.untilUs ? held.untilUs : undefined;',
     replace: 'return Math.max(held.untilUs, nowUs + 1);',
-    killedBy: HISTORIES,
-    seed: 11,
   },
   {
     name: 'watch-event-before-chosen',
@@ -248,8 +206,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/leadership.ts',
     find: 'return proposal?.members.isQuorum(proposal.votes) === true;',
     replace: 'return proposal !== undefined && proposal.votes !== NO_ANSWERS;',
-    killedBy: ['one-command-per-instance', ...HISTORIES],
-    seed: 3,
   },
   {
     name: 'watch-passes-over-a-snapshot',
@@ -259,8 +215,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/watch/watch-hub.ts',
     find: 'for (const watcher of this.watchers) if (watcher.next <= this.now) this.fallBehind(watcher);',
     replace: '',
-    killedBy: HISTORIES,
-    seed: 4,
   },
   {
     name: 'oracle-trusts-a-lease',
@@ -269,8 +223,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/cluster/timestamp-service.ts',
     find: 'group.quorumBarrier()',
     replace: 'group.readBarrier()',
-    killedBy: ['tenure-by-quorum'],
-    seed: 12,
   },
   {
     name: 'timestamp-window-not-logged',
@@ -279,8 +231,10 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/metadata/src/oracle.ts',
     find: '? await this.extend(term, count)',
     replace: '? ((term.bound += this.windowSize() + BigInt(count)), await this.read(term))',
-    killedBy: HISTORIES,
-    seed: 42,
+    test: {
+      file: 'libs/cluster/metadata/src/oracle.spec.ts',
+      title: 'logs a higher bound before it runs out, however many timestamps are taken',
+    },
   },
   {
     name: 'deposed-values-take-effect',
@@ -290,8 +244,10 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/fencing.ts',
     find: 'return ballot !== undefined && compareBallots(ballot, term) < 0;',
     replace: 'return ballot !== undefined && compareBallots(ballot, term) < 0 && term.round < 0;',
-    killedBy: ['deposed-values-change-nothing', ...HISTORIES],
-    seed: 18,
+    test: {
+      file: 'libs/algorithms/paxos/src/learner.spec.ts',
+      title: 'delivers values with a lower ballot without their commands',
+    },
   },
   {
     name: 'deposed-leader-expires-leases',
@@ -302,8 +258,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: '      lessor,\n      digests,\n',
     replace:
       "      { applied: (effects) => lessor.applied(effects), lead: () => lessor.lead(), resign: () => void Object.assign(leaseCommands, { revoke: (id: bigint) => proposals.propose({ kind: 'lease-revoke', id }, 'service').catch(() => undefined) }) },\n      digests,\n",
-    killedBy: HISTORIES,
-    seed: 15,
   },
   {
     name: 'lock-granted-by-the-next-ahead',
@@ -312,8 +266,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/services/locks/lock-queue.ts',
     find: '      seen = await this.requireOwn(place);\n',
     replace: '      seen = await this.requireOwn(place);\n      break;\n',
-    killedBy: HISTORIES,
-    seed: 1,
   },
   {
     name: 'metadata-among-the-keys-of-clients',
@@ -322,8 +274,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/state/key-spaces.ts',
     find: 'return usesReservedOnly(request) && this.areSeparate(reader) ? this.cluster : this.clients;',
     replace: 'return this.clients;',
-    killedBy: ['metadata-stays-apart'],
-    seed: 1,
   },
   {
     name: 'compaction-of-the-present',
@@ -332,8 +282,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/state/compaction.ts',
     find: 'if (version.place.revision > meta.compacted) break;',
     replace: '',
-    killedBy: HISTORIES,
-    seed: 17,
   },
   {
     name: 'compacted-is-served',
@@ -342,8 +290,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/state/range.ts',
     find: "return request.revision > 0n && request.revision < compacted ? 'compacted' : undefined;",
     replace: 'return compacted < 0n ? undefined : undefined;',
-    killedBy: HISTORIES,
-    seed: 11,
   },
   {
     name: 'failed-disk-goes-unnoticed',
@@ -352,8 +298,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/replica-host.ts',
     find: '    this.snapshotInstalls.stop();\n    this.options.failed(error);',
     replace: '    this.snapshotInstalls.stop();\n    void error;',
-    killedBy: ['failed-log-ends-the-process'],
-    seed: 18,
   },
   {
     name: 'alarm-outlives-its-member',
@@ -362,8 +306,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/alarms/absent-members.ts',
     find: 'if (missedCount < ABSENT_AFTER_ELECTIONS) return [];',
     replace: 'if (missedCount < Infinity) return [];',
-    killedBy: ['absent-member-blocks-nothing'],
-    seed: 3,
+    livenessChecks: ['absent-member-blocks-nothing'],
   },
   {
     name: 'disk-reserve-not-kept',
@@ -372,7 +315,5 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/membership/src/health/disk-reserve.ts',
     find: 'this.free = await this.gauge.freeBytes();',
     replace: 'await this.gauge.freeBytes();',
-    killedBy: HISTORIES,
-    seed: 3,
   },
 ];

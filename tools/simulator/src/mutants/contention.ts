@@ -8,8 +8,6 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
     find: 'for (const { key } of writes) {\n    const holder',
     replace: "for (const { key } of writes.filter(({ value }) => typeof value !== 'number')) {\n    const holder",
-    killedBy: ['prepared-keeps-its-intents', 'ledger-in-timestamp-order'],
-    seed: 1,
   },
   {
     name: 'snapshot-moves-unchecked',
@@ -18,8 +16,6 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/transactions/transaction.ts',
     find: 'later[index]?.version !== version',
     replace: 'false',
-    killedBy: ['ledger-in-timestamp-order'],
-    seed: 1,
   },
   {
     name: 'list-skips-an-intent',
@@ -28,8 +24,6 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/reads.ts',
     find: '!read.finish(from, to)',
     replace: '!read.finish(from, to) && false',
-    killedBy: ['ledger-in-timestamp-order'],
-    seed: 1,
   },
   {
     name: 'snapshot-moves-past-a-scan',
@@ -38,8 +32,6 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/transactions/transaction.ts',
     find: 'this.scanned.push(bounded(range));',
     replace: '',
-    killedBy: ['ledger-in-timestamp-order'],
-    seed: 11,
   },
   {
     name: 'claim-taken-for-a-lock',
@@ -48,8 +40,6 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/transactions/transaction.ts',
     find: 'reads: [...this.versions.values()]',
     replace: 'reads: [...this.versions.values()].filter(({ key }) => !this.claims?.holds(key))',
-    killedBy: ['ledger-in-timestamp-order'],
-    seed: 1,
   },
   {
     name: 'increments-commit-with-stale-reads',
@@ -59,8 +49,6 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     find: 'if (!mayCommitAgain(footprint, key)) run = undefined;',
     replace:
       'run = footprint.writes.some(({ by }) => by) ? { ...run, footprint: { ...footprint, reads: [], ranges: [] } } : undefined;',
-    killedBy: ['ledger-in-timestamp-order'],
-    seed: 4,
   },
   {
     name: 'reverse-page-locks-the-wrong-part',
@@ -70,8 +58,6 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     find: 'this.addRange({ ...bounded(read), readTs, rowCount: stored.length });',
     replace:
       'this.addRange({ ...bounded(read), ...(reverse && stored[0] && { end: successor(stored[0].key) }), readTs, rowCount: stored.length });',
-    killedBy: ['ledger-in-timestamp-order'],
-    seed: 1,
   },
   {
     name: 'list-catches-up-at-one-shard',
@@ -80,8 +66,10 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/reads.ts',
     find: 'await atEach((read) => read.catchUp());',
     replace: 'await reads.get(shard).catchUp();',
-    killedBy: ['ledger-in-timestamp-order'],
-    seed: 193,
+    test: {
+      file: 'apps/storage-shard/src/leader/reads/reads.spec.ts',
+      title: 'a page of two shards waits for a write that has its timestamp at the second shard',
+    },
   },
   {
     name: 'list-forgets-a-skipped-shard',
@@ -90,8 +78,6 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/key-value/scan.ts',
     find: 'if (skippedShards.length === 0) return;',
     replace: 'return;',
-    killedBy: ['ledger-in-timestamp-order'],
-    seed: 2,
   },
   {
     name: 'intent-loses-its-ttl',
@@ -100,8 +86,6 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/rows/shard-rows.ts',
     find: 'deadlineAt(commitTs, stored)',
     replace: 'stored.deadline',
-    killedBy: ['keys-keep-their-deadlines'],
-    seed: 1,
   },
   {
     name: 'renewal-revives-a-key',
@@ -110,8 +94,6 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/apply/mutate.ts',
     find: "before === undefined ? refused('mismatch', before) : { result: WRITTEN, value: before }",
     replace: '{ result: WRITTEN, value: before ?? Buffer.alloc(0) }',
-    killedBy: ['keys-keep-their-deadlines'],
-    seed: 1,
   },
   {
     name: 'write-sees-an-expired-key',
@@ -120,7 +102,5 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/writes/key-expiry.ts',
     find: 'expiring.length === 0',
     replace: 'true',
-    killedBy: ['writes-miss-expired-keys'],
-    seed: 1,
   },
 ];

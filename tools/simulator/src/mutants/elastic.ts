@@ -1,4 +1,4 @@
-import { HISTORIES, type Mutant } from './mutant';
+import type { Mutant } from './mutant';
 
 export const ELASTIC_MUTANTS: readonly Mutant[] = [
   {
@@ -10,8 +10,6 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     replace: `const left = this.members.voterIds.filter((id) => !voters(next).includes(id));
       this.members = this.membersOf(next);
       for (const id of left) this.members.bits.set(id, 1 << 30);`,
-    killedBy: ['chosen-by-a-majority', 'elected-by-a-quorum', 'confirmed-by-a-quorum'],
-    seed: 1,
   },
   {
     name: 'removed-replica-returns',
@@ -20,8 +18,6 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/replica-host.ts',
     find: 'return this.log.register.hasTombstone(group, replicaId);',
     replace: 'return false;',
-    killedBy: ['acked-is-durable'],
-    seed: 1,
   },
   {
     name: 'erased-without-demotion',
@@ -30,8 +26,6 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/moves/next-action.ts',
     find: "learner, 'demoted')",
     replace: "learner, 'removed')",
-    killedBy: ['demoted-before-erased'],
-    seed: 1,
   },
   {
     name: 'learner-counts-as-voter',
@@ -40,8 +34,6 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/members.ts',
     find: 'return answers | (this.bits.get(id) ?? NO_ANSWERS);',
     replace: 'return answers | (this.bits.get(id) ?? (this.learners.includes(id) ? 1 << 30 : NO_ANSWERS));',
-    killedBy: ['chosen-by-a-majority', 'elected-by-a-quorum', 'confirmed-by-a-quorum'],
-    seed: 1,
   },
   {
     name: 'read-after-removal',
@@ -50,8 +42,10 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/replicas/shard-replicas.ts',
     find: 'host.reads.retire();',
     replace: '',
-    killedBy: ['no-read-after-removal'],
-    seed: 169,
+    test: {
+      file: 'apps/storage-shard/src/maintenance/moves/moves.sim.spec.ts',
+      title: 'fails a scan that reaches the disk after the replica was erased',
+    },
   },
   {
     name: 'applied-index-not-atomic',
@@ -66,8 +60,6 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
       }
       // The engine writes whole memtables, so two transactions come apart only if a flush falls between them.
       if (moves) void store.flush();`,
-    killedBy: ['replicas-agree', 'replicas-are-equal', 'scan-sees-each-key-once', ...HISTORIES],
-    seed: 3,
   },
   {
     name: 'planner-removes-before-adding',
@@ -76,8 +68,6 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/metadata/src/store/plan-targets.ts',
     find: 'const remove = leaving?.replicaId;',
     replace: 'const remove = leaving?.replicaId;\n  if (leaving) return { version, remove };',
-    killedBy: ['never-below-wanted-voters', 'tolerance-never-drops'],
-    seed: 2,
   },
   {
     name: 'two-moves-at-once',
@@ -86,8 +76,6 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/metadata/src/store/plan-targets.ts',
     find: 'return learner && { version: report.version, remove: learner.replicaId };',
     replace: 'return undefined;',
-    killedBy: ['one-move-at-a-time'],
-    seed: 3,
   },
   {
     name: 'promoted-beside-lost-voter',
@@ -96,7 +84,5 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/moves/next-action.ts',
     find: 'if (leaving === undefined) return',
     replace: 'if (leaving === undefined || lost.length > 0) return',
-    killedBy: ['lost-voter-leaves-first'],
-    seed: 3,
   },
 ];

@@ -8,8 +8,6 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/rows/gc-limits.ts',
     find: 'later(state.safePoint, allowed)',
     replace: 'later(state.safePoint, target.safePoint)',
-    killedBy: ['safe-point-respects-protection'],
-    seed: 3,
   },
   {
     name: 'floor-passes-an-intent',
@@ -18,8 +16,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/rows/gc-limits.ts',
     find: 'beginTsOf(lock.txn) ?? cutoverTs ?? safePoint',
     replace: 'safePoint',
-    killedBy: ['horizon-respects-locks', 'no-orphan-intents'],
-    seed: 25,
+    livenessChecks: ['no-orphan-intents'],
   },
   {
     name: 'record-dropped-early',
@@ -28,8 +25,6 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/gc/shard-collector.ts',
     find: 'const { horizon } = this.state.limits;',
     replace: 'const horizon = this.state.limits.safePoint;',
-    killedBy: ['safe-point-before-collection', 'horizon-respects-locks'],
-    seed: 1,
   },
   {
     name: 'scan-overtaken-by-the-floor',
@@ -38,8 +33,6 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/reads.ts',
     find: 'this.checkRetained(readTs);\n        // Intents beyond',
     replace: '// Intents beyond',
-    killedBy: ['reads-stay-above-the-safe-point'],
-    seed: 22,
   },
   {
     name: 'forgotten-outcome-called-aborted',
@@ -48,8 +41,6 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: "if (this.isCollected(txn)) return { kind: 'collected' };",
     replace: '',
-    killedBy: ['old-and-unknown-is-rejected'],
-    seed: 1,
   },
   {
     name: 'forgotten-commit-runs-again',
@@ -58,8 +49,6 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
     find: ' ?? tooOld(view, work.attempt)',
     replace: '',
-    killedBy: ['old-and-unknown-is-rejected'],
-    seed: 1,
   },
   {
     name: 'replaced-version-collected-early',
@@ -68,8 +57,6 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/store/src/mvcc/versions.ts',
     find: 'else if (replacedAt <= floor)',
     replace: 'else',
-    killedBy: ['reads-stay-above-the-safe-point'],
-    seed: 25,
   },
   {
     name: 'future-id-accepted',
@@ -78,8 +65,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/gc/gc-requests.ts',
     find: 'if (!this.mayBeFromFuture(txn)) return;',
     replace: 'return;',
-    killedBy: ['garbage-is-collected'],
-    seed: 1,
+    livenessChecks: ['garbage-is-collected'],
   },
   {
     name: 'oracle-waits-for-the-wall-clock',
@@ -88,7 +74,10 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/metadata/src/oracle.ts',
     find: 'Math.max(wallMs, slowedMs)',
     replace: 'wallMs',
-    killedBy: ['garbage-is-collected'],
-    seed: 64,
+    livenessChecks: ['garbage-is-collected'],
+    test: {
+      file: 'libs/cluster/metadata/src/oracle.spec.ts',
+      title: 'keeps its time moving after a predecessor whose clock was a day ahead',
+    },
   },
 ];

@@ -8,8 +8,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/disk/disk-recovery.ts',
     find: 'while (!(await hasMajority(router, shard)))',
     replace: 'while (false)',
-    killedBy: ['last-copy-stays'],
-    seed: 9,
   },
   {
     name: 'needed-node-withdraws',
@@ -18,8 +16,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/moves/withdrawal.ts',
     find: '(voter) => this.isResponsiveOther(voter))',
     replace: '(voter) => voter.nodeId === this.node.nodeId || this.isResponsiveOther(voter))',
-    killedBy: ['withdraws-when-spared'],
-    seed: 28,
   },
   {
     name: 'withdraws-unannounced',
@@ -29,8 +25,11 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/moves/withdrawal.ts',
     find: "if (this.node.routing.find('storage-shard', this.node.nodeId)?.corrupt !== true) return false;",
     replace: '',
-    killedBy: ['corrupt-disk-heals'],
-    seed: 308,
+    livenessChecks: ['corrupt-disk-heals'],
+    test: {
+      file: 'apps/storage-shard/src/maintenance/moves/withdrawal.sim.spec.ts',
+      title: 'a corrupt node can be spared only after the registry shows its corruption',
+    },
   },
   {
     name: 'twin-is-admitted',
@@ -39,8 +38,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/disk/admission.ts',
     find: 'return idInUse(nodeId, other.address)',
     replace: "return 'admitted'",
-    killedBy: ['living-node-keeps-its-id'],
-    seed: 8,
+    livenessChecks: ['living-node-keeps-its-id'],
   },
   {
     name: 'digest-sees-later-writes',
@@ -49,8 +47,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/digesting-machine.ts',
     find: 'if (this.pending === undefined) return transaction;',
     replace: 'return transaction;',
-    killedBy: ['digest-is-of-its-position'],
-    seed: 3,
   },
   {
     name: 'odd-replica-stays',
@@ -59,8 +55,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/consistency/consistency-checks.ts',
     find: 'of odd)',
     replace: 'of [])',
-    killedBy: ['replicas-agree'],
-    seed: 2,
   },
   {
     name: 'full-follower-is-ignored',
@@ -69,8 +63,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/disk/disk-space.ts',
     find: 'this.routing.fullNodeOf(shard)',
     replace: 'undefined',
-    killedBy: ['reserve-is-for-making-room'],
-    seed: 3,
   },
   {
     name: 'copy-is-a-witness',
@@ -79,8 +71,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/consistency/consistency-checks.ts',
     find: 'snapshotThrough > this.proofs.verifiedThrough(shard)',
     replace: 'false',
-    killedBy: ['right-copy-survives', 'disputed-rows-are-not-served'],
-    seed: 29,
   },
   {
     name: 'voter-leaves-uncompared',
@@ -89,8 +79,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/moves/next-action.ts',
     find: 'lost.some(({ replicaId }) => replicaId === leaving)',
     replace: 'true',
-    killedBy: ['right-copy-survives'],
-    seed: 5,
   },
   {
     name: 'disputed-key-is-read',
@@ -99,8 +87,10 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/reads.ts',
     find: 'if (wait) await this.gate.awaitIntents(names, horizon);\n    this.state.dispute?.checkKeys(names);',
     replace: 'if (wait) await this.gate.awaitIntents(names, horizon);',
-    killedBy: ['disputed-rows-are-not-served'],
-    seed: 117,
+    test: {
+      file: 'apps/storage-shard/src/leader/reads/reads.spec.ts',
+      title: 'a leader rejects a get of a disputed key, and answers for other keys',
+    },
   },
   {
     name: 'disputed-key-is-scanned',
@@ -109,8 +99,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/disputes/dispute.ts',
     find: 'this.checkSpan(keyText(start), end && keyText(end));',
     replace: '',
-    killedBy: ['disputed-rows-are-not-served'],
-    seed: 29,
   },
   {
     name: 'follower-ignores-dispute',
@@ -119,8 +107,10 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/replica-reads.ts',
     find: 'dispute?.checkKeys(keys.map(keyText));',
     replace: '',
-    killedBy: ['disputed-rows-are-not-served'],
-    seed: 117,
+    test: {
+      file: 'apps/storage-shard/src/leader/reads/replica-reads.spec.ts',
+      title: 'a follower rejects a get of a disputed key',
+    },
   },
   {
     name: 'disputed-key-is-mutated',
@@ -129,8 +119,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/disputes/dispute.ts',
     find: 'this.checkKeys(writesOf(mutations).map(({ key }) => keyText(key)));',
     replace: '',
-    killedBy: ['disputed-rows-are-not-served'],
-    seed: 29,
   },
   {
     name: 'copy-settles-dispute',
@@ -139,8 +127,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/disputes/evidence.ts',
     find: 'isCopy: !witness',
     replace: 'isCopy: false',
-    killedBy: ['disputed-rows-are-not-served', 'replicas-agree'],
-    seed: 29,
   },
   {
     name: 'repair-is-not-compared',
@@ -149,8 +135,10 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/consistency/proofs.ts',
     find: 'return hasNewVoter || ',
     replace: 'return ',
-    killedBy: ['replicas-agree'],
-    seed: 29,
+    test: {
+      file: 'apps/storage-shard/src/maintenance/consistency/consistency-checks.sim.spec.ts',
+      title: 'a shard compares its replicas after a repair, without waiting for the periodic comparison',
+    },
   },
   {
     name: 'upgrade-is-not-compared',
@@ -159,8 +147,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/consistency/proofs.ts',
     find: ' || this.isOwedAfterUpgrade(shard);',
     replace: ';',
-    killedBy: ['replicas-agree'],
-    seed: 6,
   },
   {
     name: 'block-is-not-verified',
@@ -169,8 +155,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/store/src/tables/table.ts',
     find: 'this.verifyBlocks(blocks, filled === size ? target : target.subarray(0, filled));',
     replace: '',
-    killedBy: ['blocks-are-checked', 'key-value-linearizable', 'key-value-in-timestamp-order', 'strictly-serializable'],
-    seed: 7,
   },
   {
     name: 'damaged-row-is-absent',
@@ -179,7 +163,9 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/store/src/tables/table.ts',
     find: 'const bytes = this.readBlock(block, reader);',
     replace: 'let bytes; try { bytes = this.readBlock(block, reader); } catch { return undefined; }',
-    killedBy: ['blocks-are-checked', 'key-value-linearizable', 'key-value-in-timestamp-order', 'strictly-serializable'],
-    seed: 7,
+    test: {
+      file: 'libs/replication/store/src/tables/table-store.spec.ts',
+      title: 'an intact but older table in the place of a newer one is found',
+    },
   },
 ];

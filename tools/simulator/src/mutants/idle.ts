@@ -8,8 +8,7 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/metadata/src/silence-detector.ts',
     find: 'if (leftUs <= 0) this.check(address, member, LOOKS_MAX - 1);',
     replace: 'if (leftUs <= 0) this.checkLater(address, member);',
-    killedBy: ['idle-watch-fails-over'],
-    seed: 4,
+    livenessChecks: ['idle-watch-fails-over'],
   },
   {
     name: 'waiting-replica-sleeps',
@@ -18,8 +17,7 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/replica-host.ts',
     find: 'if (group.replica.needsTicks) this.tickers?.replicas.wake();',
     replace: '',
-    killedBy: ['idle-replicas-agree', 'idle-leader-is-replaced', 'cluster-bootstrapped'],
-    seed: 1,
+    livenessChecks: ['idle-replicas-agree', 'cluster-bootstrapped'],
   },
   {
     name: 'idle-shard-misses-deadline',
@@ -28,8 +26,7 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/shard-host.ts',
     find: 'this.expiry.due.mayExist(us)',
     replace: 'us < 0',
-    killedBy: ['idle-key-expires'],
-    seed: 5,
+    livenessChecks: ['idle-key-expires'],
   },
   {
     name: 'doubt-never-ends',
@@ -38,8 +35,7 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/peers/peers.ts',
     find: 'return hasDoubt;',
     replace: 'return hasDoubt || this.ledVersion > 3;',
-    killedBy: ['idle-node-rests'],
-    seed: 1,
+    livenessChecks: ['idle-node-rests'],
   },
   {
     name: 'attester-not-heard',
@@ -48,7 +44,5 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/routing/attested-reads.ts',
     find: 'attestation !== undefined && confirms(attestation, lead)',
     replace: 'true',
-    killedBy: ['deposed-leader-gives-no-old-values'],
-    seed: 1,
   },
 ];

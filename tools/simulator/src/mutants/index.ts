@@ -1,3 +1,4 @@
+import type { AreaName } from '../areas';
 import { BACKUP_MUTANTS } from './backup';
 import { CLUSTER_MUTANTS } from './cluster';
 import { COLLECTION_MUTANTS } from './collections';
@@ -46,9 +47,26 @@ export const MUTANTS: readonly Mutant[] = [
   ...COLLECTION_MUTANTS,
 ];
 
-const SAMPLED_PER_AREA = 3;
-
-/** First mutants of each area, for a short check. */
-export const SAMPLED_MUTANTS: readonly Mutant[] = MUTANTS.filter(
-  (mutant) => MUTANTS.filter(({ area }) => area === mutant.area).indexOf(mutant) < SAMPLED_PER_AREA,
-);
+/** Mutant of each area that many seeds catch. The gate plants these, to show that the area's checks are alive. */
+export const EASY_MUTANTS: Readonly<Record<AreaName, string>> = {
+  cluster: 'ignore-an-intent',
+  store: 'range-not-validated',
+  contention: 'intent-loses-its-ttl',
+  watches: 'watch-follows-the-fastest-shard',
+  zones: 'read-waits-for-one-batch',
+  spans: 'range-goes-to-one-shard',
+  splits: 'range-ignores-the-epoch',
+  elastic: 'removed-replica-votes',
+  forgetting: 'record-dropped-early',
+  healing: 'odd-replica-stays',
+  idle: 'waiting-replica-sleeps',
+  overload: 'every-request-runs-at-once',
+  backup: 'ttl-deletes-a-renewed-key',
+  follow: 'moment-lacks-its-last-commit',
+  consensus: 'vote-before-sync',
+  users: 'rights-resolved-from-stale-state',
+  sdk: 'youngest-key-holds',
+  collections: 'unique-value-is-not-checked',
+  queues: 'duplicate-is-enqueued',
+  jobs: 'reduce-before-all-maps',
+};

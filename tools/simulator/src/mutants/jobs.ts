@@ -9,8 +9,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/task-table.ts',
     find: 'return this.doneCount === this.tasks.length;',
     replace: "return this.doneCount >= this.tasks.length - (this.kind === 'map' ? 1 : 0);",
-    killedBy: ['reduce-after-all-maps', 'task-is-done'],
-    seed: 1,
   },
   {
     name: 'job-accepted-before-journal',
@@ -19,8 +17,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/scheduler.ts',
     find: "emitWhenDurable({ kind: 'accepted'",
     replace: "emit({ kind: 'accepted'",
-    killedBy: ['accepted-job-is-kept'],
-    seed: 2,
   },
   {
     name: 'report-acknowledged-before-journal',
@@ -29,8 +25,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/scheduler.ts',
     find: "emitWhenDurable({ kind: 'acknowledge'",
     replace: "emit({ kind: 'acknowledge'",
-    killedBy: ['finished-work-is-kept'],
-    seed: 8,
   },
   {
     name: 'files-committed-before-journal',
@@ -39,8 +33,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/job.ts',
     find: "emitWhenDurable({ kind: 'commit'",
     replace: "emit({ kind: 'commit'",
-    killedBy: ['one-committed-attempt-per-task', 'only-success-has-files', 'no-write-after-the-end'],
-    seed: 17,
   },
   {
     name: 'job-released-before-journal',
@@ -49,8 +41,10 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/job.ts',
     find: 'effects.whenDurable(() => this.release())',
     replace: 'this.release()',
-    killedBy: ['job-outcome-is-final', 'no-write-after-the-end', 'output-equals-sequential'],
-    seed: 118,
+    test: {
+      file: 'libs/algorithms/mapreduce/src/scheduler/job/adoption.spec.ts',
+      title: 'holds back the release of a cancelled job until the outcome is durable',
+    },
   },
   {
     name: 'task-assigned-before-journal',
@@ -59,8 +53,10 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/job.ts',
     find: 'if (blocked === undefined) return;',
     replace: 'return;',
-    killedBy: ['output-equals-sequential', 'results-are-written-once', 'finished-work-is-kept', 'counters-are-exact'],
-    seed: 35,
+    test: {
+      file: 'libs/algorithms/mapreduce/src/scheduler/job/adoption.spec.ts',
+      title: 'holds back acknowledgements and reduces, but not the next map',
+    },
   },
   {
     name: 'early-reduce-on-any-worker',
@@ -69,8 +65,10 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/job.ts',
     find: 'maps.doneBy.has(worker))',
     replace: 'true)',
-    killedBy: ['finished-work-is-kept'],
-    seed: 3607,
+    test: {
+      file: 'libs/algorithms/mapreduce/src/scheduler/scheduler.spec.ts',
+      title: 'with an early reduce runs on one worker without waiting for the journal, and disturbs no other worker',
+    },
   },
   {
     name: 'new-master-does-not-wait',
@@ -79,8 +77,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/roster.ts',
     find: 'return this.awaited.size > 0;',
     replace: 'return false;',
-    killedBy: ['finished-work-is-kept'],
-    seed: 11,
   },
   {
     name: 'user-error-counted-twice',
@@ -89,8 +85,10 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/reports.ts',
     find: 'compareRanks(name, task.blame.obsolete) <= 0',
     replace: 'false',
-    killedBy: ['machine-faults-fail-no-job'],
-    seed: 94,
+    test: {
+      file: 'libs/algorithms/mapreduce/src/scheduler/job/adoption.spec.ts',
+      title: 'does not count an error again that the previous master has journaled',
+    },
   },
   {
     name: 'one-bad-mount-fails-job',
@@ -99,8 +97,10 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/reports.ts',
     find: 'withAccess(roster.names())',
     replace: 'withAccess([from])',
-    killedBy: ['machine-faults-fail-no-job'],
-    seed: 51,
+    test: {
+      file: 'libs/algorithms/mapreduce/src/scheduler/job/reports.spec.ts',
+      title: 'on one worker counts as a machine fault',
+    },
   },
   {
     name: 'repeated-map-counted-twice',
@@ -109,8 +109,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/job-state.ts',
     find: 'this.addToSums(task.completion, -1);',
     replace: ';',
-    killedBy: ['counters-are-exact', 'replay-equals-state', 'machine-faults-fail-no-job'],
-    seed: 3,
   },
   {
     name: 'map-digests-not-compared',
@@ -119,13 +117,10 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/reports.ts',
     find: 'earlier.digest !== result.digest',
     replace: 'false',
-    killedBy: [
-      'output-equals-sequential',
-      'results-are-written-once',
-      'counters-are-exact',
-      'machine-faults-fail-no-job',
-    ],
-    seed: 372,
+    test: {
+      file: 'libs/algorithms/mapreduce/src/scheduler/job/reports.spec.ts',
+      title: 'fails the job and names the split, even after a takeover',
+    },
   },
   {
     name: 'queued-task-not-recalled',
@@ -134,8 +129,11 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/scheduler.ts',
     find: 'recallQueued(job, this.jobs.values());',
     replace: '',
-    killedBy: ['jobs-end'],
-    seed: 15,
+    livenessChecks: ['jobs-end'],
+    test: {
+      file: 'libs/algorithms/mapreduce/src/scheduler/scheduler.spec.ts',
+      title: 'moves a tiny task from behind a stuck attempt as soon as another worker is free',
+    },
   },
   {
     name: 'output-opened-before-journal',
@@ -144,8 +142,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/job.ts',
     find: "emitWhenDurable({ kind: 'open'",
     replace: "emit({ kind: 'open'",
-    killedBy: ['only-durable-jobs-open-outputs'],
-    seed: 2,
   },
   {
     name: 'output-used-before-open',
@@ -154,8 +150,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/job.ts',
     find: '!shuffles || maps.allDone',
     replace: 'false',
-    killedBy: ['output-opens-before-use'],
-    seed: 10,
   },
   {
     name: 'given-up-map-stays-done',
@@ -164,8 +158,10 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/adoption.ts',
     find: 'failedLater || ',
     replace: '',
-    killedBy: ['obsolete-outputs-stay-lost'],
-    seed: 428,
+    test: {
+      file: 'libs/algorithms/mapreduce/src/scheduler/job/adoption.spec.ts',
+      title: 'repeats a map that failed after the loss of its output, even if the worker still lists the output',
+    },
   },
   {
     name: 'worker-obeys-deposed-master',
@@ -174,8 +170,10 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/worker/ledger.ts',
     find: 'if (epoch < this.epoch) return undefined;',
     replace: '',
-    killedBy: ['workers-obey-the-newest-master'],
-    seed: 43,
+    test: {
+      file: 'libs/algorithms/mapreduce/src/worker/ledger.spec.ts',
+      title: 'a worker rejects a master with a lower epoch, but lets the newest master reconnect',
+    },
   },
   {
     name: 'fence-ignores-holder',
@@ -184,8 +182,10 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/worker/fence.ts',
     find: 'compareRanks(row.holder, last.holder) !== 0',
     replace: 'false',
-    killedBy: ['output-equals-sequential', 'results-are-written-once'],
-    seed: 25,
+    test: {
+      file: 'libs/algorithms/mapreduce/src/worker/fence.spec.ts',
+      title: 'an attempt writes no batch after a newer attempt has claimed its task',
+    },
   },
   {
     name: 'fence-repeats-batch',
@@ -194,8 +194,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/worker/fence.ts',
     find: 'row.batches > last.batches',
     replace: 'false',
-    killedBy: ['output-equals-sequential', 'results-are-written-once'],
-    seed: 8,
   },
   {
     name: 'fence-ignores-end',
@@ -204,7 +202,9 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/worker/fence.ts',
     find: '!open || row === undefined',
     replace: 'row === undefined',
-    killedBy: ['no-write-after-the-end'],
-    seed: 311,
+    test: {
+      file: 'libs/algorithms/mapreduce/src/worker/fence.spec.ts',
+      title: 'the attempt that holds a fence writes no batch after its job has ended',
+    },
   },
 ];

@@ -9,8 +9,6 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/leadership.ts',
     find: 'proposal?.members.isQuorum(proposal.votes)',
     replace: 'proposal?.members.after.hasMajority(proposal.votes)',
-    killedBy: ['chosen-by-a-majority'],
-    seed: 9,
   },
   {
     name: 'joint-counts-old-voters',
@@ -19,8 +17,6 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/leadership.ts',
     find: 'proposal?.members.isQuorum(proposal.votes)',
     replace: 'proposal?.members.before.hasMajority(proposal.votes)',
-    killedBy: ['chosen-by-a-majority'],
-    seed: 5,
   },
   {
     name: 'joint-left-too-early',
@@ -29,8 +25,6 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/leadership.ts',
     find: 'this.changeMustWait(value) || this.removalMustWait(value)',
     replace: 'this.changeMustWait(value)',
-    killedBy: ['removed-is-not-needed'],
-    seed: 2,
   },
   {
     name: 'joint-elects-with-one-majority',
@@ -39,8 +33,10 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/phase-one.ts',
     find: 'this.members.isQuorum(this.promises)',
     replace: 'this.members.after.hasMajority(this.promises)',
-    killedBy: ['elected-by-a-quorum'],
-    seed: 68,
+    test: {
+      file: 'libs/algorithms/paxos/src/joint-configuration.spec.ts',
+      title: 'a candidate with a majority of the new voters waits for a majority of the old voters',
+    },
   },
   {
     name: 'joint-reads-with-one-majority',
@@ -49,8 +45,6 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/read-index.ts',
     find: 'round.members.isQuorum(round.confirmations)',
     replace: 'round.members.before.hasMajority(round.confirmations)',
-    killedBy: ['confirmed-by-a-quorum'],
-    seed: 1,
   },
   {
     name: 'lost-voter-removed-first',
@@ -59,8 +53,6 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/moves/mover.ts',
     find: '? nextAction : nextSingleAction',
     replace: '? nextSingleAction : nextSingleAction',
-    killedBy: ['tolerance-never-drops'],
-    seed: 1,
   },
   {
     name: 'outvoted-voter-removed',
@@ -69,8 +61,6 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/moves/withdrawal.ts',
     find: "!this.node.routing.store.supports('joint-configurations')",
     replace: 'true',
-    killedBy: ['tolerance-never-drops'],
-    seed: 2,
   },
   {
     name: 'lost-member-removed-first',
@@ -79,7 +69,5 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/membership/membership.ts',
     find: 'this.allSpeak(JOINT_PEER_VERSION, true)',
     replace: 'false',
-    killedBy: ['tolerance-never-drops'],
-    seed: 4,
   },
 ];

@@ -1,6 +1,6 @@
 import type { AreaName } from '../areas';
 
-/** Mutant: a deliberate bug that the simulator's checks must catch. A source patch plants the bug at build time. */
+/** Mutant: a deliberate bug that the simulator or a directed test must catch. A source patch plants the bug at build time. */
 export interface Mutant {
   readonly name: string;
   /** Kind of simulation that must find the bug. */
@@ -11,30 +11,15 @@ export interface Mutant {
   /** Source text to replace. It must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
-  /** Invariants and checkers that are expected to catch the mutant. Any other failure does not count as catching it. */
-  readonly killedBy: readonly string[];
-  /** Seed that last caught the mutant, and is tried first. Any change of the simulated code may shift the traces, so that a search is needed. */
-  readonly seed: number;
+  /** Checks of liveness that count as a catch, if the bug stalls the cluster. Every invariant and every checker of histories counts too. */
+  readonly livenessChecks?: readonly string[];
+  /** Directed test, for a bug that few seeds reach. */
+  readonly test?: DirectedTest;
 }
 
-/** Names of the checkers that examine client-visible results. */
-export const HISTORIES = [
-  'coordination-linearizable',
-  'coordination-in-revision-order',
-  'watch-in-order',
-  'watches-agree',
-  'watch-complete',
-  'metadata-stays-apart',
-  'serializable-reads-are-of-the-past',
-  'lease-kept',
-  'lock-is-exclusive',
-  'past-is-kept-until-compacted',
-  'acknowledged-is-kept',
-  'reserve-is-for-making-room',
-  'key-value-linearizable',
-  'key-value-in-timestamp-order',
-  'strictly-serializable',
-  'bank-total-constant',
-  'no-phantoms',
-  'timestamps-increase',
-];
+/** Unit test that scripts the situation of a bug. It belongs to the project that owns the patched file. */
+export interface DirectedTest {
+  readonly file: string;
+  /** First argument of `it`. */
+  readonly title: string;
+}

@@ -8,8 +8,7 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/node/storage-node.ts',
     find: 'schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf, refused },',
     replace: '',
-    killedBy: ['turns-stay-short'],
-    seed: 1,
+    livenessChecks: ['turns-stay-short'],
   },
   {
     name: 'cancellation-is-ignored',
@@ -18,8 +17,6 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     file: 'libs/runtime/src/request-server.ts',
     find: 'this.deadlineUs = -Infinity;',
     replace: '',
-    killedBy: ['no-work-for-callers-who-left'],
-    seed: 3,
   },
   {
     name: 'equal-watches-read-alone',
@@ -28,8 +25,6 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/watches/equal-watches.ts',
     find: 'this.groups.set(name, reads);',
     replace: '',
-    killedBy: ['equal-watches-share-reads'],
-    seed: 7,
   },
   {
     name: 'client-sends-every-page',
@@ -38,8 +33,7 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     file: 'libs/runtime/src/overload/turnstile.ts',
     find: 'if (this.running >= this.limit) return this.wait(call)',
     replace: 'if (false) return this.wait(call)',
-    killedBy: ['overload-keeps-throughput', 'turns-stay-short'],
-    seed: 2,
+    livenessChecks: ['overload-keeps-throughput', 'turns-stay-short'],
   },
   {
     name: 'leader-resigns-among-slow-disks',
@@ -48,8 +42,7 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/leadership.ts',
     find: '(2 * quorumTicks < electionTicks ? 1 : DISK_PATIENCE)',
     replace: '1',
-    killedBy: ['leadership-moves-where-it-helps', 'overload-ends'],
-    seed: 4,
+    livenessChecks: ['leadership-moves-where-it-helps', 'overload-ends'],
   },
   {
     name: 'oracle-chases-its-bound',
@@ -58,7 +51,6 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/metadata/src/oracle.ts',
     find: 'Math.min(tookMs, SLOW_WRITE_MS_MAX)',
     replace: '0',
-    killedBy: ['overload-ends'],
-    seed: 4,
+    livenessChecks: ['overload-ends'],
   },
 ];

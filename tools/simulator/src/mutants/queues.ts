@@ -11,13 +11,10 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/attempt.ts`,
     find: 'if (!(await this.isHeld(tx))) throw this.lose();',
     replace: '',
-    killedBy: [
-      'effect-happens-once',
-      'only-the-holder-acknowledges',
-      'group-runs-in-order',
-      'one-message-per-due-time',
-    ],
-    seed: 82,
+    test: {
+      file: 'libs/cluster/client/src/queues/attempt.spec.ts',
+      title: 'the transaction of a handler writes nothing after another attempt has taken its lease',
+    },
   },
   {
     name: 'effect-commits-before-acknowledgement',
@@ -26,8 +23,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/attempt.ts`,
     find: '        await this.finish(tx, resultOf(this.row, returned));\n      },\n    });\n    this.isAcknowledged = true;',
     replace: '      },\n    });',
-    killedBy: ['effect-happens-once', 'one-message-per-due-time', 'result-commits-with-acknowledgement'],
-    seed: 1,
   },
   {
     name: 'last-failure-drops-message',
@@ -37,8 +32,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     find: '  await putRow(tx, keys, keys.deadAt(nowMs, row.name), failed);',
     replace:
       '  if (row.lapsed === true) await erase(tx, keys, key, row);\n  else await putRow(tx, keys, keys.deadAt(nowMs, row.name), failed);',
-    killedBy: ['no-message-is-lost'],
-    seed: 2,
   },
   {
     name: 'group-does-not-wait',
@@ -47,8 +40,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/moves.ts`,
     find: 'if (turn === 0) await putRow(',
     replace: 'if (turn >= 0) await putRow(',
-    killedBy: ['group-runs-in-order'],
-    seed: 1,
   },
   {
     name: 'duplicate-is-enqueued',
@@ -57,8 +48,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/producer.ts`,
     find: 'else if ((await tx.get(keys.id(id))) !== undefined) return false;',
     replace: '',
-    killedBy: ['effect-happens-once'],
-    seed: 1,
   },
   {
     name: 'due-by-the-dispatchers-clock',
@@ -67,8 +56,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${DISPATCH}/follower.ts`,
     find: 'backlog.advance(timeOf(ts));',
     replace: 'backlog.advance(Math.max(backlog.nowMs, timeOf(ts), parts.ports.clock.wallMs()));',
-    killedBy: ['never-early', 'rate-is-kept', 'one-message-per-due-time'],
-    seed: 1,
   },
   {
     name: 'schedule-skips-late-times',
@@ -77,8 +64,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/scheduler.ts`,
     find: 'dueMs = times.after(dueMs);',
     replace: 'dueMs = times.after(nowMs);',
-    killedBy: ['one-message-per-due-time'],
-    seed: 1,
   },
   {
     name: 'purge-leaves-group-stuck',
@@ -87,8 +72,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/moves.ts`,
     find: 'if (end > turn + 1) {',
     replace: 'if (end < 0) {',
-    killedBy: ['queue-runs-empty', 'no-message-is-lost', 'group-runs-in-order'],
-    seed: 24,
+    livenessChecks: ['queue-runs-empty'],
   },
   {
     name: 'message-has-the-workers-attempts',
@@ -97,8 +81,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/retries.ts`,
     find: 'return row.attemptsMax ?? settings.attemptsMax;',
     replace: 'return settings.attemptsMax;',
-    killedBy: ['attempts-are-bounded'],
-    seed: 2,
   },
   {
     name: 'giving-back-spends-an-attempt',
@@ -107,8 +89,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/moves.ts`,
     find: '{ attempts: row.attempts - 1 }',
     replace: '{}',
-    killedBy: ['attempts-are-bounded'],
-    seed: 1,
   },
   {
     name: 'cancel-leaves-the-message',
@@ -117,8 +97,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/by-id.ts`,
     find: '    await remove(tx, this.keys, found);\n',
     replace: '',
-    killedBy: ['cancelled-message-never-runs'],
-    seed: 17,
   },
   {
     name: 'replacement-is-a-duplicate',
@@ -127,8 +105,10 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/producer.ts`,
     find: '      else if ((await tx.get(keys.id(id)))',
     replace: '      if ((await tx.get(keys.id(id)))',
-    killedBy: ['no-message-is-lost'],
-    seed: 57,
+    test: {
+      file: 'libs/cluster/client/src/queues/by-id.spec.ts',
+      title: 'replacements debounce, and one that meets a running message runs after it',
+    },
   },
   {
     name: 'schedule-overlaps-a-running-run',
@@ -137,8 +117,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/scheduler.ts`,
     find: "last.state === 'dead'",
     replace: "last.state !== 'waiting'",
-    killedBy: ['skipping-schedule-has-one-run'],
-    seed: 17,
   },
   {
     name: 'lease-ignores-the-fence',
@@ -147,8 +125,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/attempt.ts`,
     find: 'settings?.version !== version || ',
     replace: '',
-    killedBy: ['concurrency-is-kept', 'rate-is-kept', 'paused-queue-starts-nothing'],
-    seed: 1,
   },
   {
     name: 'offer-takes-no-slot',
@@ -157,8 +133,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${DISPATCH}/lanes.ts`,
     find: 'this.offered + this.leased >= concurrency',
     replace: 'this.leased >= concurrency',
-    killedBy: ['concurrency-is-kept'],
-    seed: 1,
   },
   {
     name: 'start-is-forgotten',
@@ -167,8 +141,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${DISPATCH}/lanes.ts`,
     find: 'atMs + rate.perMs <= nowMs',
     replace: 'atMs + rate.perMs / 2 <= nowMs',
-    killedBy: ['rate-is-kept'],
-    seed: 1,
   },
   {
     name: 'priority-is-ignored',
@@ -177,8 +149,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${DISPATCH}/item.ts`,
     find: 'a.priority < b.priority',
     replace: 'a.key < b.key',
-    killedBy: ['starts-by-priority'],
-    seed: 1,
   },
   {
     name: 'count-does-not-catch-up',
@@ -187,8 +157,6 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${DISPATCH}/dispatcher.ts`,
     find: 'ts <= follower.position',
     replace: 'ts > 0n',
-    killedBy: ['counts-are-exact'],
-    seed: 1,
   },
   {
     name: 'transaction-keeps-no-result',
@@ -197,7 +165,5 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: `${QUEUES}/attempt.ts`,
     find: 'this.finish(tx, resultOf(this.row, returned))',
     replace: 'this.finish(tx)',
-    killedBy: ['result-commits-with-acknowledgement'],
-    seed: 1,
   },
 ];

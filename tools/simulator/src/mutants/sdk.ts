@@ -11,8 +11,6 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     file: `${METADATA}/etcd-kv-stream.ts`,
     find: "pending.ageUs === undefined ? 'unavailable' : 'outcome-unknown'",
     replace: "'unavailable'",
-    killedBy: ['no-means-no'],
-    seed: 1,
   },
   {
     name: 'signal-waits-for-a-timer',
@@ -21,8 +19,10 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     file: `${COORDINATION}/lock-queue.ts`,
     find: 'checkedController(() => lease.check())',
     replace: 'new AbortController()',
-    killedBy: ['one-holder'],
-    seed: 169,
+    test: {
+      file: 'libs/cluster/client/src/coordination/lock-queue.spec.ts',
+      title: 'the signal of a lock reports an expired lease before any timer has fired',
+    },
   },
   {
     name: 'left-loop-drops-changes',
@@ -31,8 +31,7 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     file: `${COORDINATION}/changes.ts`,
     find: 'left = true;',
     replace: 'left = true; this.unread.clear();',
-    killedBy: ['no-change-is-lost'],
-    seed: 1,
+    livenessChecks: ['no-change-is-lost'],
   },
   {
     name: 'close-leaves-streams-open',
@@ -41,8 +40,7 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     file: `${METADATA}/etcd-client.ts`,
     find: '...this.watches, ...this.kvStreams.values(),',
     replace: '...this.watches,',
-    killedBy: ['no-handle-left'],
-    seed: 1,
+    livenessChecks: ['no-handle-left'],
   },
   {
     name: 'key-in-doubt-is-forgotten',
@@ -51,8 +49,11 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     file: `${COORDINATION}/lock-queue.ts`,
     find: 'place.isInDoubt = unanswered > 0;',
     replace: '',
-    killedBy: ['no-handle-left', 'clients-answered'],
-    seed: 45,
+    livenessChecks: ['no-handle-left', 'clients-answered'],
+    test: {
+      file: 'libs/cluster/client/src/coordination/lock-queue.spec.ts',
+      title: 'a client deletes a key that appears after its place has ended',
+    },
   },
   {
     name: 'ended-write-stays-queued',
@@ -61,8 +62,6 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     file: `${METADATA}/etcd-kv-stream.ts`,
     find: '        queue.delete(pending);\n',
     replace: '',
-    killedBy: ['no-means-no'],
-    seed: 1,
   },
   {
     name: 'youngest-key-holds',
@@ -71,8 +70,6 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     file: `${COORDINATION}/lock-queue.ts`,
     find: 'Number(a.createRevision - b.createRevision)',
     replace: 'Number(b.createRevision - a.createRevision)',
-    killedBy: ['one-holder'],
-    seed: 1,
   },
   {
     name: 'watch-resumes-at-the-present',
@@ -81,7 +78,6 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     file: `${METADATA}/etcd-watch.ts`,
     find: 'created ? watch.next === 0n : events.length === 0',
     replace: 'events.length === 0',
-    killedBy: ['no-change-is-lost'],
-    seed: 1,
+    livenessChecks: ['no-change-is-lost'],
   },
 ];

@@ -8,8 +8,6 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/routing/divide.ts',
     find: 'map.shardsOf(range)',
     replace: '[map.shardOf(range.start)]',
-    killedBy: ['no-phantoms'],
-    seed: 1,
   },
   {
     name: 'wide-range-commits-at-its-anchor',
@@ -19,8 +17,6 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     find: 'parts.size === 1 ?',
     replace:
       '[...parts].every(([shard, part]) => shard === attempt.txn.anchor || part.reads.length + part.writes.length === 0) ?',
-    killedBy: ['no-phantoms'],
-    seed: 1,
   },
   {
     name: 'check-ignores-an-intent',
@@ -29,8 +25,6 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/apply/conditional-write.ts',
     find: 'locks.intent(keyText(key)) !== undefined',
     replace: 'false',
-    killedBy: ['entries-equal-records'],
-    seed: 12,
   },
   {
     name: 'conditional-write-skips-a-check',
@@ -39,8 +33,6 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/apply/conditional-write.ts',
     find: 'failed >= 0',
     replace: 'failed > 0',
-    killedBy: ['entries-equal-records'],
-    seed: 1,
   },
   {
     name: 'row-expires-alone',
@@ -49,8 +41,6 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/apply/mutate.ts',
     find: '[key, ...rows.dependents(key)]',
     replace: '[key]',
-    killedBy: ['entries-equal-records'],
-    seed: 1,
   },
   {
     name: 'backup-omits-the-span',
@@ -59,8 +49,6 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/backup/src/save.ts',
     find: 'map.roots.map(',
     replace: 'map.shards.slice(0, map.hashedCount).map(',
-    killedBy: ['entries-equal-records'],
-    seed: 3,
   },
   {
     name: 'follower-misses-the-founding',
@@ -69,7 +57,5 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/backup/src/follow/follower.ts',
     find: '!hasOrderedSpan &&',
     replace: 'false &&',
-    killedBy: ['moment-equals-store'],
-    seed: 1,
   },
 ];

@@ -1,18 +1,5 @@
 import type { Mutant } from './mutant';
 
-/** Checks that notice a lost, repeated or outdated value, depending on the workloads of the seed. */
-const WRONG_VALUES = [
-  'one-owner-per-key',
-  'strictly-serializable',
-  'key-value-in-timestamp-order',
-  'age-within-the-bound',
-  'no-phantoms',
-  'repeats-keep-their-outcome',
-  'entries-equal-records',
-  'copy-equals-store',
-  'only-whole-commits-are-shown',
-];
-
 export const SPLITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'change-is-not-journaled',
@@ -21,8 +8,6 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/splits/journal.ts',
     find: 'key !== undefined && spanHolds(this.split.span, key)',
     replace: 'false',
-    killedBy: [...WRONG_VALUES, 'key-value-linearizable'],
-    seed: 9,
   },
   {
     name: 'owner-takes-rows',
@@ -31,8 +16,10 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/splits/after-step.ts',
     find: "if (row?.kind === 'owner') return undefined;",
     replace: "if (row?.kind === 'owner') return row;",
-    killedBy: ['copies-never-go-back'],
-    seed: 41,
+    test: {
+      file: 'apps/storage-shard/src/state/splits/splits.spec.ts',
+      title: 'a child refuses older rows, and all rows after the handover',
+    },
   },
   {
     name: 'child-takes-older-rows',
@@ -41,8 +28,6 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/splits/after-step.ts',
     find: 'step.asOf < (row?.asOf ?? 0)',
     replace: 'false',
-    killedBy: ['copies-never-go-back'],
-    seed: 4,
   },
   {
     name: 'horizon-ignores-the-children',
@@ -51,8 +36,10 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/gc/safe-point-driver.ts',
     find: 'const settledTs = reports.map(',
     replace: 'const settledTs = reports.slice(0, this.node.routing.map.hashedCount + 1).map(',
-    killedBy: ['horizon-respects-locks'],
-    seed: 60,
+    test: {
+      file: 'apps/storage-shard/src/maintenance/gc/safe-point-driver.spec.ts',
+      title: 'the horizon waits for an old transaction at the child of a split',
+    },
   },
   {
     name: 'split-commits-over-a-lock',
@@ -61,8 +48,10 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/splits/ownership.ts',
     find: 'exclusive.some((key) => spanHolds(span, keyBytes(key))) ||',
     replace: '',
-    killedBy: WRONG_VALUES,
-    seed: 33,
+    test: {
+      file: 'apps/storage-shard/src/state/splits/splits.spec.ts',
+      title: 'a split commits only after a prepared transaction that writes a moving key has ended',
+    },
   },
   {
     name: 'parent-writes-a-moved-key',
@@ -71,8 +60,6 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: 'this.ownership.runnable(mutations)',
     replace: 'mutations',
-    killedBy: WRONG_VALUES,
-    seed: 17,
   },
   {
     name: 'parent-commits-a-moved-key',
@@ -81,8 +68,6 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/splits/ownership.ts',
     find: 'return [...reads, ...writes].every(({ key }) => this.holds(keyBytes(key)));',
     replace: 'return true;',
-    killedBy: WRONG_VALUES,
-    seed: 17,
   },
   {
     name: 'parent-reads-a-moved-key',
@@ -91,8 +76,6 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/splits/ownership.ts',
     find: '!keys.every((key) => this.holds(key))',
     replace: 'false',
-    killedBy: WRONG_VALUES,
-    seed: 1,
   },
   {
     name: 'ownership-comes-before-repeats',
@@ -102,8 +85,10 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     find: 'let session = this.sessions.admit(',
     replace:
       "if (this.ownership.runnable(mutations).length === 0) return { kind: 'moved' }; let session = this.sessions.admit(",
-    killedBy: WRONG_VALUES,
-    seed: 49,
+    test: {
+      file: 'apps/storage-shard/src/leader/writes/mutations.spec.ts',
+      title: 'a parent answers the repeat of a batch that ran before a split took its key',
+    },
   },
   {
     name: 'child-denies-a-commit',
@@ -112,8 +97,6 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/requests/kinds/prepare.ts',
     find: "status.record.state === 'committed'",
     replace: 'false',
-    killedBy: WRONG_VALUES,
-    seed: 1,
   },
   {
     name: 'range-ignores-the-epoch',
@@ -122,8 +105,6 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/splits/ownership.ts',
     find: 'if (epoch < own) throw hasSplit(this.shard);',
     replace: '',
-    killedBy: WRONG_VALUES,
-    seed: 30,
   },
   {
     name: 'definition-stays-on-one-shard',
@@ -132,8 +113,10 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/routing/divide.ts',
     find: 'if (!hasSplits || !isDefinitionKey(key))',
     replace: 'if (true)',
-    killedBy: WRONG_VALUES,
-    seed: 110,
+    test: {
+      file: 'libs/cluster/routing/src/routing/divide.spec.ts',
+      title: 'a definition is written to every shard of its collection, and a record only to its owner',
+    },
   },
   {
     name: 'entries-outlive-their-record',
@@ -142,8 +125,6 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/splits/spread-expiry.ts',
     find: '...(dependentsOf(row) ?? [])',
     replace: '',
-    killedBy: WRONG_VALUES,
-    seed: 30,
   },
   {
     name: 'child-starts-without-timestamps',
@@ -152,8 +133,6 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: 'this.highestTs = later(this.highestTs, next.origin?.ts ?? 0n);',
     replace: '',
-    killedBy: WRONG_VALUES,
-    seed: 11,
   },
   {
     name: 'watch-forgets-the-mark',
@@ -162,8 +141,10 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/watches/merged-changes.ts',
     find: 'this.marks.get(map.ancestorIn(this.map, shard)) as Timestamp',
     replace: 'this.marks.get(shard) ?? this.position',
-    killedBy: WRONG_VALUES,
-    seed: 35,
+    test: {
+      file: 'libs/cluster/routing/src/watches/merged-changes.spec.ts',
+      title: 'a watch repeats no change when a shard splits that is ahead of the others',
+    },
   },
   {
     name: 'rescue-reads-both-sides',
@@ -172,7 +153,5 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/rescue/rescue.ts',
     find: 'if (orderedShard !== undefined) divideSpans(copies, orderedShard);',
     replace: '',
-    killedBy: WRONG_VALUES,
-    seed: 29,
   },
 ];

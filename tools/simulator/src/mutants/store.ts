@@ -1,4 +1,4 @@
-import { HISTORIES, type Mutant } from './mutant';
+import type { Mutant } from './mutant';
 
 export const STORE_MUTANTS: readonly Mutant[] = [
   {
@@ -8,8 +8,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/rows/lock-table.ts',
     find: 'this.scanners.add(prepared);',
     replace: ';',
-    killedBy: ['no-phantoms'],
-    seed: 1,
   },
   {
     name: 'range-not-validated',
@@ -18,8 +16,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/writes/prepares.ts',
     find: 'await isUnchanged(this.state.rows, range)',
     replace: 'true',
-    killedBy: ['no-phantoms'],
-    seed: 1,
   },
   {
     name: 'range-misses-a-deletion',
@@ -28,8 +24,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/writes/prepares.ts',
     find: '!isJobRowKey(key)) return false;',
     replace: 'rows.liveVersion(key) > 0n) return false;',
-    killedBy: ['no-phantoms'],
-    seed: 2,
   },
   {
     name: 'range-ignores-an-intent',
@@ -38,8 +32,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
     find: ', ...scanned]',
     replace: ']',
-    killedBy: ['no-phantoms'],
-    seed: 1,
   },
   {
     name: 'refusal-not-recorded',
@@ -48,8 +40,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/two-phase-commit/src/coordinator.ts',
     find: 'if (!vote.final) return this.abort(cause);',
     replace: '',
-    killedBy: ['decision-never-changes', 'one-attempt-commits', ...HISTORIES],
-    seed: 146,
+    test: {
+      file: 'libs/algorithms/two-phase-commit/src/coordinator.spec.ts',
+      title: 'proposes to abort after the first no, and reports to the client what the record says',
+    },
   },
   {
     name: 'read-only-shard-left-out',
@@ -58,8 +52,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/routing/divide.ts',
     find: 'map.shardsOf(range)',
     replace: 'map.shardsOf(range).filter((shard) => writes.some(({ key }) => map.shardOf(key) === shard))',
-    killedBy: ['no-phantoms'],
-    seed: 1,
   },
   {
     name: 'get-skips-a-latch',
@@ -68,8 +60,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/reads.ts',
     find: 'names.some((name) => latched.has(name))',
     replace: 'false',
-    killedBy: HISTORIES,
-    seed: 1,
   },
   {
     name: 'age-counted-from-the-answer',
@@ -78,8 +68,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/replica-reads.ts',
     find: 'answer.instance, askedUs }',
     replace: 'answer.instance, askedUs: this.ports.clock.monotonicUs() }',
-    killedBy: ['age-within-the-bound'],
-    seed: 24,
   },
   {
     name: 'read-index-not-reached',
@@ -88,8 +76,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/replica-reads.ts',
     find: ' && this.leadership.appliedThrough >= next.instance',
     replace: '',
-    killedBy: ['age-within-the-bound'],
-    seed: 32,
+    test: {
+      file: 'apps/storage-shard/src/leader/reads/replica-reads.spec.ts',
+      title: 'a follower redirects gets until it has applied the log up to its read index',
+    },
   },
   {
     name: 'replica-skips-an-intent',
@@ -98,8 +88,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/replica-reads.ts',
     find: 'locks.intent(keyText(key)) !== undefined',
     replace: 'false',
-    killedBy: ['age-within-the-bound'],
-    seed: 24,
   },
   {
     name: 'ages-do-not-add-up',
@@ -108,8 +96,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/key-value/recent-reader.ts',
     find: '0 : answer.ageUs',
     replace: '0 : 0',
-    killedBy: ['age-within-the-bound'],
-    seed: 72,
+    test: {
+      file: 'libs/cluster/routing/src/key-value/recent-reader.spec.ts',
+      title: 'the cache does not serve a value that is too old only with its age at the replica',
+    },
   },
   {
     name: 'get-skips-an-intent',
@@ -118,8 +108,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/reads/reads.ts',
     find: 'const horizon = this.gate.newestIntentTs(names);',
     replace: 'const horizon = 0n;',
-    killedBy: ['age-within-the-bound', ...HISTORIES],
-    seed: 1,
   },
   {
     name: 'timestamps-prefetched',
@@ -132,8 +120,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
         this.spare = fresh + 2048n;
         return first;
       });`,
-    killedBy: HISTORIES,
-    seed: 1,
   },
   {
     name: 'deadline-frees-a-latch',
@@ -142,8 +128,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/pipeline/write-pipeline.ts',
     find: 'this.latches = [...this.latches, latch];',
     replace: 'this.latches = [...this.latches, latch]; this.ports.timers.after(5_000, () => latch.release());',
-    killedBy: HISTORIES,
-    seed: 1,
   },
   {
     name: 'batch-shares-a-timestamp',
@@ -152,8 +136,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/apply/mutate.ts',
     find: 'firstTs + BigInt(results.length)',
     replace: 'firstTs',
-    killedBy: HISTORIES,
-    seed: 9,
   },
   {
     name: 'write-proposed-in-a-new-term',
@@ -162,8 +144,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/pipeline/write-pipeline.ts',
     find: 'leadership.assertStill(term);',
     replace: '',
-    killedBy: HISTORIES,
-    seed: 20,
   },
   {
     name: 'low-timestamp-accepted',
@@ -172,8 +152,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: 'if (firstTs <= this.highestTs) return false;',
     replace: 'if (firstTs <= this.highestTs) return true;',
-    killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 20,
   },
   {
     name: 'put-ignores-a-shared-lock',
@@ -182,8 +160,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/rows/lock-table.ts',
     find: ' ?? this.sharedLocks(key)[0]',
     replace: '',
-    killedBy: HISTORIES,
-    seed: 9,
   },
   {
     name: 'comparison-misses-its-batch',
@@ -192,8 +168,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/apply/mutate.ts',
     find: 'current.set(key, evaluated);',
     replace: 'current.set(key, before ?? { value: undefined });',
-    killedBy: HISTORIES,
-    seed: 5,
   },
   {
     name: 'lock-table-one-turn-late',
@@ -203,8 +177,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'mutate(rows, this.locks,',
     replace:
       'mutate(rows, { blocksWrite: (key) => [this.locks.blocksWrite(key)].find((lock) => this.events.every((event) => event.lock !== lock)) },',
-    killedBy: ['replicas-agree', ...HISTORIES],
-    seed: 9,
   },
   {
     name: 'lock-table-not-rebuilt',
@@ -213,8 +185,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/rows/lock-table.ts',
     find: 'for (const prepared of all) this.add(prepared);',
     replace: '',
-    killedBy: ['commit-needs-every-vote', 'prepared-keeps-its-intents', 'replicas-agree', ...HISTORIES],
-    seed: 2,
   },
   {
     name: 'collected-session-taken-for-new',
@@ -223,8 +193,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/rows/sessions.ts',
     find: "if (known === undefined && id < this.expiryTs) return 'expired';",
     replace: '',
-    killedBy: HISTORIES,
-    seed: 20,
   },
   {
     name: 'late-copy-applied-again',
@@ -233,8 +201,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/rows/sessions.ts',
     find: "return 'superseded';",
     replace: "return this.remove(known), 'new';",
-    killedBy: HISTORIES,
-    seed: 14,
   },
   {
     name: 'refusal-not-stored',
@@ -243,8 +209,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: 'this.sessions.record(session);',
     replace: "if (session.results.some(({ outcome }) => outcome === 'written')) this.sessions.record(session);",
-    killedBy: ['replicas-agree', ...HISTORIES],
-    seed: 44,
+    test: {
+      file: 'apps/storage-shard/src/leader/writes/mutations.spec.ts',
+      title: 'a repeat of a batch that wrote nothing still fails its comparison after the key has changed',
+    },
   },
   {
     name: 'expired-repeat-sent-again',
@@ -253,8 +221,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'libs/runtime/src/failover.ts',
     find: 'throw lost ?? error;',
     replace: 'throw error;',
-    killedBy: HISTORIES,
-    seed: 20,
   },
   {
     name: 'scan-checks-only-its-start',
@@ -263,8 +229,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/requests/dispatch.ts',
     find: 'permit.checkScan(start, end);',
     replace: "permit.checkKey('read', start);",
-    killedBy: ['access-needs-a-right'],
-    seed: 10,
   },
   {
     name: 'coordinator-lends-its-rights',
@@ -273,8 +237,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/txn-coordinator/src/node.ts',
     find: 'permit.checkFootprint(request);',
     replace: '',
-    killedBy: ['access-needs-a-right'],
-    seed: 10,
   },
   {
     name: 'users-share-sessions',
@@ -283,8 +245,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/requests/kinds/mutate.ts',
     find: 'owner: ownerIdOf(user)',
     replace: 'owner: undefined',
-    killedBy: ['ids-belong-to-their-owner'],
-    seed: 10,
   },
   {
     name: 'anyone-decides-a-transaction',
@@ -293,8 +253,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/access/src/permit.ts',
     find: 'id !== ownedTxnId(id, this.user.name)',
     replace: 'false',
-    killedBy: ['ids-belong-to-their-owner'],
-    seed: 10,
   },
   {
     name: 'rights-never-expire',
@@ -303,8 +261,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/access/src/user-cache.ts',
     find: 'if (nowUs - entry.askedAtUs > RIGHTS_AGE_US_MAX) return undefined;',
     replace: '',
-    killedBy: ['rights-are-recent'],
-    seed: 74,
+    test: {
+      file: 'libs/cluster/access/src/guard.spec.ts',
+      title: 'a busy user is refused during a long outage, and admitted again after it',
+    },
   },
   {
     name: 'ended-call-is-sent',
@@ -314,8 +274,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'const entries = taken.filter((entry) => this.isLive(entry, nowUs));',
     replace:
       'const entries = taken; for (const entry of taken) if (entry.hasEnded) Object.assign(entry, { hasEnded: false, reject: () => undefined });',
-    killedBy: HISTORIES,
-    seed: 2,
   },
   {
     name: 'late-write-reported-as-failed',
@@ -324,8 +282,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/routing/shard-batcher.ts',
     find: 'if (delivery?.inDoubt === true) {',
     replace: 'if (false as boolean) {',
-    killedBy: HISTORIES,
-    seed: 10,
   },
   {
     name: 'aborted-write-reported-as-failed',
@@ -334,7 +290,5 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'libs/runtime/src/call.ts',
     find: 'if (!inDoubt || !(cause',
     replace: 'if (true || !(cause',
-    killedBy: HISTORIES,
-    seed: 1,
   },
 ];

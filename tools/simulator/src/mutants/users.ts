@@ -8,8 +8,6 @@ export const USERS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/state/auth/authority.ts',
     find: '(!this.meta(reader).enabled && !isSecure(authority))',
     replace: '!this.meta(reader).enabled',
-    killedBy: ['secure-is-never-open'],
-    seed: 2,
   },
   {
     name: 'rights-resolved-from-stale-state',
@@ -18,8 +16,6 @@ export const USERS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/cluster/resolve-user.ts',
     find: 'await host.readBarrier();',
     replace: '',
-    killedBy: ['resolved-rights-are-current'],
-    seed: 2,
   },
   {
     name: 'refused-from-stale-state',
@@ -28,7 +24,5 @@ export const USERS_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/auth/gatekeeper.ts',
     find: '=== undefined) return;\n    await this.barrier();',
     replace: '=== undefined) return;',
-    killedBy: ['permissions-as-of-apply'],
-    seed: 2,
   },
 ];

@@ -2,15 +2,6 @@ import type { Mutant } from './mutant';
 
 const SERVER = 'apps/storage-shard/src';
 const CLIENT = 'libs/cluster/routing/src/watches';
-/** Checks that notice a missing or misplaced change. */
-export const COPIES = [
-  'changes-in-commit-order',
-  'copy-equals-store',
-  'copies-agree',
-  'only-whole-commits-are-shown',
-  'commits-are-shown',
-  'watches-catch-up',
-];
 
 export const WATCHES_MUTANTS: readonly Mutant[] = [
   {
@@ -20,8 +11,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     file: `${SERVER}/leader/reads/shard-changes.ts`,
     find: 'return below(held, throughTs);',
     replace: 'return throughTs;',
-    killedBy: COPIES,
-    seed: 13,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'mark-passes-a-latch',
@@ -30,8 +20,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     file: `${SERVER}/leader/reads/shard-changes.ts`,
     find: 'if (this.highestTs < throughTs) await read.catchUp();',
     replace: '',
-    killedBy: COPIES,
-    seed: 1,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'watch-follows-the-fastest-shard',
@@ -40,8 +29,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/merged-changes.ts`,
     find: 'return this.waiting.splice(0, count);',
     replace: 'return this.waiting.splice(0);',
-    killedBy: COPIES,
-    seed: 1,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'answer-ends-within-a-commit',
@@ -50,8 +38,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     file: `${SERVER}/requests/watches/node-watches.ts`,
     find: 'if (id.ts > completeTs) break;',
     replace: 'if (id.ts > completeTs || bytes >= this.limits.answerBytes) break;',
-    killedBy: COPIES,
-    seed: 10,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'feed-hides-its-cut',
@@ -60,8 +47,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     file: `${SERVER}/leader/reads/change-log.ts`,
     find: 'this.afterTs = last.ts;',
     replace: '',
-    killedBy: COPIES,
-    seed: 9,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'history-passes-an-intent',
@@ -70,8 +56,11 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     file: `${SERVER}/leader/reads/shard-changes.ts`,
     find: 'below(this.intentsIn(bounds, this.highestTs), this.highestTs)',
     replace: 'this.highestTs',
-    killedBy: COPIES,
-    seed: 54,
+    livenessChecks: ['watches-catch-up'],
+    test: {
+      file: 'apps/storage-shard/src/leader/reads/shard-changes.spec.ts',
+      title: 'a reader of the history misses no transaction whose outcome arrives after a later write',
+    },
   },
   {
     name: 'watch-ignores-the-floor',
@@ -80,8 +69,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     file: `${SERVER}/requests/watches/node-watches.ts`,
     find: 'host.reads.range(start, bounds.end, afterTs, leads, epoch)',
     replace: 'host.reads.range(start, bounds.end, 1n << 62n, leads, epoch)',
-    killedBy: COPIES,
-    seed: 7,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'watch-stays-unsubscribed',
@@ -90,7 +78,6 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/notices.ts`,
     find: 'if (this.broken.has(address)) return undefined;',
     replace: 'if (this.broken.has(address) || (known === undefined && this.reconnect.delayUs > 0)) return undefined;',
-    killedBy: ['watches-catch-up'],
-    seed: 4,
+    livenessChecks: ['watches-catch-up'],
   },
 ];

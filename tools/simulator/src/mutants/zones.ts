@@ -1,7 +1,4 @@
 import type { Mutant } from './mutant';
-import { COPIES } from './watches';
-
-const STALE = ['timestamps-increase', 'reads-are-fresh', ...COPIES];
 
 /** Bugs in the shortcuts that save round trips. */
 export const ZONES_MUTANTS: readonly Mutant[] = [
@@ -12,8 +9,7 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/timestamp-client.ts',
     find: ' && confirms(answer, lead)',
     replace: '',
-    killedBy: STALE,
-    seed: 26,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'silence-attests-the-oracle',
@@ -22,8 +18,7 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/timestamp-client.ts',
     find: "return answer?.kind === 'attestation' &&",
     replace: "return answer === undefined || answer.kind === 'attestation' &&",
-    killedBy: STALE,
-    seed: 1,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'oracle-outlives-its-lease',
@@ -32,8 +27,7 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     file: 'apps/consensus/src/cluster/timestamp-service.ts',
     find: "await this.options.group.readBarrier('local')",
     replace: "{ kind: 'ready' }",
-    killedBy: STALE,
-    seed: 3,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'silence-attests-a-read',
@@ -42,8 +36,7 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/routing/attested-reads.ts',
     find: 'attestation !== undefined && confirms(attestation, lead)',
     replace: 'attestation === undefined || confirms(attestation, lead)',
-    killedBy: STALE,
-    seed: 6,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'list-not-attested',
@@ -52,8 +45,7 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/routing/attested-reads.ts',
     find: "answer.kind === 'listed' || answer.kind === 'changes'",
     replace: "answer.kind === 'changes'",
-    killedBy: STALE,
-    seed: 7,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'changes-not-attested',
@@ -62,8 +54,7 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/routing/attested-reads.ts',
     find: "answer.kind === 'listed' || answer.kind === 'changes'",
     replace: "answer.kind === 'listed'",
-    killedBy: STALE,
-    seed: 6,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'read-waits-for-one-batch',
@@ -72,8 +63,7 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/gate/gate.ts',
     find: 'Promise.all(met)',
     replace: 'Promise.race(met)',
-    killedBy: STALE,
-    seed: 2,
+    livenessChecks: ['watches-catch-up'],
   },
   {
     name: 'batch-ends-all-latches',
@@ -82,7 +72,6 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/pipeline/write-pipeline.ts',
     find: 'this.latches.toSpliced(index, 1)',
     replace: '[]',
-    killedBy: STALE,
-    seed: 10,
+    livenessChecks: ['watches-catch-up'],
   },
 ];

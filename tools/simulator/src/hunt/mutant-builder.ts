@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import type { Mutant } from './mutants';
+import type { Mutant } from '../mutants';
 
 /** Root of the workspace. The path is relative to the bundle, `dist/tools/simulator/main.js`. */
 export const WORKSPACE = path.resolve(__dirname, '../../..');
@@ -10,6 +10,8 @@ export const WORKSPACE = path.resolve(__dirname, '../../..');
 export async function withMutants(mutants: readonly Mutant[], use: (program: string) => Promise<void>): Promise<void> {
   // The folder lies inside the workspace, so that the bundle finds its npm packages.
   const folder = mkdtempSync(path.join(WORKSPACE, 'dist/mutants-'));
+  const remove = (): void => rmSync(folder, { recursive: true, force: true });
+  process.once('exit', remove);
   try {
     const program = path.join(folder, 'seed-main.js');
     const builder = path.join(WORKSPACE, 'tools/build/mutant-builder.mjs');
@@ -19,6 +21,6 @@ export async function withMutants(mutants: readonly Mutant[], use: (program: str
     });
     await use(program);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    remove();
   }
 }
