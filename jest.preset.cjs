@@ -8,7 +8,7 @@ module.exports = {
   reporters: ['default', '<rootDir>/tools/test/counts-reporter.cjs'],
   roots: ['<rootDir>/apps', '<rootDir>/libs', '<rootDir>/tools'],
   maxWorkers: 2,
-  setupFilesAfterEnv: ['<rootDir>/tools/test/equal-buffers.cjs'],
+  setupFilesAfterEnv: ['<rootDir>/tools/test/equal-buffers.cjs', '<rootDir>/tools/test/property-seed.cjs'],
   transform: {
     '^.+\\.ts$|/tools/.+\\.mjs$|/node_modules/(hyparquet|hysnappy|@?ark).+\\.js$':
       '<rootDir>/tools/build/jest-transform.cjs',

@@ -11,7 +11,7 @@ import { APPS, build, WORKSPACE } from './build/workspace.mjs';
 const PROGRAMS = {
   demo: { build: [APPS, 'demo'], main: 'dist/tools/demo/main.js' },
   test: { build: [], main: 'tools/test/main.mjs' },
-  campaign: { build: [APPS, 'playground', 'simulator', 'storm'], main: 'tools/test/campaign.mjs' },
+  campaign: { build: [APPS, 'playground', 'simulator', 'storm'], main: 'tools/test/campaign/main.mjs' },
   sim: { build: ['simulator'], main: 'dist/tools/simulator/main.js' },
   counts: { build: ['simulator'], main: 'dist/tools/simulator/counts-main.js' },
   pictures: { build: [APPS, 'playground'], main: 'tools/pictures.mjs' },

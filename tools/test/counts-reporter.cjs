@@ -2,13 +2,14 @@
 'use strict';
 const path = require('node:path');
 
-/** @typedef {{ testFilePath: string, testExecError?: object, testResults: { status: string, fullName: string }[] }} FileResult */
+/** @typedef {{ testFilePath: string, testExecError?: object, perfStats: { runtime: number }, testResults: { status: string, fullName: string }[] }} FileResult */
 /** @typedef {Record<'numPassedTests' | 'numFailedTests' | 'numRuntimeErrorTestSuites', number> & { testResults: FileResult[] }} RunResult */
 
 /** Time limit for Jest to exit after the last test. */
 const REMAINS_MS_MAX = 20_000;
+const SLOWEST_COUNT = 10;
 
-/** Jest reporter that ends with the line `N passed, N failed`, like the simulator and the storm. It also fails a run that does not exit. */
+/** Jest reporter that names the slowest files, and ends with the line `N passed, N failed`. It also fails a run that does not exit. */
 module.exports = class CountsReporter {
   /** @param {{ watch: boolean, watchAll: boolean }} config */
   constructor({ watch, watchAll }) {
@@ -20,6 +21,9 @@ module.exports = class CountsReporter {
    * @param {RunResult} results
    */
   onRunComplete(_contexts, { numPassedTests, numFailedTests, numRuntimeErrorTestSuites, testResults }) {
+    const slowest = [...testResults].sort((a, b) => b.perfStats.runtime - a.perfStats.runtime).slice(0, SLOWEST_COUNT);
+    for (const { testFilePath, perfStats } of slowest)
+      process.stderr.write(`took ${(perfStats.runtime / 1000).toFixed(1)} s: ${path.relative('', testFilePath)}\n`);
     for (const { testFilePath, testExecError, testResults: tests } of testResults) {
       const file = path.relative('', testFilePath);
       if (testExecError !== undefined) process.stderr.write(`failed: ${file}\n`);

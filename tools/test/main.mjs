@@ -2,8 +2,9 @@
 // @ts-check
 // Runs targets of Nx, and adds up their results.
 //   npm test                  style, types, contracts, unit tests, a few seeds, a real cluster, and the manual's examples
+//   npm test -- gate          the same, and more seeds, the easy mutants, and a fixed set of end-to-end tests
 //   npm test -- rest          end-to-end tests, many seeds, and all mutants
-//   npm test -- all           both
+//   npm test -- all           npm test and the rest
 //   npm test -- quick         style and types, and the unit tests of the projects that a change affects
 //   npm test -- STAGE …       single stages
 import { spawnSync } from 'node:child_process';
@@ -11,11 +12,12 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { NX, WORKSPACE } from '../build/workspace.mjs';
-import { checkNames, conclude, run, SCRATCH } from './test-run.mjs';
+import { conclude, refuse, run, SCRATCH } from './test-run.mjs';
 
 // `lint-all` and `typecheck-all` read shared types once. The same checks project by project need five times the processor time.
 const QUICK = ['lint-all', 'check-format', 'typecheck-all', 'contracts', 'test'];
 const FIRST = [...QUICK, 'simulate', 'smoke'];
+const GATE = ['gate-seeds', 'gate-mutants', 'gate-e2e'];
 const REST = ['e2e', 'simulate-many', 'mutants'];
 
 /**
@@ -33,6 +35,8 @@ const STAGES = {
   e2e: ['e2e'],
   seeds: ['simulate-many'],
   mutants: ['mutants'],
+  ...Object.fromEntries(GATE.map((target) => [target, [target]])),
+  gate: [...FIRST, ...GATE],
   rest: REST,
   all: [...FIRST, ...REST],
   quick: QUICK,
@@ -42,12 +46,13 @@ const STAGES = {
 const MINUTES_MAX = 80;
 
 const wanted = process.argv.slice(2);
-checkNames(wanted, Object.keys(STAGES));
+const unknown = wanted.find((name) => !Object.hasOwn(STAGES, name));
+if (unknown !== undefined) refuse(`unknown stage ${unknown}; one of ${Object.keys(STAGES).join(', ')}`);
 const targets = wanted.length === 0 ? FIRST : wanted.flatMap((stage) => STAGES[stage] ?? []);
 const selection = wanted.includes('quick') ? ['affected', `--base=${baseOfChange()}`] : ['run-many'];
 const results = [];
 // The short tests come first, because they fail most often, and because their time limits leave no room for several clusters beside them.
-for (const phase of [FIRST, REST]) {
+for (const phase of [FIRST, GATE, REST]) {
   const chosen = phase.filter((target) => targets.includes(target));
   if (chosen.length > 0) results.push(...(await nx([...selection, '--targets', chosen.join()])));
 }
@@ -63,8 +68,7 @@ async function nx(args) {
   const flags = [`--parallel=${Math.min(availableParallelism(), 8)}`, '--outputStyle=static'];
   const whole = await run('nx', [NX, ...args, ...flags], {
     minutesMax: MINUTES_MAX,
-    // The mutants need no control run of a seed that `simulate-many` runs anyway.
-    env: { SYNOD_TASK_RESULTS: file, ...(targets.includes('simulate-many') && { SYNOD_RUNS_MANY_SEEDS: 'yes' }) },
+    env: { SYNOD_TASK_RESULTS: file },
   });
   /** @type {unknown} */
   const written = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : [];

@@ -9,7 +9,7 @@ export default function setUp() {
   delete process.env['NO_COLOR'];
   // A test may start Nx itself, whose results do not belong to this run.
   delete process.env['SYNOD_TASK_RESULTS'];
-  if (IN_NX_TASK) return;
+  if (IN_NX_TASK || process.env['SYNOD_BUILT'] !== undefined) return;
   for (const generator of ['tools/contracts/generate.mjs', 'tools/build/compile-kernel.mjs'])
     execFileSync(process.execPath, [generator], { cwd: WORKSPACE, stdio: ['ignore', 2, 2] });
 }

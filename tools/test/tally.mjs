@@ -10,6 +10,7 @@ import { stripVTControlCharacters } from 'node:util';
  * @property {boolean} succeeded
  * @property {number} seconds
  * @property {string} output
+ * @property {string} [replay] command that repeats this one
  */
 
 /** Stages that prepare tests. They count only if they fail. */
@@ -17,14 +18,15 @@ const PREPARATIONS = ['generate', 'build'];
 /** Number of last lines of a failed command that the summary repeats, because a long log is often cut in the middle. */
 const FAILURE_LINES_MAX = 60;
 const FAILURE_COLUMNS_MAX = 300;
+const SLOWEST_COUNT = 10;
 
 /**
  * Returns the summary of a run, and its number of failures.
  * @param {readonly TaskResult[]} results
- * @param {{ notRunFails: boolean }} rules whether a test that lacks its tool counts as failed
+ * @param {{ notRunFails: boolean, notes?: readonly string[] }} rules whether a test that lacks its tool counts as failed, and further lines
  * @returns {{ text: string, failed: number }}
  */
-export function tally(results, { notRunFails }) {
+export function tally(results, { notRunFails, notes = [] }) {
   const counted = results
     .filter(({ stage, succeeded }) => !succeeded || !PREPARATIONS.includes(stage))
     .map((result) => ({ ...result, output: stripVTControlCharacters(result.output).replaceAll('\r', '') }))
@@ -37,8 +39,25 @@ export function tally(results, { notRunFails }) {
   });
   const failed = sum(counted, 'failed') + (notRunFails ? notRun.length : 0);
   const failures = counted.filter((task) => task.failed > 0).map(quoted);
-  const lines = [...failures, ...rows, ...notRun, `${sum(counted, 'passed')} passed, ${failed} failed`];
+  const lines = [
+    ...failures,
+    ...slowestFiles(counted),
+    ...rows,
+    ...notes,
+    ...notRun,
+    `${sum(counted, 'passed')} passed, ${failed} failed`,
+  ];
   return { text: `\n${lines.join('\n')}\n`, failed };
+}
+
+/** @param {readonly TaskResult[]} results */
+function slowestFiles(results) {
+  const files = results
+    .flatMap(({ output }) => [...output.matchAll(/^took ([\d.]+) s: (.+)$/gm)])
+    .sort((a, b) => Number(b[1]) - Number(a[1]))
+    .slice(0, SLOWEST_COUNT)
+    .map(([, seconds = '', file = '']) => `${seconds.padStart(7)} s  ${file}`);
+  return files.length === 0 ? [] : ['slowest files:', ...files, ''];
 }
 
 /** @param {TaskResult} result */
@@ -49,10 +68,10 @@ function countsOf({ succeeded, output }) {
 }
 
 /** @param {TaskResult} result */
-function quoted({ name, output }) {
-  const lines = output.split('\n').filter((line) => line.trim() !== '' && !/^(PASS|caught) /.test(line));
+function quoted({ name, output, replay }) {
+  const lines = output.split('\n').filter((line) => line.trim() !== '' && !/^(PASS|caught|took) /.test(line));
   const shown = lines.slice(-FAILURE_LINES_MAX).map((line) => `  ${line.slice(0, FAILURE_COLUMNS_MAX)}\n`);
-  return `failed: ${name}\n${shown.join('')}`;
+  return `failed: ${name}\n${shown.join('')}${replay === undefined ? '' : `replay: ${replay}\n`}`;
 }
 
 /**

@@ -37,3 +37,9 @@ it('a test that lacks its tool is named, and is a failure where all tools must b
   );
   expect(lastLine(tasks, true)).toBe('3 passed, 1 failed');
 });
+
+it('the summary names the ten slowest files of all commands', () => {
+  const tasks = Array.from({ length: 12 }, (_, index) => task('test', true, `took ${index}.5 s: ${index}.spec.ts\n`));
+  const { text } = tally(tasks, { notRunFails: false });
+  expect(text.match(/\d+(?=\.spec)/g)?.join()).toBe('11,10,9,8,7,6,5,4,3,2');
+});

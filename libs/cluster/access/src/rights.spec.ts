@@ -31,7 +31,7 @@ it('an allowed scan contains only readable keys', () => {
       const contained = key.compare(start) >= 0 && (end.length === 0 || key.compare(end) < 0);
       return !(contained && rights.allowsScan(start, end)) || key.subarray(0, prefix.length).equals(prefix);
     }),
-    { numRuns: 3_000, seed: 1 },
+    { numRuns: 3_000 },
   );
 });
 

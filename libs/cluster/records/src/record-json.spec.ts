@@ -19,7 +19,7 @@ it('a record comes back as it went in, also with fields that look like tags', ()
     const text = Buffer.from(stringifyRecord(record)).toString();
     expect([parseStored(text), parseRecord(text)]).toEqual([record, record]);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  fc.assert(property, { numRuns: 300 });
 });
 
 it('a value that would come back changed is refused with its path', () => {

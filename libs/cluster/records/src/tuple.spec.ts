@@ -10,7 +10,7 @@ function expectOrder<T>(values: fc.Arbitrary<T>, compare: (a: T, b: T) => number
     expect(sign(encode([a, b]), encode([c, d]))).toBe(compare(a, c) || compare(b, d));
     expect(decodeTuple(encode([a, b]))).toEqual([a, b]);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  fc.assert(property, { numRuns: 300 });
 }
 
 it('tuples of each type keep their order, and decode to their values', () => {

@@ -152,7 +152,7 @@ function agreesWithGeneral<T>(
         const decoded = outcomeOf(fast, encoded);
         if (decoded !== 'rejected') expect(decoded).toEqual(outcomeOf(general, encoded));
       }),
-      { seed: 1, numRuns: 300 },
+      { numRuns: 300 },
     );
   });
 }

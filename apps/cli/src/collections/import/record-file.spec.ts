@@ -45,7 +45,7 @@ it('any export reads back unchanged, also with fields that look like wrappers', 
       fc.uint8Array(),
     ],
   });
-  const records = fc.sample(objects, { seed: 1, numRuns: 500 }).map((fields, id) => ({ ...fields, id }));
+  const records = fc.sample(objects, { numRuns: 500 }).map((fields, id) => ({ ...fields, id }));
   const file = records.map((record) => formatRecordLine({ record, expiresAt: undefined })).join('');
   expect((await readFile(file)).lines.map(formatRecordLine).join('')).toBe(file);
 });

@@ -3,7 +3,7 @@ import type { ShardReport } from '../store-records';
 import { aStorageNode, ModelStore } from '../testing/model-store';
 
 const MIB = 1 << 20;
-const SEEDED = { seed: 1, numRuns: 25 };
+const FEW_RUNS = { numRuns: 25 };
 
 function aStore(nodeCount: number, shardCount: number, zoneCount = nodeCount): ModelStore {
   const nodes = Array.from({ length: nodeCount }, (_, at) => aStorageNode(`s${at}`, { zone: `z${at % zoneCount}` }));
@@ -84,8 +84,8 @@ describe('shards of unequal size', () => {
         copies += store.copies;
       },
     );
-    fc.assert(settles, SEEDED);
-    expect(copies).toBeGreaterThan(SEEDED.numRuns);
+    fc.assert(settles, FEW_RUNS);
+    expect(copies).toBeGreaterThan(FEW_RUNS.numRuns);
   });
 });
 
@@ -124,6 +124,6 @@ describe('shards of unequal load', () => {
       store.step();
       expect(leadersOf(store)).toBe(leaders);
     });
-    fc.assert(settles, SEEDED);
+    fc.assert(settles, FEW_RUNS);
   });
 });

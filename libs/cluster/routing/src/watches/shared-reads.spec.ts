@@ -87,6 +87,5 @@ it('watches at any positions and paces see each later change once, in order', ()
       });
       await Promise.all(checks);
     }),
-    { seed: 1 },
   );
 });

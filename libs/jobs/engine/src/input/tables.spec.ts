@@ -188,7 +188,7 @@ describe('the plain reading comes first', () => {
         });
         expect(records).toEqual(recordsOf(table));
       }),
-      { seed: 1, numRuns: 600 },
+      { numRuns: 600 },
     );
   });
 

@@ -34,7 +34,7 @@ it('the next job reads every row of a CSV output, whatever its names and values'
       const file = await written(rows, { format: 'csv', columns, delimiter, escapeFormulas: false });
       expect(await readRecords('part-00000.csv', file)).toEqual(rows);
     }),
-    { seed: 1, numRuns: 400 },
+    { numRuns: 400 },
   );
 });
 

@@ -3,8 +3,7 @@ import { nodeClient, nodeServer, ownClient, ownServer } from '../testing/http2-t
 import { clientFrames, differs, type RandomFrame, serverFrames } from '../testing/random-frames';
 import { Frame } from './frames';
 
-/** Seed and number of runs for the HTTP/2 fuzz test, read from environment variables. `npm run campaign -- http2` raises the number of runs. */
-const seed = Number(process.env['SYNOD_FUZZ_SEED'] ?? 1);
+/** Number of random frame sequences. `npm run campaign -- http2` raises it. */
 const numRuns = Number(process.env['SYNOD_FUZZ_RUNS'] ?? 300);
 
 const AUTHORITY = ':authority: 127.0.0.1:2379\n';
@@ -31,7 +30,7 @@ describe.each(ENDS)(
         if (own.error || node.error) expect(own.rejects).toBe(node.rejects);
         else expect(own).toEqual(node);
       });
-      await fc.assert(property, { seed, numRuns });
+      await fc.assert(property, { numRuns });
     });
 
     it('understand the same if some bytes are wrong, unless our layer rejects them', async () => {
@@ -52,7 +51,7 @@ describe.each(ENDS)(
         );
         if (!own.rejects && !fieldsDiffer && !frames.some(differs)) expect(own).toEqual(await understoodByNode(sent));
       });
-      await fc.assert(property, { seed, numRuns });
+      await fc.assert(property, { numRuns });
     });
   },
 );

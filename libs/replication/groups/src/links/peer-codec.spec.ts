@@ -51,7 +51,7 @@ describe('the codec between peers', () => {
       expect(Buffer.compare(codec.encode(batch), bytes)).toBe(0);
       expect(codec.decode(bytes)).toEqual(batch);
     });
-    fc.assert(property, { seed: 1 });
+    fc.assert(property);
   });
 
   it('reads many commands into a packed value, whose message and log record equal those of an array', () => {
@@ -77,7 +77,7 @@ describe('the codec between peers', () => {
       expect(fastPeerMessage.read(WireReader.of(bytes).delimited(1)!, valueWithin)).toEqual(message);
       expect(() => codec.decode(bytes.subarray(0, -1))).toThrow('cut off');
     });
-    fc.assert(property, { seed: 1 });
+    fc.assert(property);
   });
 
   it.each(['ballot', 'body', 'group message', 'peer message', 'batch'])('skips an unknown field in the %s', (place) => {

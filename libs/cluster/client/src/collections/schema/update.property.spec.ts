@@ -167,6 +167,6 @@ describe.each(Object.entries(SCHEMAS))('with %s', (_vendor, schemaOf) => {
         })(),
       ),
     );
-    await fc.assert(property, { seed: 1, numRuns: 60 });
+    await fc.assert(property, { numRuns: 60 });
   });
 });

@@ -1,0 +1,42 @@
+# Installs the programs that end-to-end tests run. Those that Debian lacks go into a temporary folder.
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+
+# Installs Debian packages: install_from_debian PACKAGE …
+install_from_debian() {
+  local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq -o Acquire::Retries=5)
+  [ "$(id -u)" = 0 ] || apt=(sudo -n "${apt[@]}")
+  "${apt[@]}" update && "${apt[@]}" install -y --no-install-recommends "$@" >/dev/null
+}
+
+# Installs the Debian packages of the programs that are missing: install_missing PROGRAM=PACKAGE …
+install_missing() {
+  local missing=() pair
+  for pair; do
+    command -v "${pair%=*}" >/dev/null || missing+=("${pair#*=}")
+  done
+  [ ${#missing[@]} = 0 ] || install_from_debian "${missing[@]}" || echo "could not install ${missing[*]}"
+}
+
+# Installs a program that Debian does not have: install_from_conda PROGRAM PACKAGE
+install_from_conda() {
+  command -v "$1" >/dev/null && return 0
+  micromamba create -q -y -p "$scratch/$2" -c conda-forge "$2" >/dev/null || echo "could not install $2"
+  export PATH="$PATH:$scratch/$2/bin"
+}
+
+install_gate_tools() {
+  install_missing curl=curl etcd=etcd-server etcdctl=etcd-client chromium=chromium
+  install_from_conda grpcurl grpcurl
+}
+
+install_campaign_tools() {
+  install_gate_tools
+  install_missing promtool=prometheus h2load=nghttp2-client script=bsdutils unshare=util-linux ip=iproute2 mount=mount \
+    systemd-notify=systemd python3=python3 nft=nftables vde_switch=vde-switch wirefilter=vde-wirefilter faketime=faketime
+  /usr/bin/python3 -c 'import grpc' 2>/dev/null || install_from_debian python3-grpcio || echo 'could not install grpcio'
+  install_from_conda weed seaweedfs
+  # DuckDB checks Parquet output. It is too large to be a dependency of the workspace.
+  npm install --silent --no-audit --no-fund --prefix "$scratch/duckdb" @duckdb/node-api@1.5.2-r.1 || echo 'could not install DuckDB'
+  export NODE_PATH="$scratch/duckdb/node_modules"
+}

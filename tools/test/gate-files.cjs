@@ -1,0 +1,27 @@
+// @ts-check
+'use strict';
+
+/** End-to-end tests of the gate, by subject. All others run in the campaign. A file that joins should replace one, or be quick. */
+const SUBJECTS = {
+  consensus: { 'apps/consensus': ['consensus', 'membership', 'watchers', 'lease-reads', 'etcdctl', 'etcd3-client'] },
+  'storage and transactions': { 'apps/cli': ['sdk', 'store', 'collections', 'queues', 'splits'] },
+  jobs: { 'apps/mapreduce-master': ['jobs'], 'apps/mapreduce-worker': ['executors'] },
+  'old data': {
+    'apps/consensus': ['data-format', 'snapshot', 'etcd-snapshot'],
+    'apps/storage-shard': ['data-format'],
+    'apps/mapreduce-master': ['data-format'],
+  },
+  'released SDKs': { 'apps/cli': ['released-clients', 'released-queues'] },
+  'rolling upgrades': { 'apps/cli': ['rolling'], 'apps/consensus': ['upgrade'] },
+  'the package and its public surface': { 'tools/package': ['package', 'surface'], 'apps/cli': ['usage'] },
+  TLS: { 'apps/consensus': ['tls'], 'apps/cli': ['secure-up'] },
+  'kill -9': { 'libs/replication/wal': ['kill'], 'libs/replication/store': ['kill'], 'tools/simulator': ['faults'] },
+  'the etcd twin': { 'apps/consensus': ['etcd-twin', 'etcd-http-twin', 'etcd-auth-twin'] },
+  'nx serve and grpcurl': { 'apps/cli': ['first-cluster'] },
+  'the browser': { 'apps/console': ['console'] },
+  'the campaign': { 'tools/test': ['campaign'] },
+};
+
+module.exports = Object.values(SUBJECTS)
+  .flatMap((projects) => Object.entries(projects))
+  .flatMap(([project, names]) => names.map((name) => `${project}/e2e/${name}.e2e.spec.ts`));
