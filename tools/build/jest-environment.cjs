@@ -1,6 +1,7 @@
 'use strict';
-// Jest's Node environment, with one change: a worker compiles each module once, instead of once for each test file.
-// Each test file still runs its modules anew, in a context of its own.
+// Jest's Node environment, with two changes for speed. A worker compiles each module once, instead of once for each test file; each file
+// still runs its modules anew, in a context of its own. And every AsyncLocalStorage of a file ends with that file.
+const { AsyncLocalStorage } = require('node:async_hooks');
 const vm = require('node:vm');
 const { TestEnvironment } = require('jest-environment-node');
 
@@ -19,4 +20,19 @@ vm.compileFunction = (code, parameters, options) => {
   return compiled.get(filename).script.runInContext(parsingContext);
 };
 
-module.exports = TestEnvironment;
+const { run } = AsyncLocalStorage.prototype;
+/** Storages that the current test file has used. Jest makes one for each file, and Node 20 visits all enabled ones for every promise. */
+const storages = new Set();
+
+AsyncLocalStorage.prototype.run = function (...args) {
+  storages.add(this);
+  return run.apply(this, args);
+};
+
+module.exports = class extends TestEnvironment {
+  async teardown() {
+    for (const storage of storages) storage.disable();
+    storages.clear();
+    await super.teardown();
+  }
+};
