@@ -1,7 +1,7 @@
 import fc from 'fast-check';
-import { nodeClient, nodeServer, ownClient, ownServer } from '../testing/http2-twin';
+import { type Message, nodeClient, nodeServer, ownClient, ownServer } from '../testing/http2-twin';
 import { clientFrames, differs, type RandomFrame, serverFrames } from '../testing/random-frames';
-import { Frame } from './frames';
+import { Frame, headerBlock } from './frames';
 
 /** Number of random frame sequences. `npm run campaign -- http2` raises it. */
 const numRuns = Number(process.env['SYNOD_FUZZ_RUNS'] ?? 300);
@@ -43,8 +43,9 @@ describe.each(ENDS)(
           if (payload !== undefined && payload.length > 0) payload[at % payload.length] = byte;
         }
         const sent = [SETTINGS, ...frames];
-        const own = understoodByOwn(sent);
-        const fieldsDiffer = Object.values(own.messages).some(
+        const accepted: Message[] = [];
+        const own = understoodByOwn(sent, accepted);
+        const fieldsDiffer = accepted.some(
           ({ headers }) =>
             (end === 'server' && !headers.includes(AUTHORITY)) ||
             /^(host|content-length):|: [ \t]|[^:][ \t]$/m.test(headers),
@@ -55,3 +56,12 @@ describe.each(ENDS)(
     });
   },
 );
+
+it('a request without an authority is known as an intended difference, even if its client resets it', async () => {
+  const payload = headerBlock({ ':method': 'POST', ':scheme': 'http', ':path': '/a.B/C' });
+  const reset = { type: Frame.resetStream, flags: 0, stream: 1, payload: Buffer.alloc(4) };
+  const sent = [SETTINGS, { type: Frame.headers, flags: 4, stream: 1, payload }, reset];
+  const accepted: Message[] = [];
+  expect([ownServer(sent, accepted).rejects, (await nodeServer(sent)).rejects]).toEqual([false, true]);
+  expect(accepted.map(({ headers }) => headers.includes(AUTHORITY))).toEqual([false]);
+});

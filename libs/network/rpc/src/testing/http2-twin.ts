@@ -16,7 +16,7 @@ export interface Understood {
 }
 
 /** HTTP/2 request or response, as decoded by the implementation under test. */
-interface Message {
+export interface Message {
   /** Header and trailer fields, one per line. */
   headers: string;
   data: string;
@@ -72,23 +72,29 @@ function rawHeadersText(raw: readonly string[]): string {
 const OWN_PORTS = { output: () => undefined, peer: { address: 'twin', commonName: undefined, encrypted: false } };
 const REQUEST = { ':method': 'POST', ':scheme': 'http', ':authority': 'twin', ':path': '/a.B/C' };
 
-/** Feeds frames to Synod's own HTTP/2 server implementation. */
-export function ownServer(frames: readonly RandomFrame[]): Understood {
+/**
+ * Feeds frames to Synod's own HTTP/2 server implementation.
+ * @param accepted list that receives every message, also one that the sender resets later
+ */
+export function ownServer(frames: readonly RandomFrame[], accepted: Message[] = []): Understood {
   const messages = new Map<number, Message>();
-  const connection = new Http2Connection({ ...OWN_PORTS, opened: (stream) => recordOwn(stream, messages) });
+  const connection = new Http2Connection({
+    ...OWN_PORTS,
+    opened: (stream) => void accepted.push(recordOwn(stream, messages)),
+  });
   connection.receive(PREFACE);
   return feedOwn(connection, frames, messages);
 }
 
 /** Feeds frames to Synod's own HTTP/2 client after opening the standard test streams. Returns the client's interpretation of the frames. */
-export function ownClient(frames: readonly RandomFrame[]): Understood {
+export function ownClient(frames: readonly RandomFrame[], accepted: Message[] = []): Understood {
   const messages = new Map<number, Message>();
   const connection = new Http2Connection(OWN_PORTS);
-  USUAL_STREAMS.forEach(() => recordOwn(connection.open(headerBlock(REQUEST)), messages));
+  USUAL_STREAMS.forEach(() => accepted.push(recordOwn(connection.open(headerBlock(REQUEST)), messages)));
   return feedOwn(connection, frames, messages);
 }
 
-function recordOwn(stream: Http2Stream, messages: Map<number, Message>): void {
+function recordOwn(stream: Http2Stream, messages: Map<number, Message>): Message {
   const message: Message = { headers: headersText(stream.headers.fields), data: '', ended: false };
   messages.set(stream.id, message);
   stream.receive({
@@ -97,6 +103,7 @@ function recordOwn(stream: Http2Stream, messages: Map<number, Message>): void {
     ended: () => (message.ended = true),
   });
   stream.onClosed(() => messages.delete(stream.id));
+  return message;
 }
 
 function feedOwn(
