@@ -22,3 +22,6 @@ export { eventually, succeeds } from './eventually';
 export { S3Server } from './s3-server';
 // Pages in a real browser.
 export { BrowserTab, installedChromium } from './browser-tab';
+// Seeded changes of valid samples, for parsers.
+export { fuzz, type FuzzTarget, ofKind } from './fuzz/fuzz';
+export { CSV_TOKENS, JSON_TOKENS } from './fuzz/tokens';
