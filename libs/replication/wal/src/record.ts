@@ -54,12 +54,17 @@ export function writeRecord(record: WalRecord, into: Buffer, at: number): number
   return at + PREFIX_BYTES + groupBytes + payload.length;
 }
 
-/** Decodes the records of a batch. The caller must verify the checksum first. */
-export function* readRecords(body: Buffer): Generator<ReplayedRecord> {
+/**
+ * Decodes the records of a batch. The caller must verify the checksum first.
+ * @param cutOff returns the error for a record that reaches beyond the batch
+ */
+export function* readRecords(body: Buffer, cutOff: () => SynodError): Generator<ReplayedRecord> {
   for (let at = 0; at < body.length;) {
+    if (at + PREFIX_BYTES > body.length) throw cutOff();
     const kind = body.readUInt8(at);
     const groupEnd = at + PREFIX_BYTES + body.readUInt8(at + 1);
     const payloadEnd = groupEnd + body.readUInt32BE(at + 2);
+    if (payloadEnd > body.length) throw cutOff();
     const group = body.toString('utf8', at + PREFIX_BYTES, groupEnd);
     yield { kind, group, payload: body.subarray(groupEnd, payloadEnd) };
     at = payloadEnd;

@@ -139,6 +139,7 @@ async function replaySegment(
   let sequence = isFirst ? header.firstSequence : before.nextSequence;
   let { lastBatch } = before;
   const previousOverlap = before.overlaps.find((each) => each.segment === number - 1);
+  const cutOff = (): SynodError => corruptionError(name, offset, 'its batch ends within a record');
   while (sequence < nextBegins) {
     const batch = await reader.batchAt(offset);
     if (batch === undefined) break;
@@ -148,7 +149,7 @@ async function replaySegment(
       throw corruptionError(name, offset, `batch ${sequence} differs from its copy in the previous segment`);
     if (batch.syncedOffset > offset)
       throw corruptionError(name, offset, `its batch claims that ${batch.syncedOffset} bytes before it were synced`);
-    for (const record of readRecords(batch.body)) {
+    for (const record of readRecords(batch.body, cutOff)) {
       checkKind(options, record, header, `${name}, batch at offset ${offset}`);
       options.onRecord(record, number);
     }
