@@ -19,6 +19,15 @@ export class Faults {
     return corruption;
   }
 
+  /** Runs a decoder of a file's bytes, and reports its rejection as damage. */
+  decoding<T>(name: string, decode: () => T): T {
+    try {
+      return decode();
+    } catch (error) {
+      throw error instanceof SynodError ? this.corrupt(`${name} cannot be decoded: ${error.message}`) : error;
+    }
+  }
+
   /** Converts the error of a read like `explain`. An unreadable file is damage, because a restart would only fail at the same place. */
   explainRead(error: unknown, name: string): SynodError {
     const { code = '', errno = 0, message } = error as NodeJS.ErrnoException;

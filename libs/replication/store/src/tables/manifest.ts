@@ -52,6 +52,11 @@ export function decodeManifest(bytes: Buffer, faults: Faults): RunEntry[] {
     summaryBytes: reader.uint32(),
     checksum: reader.uint32(),
   });
-  const readRun = (): RunEntry => ({ from: reader.blob(), tables: Array.from({ length: reader.varint() }, readTable) });
-  return Array.from({ length: reader.varint() }, readRun);
+  const readList = <T>(readItem: () => T): T[] => {
+    const items: T[] = [];
+    for (let left = reader.varint(); left > 0; left--) items.push(readItem());
+    return items;
+  };
+  const readRun = (): RunEntry => ({ from: reader.blob(), tables: readList(readTable) });
+  return faults.decoding(MANIFEST, () => readList(readRun));
 }

@@ -143,6 +143,20 @@ export function recordOffsets(bytes: Buffer, start: number, end: number): Int32A
   return new Int32Array(offsets);
 }
 
+/**
+ * Reports whether whole records fill `bytes` from `start` to `end`. All other functions here trust the lengths in a record.
+ * @param valueBytes size that every value must have
+ */
+export function areRecords(bytes: Buffer, start: number, end: number, valueBytes?: number): boolean {
+  let at = start;
+  while (at + HEADER_BYTES <= end) {
+    const field = valueField(bytes, at);
+    if (field < 0 || (valueBytes !== undefined && field !== valueBytes + 1)) return false;
+    at = valueStart(bytes, at) + (field === 0 ? 0 : field - 1);
+  }
+  return at === end;
+}
+
 function valueField(bytes: Buffer, at: number): number {
   const low = (bytes[at + 2] as number) | ((bytes[at + 3] as number) << 8);
   return low | ((bytes[at + 4] as number) << 16) | ((bytes[at + 5] as number) << 24);

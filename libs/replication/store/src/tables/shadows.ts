@@ -1,4 +1,4 @@
-import { countBelow, HEADER_BYTES, keyView, recordOffsets, valueStart, writeRecord } from './record';
+import { areRecords, countBelow, HEADER_BYTES, keyView, recordOffsets, valueStart, writeRecord } from './record';
 
 const VALUE_BYTES = 6;
 
@@ -34,6 +34,10 @@ export class Shadows {
   private bytesAt(at: number | undefined): number {
     return at === undefined ? 0 : this.records.readUIntLE(valueStart(this.records, at), VALUE_BYTES);
   }
+}
+
+export function areShadows(records: Buffer): boolean {
+  return areRecords(records, 0, records.length, VALUE_BYTES);
 }
 
 export function encodeShadows(marks: readonly ShadowMark[]): Buffer {

@@ -11,6 +11,8 @@ import type { TableImage } from './table-format';
 
 const NEXT_MANIFEST = `${MANIFEST}.next`;
 const TABLE_NAME = /^\d+\.table$/;
+/** Largest summary that is read without a look at the size of its file. A read allocates its whole length first. */
+const USUAL_SUMMARY_BYTES_MAX = 16 << 20;
 const POOLED: OpenOptions = { readOnly: true, pooled: true };
 
 /** Way to open a store: create it if it is missing, require it, or require it and never change a file. */
@@ -210,6 +212,8 @@ export class TableFolder {
     const file = await this.openFile(tableName(entry.number), POOLED);
     if (file === undefined) throw this.faults.corrupt(`${tableName(entry.number)} is missing`);
     try {
+      if (entry.summaryBytes > USUAL_SUMMARY_BYTES_MAX && entry.dataBytes + entry.summaryBytes > (await file.size()))
+        throw this.faults.corrupt(`${tableName(entry.number)} is shorter than ${MANIFEST} says`);
       const table = new Table(
         entry,
         await this.faults.reading(tableName(entry.number), file.read(entry.dataBytes, entry.summaryBytes)),

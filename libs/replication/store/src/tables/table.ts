@@ -3,6 +3,7 @@ import type { BlockCache } from './block-cache';
 import { mayContain } from './bloom-filter';
 import type { Faults } from './faults';
 import {
+  areRecords,
   compareKey,
   compareRecords,
   copyValue,
@@ -13,7 +14,7 @@ import {
   type Span,
   valueStart,
 } from './record';
-import { encodeShadows, Shadows } from './shadows';
+import { areShadows, encodeShadows, Shadows } from './shadows';
 import { decodeSummary, INDEX_VALUE, type Seal, type Summary } from './table-format';
 
 /** Buffer for the block of a point read. Such reads are synchronous, so all tables can share it. */
@@ -75,11 +76,13 @@ export class Table {
   resident: Buffer | undefined;
   /** Offset of each block's record in the index. */
   private readonly entries: Int32Array;
+  /** Flag for each block whose record lengths are checked. On later reads, the checksum proves that they are the same. */
+  private readonly wellFormed: Uint8Array;
   /** Places of the latest point reads in two different blocks. Garbage collection reads two key ranges in turns. */
   private finger: Finger = { block: -1, at: 0 };
   private otherFinger: Finger = { block: -1, at: 0 };
 
-  /** @throws {SynodError} `corrupt` if the summary does not match the manifest */
+  /** @throws {SynodError} `corrupt` if the summary is malformed or does not match the manifest */
   constructor(
     readonly entry: TableEntry,
     summary: Buffer,
@@ -89,11 +92,15 @@ export class Table {
     private readonly prefetcher: { timed(read: () => Buffer): Buffer },
   ) {
     this.verifySummary(summary);
-    this.summary = decodeSummary(summary);
-    const { index } = this.summary;
-    this.entries = recordOffsets(index, 0, index.length);
+    this.summary = faults.decoding(this.name, () => decodeSummary(summary));
+    const { index, shadows } = this.summary;
+    const isWhole =
+      areRecords(index, 0, index.length, INDEX_VALUE.bytes) && (shadows === undefined || areShadows(shadows));
+    this.entries = recordOffsets(index, 0, isWhole ? index.length : 0);
+    if (!isWhole || !this.blocksFillData()) throw faults.corrupt(`the index of ${this.name} is malformed`);
+    this.wellFormed = new Uint8Array(this.blockCount);
     this.lastEntry = this.entries.at(-1) as number;
-    this.shadows = new Shadows(this.summary.shadows ?? this.evenShadows());
+    this.shadows = new Shadows(shadows ?? this.evenShadows());
   }
 
   get name(): string {
@@ -206,6 +213,9 @@ export class Table {
         crc32(end - start === bytes.length ? bytes : bytes.subarray(start - base, end - base)) !== checksum
       )
         throw this.faults.corrupt(`the block at offset ${start} of ${this.name} has a wrong checksum`);
+      if (this.wellFormed[block] === 0 && !areRecords(bytes, start - base, end - base))
+        throw this.faults.corrupt(`the block at offset ${start} of ${this.name} is malformed`);
+      this.wellFormed[block] = 1;
       start = end;
     }
   }
@@ -214,6 +224,17 @@ export class Table {
   verifySummary(bytes: Buffer): void {
     if (bytes.length !== this.entry.summaryBytes || crc32(bytes) !== this.entry.checksum)
       throw this.faults.corrupt(`the index of ${this.name} has a wrong checksum`);
+  }
+
+  /** Reports whether the blocks of the index follow each other up to the summary. */
+  private blocksFillData(): boolean {
+    let start = 0;
+    for (let block = 0; block < this.blockCount; block++) {
+      const end = this.startOf(block + 1);
+      if (end <= start) return false;
+      start = end;
+    }
+    return start > 0 && start === this.entry.dataBytes;
   }
 
   /** Spreads the garbage evenly over a table that does not record its location. */
