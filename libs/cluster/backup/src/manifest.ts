@@ -29,7 +29,9 @@ const manifestSchema = z.object({
   fromFolders: z.object({ missingShards: z.array(z.int()) }).optional(),
   coordination: z.object({ bytes: z.int(), sha256: z.string() }).optional(),
   collections: z.literal(true).optional(),
-  parts: z.array(z.object({ file: z.string(), keyCount: z.int(), bytes: z.int(), sha256: z.string() })),
+  parts: z.array(
+    z.object({ file: z.string().regex(/^\d{6,16}\.rows$/), keyCount: z.int(), bytes: z.int(), sha256: z.string() }),
+  ),
 });
 
 /**
@@ -64,8 +66,7 @@ export async function readManifest(folder: BackupFolder): Promise<Manifest> {
       `the backup has format ${envelope.format}, and this release reads formats up to ${FORMAT}; use the release that saved the backup`,
     );
   }
-  if (sha256(JSON.stringify(envelope.backup)) !== envelope.sha256)
-    throw damaged(`${MANIFEST_FILE} has a wrong checksum`);
+  if (checksumOf(envelope.backup) !== envelope.sha256) throw damaged(`${MANIFEST_FILE} has a wrong checksum`);
   const manifest = manifestSchema.safeParse(envelope.backup).data;
   if (manifest === undefined) throw damaged(`${MANIFEST_FILE} is malformed`);
   return manifest;
@@ -77,6 +78,15 @@ export function totalsOf({ parts }: Manifest): { keyCount: number; bytes: number
     keyCount: parts.reduce((sum, part) => sum + part.keyCount, 0),
     bytes: parts.reduce((sum, part) => sum + part.bytes, 0),
   };
+}
+
+/** Returns undefined for JSON that is nested too deeply to be printed. */
+function checksumOf(backup: object): string | undefined {
+  try {
+    return sha256(JSON.stringify(backup));
+  } catch {
+    return undefined;
+  }
 }
 
 function parseJson(bytes: Buffer): unknown {
