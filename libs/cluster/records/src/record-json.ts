@@ -29,10 +29,17 @@ export function stringifyValue(value: unknown): string {
   return stringify(value, []);
 }
 
-/** Converts the text of `stringifyRecord` back. For text from outside, use `parseRecord`. */
+/**
+ * Converts the text of `stringifyRecord` back. For text from outside, use `parseRecord`.
+ * @throws {SynodError} `corrupt`
+ */
 export function parseStored(text: string): Fields {
-  const parsed = JSON.parse(text) as Fields;
-  return text.includes('"$') ? (revive(parsed, '', untag) as Fields) : parsed;
+  try {
+    const parsed = JSON.parse(text) as Fields;
+    return text.includes('"$') ? (revive(parsed, '', untag) as Fields) : parsed;
+  } catch (cause) {
+    throw new SynodError('corrupt', 'a stored record of a collection is malformed', { cause });
+  }
 }
 
 /**
@@ -47,7 +54,12 @@ export function parseRecord(text: string, name = 'the record'): Fields {
   } catch (error) {
     throw new SynodError('invalid-argument', `${name} is not JSON: ${(error as Error).message}`);
   }
-  checkTokens(text);
+  try {
+    checkTokens(text);
+  } catch (error) {
+    // A string with millions of escapes overflows the stack of the regular expression.
+    throw error instanceof RangeError ? new FieldError('', 'has a string that is too long') : error;
+  }
   const record = revive(parsed, '', untagChecked);
   if (!isPlain(record)) throw new SynodError('invalid-argument', `${name} is ${describe(record)}: write a JSON object`);
   return record;

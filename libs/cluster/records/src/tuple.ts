@@ -66,15 +66,16 @@ export function decodeTuple(tuple: Packed): unknown[] {
       case TYPE.boolean:
         return take(1) === '1';
       case TYPE.number:
-        return decodeDouble(take(8));
+        return finite(decodeDouble(take(8)));
       case TYPE.date:
-        return new Date(decodeDouble(take(8)));
+        return finite(new Date(decodeDouble(take(8))));
       case TYPE.string:
         return terminated().toString();
       case TYPE.bytes:
         return new Uint8Array(terminated());
       case TYPE.bigint: {
         const size = take(1).charCodeAt(0) - 0x80;
+        if (size === 0 || size < -BIGINT_BYTES_MAX) throw malformedNumber();
         const digits = unpacked(take(Math.abs(size)));
         return size < 0 ? -BigInt(`0x${invert(digits).toString('hex')}`) : BigInt(`0x${digits.toString('hex')}`);
       }
@@ -85,6 +86,15 @@ export function decodeTuple(tuple: Packed): unknown[] {
   const values = [];
   while (at < tuple.length) values.push(element());
   return values;
+}
+
+function finite(value: number | Date): number | Date {
+  if (!Number.isFinite(value.valueOf())) throw malformedNumber();
+  return value;
+}
+
+function malformedNumber(): SynodError {
+  return new SynodError('corrupt', 'a key of a collection has a malformed number');
 }
 
 function encodeText(text: string, field: string): Packed {
