@@ -2,6 +2,11 @@ import protobuf from 'protobufjs';
 import { fieldNames } from './file-descriptors';
 import { messageType, serviceType } from './schema';
 
+/** Maximum nesting of messages. protobufjs has the same limit. */
+const DEPTH_MAX = 100;
+/** Strings and numbers. Malformed ones match too, because a failed match would be tried again from each of its characters. */
+const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/g;
+
 /** Converts messages between JSON and their encoded form. */
 export interface JsonCodec {
   /**
@@ -38,20 +43,16 @@ function codec(name: string, service: string): JsonCodec {
     name.includes('.') ? name.replace(/^\./, '') : `${service.slice(0, service.lastIndexOf('.'))}.${name}`,
   );
   return {
-    encode: (json) => type.encode(type.fromObject(messageFrom(type, parse(json)) ?? {})).finish() as Buffer,
+    encode: (json) => type.encode(type.fromObject(messageFrom(type, parse(json), 0) ?? {})).finish() as Buffer,
     decode: (bytes) => JSON.stringify(jsonOf(type, type.decode(bytes))),
   };
 }
 
 /** Parses JSON. Integers with 16 or more digits are returned as strings, so that they lose no precision. */
 function parse(json: string): unknown {
-  const exact = /\d{16}/.test(json)
-    ? json.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d{16,}(?![\d.eE])/g, (token) =>
-        token.startsWith('"') ? token : `"${token}"`,
-      )
-    : json;
+  const quoteLong = (token: string): string => (/^-?\d{16,}$/.test(token) ? `"${token}"` : token);
   try {
-    return JSON.parse(exact);
+    return JSON.parse(/\d{16}/.test(json) ? json.replaceAll(TOKENS, quoteLong) : json);
   } catch (error) {
     // The parser's message quotes the input, which may contain a password.
     const [position = ''] = / at position \d+/.exec((error as Error).message) ?? [];
@@ -63,7 +64,8 @@ function parse(json: string): unknown {
  * Converts parsed JSON to the plain object that protobuf.js's `fromObject` expects.
  * @returns undefined if `json` is null
  */
-function messageFrom(type: protobuf.Type, json: unknown): Record<string, unknown> | undefined {
+function messageFrom(type: protobuf.Type, json: unknown, depth: number): Record<string, unknown> | undefined {
+  if (depth > DEPTH_MAX) throw new JsonError(`the message has over ${DEPTH_MAX} levels`);
   if (json === null) return undefined;
   if (typeof json !== 'object' || Array.isArray(json)) throw new JsonError(`${type.name} must be an object`);
   const fields = json as Readonly<Record<string, unknown>>;
@@ -71,19 +73,19 @@ function messageFrom(type: protobuf.Type, json: unknown): Record<string, unknown
   for (const field of type.fieldsArray) {
     const value = fields[nameOf(field)] ?? fields[field.name] ?? null;
     if (value === null) continue;
-    if (!field.repeated) message[field.name] = valueFrom(field, value);
-    else if (Array.isArray(value)) message[field.name] = value.map((each) => valueFrom(field, each));
+    if (!field.repeated) message[field.name] = valueFrom(field, value, depth);
+    else if (Array.isArray(value)) message[field.name] = value.map((each) => valueFrom(field, each, depth));
     else throw unfit(value, `list of ${field.type}`);
   }
   return message;
 }
 
-function valueFrom(field: protobuf.Field, json: unknown): unknown {
+function valueFrom(field: protobuf.Field, json: unknown, depth: number): unknown {
   const { resolvedType, type } = field.resolve();
-  if (resolvedType instanceof protobuf.Type) return messageFrom(resolvedType, json) ?? {};
+  if (resolvedType instanceof protobuf.Type) return messageFrom(resolvedType, json, depth + 1) ?? {};
   if (resolvedType instanceof protobuf.Enum) {
     const known = typeof json === 'string' ? resolvedType.values[json] : Number.isInteger(json) ? json : undefined;
-    if (known === undefined) throw unfit(json, type);
+    if (typeof known !== 'number') throw unfit(json, type);
     return known;
   }
   switch (type) {
@@ -116,7 +118,7 @@ function bytesFrom(text: string): Buffer {
   const wrong = /[^A-Za-z0-9+/=]/.exec(text)?.index;
   if (wrong === undefined && bytes.toString('base64').length === text.length) return bytes;
   // Go reports the first byte of the group of four that is wrong.
-  const at = wrong ?? 4 * Math.floor(text.replace(/=+$/, '').length / 4);
+  const at = wrong ?? 4 * Math.floor(text.replace(/(?<!=)=+$/, '').length / 4);
   throw new JsonError(`illegal base64 data at input byte ${at}`);
 }
 

@@ -73,6 +73,14 @@ describe.each([
   ['HTTP/1.1', byHttp1],
   ['HTTP/2', byHttp2],
 ])('over %s', (_, post) => {
+  it('a request that is nested too deeply is refused, and the server lives on', async () => {
+    await withGateway({ Txn: () => ({}) }, async (port) => {
+      const nested = `${'{"success":[{"request_txn":'.repeat(60)}{}${'}]}'.repeat(60)}`;
+      expect((await post(port, '/Txn', nested)).status).toBe(400);
+      expect((await post(port, '/Txn', '{}')).status).toBe(200);
+    });
+  });
+
   it('a call has the handler of the gRPC method, with the metadata in headers', async () => {
     const handlers: ServiceHandlers<'etcdserverpb.KV'> = {
       Range: ({ key }, context) => ({
