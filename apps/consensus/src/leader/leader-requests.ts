@@ -1,4 +1,4 @@
-import { type consensusV1, messageCodec, required, withTraceparent } from '@synod/messages';
+import { type consensusV1, messageCodec, required, withTraceparent, WireError } from '@synod/messages';
 import { unreachable } from '@synod/invariant';
 import type { ErrorKind, ErrorResponse, Numbered, RemoteError, RequestProtocol } from '@synod/runtime';
 import type { Instance } from '@synod/paxos';
@@ -125,7 +125,7 @@ function requestBodyFromWire(message: consensusV1.LeaderRequest__Output): Leader
       return { kind: 'report-state', report };
     }
     case undefined:
-      throw new TypeError('the request to the leader has no body that this release knows');
+      throw new WireError('the request to the leader has no body that this release knows');
     default:
       return unreachable(message.body);
   }
@@ -201,7 +201,7 @@ function responseBodyFromWire(message: consensusV1.LeaderResponse__Output): Lead
     case 'error':
       return { kind: 'error', error: errorFromWire(required(message.error, 'error')) };
     case undefined:
-      throw new TypeError('the response of the leader has no body that this release knows');
+      throw new WireError('the response of the leader has no body that this release knows');
     default:
       return unreachable(message.body);
   }
@@ -243,7 +243,7 @@ function operationFromWire(message: consensusV1.ChangeMembers__Output): MemberOp
       return { kind: 'take', address, nodeId, incarnation };
     }
     case undefined:
-      throw new TypeError('the change of members has no operation that this release knows');
+      throw new WireError('the change of members has no operation that this release knows');
     default:
       return unreachable(message.operation);
   }

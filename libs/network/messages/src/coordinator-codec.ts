@@ -21,6 +21,7 @@ import {
   recordToWire,
   withTraceparent,
 } from './wire';
+import { WireError } from './wire-error';
 
 export type CoordinatorProtocol = RequestProtocol<CoordinatorRequest, CoordinatorResponse>;
 
@@ -75,7 +76,7 @@ function requestFromWire(message: txnV1.Request__Output): CoordinatorRequest {
       return { kind: 'outcome', txn: handleFromWire(txn), attempt };
     }
     case undefined:
-      throw new TypeError('the coordinator request has no body that this release knows');
+      throw new WireError('the coordinator request has no body that this release knows');
     default:
       return unreachable(message.body);
   }
@@ -111,7 +112,7 @@ function responseFromWire(message: txnV1.Response__Output): CoordinatorResponse 
     case 'error':
       return { kind: 'error', error: errorFromWire(message.error) };
     case undefined:
-      throw new TypeError('the coordinator response has no body that this release knows');
+      throw new WireError('the coordinator response has no body that this release knows');
     default:
       return unreachable(message.body);
   }

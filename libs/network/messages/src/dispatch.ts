@@ -6,6 +6,7 @@ import { messageCodec } from './message-codec';
 import { required } from './required';
 import { batchFromWire, batchToWire, errorFromWire, errorToWire, withTraceparent } from './wire';
 import { wireInt64 } from './wire-int64';
+import { WireError } from './wire-error';
 
 // Requests to the dispatcher of a queue. dispatch.proto documents the fields.
 
@@ -122,7 +123,7 @@ function responseFromWire(message: storageV1.QueueResponse__Output): QueueRespon
     case 'error':
       return { kind: 'error', error: errorFromWire(message.error) };
     case undefined:
-      throw new TypeError("the dispatcher's response has no body that this release knows");
+      throw new WireError("the dispatcher's response has no body that this release knows");
     default:
       return unreachable(message.body);
   }

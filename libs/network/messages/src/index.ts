@@ -15,6 +15,7 @@ export {
 // Descriptors of the .proto files, for reflection.
 export { fileDescriptors, type FileDescriptor } from './file-descriptors';
 export { expiryFromWire, recordToWire, withTraceparent } from './wire';
+export { WireError } from './wire-error';
 export { required } from './required';
 export { wireInt64 } from './wire-int64';
 // Changes of single keys.

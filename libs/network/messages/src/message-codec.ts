@@ -4,6 +4,7 @@ import { converterOf } from './converter';
 import loaderOptions from './loader-options.json';
 import { messageType } from './schema';
 import { WireWriter } from './wire-writer';
+import { WireError } from './wire-error';
 
 /**
  * Options for decoded messages. The generated types and the codecs rely on these options:
@@ -23,7 +24,7 @@ export interface MessageCodec<Input, Output> {
   encode(message: Input): Buffer;
   /**
    * Decodes a message. Binary fields share memory with the input buffer.
-   * @throws {Error} if the input is not a valid message of this type
+   * @throws {WireError} if the input is not a valid message of this type
    */
   decode(bytes: Uint8Array): Output;
 }
@@ -70,7 +71,13 @@ function createCodec(name: string): MessageCodec<unknown, unknown> {
     },
     // protobufjs returns fields as Buffers only if its input is a Buffer. From a plain Uint8Array it returns plain arrays, which print and
     // compare differently.
-    decode: (bytes) => converter.toObject(type.decode(asBuffer(bytes)), CONVERSION),
+    decode: (bytes) => {
+      try {
+        return converter.toObject(type.decode(asBuffer(bytes)), CONVERSION);
+      } catch (cause) {
+        throw new WireError((cause as Error).message, { cause });
+      }
+    },
   };
 }
 

@@ -10,6 +10,7 @@ import type { TimestampRequest, TimestampResponse } from './oracle';
 import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
 import { errorFromWire, errorToWire, withTraceparent } from './wire';
 import { wireInt64 } from './wire-int64';
+import { WireError } from './wire-error';
 
 export type OracleProtocol = RequestProtocol<TimestampRequest, TimestampResponse>;
 
@@ -69,7 +70,7 @@ function responseFromWire(message: consensusV1.TimestampsResponse__Output): Time
     case 'error':
       return { kind: 'error', error: errorFromWire(message.error) };
     case undefined:
-      throw new TypeError('the oracle response has no outcome that this release knows');
+      throw new WireError('the oracle response has no outcome that this release knows');
     default:
       return unreachable(message.outcome);
   }

@@ -30,6 +30,7 @@ import {
   recordToWire,
   withTraceparent,
 } from './wire';
+import { WireError } from './wire-error';
 
 export type StorageProtocol = RequestProtocol<StorageRequest, StorageResponse>;
 
@@ -270,7 +271,7 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
       return { kind: 'resolve', shard, txn: handleFromWire(txn), outcome: outcomeFromWire(outcome) };
     }
     case undefined:
-      throw new TypeError('the storage request has no body that this release knows');
+      throw new WireError('the storage request has no body that this release knows');
     default:
       return unreachable(message.body);
   }
@@ -480,7 +481,7 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     case 'error':
       return { kind: 'error', error: errorFromWire(message.error) };
     case undefined:
-      throw new TypeError('the storage response has no body that this release knows');
+      throw new WireError('the storage response has no body that this release knows');
     default:
       return unreachable(message.body);
   }

@@ -1,3 +1,5 @@
+import { WireError } from './wire-error';
+
 /** Wire types of protobuf. The tag of a field is its number times 8, plus its wire type. */
 export const VARINT = 0;
 export const DELIMITED = 2;
@@ -14,7 +16,7 @@ const names = new Array<string>(1 << 10).fill('');
 
 /**
  * Reader for the decoders of `gen/fast/`. Supports field numbers 1 to 15, which must be read in ascending order. The reader does not
- * skip unexpected fields, so a decoder must finish by checking `isAtEnd`. Methods throw a `RangeError` if the message is truncated.
+ * skip unexpected fields, so a decoder must finish by checking `isAtEnd`. Methods throw a `WireError` if the message is truncated.
  */
 export class WireReader {
   private at: number;
@@ -123,7 +125,7 @@ export class WireReader {
   /** Skips the length and the content of a delimited field. Returns the offset of the content. */
   private skipContent(field: number): number {
     const size = this.varint();
-    if (size > this.end - this.at) throw new RangeError(`field ${field} is cut off at byte ${this.end}`);
+    if (size > this.end - this.at) throw new WireError(`field ${field} is cut off at byte ${this.end}`);
     this.at += size;
     return this.at - size;
   }
@@ -146,7 +148,7 @@ export class WireReader {
       if (byte < 0x80 && value <= Number.MAX_SAFE_INTEGER) return value;
       if (byte < 0x80) break;
     }
-    throw new RangeError(`an integer is cut off or too large at byte ${this.at}`);
+    throw new WireError(`an integer is cut off or too large at byte ${this.at}`);
   }
 }
 

@@ -4,6 +4,7 @@ import type { ErrorKind, ErrorReason, Numbered, RemoteError } from '@synod/runti
 import type { Decision, DecisionRecord, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { Expiry, Footprint, Write } from './transaction';
 import { wireInt64 } from './wire-int64';
+import { WireError } from './wire-error';
 
 // The functions in this file convert between domain values and the messages in protos/synod/storage/v1/storage.proto.
 
@@ -89,14 +90,15 @@ export function recordFromWire(message: storageV1.TxnRecord__Output | null | und
       return { state: 'committed', attempt, commitTs: BigInt(commitTs) };
     case 'STATE_ABORTED':
       return { state: 'aborted', attempt };
-    case 'STATE_UNSPECIFIED':
-      throw new TypeError('the transaction record has no state that this release knows');
+    // An unknown value of an enum arrives as a number.
+    default:
+      throw new WireError('the transaction record has no state that this release knows');
   }
 }
 
 export function outcomeFromWire(message: storageV1.TxnRecord__Output | null | undefined): Decision {
   const record = recordFromWire(message);
-  if (record.state === 'none') throw new TypeError('an outcome decides something');
+  if (record.state === 'none') throw new WireError('an outcome decides something');
   return record;
 }
 

@@ -1,4 +1,12 @@
-import { fastPeerMessage, messageCodec, type peerV1, required, WireReader, WireWriter } from '@synod/messages';
+import {
+  fastPeerMessage,
+  messageCodec,
+  type peerV1,
+  required,
+  WireReader,
+  WireWriter,
+  WireError,
+} from '@synod/messages';
 import { unreachable } from '@synod/invariant';
 import { type Message, type ReleasedLeases, type Value, valueWithin } from '@synod/paxos';
 import type { Codec } from '@synod/runtime';
@@ -116,7 +124,7 @@ function fromWire(message: peerV1.PeerMessage__Output): PeerMessage {
       return { kind: 'group', group, from, to, message: groupBodyFromWire(body) };
     }
     case undefined:
-      throw new TypeError('the peer message has no body that this release knows');
+      throw new WireError('the peer message has no body that this release knows');
     default:
       return unreachable(message.body);
   }
@@ -322,7 +330,7 @@ function groupBodyFromWire(message: peerV1.GroupMessage__Output): Message {
       return { kind: 'needs-snapshot', truncatedThrough: Number(truncatedThrough) };
     }
     case undefined:
-      throw new TypeError('the group message has no body that this release knows');
+      throw new WireError('the group message has no body that this release knows');
     default:
       return unreachable(message.body);
   }

@@ -1,4 +1,4 @@
-import { messageCodec, type peerV1, required } from '@synod/messages';
+import { messageCodec, type peerV1, required, WireError } from '@synod/messages';
 import { NO_BALLOT } from '@synod/paxos';
 import type { Protocol } from '@synod/runtime';
 import type { GroupConfiguration } from '../api';
@@ -64,6 +64,6 @@ function responseFromWire(response: peerV1.SnapshotResponse__Output): SnapshotRe
     case 'refused':
       return { kind: 'refused', reason: required(response.refused, 'refused').reason };
     default:
-      throw new TypeError('the snapshot response has no outcome that this release knows');
+      throw new WireError('the snapshot response has no outcome that this release knows');
   }
 }
