@@ -146,7 +146,7 @@ class LiveKeys {
 
 async function checkDigest(path: string, file: FileHandle, databaseBytes: number): Promise<void> {
   const digest = createHash('sha256');
-  const bytes = Buffer.allocUnsafe(READ_BYTES);
+  const bytes = Buffer.allocUnsafe(Math.min(READ_BYTES, databaseBytes));
   for (let offset = 0; offset < databaseBytes;) {
     const { bytesRead } = await file.read(bytes, 0, Math.min(READ_BYTES, databaseBytes - offset), offset);
     if (bytesRead === 0) break;

@@ -1,4 +1,4 @@
-import { type authpb, messageCodec } from '@synod/messages';
+import { type authpb, type MessageCodec, messageCodec } from '@synod/messages';
 import { ByteWriter, type Entry, SynodError } from '@synod/runtime';
 import type { Access, Permission, Role, User } from '../state/auth/auth-space';
 import type { Lease, Version } from '../state/key-space';
@@ -79,7 +79,7 @@ export function encodeVersion({ place, key, value, createRevision, version, leas
 
 export function decodeVersion({ key: place, value: message }: Entry): StoredVersion {
   const isDeletion = place.length > PLACE_BYTES;
-  const { key, value, createRevision, version, lease } = KEY_VALUE.decode(message);
+  const { key, value, createRevision, version, lease } = decode(KEY_VALUE, message);
   const at = decodePlace(place);
   if (isDeletion) return { place: at, key, value: NOTHING, createRevision: 0n, version: 0n, lease: 0n };
   return {
@@ -114,7 +114,7 @@ export function encodeLease({ id, ttlSeconds, remainingSeconds }: Lease): Entry 
 }
 
 export function decodeLease({ value }: Entry): Lease {
-  const { ID, TTL, RemainingTTL } = LEASE.decode(value);
+  const { ID, TTL, RemainingTTL } = decode(LEASE, value);
   const ttlSeconds = BigInt(TTL);
   return { id: BigInt(ID), ttlSeconds, remainingSeconds: BigInt(RemainingTTL) || ttlSeconds };
 }
@@ -129,7 +129,7 @@ export function encodeUser({ name, passwordHash, roles }: User): Entry {
 }
 
 export function decodeUser({ value }: Entry): User {
-  const { name, password, roles } = USER.decode(value);
+  const { name, password, roles } = decode(USER, value);
   return { name: name.toString(), passwordHash: password.length === 0 ? undefined : password.toString(), roles };
 }
 
@@ -146,12 +146,22 @@ export function encodeRole({ name, permissions }: Role): Entry {
 }
 
 export function decodeRole({ value }: Entry): Role {
-  const { name, keyPermission } = ROLE.decode(value);
+  const { name, keyPermission } = decode(ROLE, value);
   return { name: name.toString(), permissions: keyPermission.map(permissionOf) };
 }
 
 function permissionOf({ permType, key, rangeEnd }: authpb.Permission__Output): Permission {
+  // An unknown value of an enum arrives as a number.
+  if (typeof permType !== 'string') throw new SynodError('corrupt', 'a permission has an unknown type');
   return { access: permType.toLowerCase() as Access, key, rangeEnd };
+}
+
+function decode<Message>(codec: MessageCodec<never, Message>, bytes: Buffer): Message {
+  try {
+    return codec.decode(bytes);
+  } catch (cause) {
+    throw new SynodError('corrupt', `a record of the snapshot is malformed: ${(cause as Error).message}`, { cause });
+  }
 }
 
 const NOTHING = Buffer.alloc(0);
