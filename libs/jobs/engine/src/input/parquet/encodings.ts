@@ -16,6 +16,7 @@ export function valuesIn(library: Library, bytes: Buffer, encoding: Encoding, to
   const { type = 'BYTE_ARRAY', type_length: width } = leaf.element;
   const reader = { view: viewOf(bytes), offset: 0 };
   const lengths = (): Int32Array => {
+    checkDeltaHeader(library, reader);
     const all = new Int32Array(total);
     library.deltaBinaryUnpack(reader, total, all);
     return all;
@@ -27,6 +28,7 @@ export function valuesIn(library: Library, bytes: Buffer, encoding: Encoding, to
     return byteArrays(bytes, reader, leaf, () => sizes[next++]!);
   }
   if (encoding === 'DELTA_BYTE_ARRAY') return prefixedArrays(lengths(), lengths(), bytes.subarray(reader.offset), leaf);
+  if (encoding === 'DELTA_BINARY_PACKED') checkDeltaHeader(library, reader);
   if (encoding !== 'PLAIN' || type === 'BOOLEAN') return wholePage(library, bytes, encoding, total, leaf);
   if (type === 'BYTE_ARRAY')
     return byteArrays(bytes, reader, leaf, () => reader.view.getUint32((reader.offset += 4) - 4, true));
@@ -39,6 +41,13 @@ export function valuesIn(library: Library, bytes: Buffer, encoding: Encoding, to
     const aligned = some.byteOffset % Numbers.BYTES_PER_ELEMENT === 0 ? some : new Uint8Array(some);
     return new Numbers(aligned.buffer as ArrayBuffer, aligned.byteOffset, count);
   };
+}
+
+/** Checks the sizes at the start of delta-encoded numbers. A negative one would make the decoder step back forever. */
+function checkDeltaHeader({ readVarInt }: Library, { view, offset }: DataReader): void {
+  const reader = { view, offset };
+  const [blockValues, miniblocks] = [readVarInt(reader), readVarInt(reader)];
+  if (!(miniblocks > 0 && miniblocks <= blockValues)) throw new Error('a page is damaged');
 }
 
 function byteArrays(bytes: Buffer, reader: DataReader, { text }: LeafType, nextSize: () => number): Take {

@@ -1,6 +1,7 @@
 // The parts of hyparquet that the reader uses. They load on first use, because every executor would pay for them at its start.
 import { brotliDecompressSync, gunzipSync } from 'node:zlib';
 import type { CompressionCodec } from 'hyparquet' with { 'resolution-mode': 'import' };
+import { EXPANSION_MAX, mayHaveSize } from './page-size';
 
 export type Library = Awaited<ReturnType<typeof loadLibrary>>;
 
@@ -13,6 +14,7 @@ export async function loadLibrary() {
   const { readDataPage } = await import('hyparquet/src/datapage.js');
   const { readPlain } = await import('hyparquet/src/plain.js');
   const { deltaBinaryUnpack } = await import('hyparquet/src/delta.js');
+  const { readVarInt } = await import('hyparquet/src/thrift.js');
   const { DEFAULT_PARSERS: parsers, parseFloat16 } = await import('hyparquet/src/convert.js');
   return {
     parquetMetadataAsync,
@@ -21,6 +23,7 @@ export async function loadLibrary() {
     readDataPage,
     readPlain,
     deltaBinaryUnpack,
+    readVarInt,
     parsers,
     parseFloat16,
   };
@@ -30,6 +33,7 @@ export async function loadLibrary() {
 export async function decompress(stored: Buffer, size: number, codec: CompressionCodec): Promise<Buffer> {
   // Writers disagree on the compressed form of nothing.
   if (size === 0) return Buffer.alloc(0);
+  if (!mayHaveSize(stored, size, codec)) throw new Error(`a compressed page does not hold its ${size} bytes`);
   const { buffer, byteOffset, length } = await contentOf(stored, size, codec);
   if (length !== size) throw new Error(`a page has ${length} bytes instead of ${size}`);
   return Buffer.from(buffer, byteOffset, length);
@@ -38,7 +42,7 @@ export async function decompress(stored: Buffer, size: number, codec: Compressio
 async function contentOf(stored: Buffer, size: number, codec: CompressionCodec): Promise<Uint8Array> {
   if (codec === 'UNCOMPRESSED') return stored;
   // With room for the whole page, zlib joins no pieces.
-  const limits = { maxOutputLength: size, chunkSize: size + 64 };
+  const limits = { maxOutputLength: size, chunkSize: Math.min(size, EXPANSION_MAX.gzip * stored.length) + 64 };
   if (codec === 'GZIP') return gunzipSync(stored, limits);
   if (codec === 'BROTLI') return brotliDecompressSync(stored, limits);
   if (codec === 'SNAPPY') return (snappy ??= (await import('hysnappy')).snappyUncompressor())(stored, size);

@@ -121,7 +121,7 @@ export class Pages {
   private open({ count, encoding, repetitions, definitions, values }: PageParts): void {
     const { leaf, dictionary } = this;
     const { definitionMax, repetitionMax } = leaf;
-    if (!(count >= 0)) throw new Error('a page header is damaged');
+    if (!(count >= 0 && count <= this.chunk.meta.num_values)) throw new Error('a page header is damaged');
     if (count === 0) return;
     const full = definitionMax === 0 || levelsIn(definitions, definitionMax).beginsWith(definitionMax, count);
     this.left = count;
