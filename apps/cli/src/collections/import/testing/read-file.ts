@@ -1,4 +1,4 @@
-import { mkdtemp, open, rm } from 'node:fs/promises';
+import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type Declaration, type Fields, Layout, withDeclaration } from '@synod/records';
@@ -21,9 +21,22 @@ interface Result extends Pick<CheckedFile, 'notes' | 'warnings'> {
 }
 
 /** Checks and reads a file as an import does, for a collection with the key `id` and an index of `n`. */
-export async function readFile(
-  content: string | Buffer,
-  flags = '',
+export async function readFile(content: string | Buffer, flags = '', situation: Situation = {}): Promise<Result> {
+  const folder = await mkdtemp(path.join(tmpdir(), 'synod-import-test-'));
+  const handle = await open(path.join(folder, 'file'), 'w+');
+  try {
+    await handle.writeFile(content);
+    return await readHandle(handle, flags, situation);
+  } finally {
+    await handle.close();
+    await rm(folder, { recursive: true });
+  }
+}
+
+/** Reads an open file like `readFile`. */
+export async function readHandle(
+  handle: FileHandle,
+  flags: string,
   { name = '-', key = 'id', stored = {} }: Situation = {},
 ): Promise<Result> {
   const command = withFileOptions(new Command().exitOverride());
@@ -34,17 +47,9 @@ export async function readFile(
   });
   const destination = { layout: new Layout('things'), definition, storedTypes: new IndexedTypes(definition) };
   destination.storedTypes.add(stored);
-  const folder = await mkdtemp(path.join(tmpdir(), 'synod-import-test-'));
-  const handle = await open(path.join(folder, 'file'), 'w+');
-  try {
-    await handle.writeFile(content);
-    const file = await openInput(handle, name, options);
-    const checked = await checkRecordFile(file, destination, options, () => undefined);
-    const lines: ImportLine[] = [];
-    for await (const line of checked.lines()) lines.push(line);
-    return { ...checked, declaration: file.declaration, lines, records: lines.map(({ record }) => record) };
-  } finally {
-    await handle.close();
-    await rm(folder, { recursive: true });
-  }
+  const file = await openInput(handle, name, options);
+  const checked = await checkRecordFile(file, destination, options, () => undefined);
+  const lines: ImportLine[] = [];
+  for await (const line of checked.lines()) lines.push(line);
+  return { ...checked, declaration: file.declaration, lines, records: lines.map(({ record }) => record) };
 }
