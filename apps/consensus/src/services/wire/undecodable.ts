@@ -9,9 +9,9 @@ export const undecodable: Undecodable = (cause, { stream }) => {
   return new StatusError(status.INTERNAL, `grpc: ${what} ${reasonOf(cause)}`);
 };
 
-function reasonOf({ cause, message }: Error): string {
-  // A RangeError of protobufjs means that a field claims more bytes than the message has left.
+function reasonOf(cause: Error): string {
+  // A RangeError means that a field claims more bytes than the message has left.
   if (cause instanceof RangeError) return 'unexpected EOF';
-  const wireType = /^invalid wire type (\d)/.exec(message)?.[1];
-  return `proto: ${wireType === undefined ? message : `illegal wireType ${wireType}`}`;
+  const wireType = /^invalid wire type (\d)/.exec(cause.message)?.[1];
+  return `proto: ${wireType === undefined ? cause.message : `illegal wireType ${wireType}`}`;
 }

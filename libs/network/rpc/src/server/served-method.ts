@@ -1,5 +1,5 @@
 import { status } from '@grpc/grpc-js';
-import type { MessageShape, MethodDefinition } from '@synod/messages';
+import { type MessageShape, type MethodDefinition, WireError } from '@synod/messages';
 import { type Identify, SynodError } from '@synod/runtime';
 import type { CallContext } from './call-context';
 import type { CallGate, CallPolicy, Outcome } from './call-gate';
@@ -94,7 +94,9 @@ export class ServedMethod {
     try {
       return this.definition.requestDeserialize(bytes);
     } catch (cause) {
-      throw this.undecodable(cause as Error, this.policy);
+      // Both engines pass on the error of protobufjs. Only our own codec wraps it.
+      const reason = cause instanceof WireError ? (cause.cause ?? cause) : cause;
+      throw this.undecodable(reason as Error, this.policy);
     }
   }
 
