@@ -1,9 +1,14 @@
 'use strict';
-// Jest's Node environment, with two changes for speed. A worker compiles each module once, instead of once for each test file; each file
+// Jest's Node environment, with changes for speed. A worker compiles each module once, instead of once for each test file; each file
 // still runs its modules anew, in a context of its own. And every AsyncLocalStorage of a file ends with that file.
 const { AsyncLocalStorage } = require('node:async_hooks');
+const { setFlagsFromString } = require('node:v8');
 const vm = require('node:vm');
 const { TestEnvironment } = require('jest-environment-node');
+
+// Each test file optimizes its code anew, and most end before that pays. So the optimizer waits fifteen times as long as usual.
+// Later versions of Node lack the flag.
+if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=1000000');
 
 const { compileFunction } = vm;
 /** Compiled modules with their sources, by file name. */

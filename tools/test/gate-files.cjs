@@ -14,6 +14,7 @@ const SUBJECTS = {
   'released SDKs': { 'apps/cli': ['released-clients', 'released-queues'] },
   'rolling upgrades': { 'apps/cli': ['rolling'], 'apps/consensus': ['upgrade'] },
   'the package and its public surface': { 'tools/package': ['package', 'surface'], 'apps/cli': ['usage'] },
+  "the manual's examples": { 'tools/package': ['manual'] },
   TLS: { 'apps/consensus': ['tls'], 'apps/cli': ['secure-up'] },
   'kill -9': { 'libs/replication/wal': ['kill'], 'libs/replication/store': ['kill'], 'tools/simulator': ['faults'] },
   'the etcd twin': { 'apps/consensus': ['etcd-twin', 'etcd-http-twin', 'etcd-auth-twin'] },

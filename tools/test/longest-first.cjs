@@ -7,6 +7,7 @@ const LONGEST_FIRST = [
   'apps/storage-shard/e2e/data-format',
   'apps/cli/e2e/rolling',
   'tools/package/e2e/package',
+  'tools/package/e2e/manual',
   'apps/cli/e2e/networks',
   'apps/cli/e2e/s3',
   'apps/cli/e2e/first-cluster',

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // @ts-check
 // Runs targets of Nx, and adds up their results.
-//   npm test                  style, types, contracts, unit tests, a few seeds, a real cluster, and the manual's examples
+//   npm test                  style, types, contracts, unit tests, a few seeds, and a real cluster
 //   npm test -- gate          the same, and more seeds, the easy mutants, and a fixed set of end-to-end tests
 //   npm test -- rest          end-to-end tests, many seeds, and all mutants
 //   npm test -- all           npm test and the rest
