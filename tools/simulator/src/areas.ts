@@ -52,17 +52,18 @@ export const SIZES = ['few', 'gate', 'many', 'campaign'] as const;
 export type Size = (typeof SIZES)[number];
 
 /**
- * Number of seeds of each area, by size. The gate gives half of its time to the newest code: `spans`, `splits` and `collections`.
+ * Number of seeds of each area, by size. The newest areas stand first: a campaign begins with them, and they get half of the gate's time.
  * A campaign is expected to reach every rare state, and to catch every mutant that has no directed test.
  */
 export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> = {
+  splits: { few: 1, gate: 56, many: 56, campaign: 1_000 },
+  spans: { few: 1, gate: 32, many: 32, campaign: 500 },
+  collections: { few: 1, gate: 16, many: 16, campaign: 500 },
   cluster: { few: 1, gate: 14, many: 200, campaign: 1_000 },
   store: { few: 2, gate: 32, many: 400, campaign: 1_000 },
   contention: { few: 1, gate: 8, many: 120, campaign: 500 },
   watches: { few: 1, gate: 8, many: 120, campaign: 500 },
   zones: { few: 1, gate: 8, many: 32, campaign: 500 },
-  spans: { few: 1, gate: 32, many: 32, campaign: 500 },
-  splits: { few: 1, gate: 56, many: 56, campaign: 1_000 },
   elastic: { few: 1, gate: 8, many: 120, campaign: 1_000 },
   forgetting: { few: 1, gate: 8, many: 80, campaign: 1_000 },
   healing: { few: 1, gate: 16, many: 200, campaign: 1_000 },
@@ -73,7 +74,6 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   consensus: { few: 4, gate: 48, many: 800, campaign: 1_000 },
   users: { few: 4, gate: 32, many: 800, campaign: 1_000 },
   sdk: { few: 1, gate: 8, many: 80, campaign: 1_000 },
-  collections: { few: 1, gate: 16, many: 16, campaign: 500 },
   queues: { few: 1, gate: 6, many: 80, campaign: 500 },
   jobs: { few: 1_000, gate: 5_000, many: 40_000, campaign: 100_000 },
 };

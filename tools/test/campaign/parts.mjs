@@ -1,5 +1,6 @@
 // @ts-check
 // The parts of a campaign, and the steps that each has in one round.
+import GATE_FILES from '../gate-files.cjs';
 
 /**
  * One command of a campaign.
@@ -51,8 +52,7 @@ const PARTS = {
   e2e: ({ specs, seed, number }) =>
     specs
       .filter((file) => file.includes('/e2e/') && file !== KUBERNETES && file !== DEPLOYMENT)
-      // The longest files come last, so that a short campaign gets through many.
-      .sort((a, b) => Number(a.includes('.campaign.')) - Number(b.includes('.campaign.')))
+      .sort((a, b) => rankOf(a) - rankOf(b))
       .map((file) => ({ ...jest(file, seed), busy: number > 1 })),
   fuzz: ({ specs, seed }) =>
     specs.filter((file) => file.endsWith('.fuzz.spec.ts')).map((file) => jest(file, seed, FUZZ_RUNS)),
@@ -87,6 +87,15 @@ export function stepsOf(round) {
  */
 export function selects(selector, { part, subject }) {
   return selector === part || (selector.startsWith(`${part}:`) && subject.includes(selector.slice(part.length + 1)));
+}
+
+/**
+ * Returns the place of an end-to-end file. A short campaign should get through many files that the gate does not run.
+ * @param {string} file
+ */
+function rankOf(file) {
+  if (GATE_FILES.includes(file)) return 2;
+  return file.includes('.campaign.') ? 1 : 0;
 }
 
 function slices() {
