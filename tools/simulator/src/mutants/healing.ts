@@ -119,6 +119,10 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/disputes/dispute.ts',
     find: 'this.checkKeys(writesOf(mutations).map(({ key }) => keyText(key)));',
     replace: '',
+    test: {
+      file: 'apps/storage-shard/src/maintenance/consistency/disputes.sim.spec.ts',
+      title: 'a repair that copies a wrong row stops every use of its key, and of no other key',
+    },
   },
   {
     name: 'copy-settles-dispute',

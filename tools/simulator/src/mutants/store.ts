@@ -144,6 +144,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/leader/pipeline/write-pipeline.ts',
     find: 'leadership.assertStill(term);',
     replace: '',
+    test: {
+      file: 'apps/storage-shard/src/leader/shard-host.spec.ts',
+      title: 'is asked for again after the timestamp came: one lost and regained is not the same',
+    },
   },
   {
     name: 'low-timestamp-accepted',
@@ -152,6 +156,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: 'if (firstTs <= this.highestTs) return false;',
     replace: 'if (firstTs <= this.highestTs) return true;',
+    test: {
+      file: 'apps/storage-shard/src/leader/writes/mutations.spec.ts',
+      title: 'is rejected while the oracle is behind the shard, also after a restart',
+    },
   },
   {
     name: 'put-ignores-a-shared-lock',
