@@ -6,7 +6,7 @@ import { refusingRepeats } from './repeated-options';
 import { CONNECTION_OPTIONS } from './session';
 import { colorsOf, SYNOD, type TextStream } from './terminal';
 import { collectionCommand } from './collections/collection';
-import { backupCommand } from './commands/backup';
+import { backupCommand } from './backup/backup';
 import { completionCommand } from './commands/completion';
 import { consoleCommand } from './commands/console';
 import { doctorCommand } from './doctor/doctor';

@@ -55,3 +55,19 @@ export function millisecondsOf(timestamp: bigint): number {
 export function timeText(timestamp: bigint): string {
   return new Date(millisecondsOf(timestamp)).toISOString();
 }
+
+export function lagMsOf(ts: bigint): number {
+  return Math.max(0, Date.now() - millisecondsOf(ts));
+}
+
+export function lagText(ts: bigint): string {
+  return durationText(Math.round(lagMsOf(ts) / 1_000) * 1_000);
+}
+
+export function print(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+export function warn(line: string): void {
+  process.stderr.write(`warning: ${line.replaceAll(/\p{Cc}/gu, ' ')}\n`);
+}

@@ -1,5 +1,5 @@
-import { millisecondsOf } from './backup-folder';
-import { parseMoment } from './backup-moments';
+import { millisecondsOf } from './folder';
+import { parseMoment } from './moments';
 
 it.each(['2027-01-31T14:05:00Z', '2027-01-31 14:05z', '2027-01-31T22:05:00.000+08:00', '2027-01-31 09:05 -0500'])(
   'the moment %s is the end of its millisecond',

@@ -15,7 +15,7 @@ import {
 import type { CoordinationRecord, EtcdCoordination } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import { downloadCurrent, runTool } from './snapshot';
+import { downloadCurrent, runTool } from '../commands/snapshot';
 import type { Target } from '../session';
 import { SYNOD } from '../terminal';
 import { countText } from '../units';

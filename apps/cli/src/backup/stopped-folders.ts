@@ -5,8 +5,8 @@ import { isS3 } from '@synod/files';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { UsageError } from '@synod/service-kit';
 import { type Rescue, rescue, type RescuedShard, shardsText, StoppedFolders } from '@synod/storage-shard';
-import { table } from './format';
-import { countText } from './units';
+import { table } from '../format';
+import { countText } from '../units';
 
 export interface FolderOptions {
   readonly dataDir: readonly string[];

@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import { type BackupFolder, Catalog, isFollowed, type Moment, type Window } from '@synod/backup';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import { millisecondsOf, timeText } from './backup-folder';
+import { millisecondsOf, timeText } from './folder';
 
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?) ?(Z|[+-]\d\d:?\d\d)$/i;
 /** Timestamps since 1974 have 17 digits or more, so no count of seconds or milliseconds is taken for one. */

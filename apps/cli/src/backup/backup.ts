@@ -1,0 +1,89 @@
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { isShardCount } from '@synod/consistent-hashing';
+import { checkEmpty, saveBackup } from '@synod/backup';
+import { UsageError } from '@synod/service-kit';
+import { inPrivateFolder, takeSnapshot } from './coordination';
+import { createBackupFolder, openFolder, summaryOf, withBar } from './folder';
+import { addFollowCommand } from './follow';
+import { addInspectCommands } from './inspect';
+import { parseMoment } from './moments';
+import { restore } from './restore';
+import type { FolderOptions } from './stopped-folders';
+import { repeated } from '../security/repeated';
+import { type EndpointOptions, withClient, withEndpoints } from '../session';
+
+type SaveOptions = EndpointOptions & Partial<FolderOptions> & { readonly storeOnly?: boolean; readonly json?: boolean };
+
+export function backupCommand(): Command {
+  const backup = new Command('backup').description(
+    'Save the cluster to a folder or to S3, and restore it into a new cluster.',
+  );
+  withEndpoints(backup.command('save'))
+    .description('Save the store, the coordination keys and the users. Clients can continue to write.')
+    .argument('<folder>', 'a new or empty folder, or s3://BUCKET/FOLDER')
+    .option('--store-only', 'leave out the coordination keys and the users')
+    .optionsGroup('After a disaster, without a cluster:')
+    .addOption(
+      new Option('--data-dir <folder>', 'data folder of a stopped storage node; give every folder that is left')
+        .argParser(repeated)
+        .conflicts(['endpoints', 'certsDir', 'user', 'credentials', 'cacert', 'cert', 'key']),
+    )
+    .option('--allow-missing-shards', 'leave out the shards that none of the folders has')
+    .option('--allow-partial-transactions', 'keep all writes, even if an older copy lacks part of a transaction')
+    .option('--shards <count>', 'number of shards of the lost cluster, if the keys do not show it', shardCount)
+    .option('--json', 'print the report as one JSON object')
+    .action(save);
+  addFollowCommand(backup);
+  addInspectCommands(backup);
+  withEndpoints(backup.command('restore'))
+    .description('Write a backup into an empty cluster of any size, or continue an interrupted restore.')
+    .argument('<folder>')
+    .option(
+      '--at <time>',
+      'moment of a followed folder, such as 2027-01-31T14:05:00Z; by default the latest',
+      parseMoment,
+    )
+    .option('--store-only', 'leave out the coordination keys and the users')
+    .action(restore);
+  return backup;
+}
+
+async function save(folder: string, { dataDir, ...options }: SaveOptions): Promise<void> {
+  if (dataDir !== undefined) return saveStopped(folder, { ...options, dataDir });
+  const { allowMissingShards, allowPartialTransactions, shards, json } = options;
+  if ((allowMissingShards ?? allowPartialTransactions ?? shards ?? json) !== undefined)
+    throw new UsageError('--allow-missing-shards, --allow-partial-transactions, --shards and --json need a --data-dir');
+  await checkEmpty(openFolder(folder));
+  const manifest = await withClient(options, (client, target) =>
+    inPrivateFolder(async (scratch) => {
+      const snapshot = options.storeOnly === true ? undefined : await takeSnapshot(target, scratch);
+      const created = await createBackupFolder(folder);
+      return withBar((onProgress) => saveBackup(client.store, created, { onProgress, snapshot }));
+    }),
+  );
+  process.stdout.write(`Saved ${summaryOf(manifest)}.\n`);
+}
+
+async function saveStopped(folder: string, options: SaveOptions & FolderOptions): Promise<void> {
+  // Only this command needs the code of the storage nodes.
+  const { reportObject, reportText, saveFolders } = await import('./stopped-folders.js');
+  const warnings: string[] = [];
+  const warn = (warning: string): void => void warnings.push(warning);
+  const saved = await withBar((onProgress) =>
+    saveFolders(folder, options, {
+      folder: openFolder(folder),
+      create: () => createBackupFolder(folder),
+      warn,
+      onProgress,
+    }),
+  ).finally(() => {
+    for (const warning of warnings) process.stderr.write(`warning: ${warning.replaceAll(/\p{Cc}/gu, ' ')}\n`);
+  });
+  if (options.json === true) process.stdout.write(`${JSON.stringify({ ...reportObject(saved), warnings })}\n`);
+  else process.stdout.write(`${reportText(saved.rescued)}Saved ${summaryOf(saved.manifest)}.\n`);
+}
+
+function shardCount(given: string): number {
+  if (/^\d+$/.test(given) && isShardCount(Number(given))) return Number(given);
+  throw new InvalidArgumentError('expected a power of two up to 16384');
+}
