@@ -41,6 +41,8 @@ const RENEWAL_PAUSES = 5;
 const SLOW_SILENCE_MS = 600_000;
 /** Maximum size of an answer that is read whole. A page of 1,000 escaped keys has at most 4 MB. */
 const ANSWER_BYTES_MAX = 16 * 2 ** 20;
+/** Maximum size of an object that is read whole. */
+const OBJECT_BYTES_MAX = 2 ** 30;
 const PORTS = { clock: systemClock, timers: systemTimers, random: systemRandom };
 const VERBS = { GET: 'read', HEAD: 'read', PUT: 'write', POST: 'write', DELETE: 'delete' } as const;
 
@@ -64,6 +66,18 @@ export class S3Requests {
         ? broken(request, 'the answer is not that of S3, or incomplete')
         : refusal(actionOf(request), 200, code);
     }, request.signal);
+  }
+
+  /** Reads a whole object, and begins again if the connection breaks. */
+  download(name: ObjectName): Promise<Buffer> {
+    const request = { ...name, method: 'GET' } as const;
+    return this.retry(async () => {
+      const response = await this.send(request);
+      const bytes = await bytesOf(response, request, OBJECT_BYTES_MAX);
+      // A proxy may send its own page with status 200.
+      if (response.headers.etag === undefined) throw broken(request, 'the answer is not the object');
+      return bytes;
+    });
   }
 
   /** Repeats an idempotent action with backoff while the server is unavailable. */
@@ -180,16 +194,20 @@ function actionOf({ method, bucket, key, query }: S3Request): string {
 }
 
 async function bodyOf(response: IncomingMessage, request: S3Request): Promise<string> {
+  return (await bytesOf(response, request, ANSWER_BYTES_MAX)).toString();
+}
+
+async function bytesOf(response: IncomingMessage, request: S3Request, bytesMax: number): Promise<Buffer> {
   const pieces: Buffer[] = [];
   let bytes = 0;
   try {
     for await (const piece of response as AsyncIterable<Buffer>) {
       pieces.push(piece);
-      if ((bytes += piece.length) > ANSWER_BYTES_MAX) break;
+      if ((bytes += piece.length) > bytesMax) break;
     }
   } catch {
     throw broken(request, 'the connection broke');
   }
-  if (bytes > ANSWER_BYTES_MAX) throw broken(request, 'the answer is too large');
-  return Buffer.concat(pieces).toString();
+  if (bytes > bytesMax) throw broken(request, 'the answer is too large');
+  return Buffer.concat(pieces);
 }

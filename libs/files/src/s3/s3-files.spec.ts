@@ -60,6 +60,19 @@ function digits(count: number, etag = '"v1"'): Answer {
 }
 const read = async (): Promise<string> => String(await readWhole(s3, 's3://bucket/key', '10 v1'));
 
+describe('a read of a whole object', () => {
+  it('begins again after a broken connection, and after the page of a proxy', async () => {
+    answers = [digits(2), say(200, '<html>'), say(200, '0123456789', { etag: '1' })];
+    expect(String(await s3.get('s3://bucket/key'))).toBe('0123456789');
+  });
+
+  it('tells a missing object from a missing bucket', async () => {
+    answers = [say(404, error('NoSuchKey')), say(404, error('NoSuchBucket'))];
+    expect(await s3.get('s3://bucket/key')).toBeUndefined();
+    await expect(s3.get('s3://bucket/key')).rejects.toThrow('create the bucket');
+  });
+});
+
 describe('a read', () => {
   it('continues where a connection broke, in the same version, however often that happens', async () => {
     answers = [digits(2), say(503, error('SlowDown')), digits(2), digits(2), digits(2), digits(2)];

@@ -50,6 +50,12 @@ export class S3Files implements FileSystem {
     return this.pages(objectOf(folder), prefix, {}, signal);
   }
 
+  /** Yields pages of a folder's direct entries, in the order of their names. Some servers ignore `after`, and begin with the first name. */
+  listAfter(folder: Path, prefix: string, after?: string): AsyncIterable<Entry[]> {
+    const name = objectOf(folder);
+    return this.pages(name, prefix, { delimiter: '/', ...(after && { 'start-after': asPrefix(name.key) + after }) });
+  }
+
   async growingStamp(_path: Path, { stamp }: FileInfo): Promise<string> {
     return stamp;
   }
@@ -63,6 +69,19 @@ export class S3Files implements FileSystem {
 
   create(path: Path, spool: string): Sink {
     return new ObjectSink(this.requests, objectOf(path), spool);
+  }
+
+  /** Reads an object that fits in memory, with one request. Returns undefined if there is none. */
+  get(path: Path): Promise<Buffer | undefined> {
+    return this.requests.download(objectOf(path)).catch((error: unknown) => {
+      if (error instanceof S3Error && error.s3Code === 'NoSuchBucket') throw error;
+      return ignoreAbsence(error);
+    });
+  }
+
+  /** Writes an object with one request. */
+  async put(path: Path, body: Buffer): Promise<void> {
+    await this.requests.call({ ...objectOf(path), method: 'PUT', body });
   }
 
   /** Writes a small object unless it exists. A server without conditional writes replaces the object. */
