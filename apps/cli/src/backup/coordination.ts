@@ -62,6 +62,8 @@ export async function prepareCoordination(
     );
   });
   const [file, into] = [path.join(scratch, 'snapshot'), path.join(scratch, 'records')];
+  // The snapshot of a full backup that turned out bad may have been here before.
+  await rm(into, { force: true });
   await pipeline(readSnapshot(folder, saved), createWriteStream(file));
   await runTool({ kind: 'export', file, into });
   return () => restore.run(recordsIn(into));

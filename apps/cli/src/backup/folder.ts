@@ -1,25 +1,18 @@
 // Parts that the commands of `synod backup` share.
-import { mkdir } from 'node:fs/promises';
-import path from 'node:path';
-import { type BackupFolder, BucketFolder, type Manifest, type OnProgress, totalsOf } from '@synod/backup';
+import { type BackupFolder, BucketFolder, LocalFolder, type Manifest, type OnProgress, totalsOf } from '@synod/backup';
 import { filesOf, isS3, LASTING, resolvePlace } from '@synod/files';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { openDisk } from '@synod/runtime';
 import { progressBar } from '../terminal';
 import { countText, durationText, sizeText } from '../units';
 
 /** @throws {SynodError} `invalid-argument` for a URL other than `s3://` */
 export function openFolder(folder: string): BackupFolder {
   const place = resolvePlace(folder);
-  return isS3(place) ? new BucketFolder(filesOf(process.env, LASTING).s3, place) : openDisk(folder);
+  return isS3(place) ? new BucketFolder(filesOf(process.env, LASTING).s3, place) : new LocalFolder(folder);
 }
 
 export async function createBackupFolder(folder: string): Promise<BackupFolder> {
-  if (isS3(folder)) return openFolder(folder);
-  // The backup contains the data of all users, without encryption.
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  await openDisk(path.dirname(path.resolve(folder))).syncDirectory('');
-  return openDisk(folder);
+  return isS3(resolvePlace(folder)) ? openFolder(folder) : LocalFolder.create(folder);
 }
 
 export function summaryOf(manifest: Manifest): string {

@@ -1,15 +1,18 @@
 import type { FollowEvent } from '@synod/backup';
 import { unreachable } from '@synod/invariant';
+import { SynodError } from '@synod/runtime';
 import { lagText, print, summaryOf, timeText, warn } from './folder';
+import { damageText } from './moments';
 
-/** Pause between two lines about the lag, and between two warnings about the cluster. */
+/** Pause between two lines about the lag, and between two warnings of one kind. */
 const REPORT_MS = 60_000;
 
 /** Prints the events of a follower, and its lag once a minute, also while the cluster is silent. */
 export class Reports implements Disposable {
   private currentTs: bigint | undefined;
   private isAnnounced = false;
-  private warnedAtMs = -Infinity;
+  /** Time of the last warning about each kind of error. */
+  private readonly warnedAtMs = new Map<string, number>();
   private readonly timer = setInterval(() => this.printLag(), REPORT_MS);
 
   add(event: FollowEvent): void {
@@ -29,10 +32,14 @@ export class Reports implements Disposable {
           `GAP: the store has forgotten its changes after ${timeText(event.afterTs)}, so no moment from then until the next full backup ` +
             'can be restored; to bridge longer pauses, raise "synod settings --retention"',
         );
+      case 'damage':
+        this.isAnnounced = false;
+        return warn(damageText(event.error));
+      case 'rewound':
+        this.isAnnounced = false;
+        return warn(`the folder lacks changes after ${timeText(event.afterTs)}; saving them again`);
       case 'interrupted':
-        if (performance.now() - this.warnedAtMs < REPORT_MS) return;
-        this.warnedAtMs = performance.now();
-        return warn(`${event.error.message}; trying again`);
+        return this.warnOf(event.error);
       default:
         return unreachable(event);
     }
@@ -40,6 +47,14 @@ export class Reports implements Disposable {
 
   [Symbol.dispose](): void {
     clearInterval(this.timer);
+  }
+
+  private warnOf(error: Error): void {
+    const kind = error instanceof SynodError ? error.kind : 'other';
+    if (performance.now() - (this.warnedAtMs.get(kind) ?? -Infinity) < REPORT_MS) return;
+    this.warnedAtMs.set(kind, performance.now());
+    this.isAnnounced = false;
+    warn(`${error.message}; ${kind === 'no-space' ? 'free some space, or shorten --keep; ' : ''}trying again`);
   }
 
   private printLag(): void {

@@ -1,9 +1,15 @@
 import type { Command } from 'commander';
-import { Catalog, isFollowed, verifyBackup, verifyFollowed } from '@synod/backup';
+import { recentCoverage, verifyBackup, verifyFollowed, wholeCoverage } from '@synod/backup';
 import { SynodError } from '@synod/runtime';
-import { lagMsOf, lagText, openFolder, print, summaryOf, timeText, withBar } from './folder';
-import { windowsText } from './moments';
+import { lagMsOf, lagText, print, summaryOf, timeText, withBar } from './folder';
+import { coverageText, damageText, openCatalog } from './moments';
 import { durationText, parseDuration } from '../units';
+
+interface StatusOptions {
+  readonly maxLag?: number;
+  readonly all?: boolean;
+  readonly json?: boolean;
+}
 
 /** Adds the commands that read a backup without a cluster. */
 export function addInspectCommands(backup: Command): void {
@@ -11,7 +17,8 @@ export function addInspectCommands(backup: Command): void {
     .command('status')
     .description('Show the moments that a followed folder can restore, its gaps and its lag. Needs no cluster.')
     .argument('<folder>')
-    .option('--max-lag <duration>', 'exit with 1 if the latest moment is older', parseDuration)
+    .option('--max-lag <duration>', 'exit with 1 if the latest moment is older, or lacks a file', parseDuration)
+    .option('--all', 'in a large folder, also list the time before the latest full backup')
     .option('--json', 'print one JSON object')
     .action(status);
   backup
@@ -21,12 +28,12 @@ export function addInspectCommands(backup: Command): void {
     .action(verify);
 }
 
-async function status(place: string, options: { readonly maxLag?: number; readonly json?: boolean }): Promise<void> {
-  const folder = openFolder(place);
-  if (!(await isFollowed(folder)))
+async function status(place: string, options: StatusOptions): Promise<void> {
+  const catalog = openCatalog(place);
+  if (!(await catalog.isFollowed()))
     throw new SynodError('not-found', 'the folder has no files of "synod backup follow"');
-  const catalog = await Catalog.read(folder);
-  const windows = catalog.windows();
+  const coverage = await (options.all === true ? wholeCoverage(catalog) : recentCoverage(catalog));
+  const { windows, endsInGap, uncheckedFromTs } = coverage;
   const latestTs = windows.at(-1)?.throughTs;
   const lagMs = latestTs === undefined ? undefined : lagMsOf(latestTs);
   if (options.json === true) {
@@ -36,27 +43,34 @@ async function status(place: string, options: { readonly maxLag?: number; readon
       fromTimestamp: String(fromTs),
       throughTimestamp: String(throughTs),
     }));
-    print(JSON.stringify({ windows: spans, lagMs: lagMs ?? null }));
+    const uncheckedFrom = uncheckedFromTs === undefined ? null : timeText(uncheckedFromTs);
+    const damage = [...catalog.damage.values()].map(damageText);
+    print(JSON.stringify({ windows: spans, lagMs: lagMs ?? null, uncheckedFrom, damage }));
   } else {
-    print(windowsText(catalog));
+    print(coverageText(coverage, catalog));
     if (latestTs !== undefined) print(`Its latest moment was ${lagText(latestTs)} ago.`);
   }
-  if (options.maxLag === undefined || (lagMs ?? Infinity) <= options.maxLag) return;
   const advice = 'check that "synod backup follow" runs, and read its warnings';
-  throw new SynodError(
-    'failed-precondition',
-    `the backup lags by more than ${durationText(options.maxLag)}; ${advice}`,
-  );
+  if (windows.length === 0 && catalog.damage.size > 0)
+    throw new SynodError('corrupt', `the folder can restore no moment; ${advice}`);
+  if (options.maxLag === undefined) return;
+  if ((lagMs ?? Infinity) > options.maxLag)
+    throw new SynodError(
+      'failed-precondition',
+      `the backup lags by more than ${durationText(options.maxLag)}; ${advice}`,
+    );
+  if (endsInGap) throw new SynodError('failed-precondition', `the folder cannot restore its latest changes; ${advice}`);
 }
 
 async function verify(place: string): Promise<void> {
-  const folder = openFolder(place);
-  if (await isFollowed(folder)) {
-    const catalog = await withBar((onProgress) => verifyFollowed(folder, onProgress));
-    if (catalog.fulls.length === 0) throw new SynodError('failed-precondition', windowsText(catalog));
-    process.stdout.write(`The files are intact. ${windowsText(catalog)}\n`);
-    return;
+  const catalog = openCatalog(place);
+  if (await catalog.isFollowed()) {
+    const coverage = await withBar((onProgress) => verifyFollowed(catalog, onProgress));
+    const text = coverageText(coverage, catalog);
+    if (catalog.damage.size > 0) throw new SynodError('corrupt', `the folder has bad files. ${text}`);
+    if (coverage.windows.length === 0) throw new SynodError('failed-precondition', text);
+    return print(`The files are intact. ${text}`);
   }
-  const manifest = await withBar((onProgress) => verifyBackup(folder, onProgress));
+  const manifest = await withBar((onProgress) => verifyBackup(catalog.folder, onProgress));
   process.stdout.write(`The backup is intact: ${summaryOf(manifest)}.\n`);
 }

@@ -1,10 +1,22 @@
 // The moments of a followed folder, as a person names and reads them.
 import { InvalidArgumentError } from 'commander';
-import { type BackupFolder, Catalog, isFollowed, type Moment, type Window } from '@synod/backup';
+import {
+  type BadFile,
+  Catalog,
+  type Coverage,
+  type Moment,
+  type MomentOptions,
+  openMoment,
+  recentCoverage,
+  SNAPSHOT_FILE,
+  type Window,
+} from '@synod/backup';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import { millisecondsOf, timeText } from './folder';
+import { millisecondsOf, openFolder, timeText, warn, withBar } from './folder';
 
+/** Number of bad files that a message names. */
+const DAMAGE_COUNT_MAX = 10;
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?) ?(Z|[+-]\d\d:?\d\d)$/i;
 /** Timestamps since 1974 have 17 digits or more, so no count of seconds or milliseconds is taken for one. */
 const TIMESTAMP = /^\d{17,19}$/;
@@ -22,41 +34,57 @@ export function parseMoment(text: string): bigint {
   return (BigInt(timeMs + 1) << LOGICAL_BITS) - 1n;
 }
 
+export function openCatalog(place: string): Catalog {
+  return new Catalog(openFolder(place), () => BigInt(Date.now()) << LOGICAL_BITS);
+}
+
 /**
- * Returns the moment that a restore writes; undefined for a backup of `synod backup save`.
- * @param atTs by default the end of the latest changes. If those follow a gap, the user must choose.
- * @throws {SynodError} `failed-precondition` if the folder does not have the moment
+ * Reads and checks the moment that a restore writes. Returns undefined for a backup of `synod backup save`.
+ * @throws {SynodError} if the folder does not have the moment. If the latest changes follow a gap, the user must choose a moment.
  */
-export async function chooseMoment(folder: BackupFolder, atTs: bigint | undefined): Promise<Moment | undefined> {
-  if (!(await isFollowed(folder))) {
+export async function readMoment(catalog: Catalog, options: MomentOptions): Promise<Moment | undefined> {
+  const { atTs } = options;
+  const moment = await withBar((onProgress) => openMoment(catalog, { ...options, onProgress }));
+  const damage = [...catalog.damage.values()];
+  if (moment !== undefined) {
+    for (const error of damage) warn(`${damageText(error)}; other files stand in for it`);
+    return moment;
+  }
+  if (!(await catalog.isFollowed())) {
     if (atTs === undefined) return undefined;
     throw new SynodError(
       'failed-precondition',
       '--at needs a folder of "synod backup follow"; a backup of "synod backup save" has only one moment',
     );
   }
-  const catalog = await Catalog.read(folder);
-  const changesTs = catalog.lastSegment?.throughTs ?? 0n;
-  const restorableTs = catalog.windows().at(-1)?.throughTs ?? 0n;
-  const ts = atTs ?? (changesTs > restorableTs ? changesTs : restorableTs);
-  const moment = catalog.moment(ts);
-  if (moment !== undefined) return moment;
   const wanted = atTs === undefined ? 'its latest changes; choose a time with --at' : timeText(atTs);
-  throw new SynodError('failed-precondition', `the folder cannot restore ${wanted}. ${windowsText(catalog)}`);
+  const advice = damage.some(({ file }) => file.endsWith(SNAPSHOT_FILE)) ? ' --store-only needs no snapshot.' : '';
+  const text = coverageText(await recentCoverage(catalog, atTs), catalog);
+  throw new SynodError(
+    damage[0]?.kind ?? 'failed-precondition',
+    `the folder cannot restore ${wanted}. ${text}${advice}`,
+  );
 }
 
-/** Describes the moments that a folder can restore, and the gaps between them, in sentences. */
-export function windowsText(catalog: Catalog): string {
-  const windows = catalog.windows();
-  const last = windows.at(-1);
+/** Describes the moments that a folder can restore, the gaps between them and its bad files, in sentences. */
+export function coverageText({ windows, endsInGap, uncheckedFromTs }: Coverage, { damage }: Catalog): string {
   const sentences = windows.map((window, index) => {
     const span = spanText(window);
     return index === 0 ? `It has the store ${span}.` : `After a GAP, it has the store ${span}.`;
   });
-  if (last === undefined) sentences.push('It has no finished full backup.');
-  else if ((catalog.lastSegment?.throughTs ?? 0n) > last.throughTs)
-    sentences.push('After a GAP, it has changes without a finished full backup.');
-  return [...sentences, ...catalog.damage.map(({ message }) => `Damage: ${message}.`)].join(' ');
+  if (windows.length === 0) sentences.push(`It has no ${damage.size === 0 ? 'finished' : 'intact'} full backup.`);
+  else if (endsInGap) sentences.push('After a GAP, it has changes without a finished full backup.');
+  if (uncheckedFromTs !== undefined)
+    sentences.push(
+      `Its files go back to ${timeText(uncheckedFromTs)}; "synod backup status --all" checks the other moments.`,
+    );
+  for (const error of [...damage.values()].slice(0, DAMAGE_COUNT_MAX)) sentences.push(`Damage: ${damageText(error)}.`);
+  if (damage.size > DAMAGE_COUNT_MAX) sentences.push(`In all, ${damage.size} files are bad.`);
+  return sentences.join(' ');
+}
+
+export function damageText({ file, problem }: BadFile): string {
+  return `${file} ${problem}`;
 }
 
 function spanText({ fromTs, throughTs }: Window): string {

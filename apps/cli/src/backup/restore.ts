@@ -1,8 +1,9 @@
-import { type Manifest, restoreBackup, type RestoredCoordination, restoreMoment } from '@synod/backup';
-import { type ErrorKind, openDisk, SynodError } from '@synod/runtime';
-import { inPrivateFolder, prepareCoordination, reportCoordination } from './coordination';
-import { openFolder, timeText, withBar } from './folder';
-import { chooseMoment } from './moments';
+import { restoreBackup, type RestoredCoordination, restoreMoment, type RestoreRest } from '@synod/backup';
+import { type ErrorKind, SynodError } from '@synod/runtime';
+import { prepareCoordination, reportCoordination } from './coordination';
+import { print, timeText, withBar } from './folder';
+import { openCatalog, readMoment } from './moments';
+import { withScratch } from './scratch';
 import { type EndpointOptions, withClient } from '../session';
 import { countText } from '../units';
 
@@ -12,26 +13,22 @@ export type RestoreOptions = EndpointOptions & { readonly storeOnly?: boolean; r
 const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown', 'no-space'];
 
 export async function restore(place: string, options: RestoreOptions): Promise<void> {
-  const folder = openFolder(place);
-  const moment = await chooseMoment(folder, options.at);
-  if (moment !== undefined) {
-    const [time, fullTime] = [moment.ts, moment.full.manifest.timestamp].map(timeText);
-    process.stdout.write(`Restoring the store as of ${time}, from the full backup of ${fullTime} and later changes.\n`);
-  }
+  const catalog = openCatalog(place);
   let others: RestoredCoordination | undefined;
   const { written, earlier, expired, conflicting } = await withClient(options, ({ store, etcd }) =>
-    inPrivateFolder((scratch) => {
-      const rest = async ({ coordination }: Manifest) => {
+    withScratch(async (scratch, temporary) => {
+      const rest: RestoreRest = async ({ coordination }, folder) => {
         if (coordination === undefined || options.storeOnly === true) return undefined;
-        const write = await prepareCoordination(etcd, moment?.full.folder ?? folder, coordination, scratch);
+        const write = await prepareCoordination(etcd, folder, coordination, temporary);
         return async () => void (others = await write());
       };
-      return withBar((onProgress) =>
-        moment === undefined
-          ? restoreBackup(store, folder, onProgress, rest)
-          : restoreMoment(store, folder, moment, { scratch: openDisk(scratch), onProgress, rest }),
-      ).catch(explainInterruption);
-    }),
+      const moment = await readMoment(catalog, { atTs: options.at, scratch, rest });
+      if (moment === undefined)
+        return withBar((onProgress) => restoreBackup(store, catalog.folder, { onProgress, rest, scratch }));
+      const [time, fullTime] = [moment.timestamp, moment.full.manifest.timestamp].map(timeText);
+      print(`Restoring the store as of ${time}, from the full backup of ${fullTime} and later changes.`);
+      return withBar((onProgress) => restoreMoment(store, moment, onProgress));
+    }).catch(explainInterruption),
   );
   if (earlier > 0) process.stdout.write(`Continued an interrupted restore after ${countText(earlier, 'key')}.\n`);
   process.stdout.write(`Restored ${countText(written, 'key')}.\n`);

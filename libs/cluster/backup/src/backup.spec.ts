@@ -26,7 +26,8 @@ function storeOf(shardCount: number) {
       await time.until(saveBackup(client, folder, { partBytes: 1, onProgress }));
       return folder;
     },
-    restore: (folder: MemoryFolder, onProgress?: OnProgress) => time.until(restoreBackup(client, folder, onProgress)),
+    restore: (folder: MemoryFolder, onProgress?: OnProgress) =>
+      time.until(restoreBackup(client, folder, { onProgress })),
     contents: async () => {
       const { rows } = await time.until(client.kv.scan({ limit: 10_000 }));
       return Object.fromEntries(rows.map(({ key, value }) => [key.toString(), value.toString()]));
@@ -203,7 +204,7 @@ describe('saving rows without a cluster', () => {
   it('the rows of a partly restored store are refused', async () => {
     const folder = new MemoryFolder();
     await expect(saveRows(folder, origin, pagesOf('a', MARKER_KEY))).rejects.toThrow('only partly restored');
-    expect(await folder.list()).toEqual([]);
+    expect(await folder.list({})).toEqual([]);
   });
 
   it('a restore does not continue with other rows of the same timestamp', async () => {

@@ -1,6 +1,6 @@
-import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
+import { FORMATS, OLDEST_FORMATS } from '@synod/runtime';
 import * as z from 'zod';
-import { type BackupFolder, damaged, readFile, sha256, writeFile } from './files';
+import { type BackupFolder, BadFile, MissingFile, readFile, sha256 } from './files';
 import type { Part } from './part';
 import type { SavedSnapshot } from './snapshot-file';
 
@@ -41,10 +41,7 @@ const manifestSchema = z.object({
 export async function writeManifest(folder: BackupFolder, manifest: Manifest): Promise<void> {
   const backup = { ...manifest, timestamp: String(manifest.timestamp) };
   const envelope = { format: formatOf(manifest), sha256: sha256(JSON.stringify(backup)), backup };
-  await writeFile(folder, `${MANIFEST_FILE}.tmp`, Buffer.from(`${JSON.stringify(envelope, undefined, 2)}\n`));
-  await folder.syncDirectory('');
-  await folder.rename(`${MANIFEST_FILE}.tmp`, MANIFEST_FILE);
-  await folder.syncDirectory('');
+  await folder.write(MANIFEST_FILE, Buffer.from(`${JSON.stringify(envelope, undefined, 2)}\n`));
 }
 
 /** Returns the oldest format that holds the backup. An earlier release must refuse a backup that it would restore only in part. */
@@ -53,22 +50,24 @@ function formatOf({ collections, coordination }: Manifest): number {
   return coordination === undefined ? OLDEST_FORMATS.backup : COORDINATION_FORMAT;
 }
 
-/** @throws {SynodError} `corrupt` if the manifest is missing or damaged; `failed-precondition` if its format is unknown */
+/** @throws {BadFile} `corrupt` if the manifest is missing or damaged; `failed-precondition` if its format is unknown */
 export async function readManifest(folder: BackupFolder): Promise<Manifest> {
-  const bytes = await readFile(folder, MANIFEST_FILE);
-  if (bytes === undefined)
-    throw damaged(`${MANIFEST_FILE} is missing, so the backup was cut short or the folder is wrong`);
+  const bytes = await readFile(folder, MANIFEST_FILE).catch((error: unknown) => {
+    if (!(error instanceof MissingFile)) throw error;
+    throw new BadFile(MANIFEST_FILE, 'is missing, so the backup was cut short or the folder is wrong');
+  });
   const envelope = envelopeSchema.safeParse(parseJson(bytes)).data;
-  if (envelope === undefined) throw damaged(`${MANIFEST_FILE} is malformed`);
+  if (envelope === undefined) throw new BadFile(MANIFEST_FILE, 'is malformed');
   if (envelope.format < OLDEST_FORMATS.backup || envelope.format > FORMAT) {
-    throw new SynodError(
+    throw new BadFile(
+      MANIFEST_FILE,
+      `has format ${envelope.format}, and this release reads formats up to ${FORMAT}; use the release that saved the backup`,
       'failed-precondition',
-      `the backup has format ${envelope.format}, and this release reads formats up to ${FORMAT}; use the release that saved the backup`,
     );
   }
-  if (checksumOf(envelope.backup) !== envelope.sha256) throw damaged(`${MANIFEST_FILE} has a wrong checksum`);
+  if (checksumOf(envelope.backup) !== envelope.sha256) throw new BadFile(MANIFEST_FILE, 'has a wrong checksum');
   const manifest = manifestSchema.safeParse(envelope.backup).data;
-  if (manifest === undefined) throw damaged(`${MANIFEST_FILE} is malformed`);
+  if (manifest === undefined) throw new BadFile(MANIFEST_FILE, 'is malformed');
   return manifest;
 }
 

@@ -1,6 +1,8 @@
 import { isOrderedKey, type Row } from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
-import { type BackupFolder, damaged, readFile, sha256, writeFile } from './files';
+import { type BackupFolder, BadFile, readFile, sha256 } from './files';
+import type { OnProgress } from './progress';
+import { readAhead } from './workers';
 
 /**
  * Data file of a backup, called a part. Each part contains some of the rows, has its own checksum and fits in memory. An interrupted
@@ -11,6 +13,11 @@ export interface Part {
   readonly keyCount: number;
   readonly bytes: number;
   readonly sha256: string;
+}
+
+interface CheckedPart {
+  readonly file: string;
+  readonly contents: Buffer;
 }
 
 export type SavedRow = Omit<Row, 'version'>;
@@ -54,24 +61,50 @@ export class PartWriter {
     const file = `${String(this.parts.length).padStart(6, '0')}.rows`;
     this.parts.push({ file, keyCount: this.keyCount, bytes: contents.length, sha256: sha256(contents) });
     [this.pages, this.keyCount, this.bytes] = [[], 0, 0];
-    await writeFile(this.folder, file, contents);
+    await this.folder.write(file, contents);
   }
 }
 
 /**
  * Reads a data file of a backup and checks its checksum.
- * @throws {SynodError} `corrupt` if the file differs from its entry in the manifest
+ * @throws {BadFile} if the file differs from its entry in the manifest
  */
 export async function readPart(folder: BackupFolder, part: Part): Promise<IterableIterator<SavedRow>> {
-  const { file, bytes } = part;
-  const contents = await readFile(folder, file);
-  if (contents === undefined) throw damaged(`${file} is missing`);
-  if (contents.length !== bytes) throw damaged(`${file} has ${contents.length} bytes instead of ${bytes}`);
-  if (sha256(contents) !== part.sha256) throw damaged(`${file} has a wrong checksum`);
-  return rowsOf(new ByteReader(contents, file));
+  return rowsOf(await checkedPart(folder, part));
 }
 
-function* rowsOf(from: ByteReader): Generator<SavedRow> {
+/** Yields the checked contents of parts in order, and reads ahead. @throws {BadFile} */
+export async function* readParts(
+  folder: BackupFolder,
+  parts: readonly Part[],
+  onProgress?: OnProgress,
+): AsyncGenerator<CheckedPart> {
+  let index = 0;
+  for await (const checked of readAhead(parts, (part) => checkedPart(folder, part))) {
+    onProgress?.({ phase: 'verifying', fraction: index++ / parts.length });
+    yield checked;
+  }
+}
+
+/** Yields the rows of each part. @throws {BadFile} */
+export async function* readRows(
+  folder: BackupFolder,
+  parts: readonly Part[],
+  onProgress?: OnProgress,
+): AsyncGenerator<SavedRow[]> {
+  for await (const checked of readParts(folder, parts, onProgress)) yield [...rowsOf(checked)];
+}
+
+async function checkedPart(folder: BackupFolder, part: Part): Promise<CheckedPart> {
+  const { file, bytes } = part;
+  const contents = await readFile(folder, file);
+  if (contents.length !== bytes) throw new BadFile(file, `has ${contents.length} bytes instead of ${bytes}`);
+  if (sha256(contents) !== part.sha256) throw new BadFile(file, 'has a wrong checksum');
+  return { file, contents };
+}
+
+function* rowsOf({ file, contents }: CheckedPart): Generator<SavedRow> {
+  const from = new ByteReader(contents, file);
   while (!from.isAtEnd) {
     const [key, value, deadline] = [from.blob(), from.blob(), from.int64()];
     yield { key, value, deadline: deadline === NO_DEADLINE ? undefined : deadline };

@@ -14,17 +14,20 @@ export const MARKER_KEY = '\0synod/restore';
 export class RestoreMarker {
   /** Prefix of the restore marker's value. The prefix identifies the backup, and is followed by the number of restored parts. */
   private readonly label: string;
+  /** Fields of the label that stay the same if other files give the same moment. */
+  private readonly momentFields: readonly string[] | undefined;
   private value: string | undefined;
 
   constructor(
     private readonly store: StoreClient,
     { clusterId, timestamp, fromFolders, parts }: Manifest,
     /** Moment to restore, if changes are added to the backup. */
-    atTs?: bigint,
+    moment?: { readonly timestamp: bigint; readonly digest: string },
   ) {
     // Different sets of folders can give different backups with the same timestamp.
     const contents = fromFolders === undefined ? '' : `contents ${sha256(JSON.stringify(parts)).slice(0, 16)}, `;
-    const changes = atTs === undefined ? '' : `--at ${atTs}, `;
+    const changes = moment === undefined ? '' : `--at ${moment.timestamp}, changes ${moment.digest}, `;
+    this.momentFields = moment && [`cluster ${clusterId}`, `--at ${moment.timestamp}`];
     this.label = `cluster ${clusterId}, timestamp ${timestamp}, ${contents}${changes}part `;
   }
 
@@ -36,6 +39,9 @@ export class RestoreMarker {
   async claim(): Promise<number> {
     this.value = (await this.store.direct.get(Buffer.from(MARKER_KEY))).value?.toString();
     if (this.value?.startsWith(this.label) === true) return Number(this.value.slice(this.label.length));
+    const fields = this.value?.split(', ') ?? [];
+    // The same rows come in another order, so all are written again.
+    if (this.momentFields?.every((field) => fields.includes(field)) === true) return 0;
     if (this.value !== undefined)
       throw refusal(
         `the restore of another backup is unfinished (${this.value}); finish that restore, or ${NEW_CLUSTER}`,

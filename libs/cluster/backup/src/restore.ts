@@ -3,11 +3,11 @@ import { isOrderedKey, TTL_MS_MAX } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BackupFolder } from './files';
-import type { Manifest } from './manifest';
+import { type Manifest, readManifest } from './manifest';
 import { readPart, type SavedRow } from './part';
 import type { OnProgress } from './progress';
 import { RestoreMarker } from './restore-marker';
-import { verifyBackup } from './verify';
+import { fetchParts, type Scratch } from './scratch';
 import { inWorkers } from './workers';
 import { CollectionRows } from './collection-rows';
 
@@ -22,8 +22,15 @@ export interface Restored {
   conflicting: number;
 }
 
-/** Prepares the restore of what a backup has besides the store, without writing. Returns the function that writes. */
-export type RestoreRest = (manifest: Manifest) => Promise<(() => Promise<void>) | undefined>;
+/** Reads and checks what a backup has besides the store, without writing. Returns the function that writes. */
+export type RestoreRest = (manifest: Manifest, folder: BackupFolder) => Promise<(() => Promise<void>) | undefined>;
+
+interface RestoreOptions {
+  readonly onProgress?: OnProgress | undefined;
+  readonly rest?: RestoreRest | undefined;
+  /** Place for copies of the checked parts. Without it, they are read twice. */
+  readonly scratch?: Scratch | undefined;
+}
 
 /** Rows after which a restore records its progress. */
 export interface SourcePart {
@@ -60,15 +67,15 @@ const PARALLEL_INSERTS = 4_096;
 export async function restoreBackup(
   client: StoreClient,
   folder: BackupFolder,
-  onProgress?: OnProgress,
-  rest?: RestoreRest,
+  { onProgress, rest, scratch }: RestoreOptions = {},
 ): Promise<Restored> {
-  const manifest = await verifyBackup(folder, onProgress);
-  const restoreRest = await rest?.(manifest);
+  const manifest = await readManifest(folder);
+  const restoreRest = await rest?.(manifest, folder);
+  const checked = await fetchParts(folder, manifest, scratch, onProgress);
   const parts = manifest.parts.map((part, index) => ({
     keyCount: part.keyCount,
     fraction: index / manifest.parts.length,
-    read: () => readPart(folder, part),
+    read: () => readPart(checked, part),
   }));
   const source = {
     timestamp: manifest.timestamp,

@@ -2,7 +2,7 @@ import { scanRoot, type StoreClient } from '@synod/routing';
 import type { Row } from '@synod/messages';
 import { successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
-import type { BackupFolder } from './files';
+import { type BackupFolder, isEmpty } from './files';
 import { type Manifest, writeManifest } from './manifest';
 import { PartWriter, type SavedRow } from './part';
 import type { OnProgress } from './progress';
@@ -88,9 +88,9 @@ export async function saveRows(
   return manifest;
 }
 
-/** @throws {SynodError} `already-exists` if the folder contains anything */
+/** @throws {SynodError} `already-exists` if the folder has any files besides those of its volume */
 export async function checkEmpty(folder: BackupFolder): Promise<void> {
-  if ((await folder.list('')).length > 0)
+  if (!(await isEmpty(folder)))
     throw new SynodError('already-exists', 'the folder is not empty; name a new folder for each backup');
 }
 

@@ -1,6 +1,6 @@
-import { type Manifest, restoreBackup, saveBackup } from '@synod/backup';
+import { type BackupFolder, DiskFolder, type Manifest, restoreBackup, saveBackup } from '@synod/backup';
 import { StoreAdmin } from '@synod/metadata';
-import { type Disk, SynodError } from '@synod/runtime';
+import { SynodError } from '@synod/runtime';
 import { drawFaultPlan, Draws, Nemesis, type SimNode, World } from '@synod/simulation';
 import { Broken } from '../broken';
 import { DATAGRAM_PROTOCOLS } from '../cluster-area';
@@ -116,10 +116,10 @@ export class BackupArea {
     return this.operator.host as ClientHost;
   }
 
-  private get folder(): Disk {
+  private get folder(): BackupFolder {
     const { disk, incarnation } = this.operator;
     if (incarnation === undefined) throw new Broken('crash', 'client-started', 'the operator has no process');
-    return disk.port(incarnation);
+    return new DiskFolder(disk.port(incarnation));
   }
 
   /** Shortens the retention time of old versions, so that garbage collection runs during the backup. */
@@ -155,11 +155,9 @@ export class BackupArea {
     await this.restartOperator();
     let startedParts = 0;
     const crashPart = this.draws.between(1, 2);
-    restoreBackup(
-      this.host.client.store,
-      this.folder,
-      ({ phase }) => void (phase === 'restoring' && startedParts++),
-    ).catch((error: unknown) => world.fail(error));
+    restoreBackup(this.host.client.store, this.folder, {
+      onProgress: ({ phase }) => void (phase === 'restoring' && startedParts++),
+    }).catch((error: unknown) => world.fail(error));
     await run.until('restore-started', () => startedParts >= crashPart);
     await world.run(() => startedParts > crashPart, crashPart === 1 ? this.draws.below(20_000) : 0);
     await this.restartOperator();
@@ -183,14 +181,14 @@ export class BackupArea {
 }
 
 /** Saves a backup, split into as many parts as possible. Starts over if the cluster is unavailable or the snapshot has expired. */
-async function saveUntilDone(host: ClientHost, folder: Disk): Promise<Manifest> {
+async function saveUntilDone(host: ClientHost, folder: BackupFolder): Promise<Manifest> {
   for (;;) {
     await pause(host, 200_000);
     try {
       return await saveBackup(host.client.store, folder, { partBytes: 1 });
     } catch (error) {
       if (!(error instanceof SynodError) || !['unavailable', 'expired'].includes(error.kind)) throw error;
-      for (const name of await folder.list('')) await folder.remove(name);
+      for (const { name } of await folder.list({})) await folder.remove(name);
     }
   }
 }

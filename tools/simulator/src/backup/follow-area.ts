@@ -1,4 +1,4 @@
-import { type Catalog, followBackup, type FollowEvent, openMoment, verifyFollowed } from '@synod/backup';
+import { followBackup } from '@synod/backup';
 import { StoreAdmin } from '@synod/metadata';
 import type { Disk } from '@synod/runtime';
 import { drawFaultPlan, Draws, Nemesis, type SimNode, World } from '@synod/simulation';
@@ -12,21 +12,32 @@ import { SimulatedCluster } from '../simulated-cluster';
 import { Bank } from '../workload/bank';
 import type { ClientHost, Tally } from '../workload/workload';
 import { ExpiringKeys } from './expiring-keys';
-import { type Sample, StoreSamples, textsOf } from './store-samples';
+import { FOLDER_STATES, FolderFaults } from './folder-faults';
+import { PromisedMoments } from './promised-moments';
+import { StoreSamples } from './store-samples';
 import { IndexedRows } from '../spans/indexed-rows';
 
-export const FOLLOW_STATES = ['follower-met-gap', 'moment-in-gap-refused', 'moment-after-resume-restored'];
+export const FOLLOW_STATES = [
+  'follower-met-gap',
+  'moment-in-gap-refused',
+  'moment-after-resume-restored',
+  'follower-rewound',
+  'bad-file-avoided',
+  ...FOLDER_STATES,
+];
 
 const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
 const WORK_US = 3_000_000;
 /** Absence of the follower that outlasts a retention time of one second, and the lease that protects its position. */
 const LONG_ABSENCE_US = 6_000_000;
+const KEEP_MS = 2_000;
 const ACKNOWLEDGED_MIN = 100;
 const RESTORED_MIN = 5;
 
 /**
- * Follows the store into a folder while the cluster has faults and the follower's machine loses its power. Then rebuilds the moments at
- * which a client has read the whole store. Every third seed has an absence that is too long. Never rejects.
+ * Follows the store into a folder while the cluster and the folder have faults, and the follower's machine loses its power. Then rebuilds
+ * the moments at which a client has read the whole store. Every third seed has an absence that is too long. At last, one file goes bad,
+ * and a follower must repair the folder. Never rejects.
  */
 export function runFollowSeed(options: SeedOptions): Promise<SeedResult> {
   return runSeed(() => new FollowArea(options));
@@ -43,16 +54,16 @@ class FollowArea {
   private readonly indexed: IndexedRows;
   /** Machine that runs the follower, and has the folder on its disk. */
   private readonly operator: SimNode<ClientHost>;
-  /** Spans that the followers have not promised: the time before the first full backup, and the gaps that they reported. */
-  private readonly excused: { readonly afterTs: bigint; beforeTs?: bigint }[] = [{ afterTs: 0n }];
-  private currentTs = 0n;
-  private resumedTs: bigint | undefined;
+  private readonly promised: PromisedMoments;
+  private readonly faults: FolderFaults;
 
   constructor(options: SeedOptions) {
     const { seed } = options;
     const plan = drawFaultPlan(seed, { servers: SERVERS, horizonUs: WORK_US, datagramProtocols: DATAGRAM_PROTOCOLS });
     this.world = new World({ ...options, shape: plan.shape });
     this.draws = new Draws(seed, 'plan', 'follow');
+    this.promised = new PromisedMoments(this.world);
+    this.faults = new FolderFaults(this.world);
     this.cluster = new SimulatedCluster(this.world, {
       consensus: 1,
       storage: 3,
@@ -93,7 +104,7 @@ class FollowArea {
     if (hasGap) await run.finished('retention-set', () => this.shortenRetention());
     run.startClients(cluster.clients.slice(1).map(({ host }) => host));
     this.follow();
-    await run.until('backup-becomes-current', () => this.currentTs > 0n);
+    await run.until('backup-becomes-current', () => this.promised.currentTs > 0n);
     // In the other seeds, a power cut may restart the follower before it must notice the new shard.
     if (world.seed % 2 === 1) {
       await run.finished('span-founded', () => this.indexed.begin(this.host));
@@ -102,21 +113,31 @@ class FollowArea {
     nemesis.start();
     cluster.turbulent = draws.chance(1, 2);
     for (const endUs = world.now + WORK_US; world.now < endUs;) {
-      await world.run(world.now + draws.below(WORK_US / 2));
+      await world.run(world.now + draws.below(WORK_US / 4));
+      if (draws.chance(1, 2)) this.faults.startOutage();
+      if (draws.chance(1, 4)) this.operator.disk.failNext(draws.pick(['write', 'sync'] as const), 'EIO');
+      await world.run(world.now + draws.below(WORK_US / 4));
       await this.cutPower(draws.below(200_000));
+      this.follow();
     }
     nemesis.heal();
+    this.faults.endOutage();
+    this.operator.disk.mend();
     cluster.turbulent = false;
     await run.until('cluster-heals', () => cluster.healthy);
-    if (hasGap) await this.cutPower(LONG_ABSENCE_US);
-    const { currentTs } = this;
-    await run.until('backup-becomes-current', () => this.currentTs > currentTs);
+    if (hasGap) {
+      await this.cutPower(LONG_ABSENCE_US);
+      this.follow();
+    }
+    const { currentTs } = this.promised;
+    await run.until('backup-becomes-current', () => this.promised.currentTs > currentTs);
     const sampleCount = this.samples.taken.length;
     await run.until('clients-progress', () => this.samples.taken.length >= sampleCount + 2 * RESTORED_MIN);
     await run.endClients();
     // One more change makes the follower write the time since the last.
     await run.finished('last-change', () => this.markEnd());
     await run.finished('followed-folder-is-intact', () => this.checkMoments());
+    await this.repairOneFile();
     run.checkHistories();
     run.checkFloor();
   }
@@ -130,7 +151,7 @@ class FollowArea {
     return this.operator.host as ClientHost;
   }
 
-  private get folder(): Disk {
+  private get disk(): Disk {
     const { disk, incarnation } = this.operator;
     if (incarnation === undefined) throw new Broken('crash', 'client-started', 'the operator has no process');
     return disk.port(incarnation);
@@ -142,72 +163,61 @@ class FollowArea {
     await new StoreAdmin(member.coordination).changeSettings({ retentionMs: 1_000 });
   }
 
-  private follow(): void {
+  /** Starts a follower, and returns the function that stops it. */
+  private follow(keepMs?: number): () => Promise<void> {
+    const stop = new AbortController();
     const { host, draws, world } = this;
-    followBackup(host.client.store, host, this.folder, {
+    const ended = followBackup(host.client.store, host, this.faults.open(this.disk), {
       intervalMs: draws.pick([30, 300]),
       fullEveryMs: draws.pick([1_500, 3_600_000]),
-      signal: new AbortController().signal,
-      report: (event) => this.note(event),
+      mergeCount: draws.pick([2, 8]),
+      keepMs,
+      signal: stop.signal,
+      report: (event) => this.promised.note(event),
     }).catch((error: unknown) => world.fail(new Broken('crash', 'followed-folder-is-intact', textOf(error))));
+    return () => {
+      stop.abort();
+      return ended;
+    };
   }
 
-  private note(event: FollowEvent): void {
-    if (event.kind === 'gap') {
-      this.world.probes.sometimes('follower-met-gap');
-      this.excused.push({ afterTs: event.afterTs });
-    }
-    if (event.kind !== 'current') return;
-    this.currentTs = event.ts;
-    for (const span of this.excused) span.beforeTs ??= event.ts;
+  /** Harms a file while no follower runs. The next one, which may also prune, must make the present restorable; no moment may be wrong. */
+  private async repairOneFile(): Promise<void> {
+    const { run, faults, promised, samples } = this;
+    await this.cutPower(0);
+    await run.finished('file-harmed', () => faults.harmOneFile(this.disk));
+    const stop = this.follow(faults.mayDelete && this.draws.chance(1, 2) ? KEEP_MS : undefined);
+    await run.finished('folder-is-repaired', async () => {
+      await this.markEnd();
+      promised.excuseBefore(promised.currentTs);
+      await samples.step(this.host);
+      await this.markEnd();
+    });
+    // Otherwise pruning would overtake the check.
+    await run.finished('follower-stops', stop);
+    await run.finished('followed-folder-is-intact', async () => {
+      await promised.check(faults.open(this.disk), samples.taken, faults.harmed);
+    });
   }
 
   private async cutPower(absenceUs: number): Promise<void> {
     const { operator, world } = this;
     operator.kill('power');
-    this.resumedTs ??= this.currentTs;
+    this.promised.resumedTs ??= this.promised.currentTs;
     await world.run(world.now + absenceUs);
     operator.start();
     await this.run.until('client-started', () => operator.host !== undefined);
-    this.follow();
   }
 
   private async markEnd(): Promise<void> {
     const { client, timers } = this.host;
     const { ts } = await client.store.direct.mutate({ kind: 'put', key: Buffer.from('end'), value: Buffer.alloc(0) });
-    while (this.currentTs < ts) await new Promise<void>((resolve) => void timers.after(50_000, resolve));
+    while (this.promised.currentTs < ts) await new Promise<void>((resolve) => void timers.after(50_000, resolve));
   }
 
   private async checkMoments(): Promise<void> {
-    const catalog = await verifyFollowed(this.folder);
-    let restoredCount = 0;
-    for (const sample of this.samples.taken) if (await this.checkMoment(catalog, sample)) restoredCount++;
+    const restoredCount = await this.promised.check(this.faults.open(this.disk), this.samples.taken);
     if (restoredCount < RESTORED_MIN)
       throw new Broken('liveness', 'moments-are-restorable', `only ${restoredCount} moments`);
   }
-
-  /** Compares one moment of the folder with the store. Returns false if the folder may lack the moment, and does. */
-  private async checkMoment(catalog: Catalog, { ts, rows }: Sample): Promise<boolean> {
-    const { probes } = this.world;
-    const moment = catalog.moment(ts);
-    if (moment === undefined) {
-      const span = this.excused.findLast(({ afterTs, beforeTs = ts + 1n }) => afterTs < ts && ts < beforeTs);
-      if (span === undefined) throw new Broken('history', 'gaps-are-reported', `the folder lacks the moment ${ts}`);
-      if (span.afterTs > 0n) probes.sometimes('moment-in-gap-refused');
-      return false;
-    }
-    const restored: string[] = [];
-    for await (const page of (await openMoment(this.folder, moment, { scratch: this.folder }))())
-      restored.push(...textsOf(page.rows));
-    const [missing, extra] = [without(rows, restored), without(restored, rows)];
-    if (missing.length + extra.length > 0 || restored.length !== rows.length)
-      throw new Broken('history', 'moment-equals-store', `at ${ts}: missing ${missing.join()}; extra ${extra.join()}`);
-    if (ts > (this.resumedTs ?? ts)) probes.sometimes('moment-after-resume-restored');
-    return true;
-  }
-}
-
-function without(all: readonly string[], others: readonly string[]): string[] {
-  const known = new Set(others);
-  return all.filter((row) => !known.has(row));
 }

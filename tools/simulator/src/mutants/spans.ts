@@ -54,7 +54,7 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     name: 'follower-misses-the-founding',
     area: 'follow',
     breaks: 'A follower reads a shard that was founded after its start.',
-    file: 'libs/cluster/backup/src/follow/follower.ts',
+    file: 'libs/cluster/backup/src/follower/segment-writer.ts',
     find: '!hasOrderedSpan &&',
     replace: 'false &&',
   },

@@ -1,120 +1,164 @@
-import { SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import { type BackupFolder, withPrefix } from '../files';
+import { type BackupFolder, BadFile, type ListedFile, withPrefix } from '../files';
 import { type Manifest, MANIFEST_FILE, readManifest } from '../manifest';
-import { type Segment, segmentNamed, sortable } from './segment';
+import { beginningOf, CHANGES, FULL, fullPrefix, type Kind, namesBetween, ticksOf } from './names';
+import { type ListedSegment, segmentsIn, SPAN_MAX } from './segment';
 
-/** Full backup in a followed folder. Its files are those of any backup, after a prefix. */
+/** Files of one full backup in a followed folder. They are those of any backup, after a prefix. */
+export interface ListedFull {
+  readonly prefix: string;
+  /** Timestamp in the prefix. The backup shows a moment just after it. */
+  readonly beganTs: Timestamp;
+  /** Whether the backup has a manifest. */
+  readonly isFinished: boolean;
+}
+
 export interface Full {
   readonly prefix: string;
   readonly folder: BackupFolder;
   readonly manifest: Manifest;
 }
 
-/** Span of time, with both ends, to whose every moment the store can be restored. */
-export interface Window {
-  readonly fromTs: Timestamp;
+/** Segments that follow a timestamp without a gap. */
+export interface Chain {
+  readonly afterTs: Timestamp;
   readonly throughTs: Timestamp;
+  /** Segments in order. They may overlap. */
+  readonly segments: readonly ListedSegment[];
+  /** End of the last listed segment. It exceeds `throughTs` if the chain ends at a gap. */
+  readonly lastTs: Timestamp;
 }
 
-/** Files from which the store of one moment follows. */
-export interface Moment {
-  readonly ts: Timestamp;
-  readonly full: Full;
-  /** Segments from the full backup to the moment, in order. They may overlap. */
-  readonly segments: readonly Segment[];
-}
+/** Time in which the first listing looks for a full backup. */
+const RECENT = ticksOf(2 * 86_400_000);
+/** Factor by which each further listing reaches back. */
+const WIDENING = 4n;
 
-const FULL_PREFIX = /^full-\d{19}-/;
-
-/** Returns the prefix for the files of a full backup that begins at `ts`. */
-export function fullPrefix(ts: Timestamp): string {
-  return `full-${sortable(ts)}-`;
-}
-
-/** Returns undefined for a file of no full backup. */
-export function fullPrefixOf(file: string): string | undefined {
-  return FULL_PREFIX.exec(file)?.[0];
-}
-
-/** Reports whether a folder was written by `followBackup`. */
-export async function isFollowed(folder: BackupFolder): Promise<boolean> {
-  return (await folder.list('')).some((file) => (fullPrefixOf(file) ?? segmentNamed(file)) !== undefined);
-}
-
-/** Contents of a followed folder, from one listing and the manifests. */
+/**
+ * Index of a followed folder. The names sort by time, so each question lists only the time that it concerns. The catalog remembers
+ * nothing but the bad files, because a follower may merge and remove files at any time.
+ */
 export class Catalog {
-  private constructor(
-    readonly files: readonly string[],
-    /** Finished full backups, oldest first. */
-    readonly fulls: readonly Full[],
-    /** Errors of the full backups whose manifests are damaged. An earlier full backup may stand in for them. */
-    readonly damage: readonly SynodError[],
-    /** Segments in the order of their beginnings. */
-    readonly segments: readonly Segment[],
+  /** Errors of the files that the catalog avoids, by the name of a segment or the prefix of a full backup. */
+  readonly damage = new Map<string, BadFile>();
+
+  /** @param now returns the approximate present, where the search for the latest files begins */
+  constructor(
+    readonly folder: BackupFolder,
+    private readonly now: () => Timestamp,
+    private readonly onDamage?: (error: BadFile) => void,
   ) {}
 
-  static async read(place: BackupFolder): Promise<Catalog> {
-    const files = (await place.list('')).toSorted();
-    const fulls: Full[] = [];
-    const damage: SynodError[] = [];
-    for (const file of files) {
-      const prefix = fullPrefixOf(file);
-      if (prefix === undefined || file !== prefix + MANIFEST_FILE) continue;
-      const folder = withPrefix(place, prefix);
-      try {
-        fulls.push({ prefix, folder, manifest: await readManifest(folder) });
-      } catch (error) {
-        if (!(error instanceof SynodError) || error.kind !== 'corrupt') throw error;
-        damage.push(inFull(prefix, error));
-      }
+  /** Reports whether the folder was written by `followBackup`. */
+  async isFollowed(): Promise<boolean> {
+    return ((await this.firstTs(FULL)) ?? (await this.firstTs(CHANGES))) !== undefined;
+  }
+
+  /** Returns the timestamp in the oldest name of a kind. */
+  async firstTs(kind: Kind): Promise<Timestamp | undefined> {
+    const files = await this.folder.list({ ...namesBetween(kind, 0n), limit: 10 });
+    return files.map(({ name }) => beginningOf(name)).find((ts) => ts !== undefined);
+  }
+
+  /** Yields the full backups that began up to a timestamp, newest first. */
+  async *fulls(untilTs?: Timestamp): AsyncGenerator<ListedFull> {
+    for await (const files of this.backwards(FULL, RECENT, untilTs ?? this.now(), untilTs))
+      yield* fullsIn(files).toReversed();
+  }
+
+  /** Reads the manifest of a full backup. Returns undefined if the backup is unfinished or bad. */
+  async open({ prefix, isFinished }: ListedFull): Promise<Full | undefined> {
+    if (!isFinished || this.damage.has(prefix)) return undefined;
+    const folder = withPrefix(this.folder, prefix);
+    return this.attempt({ prefix }, async () => ({ prefix, folder, manifest: await readManifest(folder) }));
+  }
+
+  /** Runs work that reads a full backup. If it meets a bad file, notes the damage and returns undefined. */
+  async attempt<T>({ prefix }: Pick<Full, 'prefix'>, work: () => Promise<T>): Promise<T | undefined> {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof BadFile)) throw error;
+      this.note(new BadFile(prefix + error.file, error.problem, error.kind), prefix);
+      return undefined;
     }
-    fulls.sort((a, b) => Number(a.manifest.timestamp - b.manifest.timestamp));
-    const segments = files.flatMap((file) => segmentNamed(file) ?? []);
-    return new Catalog(files, fulls, damage, segments);
   }
 
-  /** Segment that ends last. */
-  get lastSegment(): Segment | undefined {
-    let last: Segment | undefined;
-    for (const segment of this.segments) if (segment.throughTs > (last?.throughTs ?? 0n)) last = segment;
-    return last;
+  /** Reports whether a segment is known to be bad. Even one without changes has a header. */
+  isBad({ name, bytes }: ListedFile): boolean {
+    return bytes === 0 || this.damage.has(name);
   }
 
-  /** Returns the windows, oldest first. The time between two of them is a gap. */
-  windows(): Window[] {
-    const windows: Window[] = [];
-    for (const { timestamp: fromTs } of this.fulls.map(({ manifest }) => manifest)) {
-      if (fromTs <= (windows.at(-1)?.throughTs ?? -1n)) continue;
-      windows.push({ fromTs, throughTs: this.chainAfter(fromTs).at(-1)?.throughTs ?? fromTs });
+  note(error: BadFile, name: string = error.file): void {
+    if (this.damage.has(name)) return;
+    this.damage.set(name, error);
+    this.onDamage?.(error);
+  }
+
+  /** Returns the chain from `afterTs` to the segment that contains `untilTs`, or as far as it goes. */
+  async chain(afterTs: Timestamp, untilTs?: Timestamp): Promise<Chain> {
+    const segments: ListedSegment[] = [];
+    let [throughTs, lastTs] = [afterTs, afterTs];
+    // A listing that overlaps a merge can miss both the old files and the new one. So a gap counts only if two listings show it.
+    let gapTs: Timestamp | undefined;
+    while (untilTs === undefined || throughTs < untilTs) {
+      const listed = await this.segmentsAround(throughTs, untilTs);
+      for (const segment of listed) if (segment.throughTs > lastTs) lastTs = segment.throughTs;
+      for (const segment of this.link(listed, throughTs, untilTs)) segments.push(segment);
+      throughTs = segments.at(-1)?.throughTs ?? afterTs;
+      if (throughTs >= (untilTs ?? lastTs) || throughTs === gapTs) break;
+      gapTs = throughTs;
     }
-    return windows;
+    return { afterTs, throughTs, segments, lastTs };
   }
 
-  /** Returns undefined unless the folder has every change from a full backup up to `ts` (invariant `gaps-are-never-restored`). */
-  moment(ts: Timestamp): Moment | undefined {
-    const full = this.fulls.findLast(({ manifest }) => manifest.timestamp <= ts);
-    if (full === undefined) return undefined;
-    const segments = this.chainAfter(full.manifest.timestamp, ts);
-    const reachedTs = segments.at(-1)?.throughTs ?? full.manifest.timestamp;
-    return reachedTs >= ts ? { ts, full, segments } : undefined;
-  }
-
-  /** Returns the segments that follow a timestamp without a gap, up to the one that contains `untilTs`. */
-  private chainAfter(ts: Timestamp, untilTs?: Timestamp): Segment[] {
-    const chain: Segment[] = [];
-    let reachedTs = ts;
-    for (const segment of this.segments) {
+  /** Returns the segments of a listing that follow a timestamp without a gap (invariant `gaps-are-never-restored`). */
+  link(listed: readonly ListedSegment[], afterTs: Timestamp, untilTs?: Timestamp): ListedSegment[] {
+    const chain: ListedSegment[] = [];
+    let reachedTs = afterTs;
+    for (const segment of listed) {
       if (segment.afterTs > reachedTs || (untilTs !== undefined && reachedTs >= untilTs)) break;
-      if (segment.throughTs <= reachedTs) continue;
+      if (segment.throughTs <= reachedTs || this.isBad(segment)) continue;
       chain.push(segment);
       reachedTs = segment.throughTs;
     }
     return chain;
   }
+
+  /** Returns the segments that begin between two timestamps, and the earlier ones that may contain the first timestamp. */
+  async segmentsAround(fromTs: Timestamp, untilTs?: Timestamp): Promise<ListedSegment[]> {
+    let segments: ListedSegment[] = [];
+    // One listing is enough, unless release 0.3.0 has written a segment that is longer than `SPAN_MAX`.
+    for await (const files of this.backwards(CHANGES, SPAN_MAX, fromTs, untilTs)) {
+      segments = [...segmentsIn(files), ...segments];
+      if (segments[0] !== undefined && segments[0].afterTs <= fromTs) break;
+    }
+    return segments;
+  }
+
+  /** Yields listings of ever earlier and longer times. The first one reaches from `span` before `anchorTs` to `untilTs`. */
+  private async *backwards(
+    kind: Kind,
+    span: Timestamp,
+    anchorTs: Timestamp,
+    untilTs?: Timestamp,
+  ): AsyncGenerator<ListedFile[]> {
+    yield await this.folder.list(namesBetween(kind, anchorTs - span, untilTs));
+    const firstTs = await this.firstTs(kind);
+    if (firstTs === undefined) return;
+    for (let listed = span; anchorTs - listed > firstTs; listed *= WIDENING)
+      yield await this.folder.list(namesBetween(kind, anchorTs - listed * WIDENING, anchorTs - listed - 1n));
+  }
 }
 
-/** Adds to an error about a file of a full backup which backup that is. */
-export function inFull(prefix: string, error: SynodError): SynodError {
-  return new SynodError(error.kind, `in the files ${prefix}*, ${error.message}`, { cause: error });
+/** Groups a listing into full backups, oldest first. */
+export function fullsIn(files: readonly ListedFile[]): ListedFull[] {
+  const fulls = new Map<Timestamp, ListedFull>();
+  for (const { name } of files) {
+    const beganTs = beginningOf(name);
+    if (beganTs === undefined || fulls.get(beganTs)?.isFinished === true) continue;
+    const prefix = fullPrefix(beganTs);
+    fulls.set(beganTs, { prefix, beganTs, isFinished: name === prefix + MANIFEST_FILE });
+  }
+  return [...fulls.values()];
 }

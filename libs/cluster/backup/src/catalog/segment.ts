@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
 import type { Change } from '@synod/messages';
-import { ByteReader, ByteWriter, FORMATS, SynodError } from '@synod/runtime';
+import { ByteReader, ByteWriter, FORMATS } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import { type BackupFolder, damaged, readFile, writeFile } from '../files';
+import { type BackupFolder, BadFile, type ListedFile, readFile } from '../files';
+import { CHANGES, sortable, ticksOf } from './names';
 
 /** Span of time `(afterTs, throughTs]`. One file, a segment, holds all changes of the store in it. A segment never changes. */
 export interface Segment {
@@ -10,26 +11,29 @@ export interface Segment {
   readonly throughTs: Timestamp;
 }
 
-export const UNFINISHED = '.tmp';
+export interface ListedSegment extends Segment, ListedFile {}
+
+/** Size at which a segment is written before its time, and up to which segments are merged. */
+export const SEGMENT_BYTES = 8 << 20;
+/** Longest span of a new segment. It bounds the listing that finds the segments with a given timestamp. */
+export const SPAN_MAX = ticksOf(3_600_000);
 const NAME = /^changes-(\d{19})-(\d{19})$/;
 const SHA256_BYTES = 32;
 const NO_DEADLINE = 0n;
 
-/** Returns a timestamp as text that sorts by time. */
-export function sortable(ts: Timestamp): string {
-  return String(ts).padStart(19, '0');
-}
-
 export function fileOf({ afterTs, throughTs }: Segment): string {
-  return `changes-${sortable(afterTs)}-${sortable(throughTs)}`;
+  return `${CHANGES}${sortable(afterTs)}-${sortable(throughTs)}`;
 }
 
-/** Returns undefined for the name of any other file. */
-export function segmentNamed(file: string): Segment | undefined {
-  const [, after, through] = NAME.exec(file) ?? [];
-  return after === undefined || through === undefined
-    ? undefined
-    : { afterTs: BigInt(after), throughTs: BigInt(through) };
+/** Returns the segments of a listing in the order of their beginnings. A segment comes before those that it contains. */
+export function segmentsIn(files: readonly ListedFile[]): ListedSegment[] {
+  const segments: ListedSegment[] = [];
+  for (const { name, bytes } of files) {
+    const [, after, through] = NAME.exec(name) ?? [];
+    if (after !== undefined && through !== undefined)
+      segments.push({ name, bytes, afterTs: BigInt(after), throughTs: BigInt(through) });
+  }
+  return segments.toSorted((a, b) => Number(a.afterTs - b.afterTs || b.throughTs - a.throughTs));
 }
 
 /**
@@ -49,30 +53,26 @@ export async function writeSegment(
     .int64(segment.throughTs)
     .finish();
   const body = Buffer.concat([header, ...pages]);
-  const file = fileOf(segment);
-  await writeFile(folder, file + UNFINISHED, Buffer.concat([body, checksumOf(body)]));
-  await folder.rename(file + UNFINISHED, file);
-  await folder.syncDirectory('');
+  await folder.write(fileOf(segment), Buffer.concat([body, checksumOf(body)]));
 }
 
-/** @throws {SynodError} `corrupt` if the file is missing or damaged; `failed-precondition` if its format is unknown */
+/** Reads and checks a segment. Decoded changes take far more memory, so decoding is left for later. @throws {BadFile} */
 export async function readSegment(
   folder: BackupFolder,
   segment: Segment,
-): Promise<{ readonly clusterId: string; readonly changes: Change[] }> {
+): Promise<{ readonly clusterId: string; readonly decode: () => Change[] }> {
   const file = fileOf(segment);
   const bytes = await readFile(folder, file);
-  if (bytes === undefined) throw damaged(`${file} is missing`);
   const body = bytes.subarray(0, -SHA256_BYTES);
-  if (!checksumOf(body).equals(bytes.subarray(-SHA256_BYTES))) throw damaged(`${file} has a wrong checksum`);
+  if (!checksumOf(body).equals(bytes.subarray(-SHA256_BYTES))) throw new BadFile(file, 'has a wrong checksum');
   const from = new ByteReader(body, file);
   const format = from.varint();
   if (format !== FORMATS.backupChanges)
-    throw new SynodError('failed-precondition', `${file} has format ${format}; use the release that wrote it`);
+    throw new BadFile(file, `has format ${format}; use the release that wrote it`, 'failed-precondition');
   const clusterId = from.blob().toString();
   const written = fileOf({ afterTs: from.int64(), throughTs: from.int64() });
-  if (written !== file) throw damaged(`${file} has the contents of ${written}`);
-  return { clusterId, changes: decodeChanges(from) };
+  if (written !== file) throw new BadFile(file, `has the contents of ${written}`);
+  return { clusterId, decode: () => decodeChanges(from) };
 }
 
 export function encodeChanges(changes: readonly Change[]): Buffer {

@@ -1,29 +1,65 @@
-import { SynodError } from '@synod/runtime';
-import type { BackupFolder } from '../files';
+import { BadFile, MissingFile } from '../files';
+import { MANIFEST_FILE } from '../manifest';
 import type { OnProgress } from '../progress';
-import { verifyBackup } from '../verify';
-import { Catalog, type Full, inFull } from './catalog';
-import { readSegment } from './segment';
+import { verifyFiles } from '../verify';
+import { readAhead } from '../workers';
+import type { Catalog, Full } from './catalog';
+import { CHANGES, namesBetween, slicesOf } from './names';
+import { type ListedSegment, readSegment, segmentsIn } from './segment';
+import { type Coverage, finishedFulls, wholeCoverage } from './windows';
 
-/** Verifies one full backup of a followed folder. */
-export async function verifyFull({ prefix, folder }: Full, onProgress?: OnProgress): Promise<void> {
-  await verifyBackup(folder, onProgress).catch((error: unknown) => {
-    throw error instanceof SynodError ? inFull(prefix, error) : error;
-  });
+/** Reads all files of a full backup, and reports whether their checksums are right. */
+export async function isIntact(catalog: Catalog, full: Full, onProgress?: OnProgress): Promise<boolean> {
+  const verify = (): Promise<boolean> => verifyFiles(full.folder, full.manifest, onProgress).then(() => true);
+  return (await catalog.attempt(full, verify)) === true;
 }
 
 /**
- * Reads all files of a followed folder, and checks their checksums. A missing segment is no error; it shows as a gap between windows.
- * @throws {SynodError} `corrupt` if a file is damaged
+ * Reads all files of a followed folder, and notes the bad ones in the catalog. A missing segment shows only as a gap.
+ * @returns the moments that the intact files can restore
  */
-export async function verifyFollowed(folder: BackupFolder, onProgress?: OnProgress): Promise<Catalog> {
-  const catalog = await Catalog.read(folder);
-  const { damage, fulls, segments } = catalog;
-  if (damage[0] !== undefined) throw damage[0];
-  for (const full of fulls) await verifyFull(full, onProgress);
-  for (const [index, segment] of segments.entries()) {
-    onProgress?.({ phase: 'reading', fraction: index / segments.length });
-    await readSegment(folder, segment);
+export async function verifyFollowed(catalog: Catalog, onProgress?: OnProgress): Promise<Coverage> {
+  const { folder } = catalog;
+  for (const listed of await finishedFulls(catalog)) {
+    const full = await catalog.open(listed);
+    if (full !== undefined && (await isIntact(catalog, full, onProgress))) continue;
+    const wasPruned = (await folder.list({ prefix: listed.prefix + MANIFEST_FILE })).length === 0;
+    if (wasPruned) catalog.damage.delete(listed.prefix);
   }
-  return catalog;
+  for await (const files of slicesOf(folder, namesBetween(CHANGES, 0n)))
+    await verifySegments(catalog, segmentsIn(files), onProgress);
+  return wholeCoverage(catalog);
+}
+
+/** Verifies segments. For those that a follower merges meanwhile, verifies the merged ones. */
+async function verifySegments(
+  catalog: Catalog,
+  segments: readonly ListedSegment[],
+  onProgress?: OnProgress,
+): Promise<void> {
+  const vanished: ListedSegment[] = [];
+  const check = (segment: ListedSegment): Promise<{ segment: ListedSegment; error?: Error }> =>
+    readSegment(catalog.folder, segment).then(
+      () => ({ segment }),
+      (error: unknown) => ({ segment, error: error as Error }),
+    );
+  let doneCount = 0;
+  for await (const { segment, error } of readAhead(segments, check)) {
+    onProgress?.({ phase: 'reading', fraction: doneCount++ / segments.length });
+    if (error instanceof MissingFile) vanished.push(segment);
+    else if (error instanceof BadFile) catalog.note(error);
+    else if (error !== undefined) throw error;
+  }
+  if (vanished[0] === undefined) return;
+  const present = await catalog.segmentsAround(vanished[0].afterTs, vanished.at(-1)?.afterTs);
+  const [tried, missing] = [namesOf(segments), namesOf(vanished)];
+  for (const { name } of present) if (missing.has(name)) catalog.note(new MissingFile(name));
+  await verifySegments(
+    catalog,
+    present.filter(({ name }) => !tried.has(name) && !catalog.damage.has(name)),
+  );
+}
+
+function namesOf(segments: readonly ListedSegment[]): Set<string> {
+  return new Set(segments.map(({ name }) => name));
 }

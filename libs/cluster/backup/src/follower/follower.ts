@@ -1,49 +1,38 @@
-import { LOGICAL_BITS } from '@synod/metadata';
-import type { SnapshotHold, StoreClient } from '@synod/routing';
+// A follower runs two tasks, because the changes must not wait for work that may take longer than the store keeps them.
+// One task writes segments. The other repeats a round:
+//   1. check  that the files of the latest moment exist; the first round also reads them
+//   2. prune  the files that are older than `keepMs`, before a full backup needs their space
+//   3. save   a full backup, if the last one is old or bad, or a gap follows it
+//   4. merge  small segments
+// If one of the last three steps fails, the others still run: on a full volume, only pruning helps.
+import type { StoreClient } from '@synod/routing';
 import { onAbort, pause, SynodError, UNLIMITED, type WaitPorts } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
+import { Catalog, type Full } from '../catalog/catalog';
+import { readChanges } from '../catalog/changes';
+import { fullPrefix, ticksOf } from '../catalog/names';
+import { isIntact } from '../catalog/verify';
+import { isComplete } from '../catalog/windows';
 import { type BackupFolder, withPrefix } from '../files';
-import type { Manifest } from '../manifest';
-import type { OnProgress } from '../progress';
 import { saveBackup } from '../save';
-import { Catalog, fullPrefix, fullPrefixOf } from './catalog';
-import { prune } from './prune';
-import { encodeChanges, readSegment, segmentNamed, UNFINISHED, writeSegment } from './segment';
+import { FolderError, guarded, isInterruption } from './failures';
+import { Housekeeping } from './housekeeping';
+import type { FollowContext, FollowOptions } from './options';
+import { findPosition } from './resume';
+import { SegmentWriter } from './segment-writer';
 
-export type FollowEvent =
-  /** The store of this timestamp can be restored, and no later commit is known to be missing from the folder. */
-  | { readonly kind: 'current'; readonly ts: Timestamp }
-  | { readonly kind: 'full-begun' }
-  | { readonly kind: 'full-saved'; readonly manifest: Manifest }
-  /** The store has forgotten the changes after this timestamp. A new full backup follows. */
-  | { readonly kind: 'gap'; readonly afterTs: Timestamp }
-  /** The cluster did not answer. The follower tries again. */
-  | { readonly kind: 'interrupted'; readonly error: SynodError };
-
-export interface FollowOptions {
-  /** Time after which a change is written to the folder. */
-  readonly intervalMs: number;
-  /** Age of the latest full backup at which the next begins. It bounds the changes that a restore must read. */
-  readonly fullEveryMs: number;
-  /** Time for which a moment stays restorable; by default for ever. */
-  readonly keepMs?: number | undefined;
-  readonly signal: AbortSignal;
-  readonly report: (event: FollowEvent) => void;
-  /** Saves a full backup; by default of the store alone. `onProgress` throws when the follower ends. */
-  readonly saveFull?: (folder: BackupFolder, onProgress: OnProgress) => Promise<Manifest>;
-}
-
-/** Size at which a segment is written before its time. */
-const SEGMENT_BYTES = 8 << 20;
-/** Span of a segment without changes. It proves that nothing happened, which a missing file could not. */
-const IDLE_SEGMENT_MS = 60_000;
-const ALL_KEYS = { key: Buffer.alloc(0), isPrefix: true };
+/** Time between two rounds, in intervals: a minute by default. */
+const ROUND_INTERVALS = 12;
+/** Time for which the first report waits until all files are read. A large backup then counts as current if its files exist. */
+const READING_US = 30_000_000;
+/** Longest pause after a failed full backup. Each try reads the store, and leaves parts where the keys may not delete. */
+const FULL_PAUSE_US_MAX = 900_000_000;
 
 /**
  * Keeps a folder current until the signal aborts: writes the store's changes in segments, and a full backup now and then. Continues
- * where an earlier follower has stopped.
- * @throws {SynodError} `already-exists` if the folder has other files; `failed-precondition` if it is that of another cluster; and the
- * errors of the folder
+ * where an earlier follower has stopped. Waits through failures of the cluster and of the folder.
+ * @throws {SynodError} `already-exists` if the folder has other files; `failed-precondition` if it is that of another cluster; and
+ * the folder's error if it refuses the first listing
  */
 export async function followBackup(
   client: StoreClient,
@@ -52,180 +41,186 @@ export async function followBackup(
   options: FollowOptions,
 ): Promise<void> {
   const { clusterId } = await client.routing.ready();
-  const catalog = await Catalog.read(folder);
-  await checkFolder(folder, catalog, clusterId);
-  await new Follower(client, ports, folder, options, clusterId, catalog).run();
+  const ending = new AbortController();
+  const cancel = onAbort(options.signal, () => ending.abort());
+  if (options.signal.aborted) ending.abort();
+  const context = { ...options, client, ports, clusterId, signal: ending.signal };
+  await new Follower(context, folder, ending).run().finally(cancel);
 }
 
-/** Runs two tasks. The changes do not wait for a full backup, which may take longer than the store keeps them. */
 class Follower {
-  private readonly ending = new AbortController();
-  /** Timestamp after which the next segment begins; undefined in a new folder, and after a gap. */
-  private savedTs: Timestamp | undefined;
-  /** Timestamp up to which the changes are read; undefined until the watch has answered. */
-  private readTs: Timestamp | undefined;
-  /** Lowest timestamp of a full backup that the segments continue without a gap. */
-  private unbrokenSinceTs: Timestamp;
-  /** Timestamp of the latest full backup. */
-  private fullTs: Timestamp;
-  /** Protection of the changes that are not saved yet. */
-  private hold: SnapshotHold | undefined;
+  private readonly catalog: Catalog;
+  private readonly writer: SegmentWriter;
+  private startTs: Timestamp = 0n;
+  /** Latest full backup, unless it is bad. */
+  private full: Full | undefined;
+  /** Whether this follower has read or written all files of the latest moment. */
+  private isVerified = false;
+  /** Time from which the backup may be reported as current; never after a failed check. */
+  private trustedFromUs = Infinity;
+  private nextRoundUs: number | undefined;
+  private fullRetry = { atUs: -Infinity, pauseUs: 0 };
 
   constructor(
-    private readonly client: StoreClient,
-    private readonly ports: WaitPorts,
-    private readonly folder: BackupFolder,
-    private readonly options: FollowOptions,
-    private readonly clusterId: string,
-    catalog: Catalog,
+    private readonly context: FollowContext,
+    folder: BackupFolder,
+    private readonly ending: AbortController,
   ) {
-    const fullTs = catalog.fulls.at(-1)?.manifest.timestamp;
-    this.savedTs = catalog.lastSegment?.throughTs ?? fullTs;
-    this.fullTs = fullTs ?? -1n;
-    const endTs = this.savedTs ?? 0n;
-    this.unbrokenSinceTs = (catalog.windows().at(-1)?.throughTs ?? -1n) >= endTs ? 0n : endTs;
-  }
-
-  async run(): Promise<void> {
-    const cancel = onAbort(this.options.signal, () => this.ending.abort());
-    if (this.options.signal.aborted) this.ending.abort();
-    const ends = await Promise.allSettled([
-      this.repeat(() => this.followChanges()),
-      this.repeat(() => this.saveFullIfDue()),
-    ]);
-    cancel();
-    this.hold?.release();
-    for (const end of ends) if (end.status === 'rejected') throw end.reason;
-  }
-
-  private async repeat(step: () => Promise<void>): Promise<void> {
-    const { signal } = this.ending;
-    while (!signal.aborted) {
-      try {
-        await step();
-      } catch (error) {
-        if (error === signal.reason) return;
-        if (!isInterruption(error)) {
-          this.ending.abort();
-          throw error;
-        }
-        this.options.report({ kind: 'interrupted', error });
-      }
-      await pause(this.ports, { ...UNLIMITED, signal }, Math.min(1_000, this.options.intervalMs) * 1_000);
-    }
-  }
-
-  private async followChanges(): Promise<void> {
-    try {
-      await this.writeSegments();
-    } catch (error) {
-      if (!(error instanceof SynodError) || error.kind !== 'expired') throw error;
-      const afterTs = this.savedTs;
-      this.savedTs = undefined;
-      this.readTs = undefined;
-      if (afterTs !== undefined) this.options.report({ kind: 'gap', afterTs });
-    }
-  }
-
-  /** Invariant `segments-hold-whole-commits`: a segment ends only where a batch of the watch ends. */
-  private async writeSegments(): Promise<void> {
-    const { signal } = this.ending;
-    // An earlier watch may have read changes that it did not save.
-    this.readTs = undefined;
-    const { roots, hasOrderedSpan } = this.client.routing.map;
-    const watch = this.client.watches.open(ALL_KEYS, { after: this.savedTs, progress: true, roots, signal });
-    if (this.savedTs !== undefined) this.advanceTo(this.savedTs);
-    let [pages, bytes, isDue] = [[] as Buffer[], 0, false];
-    const tick = (): void => {
-      isDue = true;
-      watch.askForProgress();
-      cancelTick = this.ports.timers.after(this.options.intervalMs * 1_000, tick);
-    };
-    let cancelTick = this.ports.timers.after(this.options.intervalMs * 1_000, tick);
-    try {
-      for await (const { changes, ts } of watch.batches) {
-        // The watch lacks a shard that was founded since its start. The next watch reads this batch again.
-        if (!hasOrderedSpan && (await this.mayHaveSpan())) break;
-        // The first batch of a watch in the present is empty, and gives its starting point.
-        if (this.savedTs === undefined) this.unbrokenSinceTs = ts;
-        const afterTs = this.savedTs ?? this.advanceTo(ts);
-        this.readTs = ts;
-        const page = encodeChanges(changes);
-        pages.push(page);
-        bytes += page.length;
-        if (!isDue && bytes < SEGMENT_BYTES) continue;
-        isDue = false;
-        const isNeeded = bytes > 0 || afterTs <= this.fullTs || ts - afterTs >= ticksOf(IDLE_SEGMENT_MS);
-        if (isNeeded) await this.save(afterTs, ts, pages);
-        [pages, bytes] = [[], 0];
-        if (this.hasFull && ts >= this.fullTs) this.options.report({ kind: 'current', ts });
-      }
-      if (this.savedTs !== undefined && this.readTs !== undefined) await this.save(this.savedTs, this.readTs, pages);
-    } finally {
-      cancelTick();
-    }
-  }
-
-  private mayHaveSpan(): Promise<boolean> {
-    const { signal } = this.ending;
-    return this.client.spans.exists({ ...UNLIMITED, signal }).catch((error: unknown) => {
-      if (signal.aborted) return true;
-      throw error;
+    const { signal, report } = context;
+    const now = (): Timestamp => this.writer.readTs ?? this.startTs;
+    this.catalog = new Catalog(guarded(folder, signal), now, (error) => {
+      // After the signal, every read fails.
+      signal.throwIfAborted();
+      report({ kind: 'damage', error });
+    });
+    // The last segment is written after the signal.
+    this.writer = new SegmentWriter(context, guarded(folder), (ts, savedTs) => {
+      const fullTs = this.base?.manifest.timestamp;
+      if (fullTs !== undefined && savedTs >= fullTs && this.nowUs >= this.trustedFromUs)
+        report({ kind: 'current', ts, savedTs });
     });
   }
 
-  private async save(afterTs: Timestamp, throughTs: Timestamp, pages: readonly Buffer[]): Promise<void> {
-    if (throughTs <= afterTs) return;
-    await writeSegment(this.folder, this.clusterId, { afterTs, throughTs }, pages);
-    this.advanceTo(throughTs);
+  async run(): Promise<void> {
+    while (!this.context.signal.aborted && !(await this.attempt(() => this.resume()))) await this.pause();
+    const housekeeping = new Housekeeping(this.context, this.catalog, this.full?.manifest.timestamp ?? this.startTs);
+    const ends = await Promise.allSettled([
+      this.repeat(() => this.writer.run()),
+      this.repeat(() => this.runRoundIfDue(housekeeping)),
+    ]);
+    this.writer.close();
+    for (const end of ends) if (end.status === 'rejected') throw end.reason;
   }
 
-  private advanceTo(ts: Timestamp): Timestamp {
-    const before = this.hold;
-    this.hold = this.client.holds.hold(ts);
-    before?.release();
-    this.savedTs = ts;
-    return ts;
+  /** Full backup from which the latest moment is restored. */
+  private get base(): Full | undefined {
+    const { full, writer } = this;
+    return full !== undefined && full.manifest.timestamp >= writer.unbrokenSinceTs ? full : undefined;
   }
 
-  private get hasFull(): boolean {
-    return this.fullTs >= this.unbrokenSinceTs;
+  private get nowUs(): number {
+    return this.context.ports.clock.monotonicUs();
   }
 
-  private async saveFullIfDue(): Promise<void> {
-    const { client, folder, readTs } = this;
-    const { fullEveryMs, keepMs, report } = this.options;
-    if (readTs === undefined || (this.hasFull && readTs - this.fullTs < ticksOf(fullEveryMs))) return;
-    const { saveFull = (into, onProgress) => saveBackup(client, into, { onProgress }) } = this.options;
-    const into = withPrefix(folder, fullPrefix(await client.timestamps.next()));
+  private async resume(): Promise<void> {
+    const { client, clusterId } = this.context;
+    this.startTs = await client.timestamps.next();
+    this.catalog.damage.clear();
+    const { full, lastTs } = await findPosition(this.catalog, clusterId, this.startTs).catch((error: unknown) => {
+      // Wrong keys or a misspelled bucket are mistakes in the command.
+      throw error instanceof FolderError && error.kind !== 'unavailable'
+        ? new SynodError(error.kind, error.message)
+        : error;
+    });
+    this.setFull(full);
+    if (lastTs !== undefined) this.writer.advanceTo(lastTs);
+  }
+
+  private async runRoundIfDue(housekeeping: Housekeeping): Promise<void> {
+    const isFirst = this.nextRoundUs === undefined;
+    const isDue = this.nowUs >= (this.nextRoundUs ?? -Infinity);
+    if (isDue || this.trustedFromUs === Infinity) await this.check();
+    const needsFull = this.isFullDue;
+    if (isFirst || needsFull) await this.attempt(() => housekeeping.removeUnfinishedFulls());
+    if (isDue || needsFull) await this.attempt(() => housekeeping.prune());
+    if (needsFull && !(await this.attempt(() => this.saveFull())))
+      await this.attempt(() => housekeeping.removeUnfinishedFulls());
+    if (!isDue) return;
+    const { savedTs } = this.writer;
+    const damageCount = this.catalog.damage.size;
+    if (!isFirst && savedTs !== undefined) await this.attempt(() => housekeeping.merge(savedTs));
+    if (this.catalog.damage.size > damageCount) this.trustedFromUs = Infinity;
+    this.nextRoundUs = this.nowUs + ROUND_INTERVALS * this.context.intervalMs * 1_000;
+  }
+
+  /** Checks the files of the latest moment. A bad full backup is replaced; lost changes are asked of the store again. */
+  private async check(): Promise<void> {
+    const { base, writer } = this;
+    try {
+      if (base !== undefined) await this.checkFiles(base, writer.rewindTs ?? writer.savedTs ?? 0n);
+      this.trustedFromUs = -Infinity;
+    } catch (error) {
+      this.trustedFromUs = Infinity;
+      throw error;
+    }
+  }
+
+  private async checkFiles(base: Full, untilTs: Timestamp): Promise<void> {
+    const { catalog, writer } = this;
+    const { clusterId } = this.context;
+    const chain = await catalog.chain(base.manifest.timestamp, untilTs);
+    let reachedTs = chain.throughTs;
+    if (catalog.damage.has(base.prefix) || !(await isComplete(catalog, base))) {
+      // Another volume may have taken the folder's place.
+      await findPosition(catalog, clusterId, untilTs);
+      this.setFull(undefined);
+    } else if (!this.isVerified) {
+      if (reachedTs >= untilTs) this.trustedFromUs = this.nowUs + READING_US;
+      reachedTs = await readChanges(catalog, { ...chain, clusterId, untilTs });
+    }
+    // The store forgets its changes soon, so they go before the parts.
+    if (reachedTs < untilTs && this.base === base) writer.rewind(reachedTs);
+    if (!this.isVerified && this.base === base && !(await isIntact(catalog, base))) this.setFull(undefined);
+    this.isVerified = true;
+  }
+
+  private get isFullDue(): boolean {
+    const [{ readTs, rewindTs }, fullTs] = [this.writer, this.base?.manifest.timestamp];
+    if (readTs === undefined || rewindTs !== undefined || this.nowUs < this.fullRetry.atUs) return false;
+    return fullTs === undefined || readTs - fullTs >= ticksOf(this.context.fullEveryMs);
+  }
+
+  private async saveFull(): Promise<void> {
+    const { client, report, signal, intervalMs } = this.context;
+    const { saveFull = (into, onProgress) => saveBackup(client, into, { onProgress }) } = this.context;
+    const prefix = fullPrefix(await client.timestamps.next());
+    const folder = withPrefix(this.catalog.folder, prefix);
     report({ kind: 'full-begun' });
-    const manifest = await saveFull(into, () => this.ending.signal.throwIfAborted());
-    this.fullTs = manifest.timestamp;
+    const manifest = await saveFull(folder, () => signal.throwIfAborted()).catch((error: unknown) => {
+      const pauseUs = Math.min(FULL_PAUSE_US_MAX, Math.max(intervalMs * 1_000, 2 * this.fullRetry.pauseUs));
+      this.fullRetry = { atUs: this.nowUs + pauseUs, pauseUs };
+      throw error;
+    });
+    this.fullRetry.pauseUs = 0;
+    this.setFull({ prefix, folder, manifest });
+    this.isVerified = true;
+    // Parts may have vanished during a long backup, and an unreadable file may have recovered.
+    this.trustedFromUs = Infinity;
+    this.catalog.damage.clear();
     report({ kind: 'full-saved', manifest });
-    await prune(folder, keepMs === undefined ? 0n : manifest.timestamp - ticksOf(keepMs));
   }
-}
 
-async function checkFolder(folder: BackupFolder, catalog: Catalog, clusterId: string): Promise<void> {
-  const { files, fulls, lastSegment } = catalog;
-  const isOwn = (file: string): boolean =>
-    (fullPrefixOf(file) ?? segmentNamed(file.replace(UNFINISHED, ''))) !== undefined;
-  if (files.length > 0 && !files.some(isOwn))
-    throw new SynodError('already-exists', 'the folder has other files; name a new folder, or one that was followed');
-  const owners = [fulls.at(-1)?.manifest.clusterId, lastSegment && (await readSegment(folder, lastSegment)).clusterId];
-  const other = owners.find((owner) => owner !== undefined && owner !== clusterId);
-  if (other === undefined) return;
-  throw new SynodError(
-    'failed-precondition',
-    `the folder follows cluster ${other}, and this is cluster ${clusterId}; name a new folder`,
-  );
-}
+  private setFull(full: Full | undefined): void {
+    this.full = full;
+    this.writer.wantedTs = full?.manifest.timestamp ?? -1n;
+  }
 
-function isInterruption(error: unknown): error is SynodError {
-  if (!(error instanceof SynodError) || error.details.reason === 'other-cluster') return false;
-  return ['unavailable', 'overloaded', 'expired', 'disputed'].includes(error.kind);
-}
+  private async repeat(step: () => Promise<void>): Promise<void> {
+    while (!this.context.signal.aborted) {
+      await this.attempt(step);
+      await this.pause();
+    }
+  }
 
-function ticksOf(ms: number): Timestamp {
-  return BigInt(ms) << LOGICAL_BITS;
+  /** Runs a step, and reports whether it succeeded. An error that no retry can cure ends both tasks. */
+  private async attempt(step: () => Promise<void>): Promise<boolean> {
+    const { signal, report } = this.context;
+    if (signal.aborted) return false;
+    try {
+      await step();
+      return true;
+    } catch (error) {
+      if (isInterruption(error)) report({ kind: 'interrupted', error });
+      else if (error !== signal.reason) {
+        this.ending.abort();
+        throw error;
+      }
+      return false;
+    }
+  }
+
+  private pause(): Promise<void> {
+    const { ports, signal, intervalMs } = this.context;
+    return pause(ports, { ...UNLIMITED, signal }, Math.min(1_000, intervalMs) * 1_000);
+  }
 }

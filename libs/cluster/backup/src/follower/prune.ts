@@ -1,28 +1,46 @@
 import type { Timestamp } from '@synod/two-phase-commit';
+import type { Catalog, Full } from '../catalog/catalog';
+import { CHANGES, FULL, namesBetween, SLICE_NAMES, slicesOf } from '../catalog/names';
+import { segmentsIn } from '../catalog/segment';
+import { isIntact } from '../catalog/verify';
 import type { BackupFolder } from '../files';
 import { MANIFEST_FILE } from '../manifest';
-import { Catalog, fullPrefixOf } from './catalog';
-import { segmentNamed, UNFINISHED } from './segment';
+import type { Removals } from './removals';
 
-/** Removes the files that no moment from `sinceTs` on needs, and those that a crash has left unfinished. */
-export async function prune(folder: BackupFolder, sinceTs: Timestamp): Promise<void> {
-  const { files, fulls, lastSegment } = await Catalog.read(folder);
-  const oldest = fulls.findLast(({ manifest }) => manifest.timestamp <= sinceTs);
-  const endTs = lastSegment?.throughTs ?? 0n;
-  const names = new Set(files);
-  const isObsolete = (file: string): boolean => {
-    const prefix = fullPrefixOf(file);
-    if (prefix !== undefined)
-      return prefix < ((names.has(prefix + MANIFEST_FILE) ? oldest : fulls.at(-1))?.prefix ?? '');
-    const { afterTs, throughTs } = segmentNamed(file.replace(UNFINISHED, '')) ?? {};
-    if (afterTs === undefined || throughTs === undefined) return false;
-    // The follower may be writing the segment after the last, and needs the last one at its next start.
-    if (file.endsWith(UNFINISHED)) return afterTs < endTs;
-    return throughTs < endTs && throughTs <= (oldest?.manifest.timestamp ?? 0n);
-  };
-  const obsolete = files.filter(isObsolete);
-  // Manifests go first, so that a crash leaves no backup that claims to be complete.
-  for (const file of obsolete) if (file.endsWith(MANIFEST_FILE)) await folder.remove(file);
-  await folder.syncDirectory('');
-  for (const file of obsolete) if (!file.endsWith(MANIFEST_FILE)) await folder.remove(file);
+/**
+ * Returns the oldest full backup that the moments from `sinceTs` on need. Invariant `an-intact-backup-stays`: a full backup goes only
+ * after every byte of a later one was checked.
+ * @param known result of the previous call, which is not read again
+ */
+export async function oldestNeeded(catalog: Catalog, sinceTs: Timestamp, known?: Full): Promise<Full | undefined> {
+  const firstTs = await catalog.firstTs(FULL);
+  if (firstTs === undefined || firstTs > sinceTs) return undefined;
+  for await (const listed of catalog.fulls(sinceTs)) {
+    if (listed.prefix === known?.prefix && !catalog.damage.has(listed.prefix)) return known;
+    const full = await catalog.open(listed);
+    if (full === undefined || full.manifest.timestamp > sinceTs) continue;
+    if (listed.beganTs === firstTs || (await isIntact(catalog, full))) return full;
+  }
+  return undefined;
+}
+
+/** Removes the files before a full backup; of the segments, at most one slice. */
+export async function prune(folder: BackupFolder, removals: Removals, { prefix, manifest }: Full): Promise<void> {
+  for await (const files of slicesOf(folder, { prefix: FULL, before: prefix })) {
+    // Manifests go first, so that a reader finds no backup that claims to be complete.
+    await removals.remove(files.filter(({ name }) => name.endsWith(MANIFEST_FILE)));
+    await removals.remove(files.filter(({ name }) => !name.endsWith(MANIFEST_FILE)));
+  }
+  const files = await folder.list({ ...namesBetween(CHANGES, 0n, manifest.timestamp), limit: SLICE_NAMES });
+  await removals.remove(segmentsIn(files).filter(({ throughTs }) => throughTs <= manifest.timestamp));
+}
+
+/** Removes the unfinished full backups that follow the last finished one. */
+export async function removeUnfinishedFulls(catalog: Catalog, removals: Removals): Promise<void> {
+  for await (const { prefix, isFinished } of catalog.fulls()) {
+    if (isFinished) return;
+    const files = await catalog.folder.list({ prefix });
+    // During a takeover, the other follower may have finished it just now.
+    if (files.every(({ name }) => name !== prefix + MANIFEST_FILE)) await removals.remove(files);
+  }
 }

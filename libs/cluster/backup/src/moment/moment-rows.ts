@@ -1,157 +1,182 @@
+import { createHash } from 'node:crypto';
 import type { Change } from '@synod/messages';
-import { ByteReader, crc32, type Disk } from '@synod/runtime';
-import { type BackupFolder, damaged, readFile } from '../files';
-import { readPart, type SavedRow } from '../part';
+import { crc32 } from '@synod/runtime';
+import type { Full } from '../catalog/catalog';
+import { encodeChanges } from '../catalog/segment';
+import { totalsOf } from '../manifest';
+import { readRows, type SavedRow } from '../part';
 import type { OnProgress } from '../progress';
 import { MARKER_KEY } from '../restore-marker';
-import type { Moment } from './catalog';
-import { decodeChanges, encodeChanges, fileOf, readSegment } from './segment';
-import { verifyFull } from './verify';
+import { fetchParts, type Scratch, Spool } from '../scratch';
 
-/** Rows that a restore writes together. The same moment always gives the same pages, so a restore can continue after one. */
+/** Rows that a restore writes together. */
 export interface RowPage {
   readonly rows: readonly SavedRow[];
   /** Share of the work that lies before the page, from 0 to 1. */
   readonly fraction: number;
 }
 
-export interface MomentOptions {
-  /** Empty folder for the rows that do not fit in memory. */
-  readonly scratch: Disk;
-  /** Size of the changes that are merged in memory at a time. */
+/** Keys that existed at one moment. */
+export interface Rows {
+  /** Yields each key once, in the same pages at each call. */
+  readonly pages: () => AsyncGenerator<RowPage>;
+  /** Digest of the changes. The same full backup and digest give the same pages, so a restore can continue after one. */
+  readonly digest: string;
+}
+
+export interface RowOptions {
+  readonly scratch: Scratch;
+  /** Reports whether a key is wanted; by default all are. */
+  readonly only?: ((key: Buffer) => boolean) | undefined;
+  /** Memory for the changed keys that are joined at a time. */
   readonly bucketBytes?: number | undefined;
   readonly onProgress?: OnProgress | undefined;
 }
 
 /** State of a key after a write. */
 type Write = Pick<Change, 'key' | 'value' | 'deadline'>;
-/** Writes in the order in which they happened. */
-type Pages = AsyncIterable<readonly Write[]>;
 
-/** Keys whose changes fit in memory together. */
-interface Bucket {
-  readonly saved: Pages;
-  readonly changes: Pages;
+/** Writes in the order in which they happened. */
+interface Writes {
+  pages(): AsyncIterable<readonly Write[]>;
 }
 
-const BUCKET_BYTES = 256 << 20;
-/** Memory of a change besides its key and value. */
-const CHANGE_BYTES = 300;
+/** Share of the rows whose changed keys fit in memory together. */
+interface Bucket {
+  readonly saved: Writes;
+  readonly changes: Writes;
+}
+
+const BUCKET_BYTES = 32 << 20;
+/** Memory of a key in a map, and of a decoded row, besides their bytes. */
+const [KEY_BYTES, ROW_BYTES] = [64, 300];
 /** Size of a page of the result, and of all rows that wait for the scratch folder. */
-const PAGE_BYTES = 8 << 20;
-const SPILL_BYTES = 32 << 20;
+const [PAGE_BYTES, SPILL_BYTES] = [8 << 20, 16 << 20];
+const MARKER = Buffer.from(MARKER_KEY);
 
 /**
- * Checks all files of a moment. Returns a function that yields the keys that existed at that moment, each once.
- *
- * The changes are merged with the full backup before anything is restored. Replaying them in the new cluster would let a delayed request
- * of an interrupted restore undo a later change. If they do not fit in memory, both sides are split by the hash of the key.
+ * Joins changes with a full backup before anything is restored. Replaying them in the new cluster would let a delayed request of an
+ * interrupted restore undo a later change. If the changed keys do not fit in memory, both sides are split by the hash of the key.
  * Source: Kitsuregawa, Tanaka & Moto-oka, "Application of Hash to Data Base Machine and Its Architecture", 1983 (the Grace hash join).
- * @throws {SynodError} `corrupt` if a file is missing or damaged
  */
-export async function openMoment(
-  folder: BackupFolder,
-  moment: Moment,
-  { scratch, bucketBytes = BUCKET_BYTES, onProgress }: MomentOptions,
-): Promise<() => AsyncGenerator<RowPage>> {
-  const { full } = moment;
-  await verifyFull(full, onProgress);
-  let changeBytes = 0;
-  for await (const changes of changesOf(folder, moment, onProgress))
-    for (const change of changes) changeBytes += bytesOf(change);
-  const count = Math.max(1, Math.ceil(changeBytes / bucketBytes));
-  const totalBytes = full.manifest.parts.reduce((sum, { bytes, keyCount }) => sum + bytes + keyCount * CHANGE_BYTES, 1);
+export class RowJoin {
+  /** Changes of consecutive spans of time, oldest first. */
+  private readonly spans: Spool[] = [];
+  private readonly hash = createHash('sha256');
+  private keyBytes = 0;
+  private changeCount = 0;
 
-  return async function* () {
-    const whole = { saved: savedRowsOf(moment), changes: changesOf(folder, moment) };
-    let doneBytes = 0;
-    let page = { rows: [] as SavedRow[], bytes: 0 };
-    const take = (): RowPage => {
-      const taken = { rows: page.rows, fraction: Math.min(0.99, doneBytes / totalBytes) };
-      doneBytes += page.bytes;
-      page = { rows: [], bytes: 0 };
-      return taken;
+  constructor(private readonly options: RowOptions) {}
+
+  /** Begins a span of time that precedes all others. Returns the function that takes its changes, in commit order. */
+  prependSpan(): (changes: readonly Change[]) => Promise<void> {
+    const { scratch, only = () => true } = this.options;
+    const spool = new Spool(scratch);
+    this.spans.unshift(spool);
+    return (all) => {
+      const changes = all.filter(({ key }) => !key.equals(MARKER) && only(key));
+      for (const { key } of changes) this.keyBytes += KEY_BYTES + key.length;
+      this.changeCount += changes.length;
+      const page = encodeChanges(changes);
+      this.hash.update(page);
+      return spool.add(page);
     };
-    for (const bucket of count === 1 ? [whole] : await split(whole, count, scratch)) {
-      for await (const rows of merge(bucket)) {
-        for (const { key, value, deadline } of rows) {
-          if (value === undefined) continue;
-          page.rows.push({ key, value, deadline });
-          page.bytes += bytesOf({ key, value });
-          if (page.bytes >= PAGE_BYTES) yield take();
-        }
+  }
+
+  /** Reads the full backup that precedes the changes. @throws {BadFile} and then another full backup may be tried */
+  async finish(full: Pick<Full, 'folder' | 'manifest'>): Promise<Rows> {
+    const { bucketBytes = BUCKET_BYTES } = this.options;
+    const count = Math.max(1, Math.ceil(this.keyBytes / bucketBytes));
+    const { buckets: saved, rowCount } = await this.readSaved(full, count);
+    const changes = await this.splitChanges(count);
+    const buckets = saved.map((rows, index) => ({ saved: rows, changes: changes[index] as Writes }));
+    const digest = this.hash.update(`${count} ${PAGE_BYTES} ${ROW_BYTES}`).digest('hex').slice(0, 16);
+    return { digest, pages: () => pagesOf(buckets, rowCount + this.changeCount) };
+  }
+
+  private async readSaved({ folder, manifest }: Pick<Full, 'folder' | 'manifest'>, count: number): Promise<Split> {
+    const { scratch, only, onProgress } = this.options;
+    if (count > 1 || only !== undefined)
+      return split(readRows(folder, manifest.parts, onProgress), count, this.options);
+    const checked = await fetchParts(folder, manifest, scratch, onProgress);
+    return { buckets: [{ pages: () => readRows(checked, manifest.parts) }], rowCount: totalsOf(manifest).keyCount };
+  }
+
+  private async splitChanges(count: number): Promise<readonly Writes[]> {
+    const { spans } = this;
+    async function* pages(): AsyncGenerator<Change[]> {
+      for (const span of spans) yield* span.pages();
+    }
+    if (count === 1) return [{ pages }];
+    const { buckets } = await split(pages(), count, { scratch: this.options.scratch });
+    for (const span of spans) await span.discard();
+    return buckets;
+  }
+}
+
+interface Split {
+  readonly buckets: readonly Writes[];
+  readonly rowCount: number;
+}
+
+/** Writes the wanted rows into the scratch folder, by the hash of their keys. Each bucket keeps their order. */
+async function split(
+  pages: AsyncIterable<readonly Write[]>,
+  count: number,
+  { scratch, only }: RowOptions,
+): Promise<Split> {
+  const buckets = Array.from({ length: count }, () => new Spool(scratch));
+  let rowCount = 0;
+  try {
+    for await (const page of pages) {
+      const rows = only === undefined ? page : page.filter(({ key }) => only(key));
+      rowCount += rows.length;
+      const shares = buckets.map((): Change[] => []);
+      for (const { key, value, deadline } of rows)
+        shares[crc32(key) % count]?.push({ key, value, deadline, version: 0n });
+      for (const [index, share] of shares.entries()) await buckets[index]?.add(encodeChanges(share));
+      if (buckets.reduce((sum, { waitingBytes }) => sum + waitingBytes, 0) < SPILL_BYTES) continue;
+      for (const bucket of buckets) await bucket.flush();
+    }
+  } catch (error) {
+    for (const bucket of buckets) await bucket.discard();
+    throw error;
+  }
+  return { buckets, rowCount };
+}
+
+async function* pagesOf(buckets: readonly Bucket[], writeCount: number): AsyncGenerator<RowPage> {
+  let page = { rows: [] as SavedRow[], fraction: 0 };
+  let [pageBytes, doneCount] = [0, 0];
+  for (const bucket of buckets) {
+    for await (const { latest, readCount } of join(bucket)) {
+      for (const { key, value, deadline } of latest) {
+        if (value === undefined) continue;
+        // A view would keep its whole file in memory, even as the file's only survivor.
+        page.rows.push({ key: Buffer.from(key), value: Buffer.from(value), deadline });
+        pageBytes += ROW_BYTES + key.length + value.length;
+        if (pageBytes < PAGE_BYTES) continue;
+        yield page;
+        [page, pageBytes] = [{ rows: [], fraction: doneCount / writeCount }, 0];
       }
+      doneCount += readCount;
     }
-    if (page.rows.length > 0) yield take();
-  };
-}
-
-async function* savedRowsOf({ full }: Moment): AsyncGenerator<SavedRow[]> {
-  for (const part of full.manifest.parts) yield [...(await readPart(full.folder, part))];
-}
-
-/** Yields the changes after the full backup and up to the moment. All changes of a transaction have one version, so none is cut in two. */
-async function* changesOf(
-  folder: BackupFolder,
-  { ts, full, segments }: Moment,
-  onProgress?: OnProgress,
-): AsyncGenerator<Change[]> {
-  const marker = Buffer.from(MARKER_KEY);
-  let reachedTs = full.manifest.timestamp;
-  for (const [index, segment] of segments.entries()) {
-    onProgress?.({ phase: 'reading', fraction: index / segments.length });
-    const { clusterId, changes } = await readSegment(folder, segment);
-    if (clusterId !== full.manifest.clusterId) throw damaged(`${fileOf(segment)} is from another cluster`);
-    yield changes.filter(({ version, key }) => version > reachedTs && version <= ts && !key.equals(marker));
-    reachedTs = segment.throughTs;
   }
+  if (page.rows.length > 0) yield page;
 }
 
-async function* merge({ saved, changes }: Bucket): AsyncGenerator<readonly Write[]> {
-  const latest = new Map<string, Write>();
-  for await (const page of changes) for (const change of page) latest.set(change.key.toString('latin1'), change);
-  for await (const rows of saved) yield rows.filter(({ key }) => !latest.has(key.toString('latin1')));
-  yield [...latest.values()];
-}
-
-async function split({ saved, changes }: Bucket, count: number, scratch: Disk): Promise<Bucket[]> {
-  const savedPages = await spill('saved', saved, count, scratch);
-  const changePages = await spill('changes', changes, count, scratch);
-  return savedPages.map((pages, index) => ({ saved: pages, changes: changePages[index] as Pages }));
-}
-
-/** Writes rows into the scratch folder by the hash of their keys. Returns the rows of each hash, in their order. */
-async function spill(name: string, pages: Pages, count: number, scratch: Disk): Promise<Pages[]> {
-  const buckets = Array.from({ length: count }, () => ({ waiting: [] as Change[], files: [] as string[] }));
-  let waitingBytes = 0;
-  const flush = async (): Promise<void> => {
-    for (const [index, { waiting, files }] of buckets.entries()) {
-      if (waiting.length === 0) continue;
-      const fileName = `${name}-${index}-${files.length}`;
-      const file = await scratch.open(fileName, { create: true });
-      await file.write(0, encodeChanges(waiting.splice(0))).finally(() => file.close());
-      files.push(fileName);
-    }
-    waitingBytes = 0;
-  };
-  for await (const rows of pages) {
-    for (const row of rows) {
-      buckets[crc32(row.key) % count]?.waiting.push({ ...row, version: 0n });
-      waitingBytes += bytesOf(row);
-    }
-    if (waitingBytes >= SPILL_BYTES) await flush();
+/** Yields the last write of each key. Only the changed keys stay in memory, not their values. */
+async function* join({ saved, changes }: Bucket): AsyncGenerator<{ latest: Write[]; readCount: number }> {
+  const lastPositions = new Map<string, number>();
+  let position = 0;
+  for await (const page of changes.pages())
+    for (const { key } of page) lastPositions.set(key.toString('latin1'), position++);
+  for await (const page of saved.pages())
+    yield { latest: page.filter(({ key }) => !lastPositions.has(key.toString('latin1'))), readCount: page.length };
+  position = 0;
+  for await (const page of changes.pages()) {
+    const latest = page.filter(({ key }, index) => lastPositions.get(key.toString('latin1')) === position + index);
+    position += page.length;
+    yield { latest, readCount: page.length };
   }
-  await flush();
-  return buckets.map(async function* ({ files }) {
-    for (const file of files) {
-      const bytes = await readFile(scratch, file);
-      if (bytes === undefined) throw new Error(`the temporary file ${file} was removed during the restore`);
-      await scratch.remove(file);
-      yield decodeChanges(new ByteReader(bytes, file));
-    }
-  });
-}
-
-function bytesOf({ key, value }: Write): number {
-  return CHANGE_BYTES + key.length + (value?.length ?? 0);
 }

@@ -1,23 +1,29 @@
-import type { Disk, DiskFile, OpenOptions } from '@synod/runtime';
+import { type Disk, type DiskFile, diskNameParts, type OpenOptions } from '@synod/runtime';
 
-/** In-memory folder without subfolders, for tests. Files are read and written only as a whole. */
-export class MemoryFolder implements Disk {
+/** In-memory disk without subfolders, for tests. A write replaces the end of its file. */
+export class MemoryDisk implements Disk {
   readonly files = new Map<string, Buffer>();
 
   async open(name: string, { create = false }: OpenOptions = {}): Promise<DiskFile> {
+    diskNameParts(name);
     if (!create && !this.files.has(name)) throw Object.assign(new Error(`${name} is missing`), { code: 'ENOENT' });
+    let contents = this.contentsOf(name);
+    const replace = (bytes: Buffer): void => {
+      contents = bytes;
+      this.files.set(name, bytes);
+    };
     return {
-      size: async () => this.contentsOf(name).length,
-      read: async () => this.contentsOf(name),
-      readInto: (offset, target) => this.contentsOf(name).subarray(offset).copy(target),
-      write: async (_, bytes) => void this.files.set(name, Buffer.from(bytes)),
-      truncate: async (size) => void this.files.set(name, this.contentsOf(name).subarray(0, size)),
+      size: async () => contents.length,
+      read: async (offset, length) => contents.subarray(offset, offset + length),
+      readInto: (offset, target) => contents.subarray(offset).copy(target),
+      write: async (offset, bytes) => replace(Buffer.concat([contents.subarray(0, offset), bytes])),
+      truncate: async (size) => replace(contents.subarray(0, size)),
       sync: async () => undefined,
       close: async () => undefined,
     };
   }
 
-  contentsOf(name: string): Buffer {
+  private contentsOf(name: string): Buffer {
     return this.files.get(name) ?? Buffer.alloc(0);
   }
 

@@ -1,0 +1,6 @@
+export { FaultyFolder } from './faulty-folder';
+export { MemoryDisk } from './memory-disk';
+// The formats, for building an old or large folder without a cluster.
+export { fullPrefix, ticksOf } from '../catalog/names';
+export { encodeChanges, fileOf, segmentsIn, writeSegment } from '../catalog/segment';
+export { withPrefix } from '../files';
