@@ -1,4 +1,5 @@
 import { cpus } from 'node:os';
+import { backupArea } from './backup/area';
 import { collectionsArea } from './collections/area';
 import { consensusArea } from './consensus/area';
 import { jobsArea } from './jobs/area';
@@ -36,6 +37,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   txn: (say, rows) => txnArea(say, new RegExp(rows), keyCount()),
   queue: (say, rows) => queueArea(say, new RegExp(rows), keyCount()),
   collections: (say, rows) => collectionsArea(say, new RegExp(rows), keyCount()),
+  backup: (say, rows) => backupArea(say, new RegExp(rows)),
   watch: watchArea,
   elastic: (say, argument) => {
     if (argument === 'idle') return idleReplicasRow(say);
