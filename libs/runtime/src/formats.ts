@@ -27,8 +27,11 @@ export const FORMATS = {
   spanRows: 1,
   /** Values of the keys of queues and schedules, which clients write. */
   queueRows: 1,
-  /** Keys and values of a collection, which clients write. Its definition carries the number for all its rows. */
-  collectionRows: 1,
+  /**
+   * Keys and values of a collection, which clients write. Its definition carries the number for all its rows.
+   * 2: its restore is unfinished. Every other collection keeps format 1.
+   */
+  collectionRows: 2,
   /** Cursor of a list or a query, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
   listCursor: 2,
   /** Export of a collection that begins with its declaration. An export without that line carries no number. */
@@ -55,6 +58,7 @@ export const OLDEST_FORMATS = {
   consensusFolder: 1,
   consensusPeers: 1,
   backup: 1,
+  collectionRows: 1,
   listCursor: 1,
 } as const;
 

@@ -63,13 +63,13 @@ export function collectionCommand(): Command {
 async function list(options: EndpointOptions & { readonly json?: boolean }): Promise<void> {
   const collections = await withClient(options, (synod) => synod.collections());
   if (options.json === true) return print(`${JSON.stringify(collections)}\n`);
-  const rowsOf = ({ name, key, indexes }: CollectionInfo): string[][] =>
+  const rowsOf = ({ name, key, indexes, restoring }: CollectionInfo): string[][] =>
     [{ name: 'key', fields: key, unique: true, state: 'ready' }, ...indexes].map((index) => [
       name,
       index.name,
       index.fields.join(', '),
       index.unique ? 'yes' : 'no',
-      index.state,
+      restoring ? 'restoring' : index.state,
     ]);
   await print(table([['COLLECTION', 'INDEX', 'FIELDS', 'UNIQUE', 'STATE'], ...collections.flatMap(rowsOf)]));
 }

@@ -54,14 +54,14 @@ export function collectionsService(
         const prefixes = permit.user?.rights.collectionPrefixes();
         const view = await snapshotOf(prefixes?.[0] ?? ORDERED_PREFIX, remainingMs, permit);
         const collections = [...(view ? await readDefinitions(view, prefixes) : [])].map(
-          ([name, { key, indexes }]) => ({
+          ([name, { key, indexes, restoring }]) => ({
             name,
             key: [...key],
             indexes: indexes.map(({ name, fields, unique, state }) => ({
               name,
               fields: [...fields],
               unique,
-              ready: state === 'ready',
+              ready: state === 'ready' && !restoring,
             })),
           }),
         );

@@ -1,4 +1,4 @@
-import { FORMATS, SynodError } from '@synod/runtime';
+import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
 import { collectionError } from './field-error';
 
 /** Index as an application declares it. */
@@ -29,6 +29,8 @@ export interface Definition extends Declaration {
   readonly nextId: number;
   /** Whether the collection's rows are being deleted. */
   readonly dropping?: true;
+  /** Whether a restore has begun to write the collection's rows, and has not finished. */
+  readonly restoring?: true;
 }
 
 const INDEXES_MAX = 64;
@@ -42,15 +44,29 @@ export function checkName(name: unknown, what: string): asserts name is string {
 }
 
 export function encodeDefinition(definition: Definition): Buffer {
-  return Buffer.from(JSON.stringify({ format: FORMATS.collectionRows, ...definition }));
+  // Release 0.3.0 would ignore the mark, and take a half-restored collection for whole.
+  const format = definition.restoring ? FORMATS.collectionRows : OLDEST_FORMATS.collectionRows;
+  return Buffer.from(JSON.stringify({ format, ...definition }));
 }
 
 /** @throws {SynodError} `failed-precondition` if a later release has written the collection */
 export function decodeDefinition(collection: string, value: Buffer): Definition {
   const { format, ...definition } = JSON.parse(value.toString()) as Definition & { format: number };
-  if (format === FORMATS.collectionRows) return definition;
+  if (format >= OLDEST_FORMATS.collectionRows && format <= FORMATS.collectionRows) return definition;
   const problem = `it has format ${format}, and this release reads ${FORMATS.collectionRows}; upgrade the package synod`;
   throw collectionError(collection, 'failed-precondition', problem);
+}
+
+/** Returns the definition with which a drop begins. A drop ends an unfinished restore. */
+export function asDropping({ key, indexes, nextId }: Definition): Definition {
+  return { key, indexes, nextId, dropping: true };
+}
+
+/** @throws {SynodError} `failed-precondition` if the restore of the collection is unfinished */
+export function checkNotRestoring(collection: string, definition: Definition | undefined): void {
+  if (!definition?.restoring) return;
+  const advice = `if "synod backup restore" has stopped, run it again, or run "synod collection drop ${collection}"`;
+  throw collectionError(collection, 'failed-precondition', `its restore is unfinished; ${advice}`);
 }
 
 /**

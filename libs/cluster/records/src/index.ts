@@ -5,7 +5,9 @@ export { describe, FieldError, naming } from './field-error';
 
 // Shape of a collection, and its rows.
 export {
+  asDropping,
   checkName,
+  checkNotRestoring,
   checkSameIndex,
   checkSameKey,
   type Declaration,

@@ -93,6 +93,8 @@ export interface CollectionInfo {
     readonly unique: boolean;
     readonly state: 'building' | 'ready';
   }[];
+  /** Present until `synod backup restore --collection` has finished. The collection cannot be opened until then. */
+  readonly restoring?: true;
 }
 
 /** Key fields of a record. A whole record serves too. */

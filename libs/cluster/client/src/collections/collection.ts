@@ -137,10 +137,11 @@ class StoredQuery extends ScopedQuery implements Query<Fields> {
   }
 }
 
-export function infoOf(name: string, { key, indexes }: Definition): CollectionInfo {
+export function infoOf(name: string, { key, indexes, restoring }: Definition): CollectionInfo {
   return {
     name,
     key: [...key],
     indexes: indexes.map(({ name, fields, unique, state }) => ({ name, fields: [...fields], unique, state })),
+    ...(restoring && { restoring }),
   };
 }

@@ -1,5 +1,6 @@
 import { ORDERED_PREFIX, type Row } from '@synod/messages';
 import {
+  checkNotRestoring,
   decodeDefinition,
   decodeEntry,
   type Definition,
@@ -71,7 +72,7 @@ export class CollectionReader {
     private readonly accept?: (definition: Definition) => void,
   ) {}
 
-  /** @throws {SynodError} `not-found` if the collection does not exist, or is being dropped */
+  /** @throws {SynodError} `not-found` if the collection does not exist, or is being dropped; `failed-precondition` during its restore */
   async definition(view: Pick<RowView, 'read'>): Promise<Definition> {
     const [row] = await view.read([this.layout.prefix]);
     return this.definitionIn(row);
@@ -82,6 +83,7 @@ export class CollectionReader {
     if (row.version === this.known?.version) return this.known.definition;
     const definition = decodeDefinition(this.layout.name, row.value);
     if (definition.dropping) throw this.layout.error('not-found', 'it is being dropped; drop() finishes that');
+    checkNotRestoring(this.layout.name, definition);
     this.accept?.(definition);
     this.known = { definition, version: row.version };
     if (row.version > this.newestVersion) this.newestVersion = row.version;

@@ -1,5 +1,7 @@
 import type { Row } from '@synod/messages';
 import {
+  asDropping,
+  checkNotRestoring,
   decodeDefinition,
   type Definition,
   encodeDefinition,
@@ -45,6 +47,8 @@ export async function changeDefinition(
       const before = await tx.get(key);
       const stored = before && decodeDefinition(name, before);
       const changed = change(stored);
+      // Any change would stop a running restore. Only a drop may do that.
+      checkNotRestoring(name, changed);
       if (changed !== stored) tx.write({ key, value: changed && encodeDefinition(changed) });
       return tx.getRow(key);
     },
@@ -79,7 +83,7 @@ export async function dropCollection(context: Context, nextCall: () => Call): Pr
     layout: { prefix: key },
   } = context;
   const marked = await changeDefinition(context, nextCall(), (stored) =>
-    stored === undefined || stored.dropping ? stored : { ...stored, dropping: true },
+    stored === undefined || stored.dropping ? stored : asDropping(stored),
   );
   if (marked === undefined) return;
   await erase(context, NULL, HIGHEST, ({ dropping }) => dropping === true, nextCall);
