@@ -7,7 +7,8 @@ import { createBackupFolder, openFolder, summaryOf, withBar } from './folder';
 import { addFollowCommand } from './follow';
 import { addInspectCommands } from './inspect';
 import { parseMoment } from './moments';
-import { restore } from './restore';
+import { restore, type RestoreOptions } from './restore';
+import { type CollectionOptions, restoreOneCollection } from './restore-collection';
 import type { FolderOptions } from './stopped-folders';
 import { repeated } from '../security/repeated';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
@@ -16,7 +17,7 @@ type SaveOptions = EndpointOptions & Partial<FolderOptions> & { readonly storeOn
 
 export function backupCommand(): Command {
   const backup = new Command('backup').description(
-    'Save the cluster to a folder or to S3, and restore it into a new cluster.',
+    'Save the cluster to a folder or to S3, and restore all of it or one collection.',
   );
   withEndpoints(backup.command('save'))
     .description('Save the store, the coordination keys and the users. Clients can continue to write.')
@@ -36,7 +37,9 @@ export function backupCommand(): Command {
   addFollowCommand(backup);
   addInspectCommands(backup);
   withEndpoints(backup.command('restore'))
-    .description('Write a backup into an empty cluster of any size, or continue an interrupted restore.')
+    .description(
+      'Write a backup into an empty cluster, or one collection into a running one. Repeat it after an interruption.',
+    )
     .argument('<folder>')
     .option(
       '--at <time>',
@@ -44,8 +47,19 @@ export function backupCommand(): Command {
       parseMoment,
     )
     .option('--store-only', 'leave out the coordination keys and the users')
-    .action(restore);
+    .option('--collection <name>', 'restore only this collection, with its indexes; never overwrites one')
+    .option('--as <name>', 'with --collection: name of the new collection; by default the same')
+    .action(restoreChosen);
   return backup;
+}
+
+function restoreChosen(
+  folder: string,
+  { collection, ...options }: RestoreOptions & Partial<CollectionOptions>,
+): Promise<void> {
+  if (collection !== undefined) return restoreOneCollection(folder, { ...options, collection });
+  if (options.as !== undefined) throw new UsageError('--as needs --collection');
+  return restore(folder, options);
 }
 
 async function save(folder: string, { dataDir, ...options }: SaveOptions): Promise<void> {

@@ -13,7 +13,7 @@ import {
 } from '@synod/backup';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import { millisecondsOf, openFolder, timeText, warn, withBar } from './folder';
+import { millisecondsOf, openFolder, timeText, warn } from './folder';
 
 /** Number of bad files that a message names. */
 const DAMAGE_COUNT_MAX = 10;
@@ -44,7 +44,7 @@ export function openCatalog(place: string): Catalog {
  */
 export async function readMoment(catalog: Catalog, options: MomentOptions): Promise<Moment | undefined> {
   const { atTs } = options;
-  const moment = await withBar((onProgress) => openMoment(catalog, { ...options, onProgress }));
+  const moment = await openMoment(catalog, options);
   const damage = [...catalog.damage.values()];
   if (moment !== undefined) {
     for (const error of damage) warn(`${damageText(error)}; other files stand in for it`);

@@ -22,7 +22,9 @@ export async function restore(place: string, options: RestoreOptions): Promise<v
         const write = await prepareCoordination(etcd, folder, coordination, temporary);
         return async () => void (others = await write());
       };
-      const moment = await readMoment(catalog, { atTs: options.at, scratch, rest });
+      const moment = await withBar((onProgress) =>
+        readMoment(catalog, { atTs: options.at, scratch, rest, onProgress }),
+      );
       if (moment === undefined)
         return withBar((onProgress) => restoreBackup(store, catalog.folder, { onProgress, rest, scratch }));
       const [time, fullTime] = [moment.timestamp, moment.full.manifest.timestamp].map(timeText);

@@ -1,4 +1,5 @@
-import { checkName } from '@synod/records';
+import { abandonRestore, storedDefinition } from '@synod/backup';
+import { checkName, Layout } from '@synod/records';
 import { SynodError } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { confirm } from '../confirmation';
@@ -11,11 +12,14 @@ interface DropOptions extends EndpointOptions {
 const REFUSAL = 'nothing was dropped';
 
 export function dropCollection(name: string, options: DropOptions): Promise<void> {
-  checkName(name, 'a collection');
+  const layout = new Layout(name);
   return withClient(options, async (synod) => {
-    const collection = await synod.collection(name);
+    const stored = await storedDefinition(synod.store, layout);
+    if (stored === undefined) throw layout.error('not-found', 'it does not exist');
     if (options.yes !== true) await confirm(`Drop the collection ${name} with all its records?`, REFUSAL);
-    await collection.drop();
+    // The SDK opens no half-restored collection.
+    if (stored.restoring) await abandonRestore(synod.store, layout);
+    await (await synod.collection(name)).drop();
     process.stdout.write(`Dropped the collection ${name}.\n`);
   });
 }

@@ -1,0 +1,81 @@
+import { type MomentOptions, openSaved, restoreCollection, type RowSource } from '@synod/backup';
+import { type Index, Layout } from '@synod/records';
+import { type ErrorKind, SynodError } from '@synod/runtime';
+import type { Synod } from '@synod/sdk';
+import { print, timeText, warn, withBar } from './folder';
+import { openCatalog, readMoment } from './moments';
+import { withScratch } from './scratch';
+import { type EndpointOptions, withClient } from '../session';
+import { SYNOD, withProgress } from '../terminal';
+import { countText } from '../units';
+
+export interface CollectionOptions extends EndpointOptions {
+  readonly collection: string;
+  readonly as?: string;
+  readonly at?: bigint;
+}
+
+const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown', 'no-space', 'conflict'];
+
+/** Runs `synod backup restore --collection`. */
+export async function restoreOneCollection(place: string, options: CollectionOptions): Promise<void> {
+  const [from, to] = [new Layout(options.collection), new Layout(options.as ?? options.collection)];
+  await withClient(options, async (synod) => {
+    const { timestamp, definition, records, expired, tookOver } = await withScratch((scratch) =>
+      withBar((onProgress) =>
+        restoreCollection(synod.store, {
+          from,
+          to,
+          open: (only) => openRows(place, { atTs: options.at, only, scratch, onProgress }),
+          onProgress,
+        }),
+      ),
+    ).catch(explainInterruption);
+    if (tookOver) print('Replaced an unfinished restore.');
+    print(
+      `Restored ${countText(records, 'record')} of ${from.name} as of ${timeText(timestamp)} into the collection ${to.name}.`,
+    );
+    if (expired > 0) print(`Left out ${countText(expired, 'expired record')}.`);
+    for (const index of definition.indexes)
+      if (index.state === 'building') await buildIndex(synod, to.name, definition.key, index);
+  });
+}
+
+/** Checks the files of a moment, or of a backup of `synod backup save`, and returns its rows. */
+async function openRows(place: string, options: MomentOptions): Promise<RowSource> {
+  const catalog = openCatalog(place);
+  const moment = (await readMoment(catalog, options)) ?? (await openSaved(catalog.folder, options));
+  const missingCount = moment.full.manifest.fromFolders?.missingShards.length ?? 0;
+  if (missingCount > 0) warn(`the backup lacks ${countText(missingCount, 'shard')}, so records may be missing`);
+  return moment;
+}
+
+/** Builds an index that was not ready at the restored moment. The records are whole by now, so a failure is only a warning. */
+async function buildIndex(
+  synod: Pick<Synod, 'collection'>,
+  collection: string,
+  key: readonly string[],
+  { name, fields, unique }: Index,
+): Promise<void> {
+  try {
+    await withProgress(`building the index ${name}`, (update) =>
+      synod.collection(
+        collection,
+        { key, indexes: { [name]: { fields, unique } } },
+        { onProgress: ({ visited }) => update(0, `building the index ${name}: ${countText(visited, 'record')}`) },
+      ),
+    );
+    print(`Built the index ${name}, which was not ready at that moment.`);
+  } catch (error) {
+    if (!(error instanceof SynodError)) throw error;
+    warn(
+      `the index ${name} was not ready at that moment, and its build failed (${error.message}); declare it to try again`,
+    );
+  }
+}
+
+function explainInterruption(error: unknown): never {
+  if (!(error instanceof SynodError) || !INTERRUPTIONS.includes(error.kind)) throw error;
+  const advice = `run the same command again, unless "${SYNOD} collection list" shows the new collection as ready`;
+  throw new SynodError(error.kind, `the restore was interrupted (${error.message}); ${advice}`, { cause: error });
+}
