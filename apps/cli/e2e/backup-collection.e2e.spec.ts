@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { restoreCollection } from '@synod/backup';
 import { type Client, openClient } from '@synod/client';
@@ -157,4 +158,16 @@ describe('the restore of one collection', () => {
     expect(await printed('collection check orders')).toBe(WHOLE);
     await expect(orders.insert({ id: -1, code: 'c1499' })).rejects.toMatchObject({ details: { index: 'byCode' } });
   });
+});
+
+it('a job refuses a half-restored collection', async () => {
+  await interruptRestore('part');
+  const program = path.join(place.folder, 'count.ts');
+  const source = "export default defineJob({ map: ({ emit }) => emit('rows', 1), reduce: 'sum' });";
+  writeFileSync(program, `import { defineJob } from 'synod/jobs';\n${source}`);
+  const count = async (name: string): Promise<unknown> =>
+    (await synod.jobs.run(program, { input: `collection:${name}`, output: `store:${name}/` })).done();
+  await expect(count('part')).rejects.toThrow('its restore is unfinished');
+  await count('orders');
+  expect(await synod.kv.get('orders/rows')).toBe('1500');
 });

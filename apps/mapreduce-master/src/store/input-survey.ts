@@ -1,5 +1,6 @@
 import { rangeOf, type Routing, scanRoot, type ScanRange, type ShardRouter } from '@synod/routing';
-import { collectionOf, type Row, SCAN_ROWS_MAX } from '@synod/messages';
+import { collectionOf, collectionPrefix, type Row, SCAN_ROWS_MAX } from '@synod/messages';
+import { checkNotRestoring, decodeDefinition } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { SizedSplit } from '../job';
 import type { InputRows } from './job-store';
@@ -38,6 +39,7 @@ export class InputSurvey {
     const limit = splitBytesFor(0) < SMALL_SPLIT_BYTES ? SCAN_ROWS_MAX : COUNTED_ROWS;
     const shards = await this.wholeShards(limit);
     await this.checkNotEmpty(shards);
+    await this.checkWhole();
     const splitBytes = splitBytesFor(totalBytes(shards));
     const pieces: Piece[] = [];
     for (const shard of shards)
@@ -112,6 +114,16 @@ export class InputSurvey {
     if (collection !== undefined)
       throw new SynodError('not-found', `the collection ${collection} is empty, or does not exist`);
     throw new SynodError('not-found', `no key of the store begins with ${JSON.stringify(this.rows.prefix.toString())}`);
+  }
+
+  /** Refuses a collection whose restore is unfinished. */
+  private async checkWhole(): Promise<void> {
+    const name = collectionOf(this.rows.prefix);
+    if (name === undefined) return;
+    const start = collectionPrefix(name);
+    const end = Buffer.concat([start, Buffer.alloc(1)]);
+    const [row] = await this.firstRows({ shard: this.routing.map.rootOf(start), start, end, bytes: 0 }, 1);
+    checkNotRestoring(name, row && decodeDefinition(name, row.value));
   }
 
   private async firstRows({ shard, start, end }: Piece, limit: number): Promise<readonly Row[]> {
