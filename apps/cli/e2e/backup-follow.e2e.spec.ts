@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { builtProgram, eventually, finished, S3Server, whereInstalled, WORKSPACE } from '@synod/harness';
 import { connect, type Synod } from '@synod/sdk';
@@ -27,11 +27,14 @@ async function aCluster(env: Record<string, string> = {}) {
     expect({ code, output }).toMatchObject({ code: 0 });
     return output;
   };
-  const follow = async (folder: string) => {
-    const args = ['backup', 'follow', folder, '--interval', '100ms', '--endpoints', place.endpoint];
+  let output = '';
+  /** Waits until the latest follower has printed a text. */
+  const printed = (text: string) => eventually(`the follower to print "${text}"`, () => output.includes(text));
+  const follow = async (folder: string, ...flags: string[]) => {
+    const args = ['backup', 'follow', folder, '--interval', '100ms', '--endpoints', place.endpoint, ...flags];
     const child = spawn(process.execPath, [builtProgram('cli'), ...args], { env: { ...process.env, ...env } });
     followers.push(child);
-    let output = '';
+    output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (output += String(chunk)));
     await eventually('the backup to be current', () => output.includes('is current') || child.exitCode !== null);
     expect(output).toContain('is current');
@@ -52,7 +55,7 @@ async function aCluster(env: Record<string, string> = {}) {
   };
   const contents = async (prefix: string) =>
     Object.fromEntries((await synod.kv.entries(prefix).toArray()).map(({ key, value }) => [key, value]));
-  return { folder: place.folder, synod, run, succeed, follow, reach, contents };
+  return { folder: place.folder, synod, run, succeed, follow, printed, reach, contents };
 }
 type Cluster = Awaited<ReturnType<typeof aCluster>>;
 
@@ -96,6 +99,46 @@ it('a followed folder undoes a deletion, and never restores across a gap', async
   expect([code, output]).toEqual([1, expect.stringContaining('GAP')]);
 });
 
+it('a follower outlasts an absent volume and replaces a damaged full backup, and a restore avoids another', async () => {
+  const [old, fresh] = await Promise.all([aCluster(), aCluster()]);
+  const folder = path.join(old.folder, 'volume');
+  const latest = (ending: string) =>
+    path.join(
+      folder,
+      readdirSync(folder)
+        .toSorted()
+        .findLast((name) => name.endsWith(ending))!,
+    );
+  const damage = (file: string) => writeFileSync(file, readFileSync(file).fill(0xee, 0, 1));
+  mkdirSync(path.join(folder, 'lost+found'), { recursive: true });
+  await Promise.all([old.synod.kv.put('a', '1'), old.synod.coordination.put('config', 'on')]);
+  let stop = await old.follow(folder);
+  renameSync(folder, `${folder}-away`);
+  await old.synod.kv.put('b', 'while the volume was absent');
+  await old.printed('trying again');
+  renameSync(`${folder}-away`, folder);
+  await old.reach(folder);
+  expect(await stop('SIGTERM')).toBe(0);
+
+  damage(latest('.snapshot'));
+  expect((await fresh.run(`backup restore ${folder}`)).output).toContain('--store-only needs no snapshot');
+  rmSync(latest('.rows'));
+  expect(await old.run(`backup status ${folder}`)).toMatchObject({ code: 1 });
+  stop = await old.follow(folder, '--full-every', '1s');
+  await old.printed('.rows is missing');
+  await eventually(
+    'a third full backup',
+    () => readdirSync(folder).filter((name) => name.endsWith('.json')).length >= 3,
+  );
+  await stop('SIGTERM');
+  await old.succeed(`backup status ${folder} --max-lag 1h`);
+
+  damage(latest('manifest.json').replace('manifest.json', '000000.rows'));
+  expect(await fresh.succeed(`backup restore ${folder}`)).toContain('wrong checksum; other files stand in');
+  expect(await fresh.contents('')).toEqual(await old.contents(''));
+  expect(await fresh.synod.coordination.get('config')).toMatchObject({ value: 'on' });
+});
+
 it('a followed folder of format 1 is restored', async () => {
   const { folder, succeed, contents } = await aCluster();
   await finished('tar', ['xzf', path.join(WORKSPACE, 'libs/cluster/backup/testdata/followed-1.tar.gz')], {
@@ -113,5 +156,24 @@ whereInstalled('weed', 'a followed folder in S3', () => {
   it('undoes a deletion', async () => {
     const [old, fresh] = await Promise.all([aCluster(server.env), aCluster(server.env)]);
     await undoDeletion(old, fresh, 's3://vault/main');
+  });
+
+  it('outlasts a restart of the server, and keeps an early moment in its merged segments', async () => {
+    const [old, fresh] = await Promise.all([aCluster(server.env), aCluster(server.env)]);
+    const stop = await old.follow('s3://vault/merged');
+    await server.kill();
+    await old.synod.kv.put('count', 'early');
+    const earlyTs = await old.synod.snapshot(async ({ timestamp }) => timestamp);
+    await server.restart();
+    let mostCount = 0;
+    await eventually('a merge', async () => {
+      await old.synod.kv.put('count', String(mostCount));
+      const { length } = await server.keys('vault', 'merged/changes-');
+      mostCount = Math.max(mostCount, length);
+      return length < mostCount / 10;
+    });
+    expect(await stop('SIGTERM')).toBe(0);
+    await fresh.succeed(`backup restore s3://vault/merged --at ${earlyTs}`);
+    expect(await fresh.contents('')).toEqual({ count: 'early' });
   });
 });
