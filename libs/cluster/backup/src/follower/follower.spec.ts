@@ -120,6 +120,18 @@ it.each(['ENOSPC', 'EIO', 'ENOENT', 'EACCES'])(
   },
 );
 
+it('a follower claims nothing from the moment at which it finds its full backup bad', async () => {
+  const { place, following, sleep, events } = aStore();
+  await following(async () => {
+    place.folder.before = async (operation) => operation === 'list' && sleep(300).then(() => false as const);
+    place.files.clear();
+    await sleep(10_000);
+    place.folder.before = undefined;
+  });
+  const kinds = events.map(({ kind }) => kind);
+  expect(kinds.slice(kinds.indexOf('damage')).slice(0, 3)).toEqual(['damage', 'full-begun', 'full-saved']);
+});
+
 it('a follower on a full volume prunes before it writes', async () => {
   const { client, time, place, following, countTo, sleep } = aStore();
   await following(() => countTo(6), { fullEveryMs: 300 });

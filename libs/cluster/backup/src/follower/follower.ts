@@ -14,7 +14,9 @@ import { fullPrefix, ticksOf } from '../catalog/names';
 import { isIntact } from '../catalog/verify';
 import { isComplete } from '../catalog/windows';
 import { type BackupFolder, withPrefix } from '../files';
+import type { Manifest } from '../manifest';
 import { saveBackup } from '../save';
+import { checkSizes } from '../verify';
 import { FolderError, guarded, isInterruption } from './failures';
 import { Housekeeping } from './housekeeping';
 import type { FollowContext, FollowOptions } from './options';
@@ -56,7 +58,7 @@ class Follower {
   private full: Full | undefined;
   /** Whether this follower has read or written all files of the latest moment. */
   private isVerified = false;
-  /** Time from which the backup may be reported as current; never after a failed check. */
+  /** Time from which the backup may be reported as current. After a failed check or a bad file, it waits for the next check. */
   private trustedFromUs = Infinity;
   private nextRoundUs: number | undefined;
   private fullRetry = { atUs: -Infinity, pauseUs: 0 };
@@ -71,6 +73,7 @@ class Follower {
     this.catalog = new Catalog(guarded(folder, signal), now, (error) => {
       // After the signal, every read fails.
       signal.throwIfAborted();
+      this.trustedFromUs = Infinity;
       report({ kind: 'damage', error });
     });
     // The last segment is written after the signal.
@@ -127,9 +130,7 @@ class Follower {
       await this.attempt(() => housekeeping.removeUnfinishedFulls());
     if (!isDue) return;
     const { savedTs } = this.writer;
-    const damageCount = this.catalog.damage.size;
     if (!isFirst && savedTs !== undefined) await this.attempt(() => housekeeping.merge(savedTs));
-    if (this.catalog.damage.size > damageCount) this.trustedFromUs = Infinity;
     this.nextRoundUs = this.nowUs + ROUND_INTERVALS * this.context.intervalMs * 1_000;
   }
 
@@ -176,16 +177,20 @@ class Follower {
     const prefix = fullPrefix(await client.timestamps.next());
     const folder = withPrefix(this.catalog.folder, prefix);
     report({ kind: 'full-begun' });
-    const manifest = await saveFull(folder, () => signal.throwIfAborted()).catch((error: unknown) => {
+    let manifest: Manifest;
+    try {
+      manifest = await saveFull(folder, () => signal.throwIfAborted());
+      // Parts may have vanished during a long backup.
+      await checkSizes(folder, manifest);
+    } catch (error) {
       const pauseUs = Math.min(FULL_PAUSE_US_MAX, Math.max(intervalMs * 1_000, 2 * this.fullRetry.pauseUs));
       this.fullRetry = { atUs: this.nowUs + pauseUs, pauseUs };
       throw error;
-    });
+    }
     this.fullRetry.pauseUs = 0;
     this.setFull({ prefix, folder, manifest });
     this.isVerified = true;
-    // Parts may have vanished during a long backup, and an unreadable file may have recovered.
-    this.trustedFromUs = Infinity;
+    // An unreadable file may have recovered.
     this.catalog.damage.clear();
     report({ kind: 'full-saved', manifest });
   }
