@@ -12,7 +12,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 it('a local folder lists the same ranges as its model', async () => {
   const [folder, model] = [new LocalFolder(root), new MemoryFolder()];
-  for (let index = 0; index < 200; index++) model.files.set(String((index * 7_919) % 1_000), Buffer.alloc(index));
+  for (let index = 0; index < 2_100; index++) model.files.set(String((index * 7_919) % 2_100), Buffer.alloc(index % 3));
   for (const [name, bytes] of model.files) writeFileSync(path.join(root, name), bytes);
   for (const limit of [1, 7, 199, undefined])
     for (const range of [{}, { prefix: '3' }, { after: '757' }, { after: '2', before: '838' }])

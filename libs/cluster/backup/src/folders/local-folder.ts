@@ -5,7 +5,7 @@ import { openDisk, SynodError } from '@synod/runtime';
 import { type Contents, isInRange, isMissing, type NameRange } from '../files';
 import { DiskFolder } from './disk-folder';
 
-const NAMES_PER_READ = 4_096;
+const NAMES_PER_READ = 1_024;
 
 /** Folder of this machine. It may hold millions of files, and its volume may be unmounted while it is in use. */
 export class LocalFolder extends DiskFolder {
@@ -35,9 +35,8 @@ export class LocalFolder extends DiskFolder {
     await this.checkMounted();
     const { limit = Infinity } = range;
     let [names, wanted] = [[] as string[], range];
-    for await (const { name } of (await opendir(this.folder, { bufferSize: NAMES_PER_READ }).catch(unlessMissing)) ??
-      []) {
-      if (isInRange(name, wanted)) names.push(name);
+    for await (const batch of allNames(this.folder)) {
+      for (const name of batch) if (isInRange(name, wanted)) names.push(name);
       if (names.length < 2 * limit) continue;
       names = names.toSorted().slice(0, limit);
       wanted = { ...range, before: names.at(-1) };
@@ -57,6 +56,21 @@ export class LocalFolder extends DiskFolder {
       throw new SynodError('unavailable', `the folder ${this.folder} is gone; mount its volume, or create it again`);
     if (!present.startsWith(this.mountPoint))
       throw new SynodError('unavailable', `the volume at ${this.mountPoint} is gone; mount it again`);
+  }
+}
+
+async function* allNames(folder: string): AsyncGenerator<string[]> {
+  const directory = await opendir(folder, { bufferSize: NAMES_PER_READ }).catch(unlessMissing);
+  if (directory === undefined) return;
+  try {
+    for (let entry; (entry = await directory.read()) !== null;) {
+      const names = [entry.name];
+      // The read has filled a buffer. A promise for each of its entries would double the time.
+      while (names.length < NAMES_PER_READ && (entry = directory.readSync()) !== null) names.push(entry.name);
+      yield names;
+    }
+  } finally {
+    await directory.close();
   }
 }
 
