@@ -51,8 +51,7 @@ async function status(place: string, options: StatusOptions): Promise<void> {
     if (latestTs !== undefined) print(`Its latest moment was ${lagText(latestTs)} ago.`);
   }
   const advice = 'check that "synod backup follow" runs, and read its warnings';
-  if (windows.length === 0 && catalog.damage.size > 0)
-    throw new SynodError('corrupt', `the folder can restore no moment; ${advice}`);
+  if (windows.length === 0) throw new SynodError('failed-precondition', `the folder can restore no moment; ${advice}`);
   if (options.maxLag === undefined) return;
   if ((lagMs ?? Infinity) > options.maxLag)
     throw new SynodError(

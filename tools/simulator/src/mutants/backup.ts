@@ -137,7 +137,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'follower-ignores-bad-files',
     area: 'follow',
     breaks: 'A follower reads the files of the latest moment at its start.',
-    file: 'libs/cluster/backup/src/follower/follower.ts',
+    file: 'libs/cluster/backup/src/follower/cover.ts',
     find: 'if (base !== undefined) await',
     replace: 'if (base === null) await',
   },

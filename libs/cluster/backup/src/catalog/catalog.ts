@@ -2,7 +2,7 @@ import type { Timestamp } from '@synod/two-phase-commit';
 import { type BackupFolder, BadFile, type ListedFile, withPrefix } from '../files';
 import { type Manifest, MANIFEST_FILE, readManifest } from '../manifest';
 import { beginningOf, CHANGES, FULL, fullPrefix, type Kind, namesBetween, ticksOf } from './names';
-import { type ListedSegment, segmentsIn, SPAN_MAX } from './segment';
+import { type ListedSegment, SEGMENT_BYTES_MIN, segmentsIn, SPAN_MAX } from './segment';
 
 /** Files of one full backup in a followed folder. They are those of any backup, after a prefix. */
 export interface ListedFull {
@@ -84,9 +84,9 @@ export class Catalog {
     }
   }
 
-  /** Reports whether a segment is known to be bad. Even one without changes has a header. */
+  /** Reports whether a segment is known to be bad. */
   isBad({ name, bytes }: ListedFile): boolean {
-    return bytes === 0 || this.damage.has(name);
+    return bytes < SEGMENT_BYTES_MIN || this.damage.has(name);
   }
 
   note(error: BadFile, name: string = error.file): void {

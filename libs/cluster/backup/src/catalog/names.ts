@@ -9,6 +9,7 @@ export type Kind = typeof FULL | typeof CHANGES;
 
 /** Number of names that work on a whole folder takes at a time. It exceeds a day's segments with the defaults. */
 export const SLICE_NAMES = 20_000;
+const SLICE_NAMES_MAX = 320_000;
 const BEGINNING = /^(?:full|changes)-(\d{19})-/;
 
 /** Returns a timestamp as text that sorts by time. */
@@ -34,12 +35,13 @@ export function namesBetween(kind: Kind, fromTs: Timestamp, untilTs?: Timestamp)
   return { prefix: kind, after, before: untilTs === undefined ? undefined : `${kind}${sortable(untilTs)}.` };
 }
 
-/** Yields all files of a range, in slices that fit in memory. */
+/** Yields all files of a range, in slices that fit in memory. They grow, because each costs a pass over a local directory. */
 export async function* slicesOf(folder: BackupFolder, range: NameRange): AsyncGenerator<ListedFile[]> {
-  for (let { after } = range; ;) {
-    const files = await folder.list({ ...range, after, limit: SLICE_NAMES });
+  let { after } = range;
+  for (let limit = SLICE_NAMES; ; limit = Math.min(2 * limit, SLICE_NAMES_MAX)) {
+    const files = await folder.list({ ...range, after, limit });
     yield files;
-    if (files.length < SLICE_NAMES) return;
+    if (files.length < limit) return;
     after = files.at(-1)?.name;
   }
 }

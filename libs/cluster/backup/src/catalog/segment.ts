@@ -15,6 +15,8 @@ export interface ListedSegment extends Segment, ListedFile {}
 
 /** Size at which a segment is written before its time, and up to which segments are merged. */
 export const SEGMENT_BYTES = 8 << 20;
+/** Size of the shortest header and the checksum. */
+export const SEGMENT_BYTES_MIN = 50;
 /** Longest span of a new segment. It bounds the listing that finds the segments with a given timestamp. */
 export const SPAN_MAX = ticksOf(3_600_000);
 const NAME = /^changes-(\d{19})-(\d{19})$/;

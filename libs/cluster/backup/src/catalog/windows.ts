@@ -62,7 +62,7 @@ export async function wholeCoverage(catalog: Catalog): Promise<Coverage> {
 export async function finishedFulls({ folder }: Catalog): Promise<ListedFull[]> {
   const fulls: ListedFull[] = [];
   for await (const files of slicesOf(folder, namesBetween(FULL, 0n)))
-    fulls.push(...fullsIn(files).filter(({ isFinished }) => isFinished));
+    for (const full of fullsIn(files)) if (full.isFinished) fulls.push(full);
   return fulls;
 }
 

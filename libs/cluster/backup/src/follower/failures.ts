@@ -4,6 +4,8 @@ import { type BackupFolder, BadFile, isMissing } from '../files';
 /** Failure of a folder. A follower outlasts every kind of it, because an operator can renew keys or free space while it runs. */
 export class FolderError extends SynodError {}
 
+export class RemovalDenied extends FolderError {}
+
 const KINDS: Readonly<Record<string, ErrorKind>> = {
   EACCES: 'permission-denied',
   EPERM: 'permission-denied',
@@ -28,7 +30,11 @@ export function guarded(folder: BackupFolder, signal?: AbortSignal): BackupFolde
     read: (name) => guard(() => folder.read(name)),
     stream: (name) => folder.stream(name),
     write: (name, contents) => guard(() => folder.write(name, contents)),
-    remove: (name) => guard(() => folder.remove(name)),
+    remove: (name) =>
+      guard(() => folder.remove(name)).catch((cause: unknown) => {
+        if (!(cause instanceof FolderError) || cause.kind !== 'permission-denied') throw cause;
+        throw new RemovalDenied(cause.kind, cause.message, { cause });
+      }),
   };
 }
 

@@ -66,6 +66,41 @@ it('a follower refuses a folder with other files, that of another cluster, and k
   await expect(closed.following()).rejects.toMatchObject({ kind: 'permission-denied' });
 });
 
+it('a follower writes nothing until it can read whose folder it has', async () => {
+  const { place, following } = aStore(new FollowedFolder('other'));
+  await Promise.all([place.full(1), place.segments(1, 5, 1)]);
+  place.folder.before = (operation) => operation === 'read' && place.folder.namesOf('read').length < 10 && 'EIO';
+  await expect(following(undefined, { keepMs: 100 })).rejects.toThrow('follows cluster other');
+  expect(place.folder.namesOf('write')).toEqual([]);
+});
+
+it('a follower checks its files during a long full backup', async () => {
+  const { client, place, following, sleep, events, count } = aStore();
+  await following();
+  const loseFiles = async () => {
+    await sleep(3_000);
+    place.files.clear();
+    place.files.set('README.txt', Buffer.alloc(0));
+    await sleep(2_000);
+    events.length = 0;
+    await sleep(2_000);
+    expect(count('current')).toBe(0);
+  };
+  await following(loseFiles, {
+    fullEveryMs: 1_000,
+    saveFull: (into) => sleep(10_000).then(() => saveBackup(client, into)),
+  });
+});
+
+it('a follower merges although one old file cannot be removed', async () => {
+  const { place, following, sleep, countTo } = aStore();
+  await following(() => sleep(1_500), { fullEveryMs: 1_000 });
+  const [stuck] = place.names('snapshot');
+  place.folder.before = (operation, name) => operation === 'remove' && name === stuck && 'EPERM';
+  await following(() => countTo(60), { keepMs: 100, mergeCount: 5 });
+  expect(place.names('changes').length).toBeLessThan(30);
+});
+
 it('a follower takes a new volume with the files of its file system', async () => {
   const { place, following, countTo } = aStore();
   for (const name of ['lost+found', '.snapshot', 'System Volume Information']) place.files.set(name, Buffer.alloc(0));
@@ -132,14 +167,17 @@ it('a follower claims nothing from the moment at which it finds its full backup 
   expect(kinds.slice(kinds.indexOf('damage')).slice(0, 3)).toEqual(['damage', 'full-begun', 'full-saved']);
 });
 
-it('a follower on a full volume prunes before it writes', async () => {
+it('a follower on a full volume prunes before it writes, also after failed reads', async () => {
   const { client, time, place, following, countTo, sleep } = aStore();
   await following(() => countTo(6), { fullEveryMs: 300 });
-  const filesMax = place.files.size;
-  place.folder.before = (operation) => operation === 'write' && place.files.size >= filesMax && 'ENOSPC';
+  const [filesMax, readableUs] = [place.files.size, time.monotonicUs() + 3_000_000];
+  place.folder.before = (operation, name) => {
+    if (operation === 'write') return place.files.size >= filesMax && 'ENOSPC';
+    return operation === 'read' && name.endsWith('.rows') && time.monotonicUs() < readableUs && 'EIO';
+  };
   await time.until(sleep(2_000).then(() => client.kv.put('n', 'new')));
   await following(undefined, { keepMs: 1_000 });
-  expect([await place.at(), place.names('manifest').length]).toEqual([{ n: 'new' }, 1]);
+  expect([await place.at(), place.names('manifest').length]).toEqual([{ n: 'new' }, 2]);
 });
 
 it('a full backup that does not fit leaves no parts, and is tried less and less often', async () => {

@@ -1,4 +1,4 @@
-import { fullPrefix } from '../catalog/names';
+import { fullPrefix, SLICE_NAMES } from '../catalog/names';
 import { SPAN_MAX } from '../catalog/segment';
 import { verifyFollowed } from '../catalog/verify';
 import { FollowedFolder, HARMS } from '../testing/followed-folder';
@@ -42,6 +42,20 @@ describe('merging', () => {
     expect(await stores()).toEqual(expected);
   });
 
+  it('does not overwrite a merged segment that is the only copy', async () => {
+    const { place, merge } = await aFolder();
+    await merge();
+    await place.segments(40, 90, 10);
+    await merge();
+    expect([place.folder.namesOf('write').length, place.names('changes').length]).toEqual([1, 2]);
+  });
+
+  it('has more to do after an hour with more segments than one slice', async () => {
+    const { place, merge } = await aFolder();
+    await place.segments(100, SLICE_NAMES + 200, 1);
+    expect(await merge(SLICE_NAMES + 200)).toEqual({ nextTs: 0n, hasMore: true });
+  });
+
   it('never hides a bad segment inside a merged one', async () => {
     for (const harm of HARMS) {
       const { place, merge } = await aFolder();
@@ -62,7 +76,7 @@ describe('merging', () => {
 
   it('makes no segment longer than an hour', async () => {
     const { place, merge } = await aFolder(Number(SPAN_MAX / 4n));
-    expect(await merge()).toBe(2n * SPAN_MAX);
+    expect(await merge()).toEqual({ nextTs: 2n * SPAN_MAX, hasMore: false });
     expect(place.names('changes')).toHaveLength(4);
   });
 

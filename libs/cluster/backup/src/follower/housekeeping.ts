@@ -1,9 +1,9 @@
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Catalog, Full } from '../catalog/catalog';
-import { CHANGES, ticksOf } from '../catalog/names';
+import { CHANGES, FULL, ticksOf } from '../catalog/names';
 import { SPAN_MAX } from '../catalog/segment';
 import { UNFINISHED } from '../files';
-import { FolderError } from './failures';
+import { FolderError, RemovalDenied } from './failures';
 import { mergeSegments } from './merge';
 import type { FollowContext } from './options';
 import { oldestNeeded, prune, removeUnfinishedFulls } from './prune';
@@ -11,7 +11,7 @@ import { Removals } from './removals';
 
 /** Name of no file. Removing it shows whether the keys may delete, before a merge writes a second copy of anything. */
 const PROBE = `${CHANGES}probe${UNFINISHED}`;
-/** Time after a denied removal in which no other is tried. */
+/** Time after a denied removal in which nothing is merged, because each merge would only add a copy. */
 const DENIAL_US = 3_600_000_000;
 
 /** Work of a follower that removes files. Only `keepMs` needs the right to delete; without that right, the rest is left out. */
@@ -22,6 +22,8 @@ export class Housekeeping {
   private backlog: { fromTs: Timestamp; readonly beforeTs: Timestamp } | undefined;
   /** Full backup up to which the last round has pruned. */
   private oldest: Full | undefined;
+  /** Number of rounds since a full backup became unreadable. */
+  private unreadableRounds = 0;
   private mayDelete = false;
   private deniedUntilUs = -Infinity;
 
@@ -38,27 +40,41 @@ export class Housekeeping {
   async prune(): Promise<void> {
     const { keepMs, client } = this.context;
     if (keepMs === undefined) return;
-    await this.unlessDenied(async (removals) => {
+    this.retryUnreadableFulls();
+    const cause = await this.removing(async (removals) => {
       await this.probe();
       this.oldest = await oldestNeeded(this.catalog, (await client.timestamps.next()) - ticksOf(keepMs), this.oldest);
       if (this.oldest !== undefined) await prune(this.catalog.folder, removals, this.oldest);
     });
+    if (cause !== undefined)
+      throw new FolderError(cause.kind, `--keep needs the right to delete: ${cause.message}`, { cause });
   }
 
-  removeUnfinishedFulls(): Promise<void> {
-    return this.unlessDenied((removals) => removeUnfinishedFulls(this.catalog, removals));
+  async removeUnfinishedFulls(): Promise<void> {
+    await this.removing((removals) => removeUnfinishedFulls(this.catalog, removals));
   }
 
-  merge(savedTs: Timestamp): Promise<void> {
+  async merge(savedTs: Timestamp): Promise<void> {
     const { catalog, backlog } = this;
-    return this.unlessDenied(async (removals) => {
+    const { clock } = this.context.ports;
+    if (clock.monotonicUs() < this.deniedUntilUs) return;
+    const denial = await this.removing(async (removals) => {
       await this.probe();
       const context = { ...this.context, catalog, removals };
-      this.recentTs = await mergeSegments(context, this.recentTs, savedTs);
+      this.recentTs = (await mergeSegments(context, this.recentTs, savedTs)).nextTs;
       if (backlog === undefined) return;
-      const nextTs = await mergeSegments(context, backlog.fromTs, backlog.beforeTs);
-      this.backlog = nextTs > backlog.fromTs ? { ...backlog, fromTs: nextTs } : undefined;
+      const { nextTs, hasMore } = await mergeSegments(context, backlog.fromTs, backlog.beforeTs);
+      this.backlog = hasMore ? { ...backlog, fromTs: nextTs } : undefined;
     });
+    if (denial !== undefined) this.deniedUntilUs = clock.monotonicUs() + DENIAL_US;
+  }
+
+  /** Lets pruning read these backups again after 1, 2, 4 … rounds. One failed read would otherwise keep a volume full. */
+  private retryUnreadableFulls(): void {
+    const { damage } = this.catalog;
+    const unreadable = [...damage].filter(([name, { kind }]) => name.startsWith(FULL) && kind !== 'corrupt');
+    this.unreadableRounds = unreadable.length === 0 ? 0 : this.unreadableRounds + 1;
+    if (Number.isInteger(Math.log2(this.unreadableRounds))) for (const [name] of unreadable) damage.delete(name);
   }
 
   private async probe(): Promise<void> {
@@ -66,20 +82,17 @@ export class Housekeeping {
     this.mayDelete = true;
   }
 
-  private async unlessDenied(work: (removals: Removals) => Promise<void>): Promise<void> {
-    const { ports, keepMs } = this.context;
-    if (ports.clock.monotonicUs() < this.deniedUntilUs) return;
+  /** Runs a step. Returns the error of a denied removal, and throws any other. */
+  private async removing(step: (removals: Removals) => Promise<void>): Promise<RemovalDenied | undefined> {
+    const removals = new Removals(this.catalog.folder);
     try {
-      const removals = new Removals(this.catalog.folder);
-      await work(removals);
+      await step(removals);
       removals.finish();
-    } catch (cause) {
-      if (!(cause instanceof FolderError) || cause.kind !== 'permission-denied') throw cause;
-      // Keys that pass the probe but fail here would repeat the same copies and checks in every round.
-      if (this.mayDelete || keepMs === undefined) this.deniedUntilUs = ports.clock.monotonicUs() + DENIAL_US;
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof RemovalDenied)) throw error;
       this.mayDelete = false;
-      if (keepMs !== undefined)
-        throw new FolderError(cause.kind, `--keep needs the right to delete: ${cause.message}`, { cause });
+      return error;
     }
   }
 }

@@ -37,9 +37,13 @@ const GROUP_COUNT_MIN = 4;
 /**
  * Merges the small segments that begin in the time `[fromTs, beforeTs)`, at most one slice of them. A merged segment keeps every change
  * with its version, so no moment is lost.
- * @returns the timestamp at which the next call continues
+ * @returns the timestamp at which the next call continues, and whether the slice has left work
  */
-export async function mergeSegments(context: MergeContext, fromTs: Timestamp, beforeTs: Timestamp): Promise<Timestamp> {
+export async function mergeSegments(
+  context: MergeContext,
+  fromTs: Timestamp,
+  beforeTs: Timestamp,
+): Promise<{ readonly nextTs: Timestamp; readonly hasMore: boolean }> {
   const { catalog, removals, mergeCount = MERGE_COUNT } = context;
   const files = await catalog.folder.list({ ...namesBetween(CHANGES, fromTs, beforeTs - 1n), limit: SLICE_NAMES });
   await removals.remove(files.filter(({ name }) => name.endsWith(UNFINISHED)));
@@ -53,7 +57,9 @@ export async function mergeSegments(context: MergeContext, fromTs: Timestamp, be
     const countMin = group === groups.at(-1) ? mergeCount : GROUP_COUNT_MIN;
     if (group.segments.length >= countMin || replaced.length > 0) await merge(context, group, replaced);
   }
-  return groups.at(-1)?.afterTs ?? fromTs;
+  const hasMore = files.length === SLICE_NAMES;
+  // A slice without a usable segment must not be listed for ever.
+  return { nextTs: groups.at(-1)?.afterTs ?? segments.at(-1)?.afterTs ?? fromTs, hasMore };
 }
 
 function groupsOf(segments: readonly ListedSegment[]): Group[] {
@@ -95,7 +101,11 @@ async function merge(
   if (reachedTs < untilTs) return;
   const merged = fileOf(group);
   const obsolete = [...group.segments, ...bad].filter(({ name }) => name !== merged);
-  await writeSegment(folder, clusterId, group, pages);
+  // After an interrupted merge, the merged segment may be the only copy, and must not be overwritten. If none of the small ones is gone,
+  // its name may not be durable yet, so it is written again.
+  const isOnlyCopy =
+    wanted.segments[0]?.name === merged && catalog.link(obsolete, afterTs).at(-1)?.throughTs !== untilTs;
+  if (!isOnlyCopy) await writeSegment(folder, clusterId, group, pages);
   await readSegment(folder, group);
   catalog.damage.delete(merged);
   await removals.remove(obsolete);

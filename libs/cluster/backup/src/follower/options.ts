@@ -39,4 +39,6 @@ export interface FollowContext extends FollowOptions {
   readonly client: StoreClient;
   readonly ports: WaitPorts;
   readonly clusterId: string;
+  /** Time between two checks, and between two rounds of housekeeping. */
+  readonly roundUs: number;
 }

@@ -103,6 +103,13 @@ it.each(HARMS)('any one file that is %s costs only the moments that need it', as
   }
 });
 
+it.each(['manifest', '.rows'])('a damaged %s after a gap does not make an earlier moment the latest', async (part) => {
+  const place = new FollowedFolder();
+  await Promise.all([place.full(10, { a: 'old' }), place.segment(10, 20), place.full(50, { a: 'new' })]);
+  place.harm(place.names(part)[1]!, 'damaged');
+  expect([await place.at(), await place.at(20)]).toEqual(['refused', { a: 'old' }]);
+});
+
 it('a segment of another cluster is refused', async () => {
   const [place, other] = [await withThreeFulls(), new FollowedFolder('other')];
   const name = await other.segment(50, 60);

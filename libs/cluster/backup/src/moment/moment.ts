@@ -33,8 +33,11 @@ export async function openMoment(catalog: Catalog, options: MomentOptions): Prom
   let timestamp = atTs;
   /** Timestamp after which the join has all changes. */
   let joinedTs = atTs;
+  /** Beginning of the newest full backup. Even if it is bad, the latest moment is no earlier. */
+  let newestTs: Timestamp | undefined;
   let owner: string | undefined;
   for await (const listed of catalog.fulls(atTs)) {
+    if (listed.isFinished) newestTs ??= listed.beganTs;
     const full = await catalog.open(listed);
     if (full === undefined || (joinedTs !== undefined && full.manifest.timestamp > joinedTs)) continue;
     const { clusterId, timestamp: afterTs } = full.manifest;
@@ -43,7 +46,7 @@ export async function openMoment(catalog: Catalog, options: MomentOptions): Prom
     const untilTs = joinedTs ?? chain.lastTs;
     timestamp ??= untilTs;
     // An earlier full backup would meet the same gap.
-    if (chain.throughTs < untilTs || clusterId !== owner) return undefined;
+    if (chain.throughTs < untilTs || timestamp < (newestTs ?? 0n) || clusterId !== owner) return undefined;
     const add = join.prependSpan();
     const reachedTs = await readChanges(catalog, { ...chain, clusterId, untilTs }, (changes, ts) => {
       onProgress?.({ phase: 'reading', fraction: Number(ts - afterTs) / Number(untilTs - afterTs) });
