@@ -44,6 +44,8 @@ export const FORMATS = {
   backup: 3,
   /** Segment with the store's changes, in the folder of `synod backup follow`. */
   backupChanges: 1,
+  /** Record of a backup's last restorable moment, in the cluster's metadata. */
+  backupRecord: 1,
   /** File `_manifest.json` of a job's output in S3. */
   jobOutput: 1,
   /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. 3: joint configurations, forwarded batches. */

@@ -176,6 +176,8 @@ function administrationProbes() {
         RemoveNode: only(['operator', 'root'], { nodeId: absent }),
         ChangeSettings: only(['operator', 'root'], {}),
         SplitShard: only(['operator', 'root'], { shard: 9_999, slot: 1 }),
+        RecordBackup: only(['operator', 'root'], { place: '/probe', momentMs: 1 }),
+        ForgetBackup: only(['operator', 'root'], { place: absent }),
         FinalizeUpgrade: only(['operator', 'root'], {}),
       },
     },

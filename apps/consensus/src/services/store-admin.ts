@@ -1,4 +1,4 @@
-import { type SettingsChange, STORE_VERSION, StoreAdmin } from '@synod/metadata';
+import { forgetBackup, recordBackup, type SettingsChange, STORE_VERSION, StoreAdmin } from '@synod/metadata';
 import type { ServiceHandlers } from '@synod/rpc';
 import type { ServedMember } from './member';
 
@@ -17,6 +17,19 @@ export function storeAdminService({ node }: ServedMember): Handlers {
       await admin.finalizeUpgrade(node.members.flatMap(({ nodeId }) => nodeId ?? []));
       return { storeVersion: STORE_VERSION };
     },
+    RecordBackup: async ({ place, host, followed, momentMs, followerId, silentRevision, leaves }) => {
+      const busyRevision = await recordBackup(node.coordination, {
+        kind: followed ? 'follow' : 'save',
+        place,
+        host,
+        momentMs: Number(momentMs) || undefined,
+        followerId: followerId || undefined,
+        silentRevision: BigInt(silentRevision),
+        leaves,
+      });
+      return { busyRevision: String(busyRevision) };
+    },
+    ForgetBackup: ({ place }) => forgetBackup(node.coordination, place).then(() => ({})),
   };
 }
 

@@ -1,5 +1,12 @@
 import type { MessageCounts } from '@synod/messages';
-import { disputedShards, LOGICAL_BITS, remainingMoves, type StoreState, underReplicated } from '@synod/metadata';
+import {
+  disputedShards,
+  LOGICAL_BITS,
+  remainingMoves,
+  type StoreState,
+  underReplicated,
+  withAge,
+} from '@synod/metadata';
 import type { Metrics } from '@synod/service-kit';
 import type { StorageNode } from './storage-node';
 
@@ -38,6 +45,17 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
   ofStore('synod_shards_under_replicated', 'Shards of the cluster with too few running replicas.', underReplicated);
   ofStore('synod_shards_disputed', 'Shards of the cluster whose replicas differ without a majority.', disputedShards);
   ofStore('synod_moves_remaining', 'Running and waiting moves of replicas in the cluster.', remainingMoves);
+  metrics.gauge(
+    'synod_backup_age_seconds',
+    'Age of the last restorable moment of a backup; infinite until a follower has one.',
+    ['kind', 'place'],
+    () =>
+      node.routing.store.backups().map((backup) => ({
+        // Each saved backup has a new place, which would begin a new series.
+        labels: { kind: backup.kind, place: backup.kind === 'follow' ? backup.place : '' },
+        value: (withAge(backup, node.options.ports.clock.wallMs()).ageMs ?? Infinity) / 1_000,
+      })),
+  );
   exposeQueues(metrics, node);
   type Status = ReturnType<StorageNode['statuses']>[number];
   const perGroup = (name: string, help: string, value: (status: Status) => number): void =>

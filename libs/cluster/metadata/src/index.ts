@@ -85,6 +85,15 @@ export { disputedShards, uncomparedShards } from './store/comparisons';
 export { underReplicated } from './store/under-replication';
 export { orderSplit, publishSplit } from './store/split-orders';
 export { presentSpans, spanCodec, spanKey, spansAfter, spansPrefix, type SpanPlacement } from './store/spans';
+export {
+  BACKUP_PLACE_LENGTH_MAX,
+  type BackupReport,
+  forgetBackup,
+  type KnownBackup,
+  readBackups,
+  recordBackup,
+} from './store/backup-records';
+export { type AgedBackup, lacksBackup, withAge } from './store/backup-health';
 export { foundSpan } from './store/found-span';
 export { type StoreChange, StoreView } from './store/store-view';
 

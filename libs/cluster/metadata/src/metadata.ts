@@ -146,7 +146,7 @@ export interface MetadataCodec<T> {
 }
 
 /** Text that is safe to print on a terminal. */
-const printable = z.string().regex(/^\P{Cc}*$/u, 'contains a control character');
+export const printable = z.string().regex(/^\P{Cc}*$/u, 'contains a control character');
 export const name = printable.min(1).max(128);
 export const address = printable.min(3).max(300);
 /** Allowed range of a storage node's weight. The upper limit bounds the size of the hash ring. */
@@ -228,6 +228,15 @@ export function codec<T>(schema: z.ZodType<T>): MetadataCodec<T> {
       );
     },
   };
+}
+
+export function decodeIfValid<T>(codec: MetadataCodec<T>, entry: CoordinationEntry | undefined): T | undefined {
+  try {
+    return entry && codec.decode(entry);
+  } catch (error) {
+    if (error instanceof SynodError) return undefined;
+    throw error;
+  }
 }
 
 /** Parses JSON. Returns undefined if the bytes are not valid JSON. */

@@ -136,6 +136,7 @@ export function initialReport({ shard, members }: ShardPlacement): ShardReport {
  * | `shards/<shard, 5 digits>` | `ShardReport` | the shard's leader |
  * | `targets/<shard, 5 digits>` | `ShardTarget` | the planner |
  * | `spans/<shard, 5 digits>` | `SpanPlacement` | the shard's founder, then its parent's leader |
+ * | `backups/saved`, `backups/<SHA-256 of a followed place>` | `BackupRecord` | `backup save` and followers |
  */
 export function storePrefix(): Buffer {
   return reserved('store/');

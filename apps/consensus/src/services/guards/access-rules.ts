@@ -111,6 +111,8 @@ export const ACCESS_RULES = {
     ChangeSettings: 'administrator',
     SplitShard: 'administrator',
     FinalizeUpgrade: 'administrator',
+    RecordBackup: 'administrator',
+    ForgetBackup: 'administrator',
   },
   // Everybody may get timestamps, because a timestamp reveals no data.
   'synod.consensus.v1.TimestampOracle': { Exchange: 'open', GetTimestamp: 'open' },

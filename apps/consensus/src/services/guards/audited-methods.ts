@@ -40,6 +40,7 @@ const AUDITED: Table = {
     ChangeSettings: (request) => settingsChangeOf(request),
     SplitShard: ({ shard, slot }) => ({ shard, slot }),
     FinalizeUpgrade: () => ({}),
+    ForgetBackup: ({ place }) => ({ place }),
   },
   'etcdserverpb.Maintenance': {
     Alarm: ({ action, alarm, memberID }) =>

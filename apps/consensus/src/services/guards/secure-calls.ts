@@ -41,6 +41,8 @@ const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof Service
       ChangeSettings: ['operator'],
       SplitShard: ['operator'],
       FinalizeUpgrade: ['operator'],
+      RecordBackup: ['operator'],
+      ForgetBackup: ['operator'],
     },
     'synod.node.v1.Node': { GetVitals: ['operator'] },
     'synod.consensus.v1.Access': { Resolve: ['storage-shard', 'txn-coordinator', 'mapreduce-master'] },

@@ -1,6 +1,6 @@
-import { type Call, SynodError } from '@synod/runtime';
+import type { Call } from '@synod/runtime';
 import {
-  type MetadataCodec,
+  decodeIfValid,
   nodeCodec,
   nodeKey,
   type NodeRegistration,
@@ -132,13 +132,4 @@ function recordOf(
   const record: StoreNode = { nodeId, incarnation, weight, zone, state: isNew ? 'active' : before.state };
   // A corrupt node counts as down, so its registration does not end the node's absence.
   return corrupt === true && before?.gone === true ? { ...record, gone: true } : record;
-}
-
-function decodeIfValid<T>(codec: MetadataCodec<T>, entry: CoordinationEntry | undefined): T | undefined {
-  try {
-    return entry && codec.decode(entry);
-  } catch (error) {
-    if (error instanceof SynodError) return undefined;
-    throw error;
-  }
 }

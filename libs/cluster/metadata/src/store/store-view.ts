@@ -27,6 +27,7 @@ import {
   targetCodec,
   targetKey,
 } from '../store-records';
+import { backupsIn, isBackupKey, type KnownBackup } from './backup-records';
 import { spanCodec, spanKey, type SpanPlacement, spansPrefix } from './spans';
 
 /** Extent of a change of the store's metadata. */
@@ -116,6 +117,10 @@ export class StoreView {
     return this.read(this.mirror.get(spanKey(shard)), spanCodec);
   }
 
+  backups(): KnownBackup[] {
+    return backupsIn(this.mirror.entries());
+  }
+
   /** Reads all descriptors with a linearizable request. */
   async readSpans(): Promise<SpanPlacement[]> {
     const { key, rangeEnd } = prefixRange(spansPrefix());
@@ -128,8 +133,11 @@ export class StoreView {
     return this.mirror.get(key)?.modRevision ?? 0n;
   }
 
+  /** Reports all changes but those of backups, so that a follower does not wake the tasks of an idle store. */
   onChange(listener: (change: StoreChange) => void): Cancel {
-    return this.mirror.onChange(() => listener(this.latestChange));
+    return this.mirror.onChange((keys) => {
+      if (keys === undefined || !keys.every(isBackupKey)) listener(this.latestChange);
+    });
   }
 
   /** Waits until the records have been read and `find` returns a value. Calls `find` after every change. */
