@@ -12,7 +12,7 @@ import {
   watchParent,
 } from '@synod/launcher';
 import { FolderInUse, lockHolder } from '@synod/runtime';
-import { endOfOutput } from './failure';
+import { treatOutputAsLog } from './log-output';
 
 /** Folder with the bundled programs of all services. */
 export const PROGRAMS = path.resolve(__dirname, '..');
@@ -83,24 +83,27 @@ export async function runInForeground(
 const HANGUP_MS = 2_000;
 
 /**
- * Resolves when this process should stop, that is, on the first of these events:
- * - The process receives a stop signal.
- * - The `npx` command that started the process exits.
- * - The parent process named in SYNOD_PARENT_PID exits. `startCluster` sets this variable.
+ * Resolves when this process receives a stop signal, or when the parent process named in SYNOD_PARENT_PID exits. `startCluster` and
+ * `synod host` set this variable. From now on, the process outlasts the reader of its output, such as a terminal that closes.
  */
-export function stopRequested(): Promise<void> {
+export function stopSignalled(): Promise<void> {
+  treatOutputAsLog();
   return new Promise((resolve) => {
-    let hungUpAtMs = -Infinity;
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => resolve());
     process.on('SIGHUP', () => {
-      if (outlivesTerminal()) hungUpAtMs = performance.now();
-      else resolve();
+      if (!outlivesTerminal()) resolve();
     });
-    // When the terminal closes, writing output fails. Ignore these errors, so that the cluster keeps running.
-    process.stdout.off('error', endOfOutput);
-    for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
     const parent = process.env['SYNOD_PARENT_PID'];
     if (parent !== undefined) watchParent(resolve, Number(parent));
+  });
+}
+
+/** Resolves like `stopSignalled`, and also when the `npx` command that started this process exits. */
+export function stopRequested(): Promise<void> {
+  return new Promise((resolve) => {
+    void stopSignalled().then(resolve);
+    let hungUpAtMs = -Infinity;
+    process.on('SIGHUP', () => (hungUpAtMs = performance.now()));
     // Under `nohup`, a SIGHUP ends npm but must not end the cluster.
     watchNpm(() => {
       if (performance.now() - hungUpAtMs > HANGUP_MS) resolve();

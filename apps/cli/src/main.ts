@@ -1,4 +1,5 @@
 import { endOfOutput } from './failure';
+import { abandonUnreadLog } from './log-output';
 import { runProgram } from './program';
 import { guardTerminal } from './terminal';
 
@@ -9,6 +10,7 @@ async function main(): Promise<void> {
   const code = await runProgram(process.argv.slice(2), process);
   // After a success, `synod lock` has set the exit code of the command that it ran.
   if (code !== 0) process.exitCode = code;
+  abandonUnreadLog();
 }
 
 void main();

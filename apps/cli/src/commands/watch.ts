@@ -6,6 +6,9 @@ import { escapeBytes } from '../format';
 import { withClient, withEndpoints, type EndpointOptions } from '../session';
 import { colorsOf } from '../terminal';
 
+/** Amount of unread output at which the command gives up. A watch cannot pause, and must not drop a change. */
+const UNREAD_BYTES_MAX = 64 << 20;
+
 interface WatchOptions extends EndpointOptions {
   readonly json?: boolean;
 }
@@ -25,12 +28,16 @@ async function watch(prefix: string, { json = false, ...options }: WatchOptions)
     const { clusterId, revision } = await readFirst(etcd, { key: range.key }, UNLIMITED);
     if (process.stderr.isTTY) process.stderr.write(`Waiting for changes after revision ${revision}. Ctrl-C ends.\n`);
     await new Promise<never>((_resolve, reject) => {
+      let isBehind = false;
       follow(
         etcd,
         { ...range, startRevision: revision + 1n },
         { clusterId, revision },
         {
           events: (events, changed) => {
+            isBehind ||= process.stdout.writableLength > UNREAD_BYTES_MAX;
+            if (isBehind)
+              return reject(new Error(`the reader is too slow, so the output ends before revision ${changed}`));
             for (const event of events) process.stdout.write(json ? jsonOf(event, changed) : textOf(event));
           },
           refused: reject,
