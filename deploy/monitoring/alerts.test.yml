@@ -123,6 +123,39 @@ tests:
         eval_time: 6m
         exp_samples: [{ labels: '{cluster="a"}', value: 1 }]
 
+  - name: a follower stops, and one never begins; a node is cut off, a follower is forgotten, and a saved backup ages
+    interval: 1m
+    input_series:
+      - { series: 'synod_backup_age_seconds{kind="follow", place="/stopped"}', values: 10+60x30 }
+      - { series: 'synod_backup_age_seconds{kind="follow", place="/never"}', values: _ _ _ Inf Inf Inf Inf }
+      - { series: 'synod_backup_age_seconds{kind="follow", place="/well", node="a"}', values: 75x30 }
+      - { series: 'synod_backup_age_seconds{kind="follow", place="/well", node="b"}', values: 10+60x30 }
+      - { series: 'synod_backup_age_seconds{kind="follow", place="/forgotten"}', values: 10+60x5 stale }
+      - { series: 'synod_backup_age_seconds{kind="save"}', values: 80000+60x30 }
+    promql_expr_test:
+      - expr: &SynodBackupBehind sum by (place) (ALERTS{alertname="SynodBackupBehind", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: *SynodBackupBehind
+        eval_time: 6m
+        exp_samples: [{ labels: '{place="/stopped"}', value: 1 }, { labels: '{place="/never"}', value: 1 }]
+
+  - name: a nightly backup is missed; other clusters have last night's, a follower, or a follower that begins
+    interval: 1m
+    input_series:
+      - { series: 'synod_backup_age_seconds{cluster="a", kind="save"}', values: 130000+60x30 }
+      - { series: 'synod_backup_age_seconds{cluster="b", kind="save"}', values: 90000+60x30 }
+      - { series: 'synod_backup_age_seconds{cluster="c", kind="save"}', values: 130000+60x30 }
+      - { series: 'synod_backup_age_seconds{cluster="c", kind="follow", place="/c"}', values: 10x30 }
+      - { series: 'synod_backup_age_seconds{cluster="d", kind="follow", place="/d"}', values: Inf Inf Inf Inf Inf }
+    promql_expr_test:
+      - expr: &SynodBackupOld sum by (cluster) (ALERTS{alertname="SynodBackupOld", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: *SynodBackupOld
+        eval_time: 6m
+        exp_samples: [{ labels: '{cluster="a"}', value: 1 }]
+
   - name: a replica stops applying; another one is a minute behind
     interval: 1m
     input_series:

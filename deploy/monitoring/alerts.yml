@@ -89,6 +89,28 @@ groups:
             Start the missing storage node, or add one. `synod moves` shows the progress of the repair. See "Lose a
             node" in docs/operations.md.
 
+      # A storage node that is cut off has an old record, so the youngest age counts.
+      - alert: SynodBackupBehind
+        expr: min by (cluster, place) (synod_backup_age_seconds{kind="follow"}) > 180
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The backup in {{ $labels.place }} cannot restore the last five minutes.'
+          action: >-
+            Run `synod status`. Unless the follower is still saving a full backup, read its log, check the place, and
+            start it again. If it is retired, run `synod backup forget PLACE`.
+
+      # Allows for a nightly `backup save` that takes hours. Raise the limit for a weekly one.
+      - alert: SynodBackupOld
+        expr: min by (cluster) (synod_backup_age_seconds) > 36 * 3600 < +Inf
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The newest backup is {{ $value | humanizeDuration }} old.'
+          action: >-
+            Check the schedule that runs `synod backup save`, or start a follower. If the cluster needs no backup, run
+            `synod backup forget PLACE` with the place that `synod status` shows.
+
       # Nodes are scraped at different moments, so the rule compares with the log of two minutes ago.
       - alert: SynodReplicaLags
         expr: |

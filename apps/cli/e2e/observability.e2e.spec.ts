@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { context, trace, TraceFlags } from '@opentelemetry/api';
-import { eventually, IN_CAMPAIGN, succeeds } from '@synod/harness';
+import { builtProgram, eventually, LoggedProcess, IN_CAMPAIGN, succeeds } from '@synod/harness';
 import { connect, type Synod } from '@synod/sdk';
 import { OtlpReceiver, type SeenSpan } from '@synod/tracing/testing';
 import { alertQueries, panelQueries } from './observability/monitoring-files';
@@ -185,10 +185,25 @@ describe('dashboards and alerts', () => {
   let series: Series[];
 
   beforeAll(async () => {
+    const flags = [
+      'backup',
+      'follow',
+      path.join(place.folder, 'followed'),
+      '--endpoints',
+      place.endpoint,
+      '--certs-dir',
+      certsDir,
+    ];
+    const follower = new LoggedProcess('the follower', { program: builtProgram('cli'), flags });
+    await follower.logged('is current').finally(() => follower.end('SIGTERM'));
     await getRefused(place.endpoint);
-    series = await eventually('a refusal', async () => {
+    series = await eventually('a refusal and a backup', async () => {
       const all = await scrapeAll();
-      return all.some(({ name }) => name === 'synod_refusals_total') && all;
+      return (
+        ['synod_refusals_total', 'synod_backup_age_seconds'].every((wanted) =>
+          all.some(({ name }) => name === wanted),
+        ) && all
+      );
     });
   });
 

@@ -77,6 +77,22 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.verdict', 'All 7 nodes answer, and all 16 shards have a leader.');
   });
 
+  it('shows the age of each backup in both languages, and its place as text', async () => {
+    const { etcd } = cluster.client;
+    const place = '/vault/<b>main</b>';
+    await persistently(() =>
+      etcd.write(ADMIN.RecordBackup, { place, host: 'm1', followed: true, momentMs: Date.now() - 50 * 3_600_000 }),
+    );
+    await visitor.sees('.backups', /Restorable to 2.1\sd ago. behind Followed by m1 in \/vault\/<b>main/);
+    await visitor.sees('.verdict', 'A backup is behind.');
+    expect(await visitor.inaccessible()).toEqual([]);
+    await visitor.button('中文').click();
+    await visitor.sees('.backups', /可恢复到 2.1\sd 前/);
+    await visitor.button('English').click();
+    await etcd.write(ADMIN.ForgetBackup, { place });
+    await visitor.sees('.verdict', 'All 7 nodes answer');
+  });
+
   it('shows the recovery after a button has killed the leader', async () => {
     // On a busy machine, another election may come just before or after the kill. The newest leader then names another predecessor.
     for (let tries = 1; ; tries++) {

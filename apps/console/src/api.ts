@@ -85,8 +85,20 @@ export interface ClusterView {
   shards: ShardView[];
   moves: Move[];
   movesPaused: boolean;
+  backups: BackupView[];
+  /** Whether the store is replicated and has data, but no backup. */
+  lacksBackup: boolean;
   /** Events of the last hour, newest first. */
   events: ClusterEvent[];
+}
+
+export interface BackupView {
+  kind: 'follow' | 'save';
+  place: string;
+  host: string;
+  /** Age of the last restorable moment; absent until a follower has one. */
+  ageMs?: number | undefined;
+  behind: boolean;
 }
 
 export interface NodeView {

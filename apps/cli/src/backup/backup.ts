@@ -9,6 +9,7 @@ import { addInspectCommands } from './inspect';
 import { parseMoment } from './moments';
 import { restore, type RestoreOptions } from './restore';
 import { type CollectionOptions, restoreOneCollection } from './restore-collection';
+import { addForgetCommand, recordSaved } from './record/record';
 import type { FolderOptions } from './stopped-folders';
 import { repeated } from '../security/repeated';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
@@ -35,6 +36,7 @@ export function backupCommand(): Command {
     .option('--json', 'print the report as one JSON object')
     .action(save);
   addFollowCommand(backup);
+  addForgetCommand(backup);
   addInspectCommands(backup);
   withEndpoints(backup.command('restore'))
     .description(
@@ -72,7 +74,8 @@ async function save(folder: string, { dataDir, ...options }: SaveOptions): Promi
     inPrivateFolder(async (scratch) => {
       const snapshot = options.storeOnly === true ? undefined : await takeSnapshot(target, scratch);
       const created = await createBackupFolder(folder);
-      return withBar((onProgress) => saveBackup(client.store, created, { onProgress, snapshot }));
+      const saved = await withBar((onProgress) => saveBackup(client.store, created, { onProgress, snapshot }));
+      return recordSaved(client.etcd, folder, saved);
     }),
   );
   process.stdout.write(`Saved ${summaryOf(manifest)}.\n`);

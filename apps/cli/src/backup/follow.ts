@@ -1,21 +1,41 @@
+import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
-import { type BackupFolder, followBackup, type Manifest, type OnProgress, saveBackup } from '@synod/backup';
-import { SynodError, systemClock, systemTimers } from '@synod/runtime';
+import {
+  type BackupFolder,
+  followBackup,
+  type FollowEvent,
+  type Manifest,
+  type OnProgress,
+  saveBackup,
+} from '@synod/backup';
+import { type Client, openClient } from '@synod/client';
+import { resolvePlace } from '@synod/files';
+import { listening } from '@synod/rpc';
+import { callWithin, pause, SynodError, systemClock, systemTimers, UNLIMITED, waitFor } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
-import { createBackupFolder } from './folder';
+import { createBackupFolder, millisecondsOf, print, warn } from './folder';
 import { Reports } from './follow-reports';
 import { inPrivateFolder, takeSnapshot } from './coordination';
-import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { Heartbeat } from './record/heartbeat';
+import { type Report, sendReport } from './record/record';
+import { stopSignalled } from '../foreground';
+import { type EndpointOptions, namedTarget, type Target, withEndpoints } from '../session';
 import { parseDuration } from '../units';
 
 const DEFAULTS = { intervalMs: 5_000, fullEveryMs: 86_400_000 };
 const INTERVAL_MS = { min: 100, max: 60_000 };
+const PORTS = { clock: systemClock, timers: systemTimers };
+/** Time limit of an attempt to find the store, the pause after it, and the number of attempts for each warning. */
+const CONNECT = { limitUs: 8_000_000, pauseUs: 1_000_000, warnEvery: 8 };
+/** Time in which a stopped follower may save its last changes. A silent cluster or folder must not keep it alive. */
+const STOP_MS = 10_000;
 
 type FollowOptions = EndpointOptions & {
   readonly storeOnly?: boolean;
   readonly interval?: number;
   readonly fullEvery?: number;
   readonly keep?: number;
+  readonly takeTurns?: boolean;
 };
 
 export function addFollowCommand(backup: Command): void {
@@ -26,6 +46,7 @@ export function addFollowCommand(backup: Command): void {
     .option('--full-every <duration>', 'time between two full backups; 1d by default', parseDuration)
     .option('--keep <duration>', 'time for which a moment stays restorable; for ever by default', parseDuration)
     .option('--store-only', 'leave the coordination keys and the users out of the full backups')
+    .option('--take-turns', 'stand by while another follower with this flag writes to the same place')
     .action(follow);
 }
 
@@ -34,21 +55,82 @@ async function follow(place: string, options: FollowOptions): Promise<void> {
   if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max)
     throw new UsageError('--interval must be between 100ms and 1m');
   if (fullEveryMs < intervalMs) throw new UsageError('--full-every must not be shorter than --interval');
-  await withClient(options, async ({ store }, target) => {
-    const folder = await createBackupFolder(place);
-    const stop = new AbortController();
-    // A second signal ends the process at once, which loses nothing that was saved.
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort());
-    const saveFull = (into: BackupFolder, onProgress: OnProgress): Promise<Manifest> =>
-      inPrivateFolder(async (scratch) => {
-        const snapshot = options.storeOnly === true ? undefined : await takeSnapshot(target, scratch).catch(asOutage);
-        return saveBackup(store, into, { onProgress, snapshot });
-      });
-    using reports = new Reports();
-    const settings = { intervalMs, fullEveryMs, keepMs: options.keep, signal: stop.signal, saveFull };
-    const ports = { clock: systemClock, timers: systemTimers };
-    await followBackup(store, ports, folder, { ...settings, report: (event) => reports.add(event) });
+  // A wrong place must not wait for the cluster.
+  resolvePlace(place);
+  // The target has all members, because those that run now may be the next to fail.
+  const target = await namedTarget(options);
+  const stop = stopSignal();
+  const client = await awaitCluster(target, stop);
+  if (client === undefined) return;
+  const { store, etcd } = client;
+  const saveFull = (into: BackupFolder, onProgress: OnProgress): Promise<Manifest> =>
+    inPrivateFolder(async (scratch) => {
+      const snapshot = options.storeOnly === true ? undefined : await snapshotOf(target, scratch).catch(asOutage);
+      return saveBackup(store, into, { onProgress, snapshot });
+    });
+  const send = (report: Report): Promise<bigint> => sendReport(etcd, place, report);
+  const heartbeat = new Heartbeat(
+    { ...PORTS, send, print, warn },
+    options.takeTurns === true ? randomUUID() : undefined,
+  );
+  try {
+    await heartbeat.run(stop, async (signal) => {
+      const folder = await createBackupFolder(place);
+      using reports = new Reports();
+      const report = (event: FollowEvent): void => {
+        if (event.kind === 'current') heartbeat.reached(millisecondsOf(event.ts));
+        else heartbeat.announce();
+        reports.add(event);
+      };
+      const settings = { intervalMs, fullEveryMs, keepMs: options.keep };
+      await followBackup(store, PORTS, folder, { ...settings, signal, saveFull, report });
+    });
+  } finally {
+    await client.close();
+  }
+}
+
+/** Returns a signal that aborts when the follower is told to stop. Until then, no end of the process counts as a success. */
+function stopSignal(): AbortSignal {
+  const stop = new AbortController();
+  process.on('exit', (code) => {
+    if (code === 0 && !stop.signal.aborted) process.exitCode = 1;
   });
+  void stopSignalled().then(() => {
+    stop.abort();
+    // A second signal ends the process at once, which loses nothing that was saved.
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.removeAllListeners(signal);
+    setTimeout(() => {
+      warn('the cluster or the folder does not answer, so the latest changes may not be saved');
+      process.exit();
+    }, STOP_MS).unref();
+  });
+  return stop.signal;
+}
+
+/** Waits until the cluster answers and has its store, because machines start in any order. Returns undefined if `signal` aborts first. */
+async function awaitCluster(target: Target, signal: AbortSignal): Promise<Client | undefined> {
+  for (let attempt = 0; !signal.aborted; attempt++) {
+    let client: Client | undefined;
+    try {
+      client = await openClient(target, { ...UNLIMITED, signal });
+      await waitFor(PORTS, callWithin(systemClock, CONNECT.limitUs, signal), client.store.routing.ready(), 'the store');
+      return client;
+    } catch (error) {
+      await client?.close();
+      if (signal.aborted) break;
+      if (!(error instanceof SynodError) || !['unavailable', 'overloaded'].includes(error.kind)) throw error;
+      if (attempt % CONNECT.warnEvery === 0) warn(`${error.message}; waiting for the cluster`);
+    }
+    await pause(PORTS, { ...UNLIMITED, signal }, CONNECT.pauseUs);
+  }
+  return undefined;
+}
+
+/** Asks only running members for a snapshot. The error of a stopped member would hide that the user may not save one. */
+async function snapshotOf(target: Target, scratch: string): ReturnType<typeof takeSnapshot> {
+  const running = await listening(target.endpoints);
+  return takeSnapshot(running.length === 0 ? target : { ...target, endpoints: running }, scratch);
 }
 
 /** Makes the follower try again after a failed download, instead of ending. */

@@ -11,6 +11,7 @@ import {
   votersOf,
 } from '@synod/metadata';
 import { alarmText } from '../store/alarms';
+import { backupText } from '../store/backups';
 import { SYNOD } from '../terminal';
 import { countText, durationText } from '../units';
 import { type Facts, type Finding, problem, warning } from './facts';
@@ -44,6 +45,7 @@ export const CLUSTER_RULES: readonly ((facts: Facts) => Finding[])[] = [
   ofStore(haltedMoves),
   ofStore(heldSplits),
   ofStore(dueSplits),
+  followers,
   certificates,
   releases,
   clocks,
@@ -261,4 +263,13 @@ function clocks(facts: Facts): Finding[] {
         'Run a time daemon on every machine. With a wrong clock, keys and certificates expire too early or too late.',
       ),
     );
+}
+
+function followers({ backups = [] }: Facts): Finding[] {
+  const advice =
+    'Unless the follower is still saving a full backup, read its log, check the place, and start it again. ' +
+    `If it is retired, run "${SYNOD} backup forget PLACE".`;
+  return backups
+    .filter(({ behind }) => behind)
+    .map((backup) => warning('backup-behind', `A backup is behind: ${backupText(backup)}.`, advice));
 }

@@ -7,10 +7,12 @@ import {
   nodeKey,
   nodesPrefix,
   prefixRange,
+  readBackups,
   readStoreState,
   SERVICES,
   type SpanPlacement,
   type StoreState,
+  withAge,
 } from '@synod/metadata';
 import type { Channels } from '@synod/runtime';
 import { type Target, withChannels } from '../session';
@@ -40,6 +42,12 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
         member === undefined || coordination.state !== 'available'
           ? undefined
           : await examiner.attempt({ nodeId: member }, 'timestamp', () => timestampOffsetMs(member, channels, token));
+      const backups =
+        client === undefined || coordination.state !== 'available'
+          ? undefined
+          : await examiner.attempt({ nodeId: 'the cluster' }, 'backups', async () =>
+              (await readBackups(client.etcd)).map((backup) => withAge(backup, Date.now())),
+            );
       const known = distinct([
         ...(local === undefined ? [] : plannedNodes(local)),
         ...(view ?? []),
@@ -66,6 +74,7 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
         nowMs: Date.now(),
         timestampAheadMs,
         coordination,
+        backups,
         nodes,
         certificates: certificates ?? [],
         gaps: examiner.gaps,

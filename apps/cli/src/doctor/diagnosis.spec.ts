@@ -1,4 +1,4 @@
-import { DEFAULT_SETTINGS, SERVICES, STORE_VERSION, type SpannedState } from '@synod/metadata';
+import { DEFAULT_SETTINGS, SERVICES, STORE_VERSION, type SpannedState, withAge } from '@synod/metadata';
 import { diagnose, diagnosisOf, diagnosisText } from './diagnosis';
 import type { Facts, NodeFacts } from './facts';
 import { parseSamples } from './samples';
@@ -58,6 +58,17 @@ const withError = (minutesAgo: number): Facts =>
 function summary(facts: Facts): string[] {
   return diagnose(facts).map(({ severity, rule, what }) => `${severity} ${rule}: ${what}`);
 }
+
+it('the doctor warns of a follower that is an hour behind, and only shows a saved backup of that age', () => {
+  const backups = (['follow', 'save'] as const).map((kind) =>
+    withAge({ kind, place: 's3://vault', host: 'm', momentMs: NOW_MS - 3_600_000 }, NOW_MS),
+  );
+  const facts = { ...aCluster(), backups };
+  expect(summary(facts)).toEqual([
+    'warning backup-behind: A backup is behind: restorable to 1h ago, followed in s3://vault.',
+  ]);
+  expect(diagnosisText(diagnosisOf(facts), {})).toContain('backup: restorable to 1h ago, saved in s3://vault');
+});
 
 /** Returns a cluster in which one member has logged overloads that have just ended. */
 function withOverloads(...overloads: { refused: number; durationMs: number }[]): Facts {

@@ -1,3 +1,5 @@
+import type { AgedBackup } from '@synod/metadata';
+import { backupHints, backupText } from '../store/backups';
 import { colorsOf, type TextStream } from '../terminal';
 import { countText } from '../units';
 import { CLUSTER_RULES } from './cluster-rules';
@@ -27,14 +29,25 @@ export interface Diagnosis {
   readonly nodes: { readonly known: number; readonly answering: number };
   readonly findings: readonly Finding[];
   readonly notChecked: readonly string[];
+  readonly backups: readonly AgedBackup[];
+  readonly hints: readonly string[];
 }
 
 export function diagnosisOf(facts: Facts): Diagnosis {
   const answering = facts.nodes.filter(({ down }) => down === undefined).length;
-  return { nodes: { known: facts.nodes.length, answering }, findings: diagnose(facts), notChecked: gapsOf(facts) };
+  const { coordination, backups } = facts;
+  const hints =
+    coordination.state === 'available' && backups !== undefined ? backupHints(coordination.store, backups) : [];
+  return {
+    nodes: { known: facts.nodes.length, answering },
+    findings: diagnose(facts),
+    notChecked: gapsOf(facts),
+    backups: backups ?? [],
+    hints,
+  };
 }
 
-export function diagnosisText({ nodes, findings, notChecked }: Diagnosis, stream: TextStream): string {
+export function diagnosisText({ nodes, findings, notChecked, backups, hints }: Diagnosis, stream: TextStream): string {
   const { dim, green, red, yellow } = colorsOf(stream);
   // Nodes supply parts of the texts, and must not control the terminal.
   const plain = (text: string): string => text.replaceAll(/\p{Cc}+/gu, ' ');
@@ -43,6 +56,11 @@ export function diagnosisText({ nodes, findings, notChecked }: Diagnosis, stream
     ({ severity, what, advice }) => `${label[severity]}  ${plain(what)}\n         ${dim(plain(advice))}\n`,
   );
   if (notChecked.length > 0) paragraphs.push(notChecked.map((gap) => `not checked: ${plain(gap)}\n`).join(''));
+  const notes = [
+    ...backups.filter(({ behind }) => !behind).map((backup) => `backup: ${backupText(backup)}`),
+    ...hints.map((hint) => `hint: ${hint}`),
+  ];
+  if (notes.length > 0) paragraphs.push(notes.map((note) => `${plain(note)}\n`).join(''));
   const verdict = findings.length === 0 ? ` ${green('Nothing wrong was found.')}` : '';
   if (nodes.known > 0) paragraphs.push(`${nodes.answering} of ${countText(nodes.known, 'node')} answered.${verdict}\n`);
   return paragraphs.join('\n');

@@ -1,6 +1,6 @@
 import type { ListedCertificate } from '@synod/certificates';
 import type { LogLine } from '@synod/client';
-import type { Service, SpannedState } from '@synod/metadata';
+import type { AgedBackup, Service, SpannedState } from '@synod/metadata';
 import type { RaisedAlarm } from '../store/alarms';
 import type { Sample } from './samples';
 
@@ -50,6 +50,8 @@ export interface Facts {
   /** Minimum time by which a new timestamp is ahead of this machine's clock. Negative if it is behind; absent if there was none. */
   readonly timestampAheadMs?: number | undefined;
   readonly coordination: Coordination;
+  /** Backups that the cluster knows; absent if they could not be read. */
+  readonly backups?: readonly AgedBackup[] | undefined;
   readonly nodes: readonly NodeFacts[];
   /** Certificates in this machine's certificate folder. */
   readonly certificates: readonly ListedCertificate[];

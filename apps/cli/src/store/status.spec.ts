@@ -1,4 +1,4 @@
-import { DEFAULT_SETTINGS, STORE_VERSION, type SpannedState } from '@synod/metadata';
+import { DEFAULT_SETTINGS, STORE_VERSION, type SpannedState, withAge } from '@synod/metadata';
 import { MoveProgress } from './move-progress';
 import { movesText } from './moves';
 import { summarizeNodes } from './node-summary';
@@ -47,6 +47,7 @@ function statusOf(store: SpannedState, leaders: (string | undefined)[] = ['a', '
     shards: leaders.map((leader, shard) => ({ shard, replicas: [], leader })),
     store,
     alarms: [],
+    backups: [],
   };
 }
 
@@ -61,9 +62,34 @@ describe('synod status', () => {
     expect(shardsText(status)).toMatch(/^0 .*\(no answer\).*\n1 .*\(none\)/m);
   });
 
+  it('shows the age of each backup, and counts none as a problem', () => {
+    const backups = (
+      [
+        { kind: 'follow', place: 's3://vault/a', momentMs: 7_195_000 },
+        { kind: 'follow', place: '/b', momentMs: 6_899_000 },
+        { kind: 'follow', place: '/c' },
+        { kind: 'save', place: '/d', momentMs: 1 },
+      ] as const
+    ).map((backup) => withAge({ ...backup, host: 'm' }, 7_200_000));
+    const status = { ...statusOf(aStore(['a', 'b', 'c'])), backups };
+    expect(statusText(status, {}).split('\n').slice(1, 6)).toEqual([
+      'backup: restorable to 5s ago, followed in s3://vault/a',
+      'backup is behind: restorable to 5m1s ago, followed in /b on m',
+      'backup is behind: nothing to restore yet in /c on m',
+      'backup: restorable to 1h59m ago, saved in /d on m',
+      '',
+    ]);
+    expect(problemsOf(status)).toEqual([]);
+  });
+
+  it('gives a store with one replica no hint about backups', () => {
+    expect(statusText(statusOf(aStore(['a'])), {})).not.toContain('backup');
+  });
+
   it('names a storage node that does not run, and counts its replicas', () => {
     expect(statusText(statusOf(aStore(['a', 'b', 'c'], ['a', 'b']), ['a', undefined]), {}).split('\n')).toEqual([
       'cluster c1: 1 of 2 shards have no leader; 2 of 2 shards are under-replicated',
+      expect.stringMatching(/^hint: the cluster knows of no backup/),
       '',
       'service        node  address      release',
       'consensus      m     m:2379       0.3.0 (abcd)',

@@ -1,12 +1,15 @@
 import type { Command } from 'commander';
 import type { ClusterStatus } from '@synod/client';
 import {
+  type AgedBackup,
   disputedShards,
+  readBackups,
   remainingMoves,
   SERVICES,
   uncomparedShards,
   underReplicated,
   wantedReplicas,
+  withAge,
 } from '@synod/metadata';
 import { escapeBytes, table } from '../format';
 import { withClient } from '../session';
@@ -14,6 +17,7 @@ import { colorsOf, SYNOD, type TextStream } from '../terminal';
 import { countText } from '../units';
 import { show, viewCommand, type ViewOptions } from './admin-api';
 import { alarmText, type RaisedAlarm, readAlarms } from './alarms';
+import { backupHints, backupText } from './backups';
 import { haltOf, MoveProgress } from './move-progress';
 import { type NodeSummary, summarizeNodes } from './node-summary';
 import { type Release, withReleases } from './releases';
@@ -23,6 +27,7 @@ import { splitsOf } from './splits/split-progress';
 export interface Status extends ClusterStatus {
   readonly nodes: readonly (ClusterStatus['nodes'][number] & Release)[];
   readonly alarms: readonly RaisedAlarm[];
+  readonly backups: readonly AgedBackup[];
 }
 
 export function statusCommand(): Command {
@@ -37,16 +42,18 @@ export function statusCommand(): Command {
 async function status(options: ViewOptions & { readonly check?: boolean }): Promise<void> {
   const found = await withClient(options, async (client, target) => {
     const state = await client.store.status();
-    const [nodes, alarms] = await Promise.all([
+    const [nodes, alarms, backups] = await Promise.all([
       withReleases(state.nodes, target, client.etcd.token),
       readAlarms(client.etcd),
+      readBackups(client.etcd),
     ]);
     // The child of an unfinished split has no keys yet, so its first election is no problem.
     const children = new Set(splitsOf(state.store).map(({ child }) => child));
     const serving = state.shards.filter(({ shard, leader }) => leader !== undefined || !children.has(shard));
-    return { ...state, shards: serving, nodes, alarms };
+    return { ...state, shards: serving, nodes, alarms, backups: backups.map((each) => withAge(each, Date.now())) };
   });
-  const { cluster, nodes, store, alarms } = found;
+  const { cluster, nodes, store, alarms, backups } = found;
+  const hints = backupHints(store, backups);
   const problems = problemsOf(found);
   const shards = {
     count: found.shards.length,
@@ -58,7 +65,7 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
     splitting: splitsOf(store).length,
   };
   const moves = remainingMoves(store).length;
-  show(options, { cluster, nodes, shards, moves, alarms, problems }, statusText(found, process.stdout));
+  show(options, { cluster, nodes, shards, moves, alarms, problems, backups, hints }, statusText(found, process.stdout));
   const next = shards.disputed > 0 ? 'disputes' : alarms.length > 0 ? 'doctor' : 'node list';
   if (options.check === true && problems.length > 0) throw new Error(`${problems.join('; ')}; see "${SYNOD} ${next}"`);
 }
@@ -99,6 +106,9 @@ export function statusText(found: Status, stream: TextStream): string {
     summary.push(
       yellow(`${uncompared} of ${shards.length} shards have yet to compare their replicas after the upgrade`),
     );
+  for (const backup of found.backups)
+    summary.push(backup.behind ? yellow(`backup is behind: ${backupText(backup)}`) : `backup: ${backupText(backup)}`);
+  for (const hint of backupHints(store, found.backups)) summary.push(`hint: ${hint}`);
 
   const releaseOf = (service: string, id: string): string => {
     const { release = '', commit } = nodes.find((node) => node.service === service && node.nodeId === id) ?? {};

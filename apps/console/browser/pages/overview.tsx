@@ -2,6 +2,7 @@ import { type ClusterEvent, type ResultOf, WORK_KINDS, type WorkKind } from '../
 import { linearScale, logarithmicScale } from '../../src/scale';
 import { type PageProps, useWords } from '../context';
 import { durationText, numberText, timeText } from '../format';
+import { Backups } from '../parts/backups';
 import { Axis, Plot, RangeChoice, rangeMsOf, usePointer } from '../parts/chart';
 import { NodeName, useNodeActions } from '../parts/node';
 import { Loaded, Notice, Panel } from '../parts/panel';
@@ -65,6 +66,7 @@ export function Overview({ cluster, query, refresh }: PageProps) {
           ))}
         </ol>
       </Panel>
+      <Backups cluster={cluster} />
     </div>
   );
 }

@@ -34,6 +34,7 @@ function judge(
     count('not-ready') > 0 && words.notReady(count('not-ready')),
     unanswered > 0 && words.unanswered(unanswered),
     unanswered === 0 && weakened > 0 && words.weakened(weakened),
+    cluster.backups.some(({ behind }) => behind) && words.backupBehind,
   ].filter((problem) => problem !== false);
   if (problems.length > 0) return [unanswered > 0 || failure ? 'silent' : 'not-ready', problems.join(' ')];
   if (failure !== undefined) return ['silent', words.gone];

@@ -63,8 +63,18 @@ export const EN = {
     notReady: (count: number) => `${counted(count, 'node is', 'nodes are')} not ready.`,
     unanswered: (count: number) => `No answer from the last known leader of ${counted(count, 'shard', 'shards')}.`,
     weakened: (count: number) => `${counted(count, 'shard lacks', 'shards lack')} a replica.`,
+    backupBehind: 'A backup is behind.',
     asking: 'Asking the nodes …',
     gone: 'The cluster does not answer.',
+  },
+  backups: {
+    title: 'Backups',
+    none: 'The cluster knows of no backup, and replicas do not undo a mistake. Start one with',
+    restorable: (age: string) => `Restorable to ${age} ago.`,
+    noMoment: 'Nothing to restore yet.',
+    behind: 'behind',
+    follow: (host: string) => `Followed by ${host} in`,
+    save: (host: string) => `Saved by ${host} in`,
   },
   roles: {
     consensus: 'Consensus',

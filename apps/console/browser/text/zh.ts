@@ -61,8 +61,18 @@ export const ZH: Words = {
     notReady: (count) => `${count} 个节点未就绪。`,
     unanswered: (count) => `${count} 个分片最近已知的领导者没有应答。`,
     weakened: (count) => `${count} 个分片缺少副本。`,
+    backupBehind: '有备份已滞后。',
     asking: '正在查询节点……',
     gone: '集群没有响应。',
+  },
+  backups: {
+    title: '备份',
+    none: '集群没有任何备份记录，而副本无法撤销误操作。开始备份：',
+    restorable: (age) => `可恢复到 ${age} 前。`,
+    noMoment: '尚无可恢复的时间点。',
+    behind: '滞后',
+    follow: (host) => `由 ${host} 持续备份到`,
+    save: (host) => `由 ${host} 保存到`,
   },
   roles: {
     consensus: '共识',

@@ -4,6 +4,9 @@ import {
   clusterCodec,
   clusterKey,
   type EtcdCoordination,
+  type KnownBackup,
+  lacksBackup,
+  readBackups,
   readStoreState,
   remainingMoves,
   type StoreState,
@@ -22,13 +25,16 @@ export interface Layout {
   readonly shards: ShardView[];
   readonly moves: Move[];
   readonly movesPaused: boolean;
+  readonly backups: readonly KnownBackup[];
+  readonly lacksBackup: boolean;
 }
 
 export async function readLayout(coordination: EtcdCoordination): Promise<Layout> {
-  const [store, { members }, cluster] = await Promise.all([
+  const [store, { members }, cluster, backups] = await Promise.all([
     readStoreState(coordination),
     coordination.read(CLUSTER.MemberList, {}),
     coordination.range(clusterKey()),
+    readBackups(coordination),
   ]);
   const [record] = cluster.entries;
   return {
@@ -52,6 +58,8 @@ export async function readLayout(coordination: EtcdCoordination): Promise<Layout
     })),
     moves: movesOf(store),
     movesPaused: store.settings.paused,
+    backups,
+    lacksBackup: lacksBackup(store, backups),
   };
 }
 

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { NodeAddress } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
-import type { PasswordCredentials } from '@synod/metadata';
+import { type PasswordCredentials, withAge } from '@synod/metadata';
 import type { GrpcChannels } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import type { ClusterView, Health } from '../api';
@@ -72,6 +72,8 @@ export class Observer {
     const { clusterId, shards = [], moves = [], movesPaused = false } = this.layout ?? {};
     return {
       ...{ user: this.credentials?.user, clusterId, shards, moves, movesPaused },
+      backups: (this.layout?.backups ?? []).map((backup) => withAge(backup, Date.now())),
+      lacksBackup: this.layout?.lacksBackup ?? false,
       failure: this.failure === undefined ? undefined : failureOf(this.failure),
       restricted: typeof this.verdict === 'object',
       nodes: this.roster.list().map(({ name, service: role, nodeId: id, address, health, vitals }) => {
