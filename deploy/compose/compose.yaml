@@ -7,6 +7,19 @@ x-container: &container
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
+  # Docker keeps a log for ever by default.
+  logging:
+    driver: json-file
+    options: { max-size: 10m, max-file: '5' }
+
+# Settings for a backup in S3. Each passes through if your shell or the file .env sets it.
+x-s3: &s3
+  AWS_ACCESS_KEY_ID:
+  AWS_SECRET_ACCESS_KEY:
+  AWS_SESSION_TOKEN:
+  AWS_ENDPOINT_URL_S3:
+  AWS_ENDPOINT_URL:
+  AWS_REGION:
 
 x-node: &node
   <<: *container
@@ -32,7 +45,7 @@ x-worker: &worker
   mem_limit: 13g
 
 services:
-  # Creates the certificates at the first start. At every start, gives the hosts, the workers and the console their own keys.
+  # Creates the certificates at the first start. At every start, gives the other containers their keys.
   certs:
     <<: *container
     network_mode: none
@@ -52,6 +65,7 @@ services:
         fi
         for host in m1 m2 m3; do cp -r hosts/$$host/* /srv/certs/$$host; done
         for service in mapreduce-worker console; do cp --parents ca.pem nodes/$$service* /srv/certs/$$service; done
+        cp --parents ca.pem users/root.* /srv/certs/backup
     volumes:
       - authority:/etc/synod
       - m1-certs:/srv/certs/m1
@@ -59,6 +73,7 @@ services:
       - m3-certs:/srv/certs/m3
       - mapreduce-worker-certs:/srv/certs/mapreduce-worker
       - console-certs:/srv/certs/console
+      - backup-certs:/srv/certs/backup
 
   # The command line, as the user root: docker compose run --rm synod status
   synod:
@@ -66,10 +81,23 @@ services:
     profiles: [tools]
     entrypoint: [synod]
     environment:
+      <<: *s3
       SYNOD_CERTS_DIR: /etc/synod
       SYNOD_ENDPOINTS: *members
     working_dir: /srv/jobs
-    volumes: [authority:/etc/synod, jobs:/srv/jobs]
+    volumes: [authority:/etc/synod, jobs:/srv/jobs, backups:/srv/backups]
+
+  # Keeps every moment of the last week restorable. It acts as the user root, because a backup includes the users.
+  backup:
+    <<: *node
+    command:
+      [synod, backup, follow, '${BACKUP_PLACE:-/srv/backups/followed}', --keep, '${BACKUP_KEEP:-7d}', --take-turns]
+    hostname: backup
+    environment:
+      <<: *s3
+      SYNOD_CERTS_DIR: /etc/synod
+      SYNOD_ENDPOINTS: *members
+    volumes: [backup-certs:/etc/synod:ro, backups:/srv/backups]
 
   console:
     <<: *node
@@ -109,6 +137,8 @@ services:
 volumes:
   authority:
   jobs:
+  backups:
+  backup-certs:
   console-certs:
   m1:
   m1-certs:

@@ -87,6 +87,10 @@ describe('Compose', () => {
     services: Record<string, { command: string; hostname: string; environment: Environment; volumes: string[] }>;
   };
 
+  it.each(Object.keys(services))('bounds the log of %s', (name) => {
+    expect(services[name]).toHaveProperty('logging.options.max-size');
+  });
+
   it.each([1, 2, 3])('starts host and worker %i with valid settings, their own disks and their own keys', (number) => {
     const expected = expectedNodes('m1,m2,m3').flatMap(({ name, settings }) =>
       name.endsWith(`-${number}`) ? settings : [],
@@ -113,14 +117,18 @@ describe('install.sh', () => {
   afterEach(() => rmSync(folder, { recursive: true }));
 
   /** Runs the script with an `ssh` that unpacks the files of each machine into a folder with the machine's name. */
-  function install(hosts: string): void {
+  function install(hosts: string, ...flags: string[]): void {
     mkdirSync(path.join(folder, 'nodes'));
     const files = nodesAt(hosts).flatMap(({ name }) => [`nodes/${name}.pem`, `nodes/${name}.key`]);
     for (const file of ['ca.pem', ...files]) writeFileSync(path.join(folder, file), '');
     const ssh = '#!/bin/sh\ncase $2 in *set-up.sh) mkdir ${1#root@} && tar -C ${1#root@} -xf - ;; esac\n';
     writeFileSync(path.join(folder, 'ssh'), ssh, { mode: 0o755 });
     const env = { PATH: `${folder}:${process.env['PATH']}`, SYNOD_CERTS_DIR: folder };
-    execFileSync(path.join(WORKSPACE, 'deploy/machines/install.sh'), [hosts], { cwd: folder, env });
+    execFileSync(path.join(WORKSPACE, 'deploy/machines/install.sh'), [hosts, ...flags], {
+      cwd: folder,
+      env,
+      stdio: 'pipe',
+    });
   }
 
   function nodesOf(machine: string, unit: string): string[] {
@@ -136,6 +144,28 @@ describe('install.sh', () => {
       'mapreduce-worker-2.key',
       'mapreduce-worker-2.pem',
     ]);
+  });
+
+  it.each([
+    ['/mnt/vault', 'ReadWritePaths=/mnt/vault\n'],
+    ['s3://vault/main', ''],
+  ])('gives each machine a follower for %s, and no other unit its key', (place, access) => {
+    mkdirSync(path.join(folder, 'users'));
+    for (const file of ['backup.pem', 'backup.key', 'root.key']) writeFileSync(path.join(folder, 'users', file), '');
+    install('m1,m2,m3', '--backup', place, '--join');
+    expect(readFileSync(path.join(folder, 'm3/backup/place.conf'), 'utf8')).toBe(
+      `[Service]\nEnvironment=BACKUP_PLACE=${place}\n${access}`,
+    );
+    const files = readdirSync(path.join(folder, 'm3'), { recursive: true, encoding: 'utf8' });
+    expect(files.filter((file) => /users.*key/.test(file))).toEqual(['backup/users/backup.key']);
+  });
+
+  it.each([
+    ['vault', 'an absolute path'],
+    ['/my vault', 'only letters'],
+    ['/vault', 'needs a user'],
+  ])('refuses --backup %s', (place, reason) => {
+    expect(() => install('m1,m2,m3', '--backup', place)).toThrow(reason);
   });
 
   it('gives a fourth machine no consensus member', () => {

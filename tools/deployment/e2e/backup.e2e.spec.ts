@@ -1,8 +1,8 @@
-// Runs the command line of the scheduled backup against a real cluster, with only the commands and the keys that its pod has.
+// Runs the command lines of the scheduled backup and of the followers against a real cluster, with only the commands and the keys that a pod has.
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { parse } from 'yaml';
-import { builtProgram, eventually, finished, type Finished, where, WORKSPACE } from '@synod/harness';
+import { parse, parseAllDocuments } from 'yaml';
+import { builtProgram, eventually, finished, type Finished, LoggedProcess, where, WORKSPACE } from '@synod/harness';
 import { Place, type Up } from '../../../apps/cli/e2e/test-cluster';
 
 interface Container {
@@ -18,6 +18,16 @@ const [{ command, env }] = spec.jobTemplate.spec.template.spec.containers;
 /** Programs that the image copies from its base. */
 const IMAGE_COMMANDS = read('Containerfile').match(/(?<= )(\/usr)?\/bin\/\w+(?= )/g) ?? [];
 const OLD_BACKUPS = [1, 2, 3, 4, 5, 6, 7].map((day) => `2020010${day}T031700Z`);
+const admin = parseAllDocuments(read('kubernetes/admin.yaml'))[0]?.toJS() as {
+  spec: { template: { spec: { containers: [Container, Container] } } };
+};
+const compose = parse(read('compose/compose.yaml')) as { services: { backup: Container } };
+/** Command lines of the followers. A shell expands their variables as Compose and systemd do. */
+const FOLLOWERS = {
+  Kubernetes: admin.spec.template.spec.containers[1].command.join(' '),
+  Compose: compose.services.backup.command.join(' '),
+  systemd: /^ExecStart=(.+)/m.exec(read('systemd/backup.conf'))![1]!.replace('/etc/synod/backup', '$SYNOD_CERTS_DIR'),
+};
 
 where(process.platform === 'linux', 'Linux', 'the scheduled backup', () => {
   let place: Place;
@@ -38,7 +48,9 @@ where(process.platform === 'linux', 'Linux', 'the scheduled backup', () => {
     place = await Place.find();
     up = place.up(['--single', '--secure']);
     const { certsDir = '' } = await up.ready();
-    for (const file of ['ca.pem', 'users/root.pem', 'users/root.key'])
+    for (const line of ['user add backup --role root --no-password', 'certs add user backup'])
+      expect(await place.synod([...line.split(' '), '--certs-dir', certsDir])).toMatchObject({ code: 0 });
+    for (const file of ['ca.pem', 'users/backup.pem', 'users/backup.key', 'users/root.pem', 'users/root.key'])
       cpSync(path.join(certsDir, file), inPlace('certs', file));
     for (const folder of ['bin', 'files']) mkdirSync(inPlace(folder));
     for (const program of IMAGE_COMMANDS) symlinkSync(program, inPlace('bin', path.basename(program)));
@@ -73,6 +85,18 @@ where(process.platform === 'linux', 'Linux', 'the scheduled backup', () => {
     mkdirSync(inPlace('files/scheduled/20200109T031700Z.partial'));
     expect(await inPod(command)).toMatchObject({ code: 0, err: '' });
     expect(backups()).toEqual([...OLD_BACKUPS.slice(1), expect.stringMatching(/^\d{8}T\d{6}Z$/), 'before-upgrade']);
+  });
+
+  it.each(Object.entries(FOLLOWERS))('runs beside the follower of %s', async (name, line) => {
+    const follower = new LoggedProcess(name, {
+      interpreter: '/bin/sh',
+      program: '-c',
+      flags: [`exec ${line}`],
+      folder: inPlace('files'),
+      env: { ...variables, BACKUP_PLACE: name, BACKUP_FLAGS: '--keep 7d' },
+    });
+    await follower.logged('is current').finally(() => follower.end('SIGTERM'));
+    expect([await follower.ended(), follower.log]).toEqual([0, expect.stringContaining('coordination keys and users')]);
   });
 
   it('leaves the pod and enters it again through tar', async () => {

@@ -7,6 +7,7 @@ import { bareHost } from '@synod/rpc';
 import { type FileEntry, readConfigFile, UsageError } from '@synod/service-kit';
 import { portBase } from '../foreground';
 import { machineOf, machinesOf } from '../security/node-hosts';
+import { parseDuration } from '../units';
 
 const MEMBERS_MAX = 7;
 
@@ -24,6 +25,9 @@ export interface HostOptions {
   readonly join?: boolean;
   readonly bind?: string;
   readonly portBase?: number;
+  readonly backup?: string;
+  /** Milliseconds for which a moment stays restorable. */
+  readonly backupKeep?: number;
   /** Sections of the file, each with the settings of one service. */
   readonly sections: readonly FileEntry[];
 }
@@ -43,6 +47,12 @@ export function withHostOptions(command: Command): Command {
       members,
     )
     .option('--join', 'the members have changed since the first start; see "synod member"')
+    .option(
+      '--backup <place>',
+      'shared folder or s3://BUCKET/FOLDER, in which one machine at a time keeps a backup current',
+      backupPlace,
+    )
+    .option('--backup-keep <duration>', 'time for which a moment stays restorable (default: for ever)', parseDuration)
     .option('--bind <address>', 'IP address to listen on (default: all)', ipAddress)
     .option('--port-base <port>', `first port instead of ${DEFAULT_PORT_BASE}, the same on all machines`, portBase)
     .option('--config <file>', 'YAML or JSON file with these settings in camelCase, and a section for each service');
@@ -93,6 +103,11 @@ function zone(text: string): string {
 function folder(text: string): string {
   if (text === '') throw new InvalidArgumentError('expected a folder');
   return path.resolve(text);
+}
+
+function backupPlace(text: string): string {
+  if (text === '') throw new InvalidArgumentError('expected a folder or s3://BUCKET/FOLDER');
+  return text;
 }
 
 function services(text: string): Service[] {

@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
 import path from 'node:path';
+import { resolvePlace } from '@synod/files';
 import { type ClusterPlan, DEFAULT_PORT_BASE, fixedPorts, flagsOf, type HostPlace } from '@synod/launcher';
 import { type Service, SERVICES } from '@synod/metadata';
 import { flagOf, UsageError } from '@synod/service-kit';
@@ -12,6 +13,7 @@ const DEFAULT_MEMBERS = 3;
 export interface HostPlan extends ClusterPlan {
   readonly host: HostPlace;
   readonly folder: string;
+  readonly backup: { readonly place: string; readonly keepMs: number | undefined } | undefined;
 }
 
 /**
@@ -38,6 +40,7 @@ export function planHost(options: HostOptions, hostname: string): HostPlan {
   const services = options.services ?? SERVICES.filter((service) => service !== 'consensus' || number <= members);
   const plan: HostPlan = {
     folder: dataDir,
+    backup: backupOf(options),
     processes: services.map((service) => ({ service, id: `${service}-${number}`, ports: portsOf(service) })),
     ...(certsDir !== undefined && { security: { certsDir, jobFolders: [] } }),
     host: {
@@ -53,6 +56,19 @@ export function planHost(options: HostOptions, hostname: string): HostPlan {
   };
   refuseOverriddenKeys(plan, options);
   return plan;
+}
+
+function backupOf({ backup, backupKeep }: HostOptions): HostPlan['backup'] {
+  if (backup === undefined) {
+    if (backupKeep !== undefined) throw new UsageError('--backup-keep needs --backup');
+    return undefined;
+  }
+  // The parser of the flag would repeat a wrong URL in its error, with any password in it.
+  try {
+    return { place: resolvePlace(backup), keepMs: backupKeep };
+  } catch (error) {
+    throw new UsageError(`--backup: ${(error as Error).message}`);
+  }
 }
 
 function moreFlags({ config, insecureListen, join, zone }: HostOptions, service: Service): string[] {

@@ -8,6 +8,7 @@ import { formatAddress } from '@synod/rpc';
 import { type FolderLock, lockFolder } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { PROGRAMS, reportEvent, serviceLock, stopRequested } from '../foreground';
+import { followerArguments, keepFollowing } from './host-follower';
 import { readHostOptions, withHostOptions } from './host-options';
 import { type HostPlan, planHost } from './host-plan';
 
@@ -38,6 +39,8 @@ async function runHost(plan: HostPlan): Promise<void> {
  * @throws {UsageError} if a process rejects its settings at its first start
  */
 async function supervise(plan: HostPlan): Promise<void> {
+  const follower = followerArguments(plan);
+  let following: Promise<void> | undefined;
   const restarted = new Set<string>();
   const ended = new AbortController();
   let refuse: (error: UsageError) => void = () => undefined;
@@ -62,9 +65,12 @@ async function supervise(plan: HostPlan): Promise<void> {
     await supervisor.start();
     for (const { id, pid } of supervisor.running()) process.stdout.write(`${id} is starting (pid ${pid})\n`);
     for (const each of plan.processes) void announceWhenReady(plan, each, ended.signal);
+    if (follower !== undefined) following = keepFollowing(follower, ended.signal);
     await Promise.race([stop, refused]);
   } finally {
     ended.abort();
+    // The follower needs the nodes to give up its turn.
+    await following;
     await supervisor.stop();
   }
 }
