@@ -1,4 +1,3 @@
-import { createWriteStream } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { startConsensus } from '@synod/consensus';
@@ -8,6 +7,7 @@ import {
   flagsOf,
   isReady,
   nodeEnvironment,
+  openLogFile,
   type ProcessPlan,
   type RunningProcess,
 } from '@synod/launcher';
@@ -114,7 +114,7 @@ export class SingleProcess implements ForegroundCluster {
       const service = await START[plan.service]({
         argv: flagsOf(cluster, plan, this.folderOf(plan)),
         env: nodeEnvironment(),
-        output: createWriteStream(this.logOf(plan), { flags: 'a' }),
+        output: openLogFile(this.logOf(plan)),
         end: (error) => fail('cannot continue', error),
       });
       this.services.push(service);

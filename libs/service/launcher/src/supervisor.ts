@@ -1,10 +1,10 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { createWriteStream, type WriteStream } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
 import { SynodError } from '@synod/runtime';
 import { addressOf, flagsOf, type ClusterPlan, type ProcessPlan } from './cluster-plan';
+import { openLogFile } from './log-file';
 import { nodeEnvironment } from './node-environment';
 import { CONSENSUS_NODE_FLAGS, NODE_FLAGS } from './node-flags';
 import { isReady } from './readiness';
@@ -73,7 +73,6 @@ interface Supervised {
   startError: string | undefined;
   restartPauseMs: number;
   startedAtMs: number;
-  log: WriteStream | undefined;
 }
 
 /** Starts, watches and stops the processes of a cluster on this machine. Each process writes its output to `logs/<id>.log`. */
@@ -101,10 +100,7 @@ export class Supervisor {
     for (const process of added) this.supervise(process);
     await this.start(added.map(({ id }) => id));
     await this.terminate(dropped);
-    for (const id of dropped) {
-      this.find(id).log?.end();
-      this.supervised.delete(id);
-    }
+    for (const id of dropped) this.supervised.delete(id);
   }
 
   /** Starts the processes with the given ids; by default, all processes. Does not wait until they are ready. */
@@ -206,7 +202,6 @@ export class Supervisor {
       startError: undefined,
       restartPauseMs: RESTART_PAUSE_MS.first,
       startedAtMs: 0,
-      log: undefined,
     });
   }
 
@@ -250,13 +245,11 @@ export class Supervisor {
     supervised.child = child;
     supervised.lastOutput = '';
     supervised.startedAtMs = Date.now();
-    if (options.output === undefined) supervised.log ??= createWriteStream(this.logOf(supervised), { flags: 'a' });
-    const log = supervised.log;
+    const output = options.output ?? linesTo(openLogFile(this.logOf(supervised)));
     for (const stream of [child.stdout, child.stderr]) {
-      if (options.output !== undefined) createInterface({ input: stream }).on('line', options.output);
-      stream.on('data', (chunk: Buffer) => {
-        log?.write(chunk);
-        supervised.lastOutput = (supervised.lastOutput + chunk.toString()).slice(-LAST_OUTPUT_BYTES);
+      readLines(stream, output);
+      stream.on('data', (chunk: string) => {
+        supervised.lastOutput = (supervised.lastOutput + chunk).slice(-LAST_OUTPUT_BYTES);
       });
     }
     child.once('error', (error) => (supervised.lastOutput = error.message));
@@ -312,6 +305,23 @@ export class Supervisor {
   private logOf(supervised: Supervised | undefined): string {
     return path.join(this.options.folder, 'logs', `${supervised?.process.id ?? ''}.log`);
   }
+}
+
+/** Passes on each line of a stream. The `readline` of Node 24 would also cut at U+2028, which a line of JSON may contain. */
+function readLines(stream: Readable, receive: (line: string) => void): void {
+  let rest = '';
+  stream.setEncoding('utf8').on('data', (chunk: string) => {
+    const lines = (rest + chunk).split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines) receive(line);
+  });
+  stream.on('end', () => {
+    if (rest !== '') receive(rest);
+  });
+}
+
+function linesTo(stream: NodeJS.WritableStream): (line: string) => void {
+  return (line) => void stream.write(`${line}\n`);
 }
 
 /** Returns the last error message in the output of a service; undefined if there is none. */

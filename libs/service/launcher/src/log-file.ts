@@ -1,0 +1,47 @@
+import { appendFileSync, existsSync, lstatSync, mkdirSync, renameSync } from 'node:fs';
+import path from 'node:path';
+import { Writable } from 'node:stream';
+
+/** Size at which a log file is rotated. It holds about 100,000 lines. */
+export const LOG_FILE_BYTES_MAX = 16 * 2 ** 20;
+const AUDIT_MARK = '"message":"audit"';
+
+/**
+ * Returns a stream that appends to the log file of a node. Each write must be a whole line.
+ *
+ * A full file becomes `FILE.1`, and replaces the earlier one. Audit lines also go to `FILE.audit`, which is never rotated, so that a flood
+ * of other lines cannot erase them. No file stays open, so an operator may delete or move any of them at any time.
+ *
+ * A line that cannot be written is lost, because a full disk must not end the cluster.
+ * @param warn gets the reason for the first of the lines that are lost in a row
+ */
+export function openLogFile(
+  file: string,
+  warn = (text: string): void => void process.stderr.write(`warning: ${text}\n`),
+): Writable {
+  let isFailing = false;
+  return new Writable({
+    write(line: Buffer, _, done): void {
+      try {
+        makeRoom(file, line.length);
+        appendFileSync(file, line);
+        if (line.includes(AUDIT_MARK)) appendFileSync(`${file}.audit`, line);
+        isFailing = false;
+      } catch (error) {
+        if (!isFailing) warn(`lines of ${file} are lost: ${(error as Error).message}`);
+        isFailing = true;
+      }
+      done();
+    },
+  });
+}
+
+function makeRoom(file: string, lineBytes: number): void {
+  const [stats, folder] = [lstatSync(file, { throwIfNoEntry: false }), path.dirname(file)];
+  if (stats === undefined) {
+    // Not recursive: a late line must not bring back the folder of a deleted cluster.
+    if (!existsSync(folder)) mkdirSync(folder);
+  } else if (stats.isFile() && stats.size + lineBytes > LOG_FILE_BYTES_MAX) {
+    renameSync(file, `${file}.1`);
+  }
+}
