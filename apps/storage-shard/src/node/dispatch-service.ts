@@ -9,11 +9,12 @@ import {
   watchedRange,
 } from '@synod/messages';
 import {
+  BARE_COUNTS,
   type Budget,
   decodeSettings,
   Dispatchers,
   QueueKeys,
-  queueNames,
+  findQueues,
   queueOf,
   readPage,
   restricts,
@@ -28,11 +29,15 @@ import type { RequestNode } from '../requests/declaration';
 const POLLS_MAX = 65_536;
 /** Shortest time between two searches for queues that nobody has asked for. */
 const DISCOVERY_US = 60_000_000;
+/** Maximum number of bare queues in the metrics. */
+const BARE_SAMPLES_MAX = 10_000;
 
 /** Runs the dispatchers of the queues whose settings lie in a shard that this node leads. */
 export class DispatchService implements BackgroundTask {
   private readonly dispatchers: Dispatchers;
   private discoveredUs = -Infinity;
+  /** Queues of this node that were bare at the last search. */
+  private bare: readonly string[] = [];
 
   constructor(
     private readonly node: Pick<RequestNode, 'hostOf' | 'replicas'>,
@@ -58,6 +63,7 @@ export class DispatchService implements BackgroundTask {
 
   leadershipChanged(): void {
     this.discoveredUs = -Infinity;
+    this.bare = this.bare.filter((name) => this.leads(new QueueKeys(name)));
     for (const dispatcher of this.dispatchers.all) if (!this.leads(dispatcher.keys)) dispatcher.stop();
   }
 
@@ -74,10 +80,9 @@ export class DispatchService implements BackgroundTask {
     this.discover().catch((error: unknown) =>
       this.ports.log.debug('the search for queues failed', { error: String(error) }),
     );
-    return this.dispatchers.all.flatMap((dispatcher) => {
-      const counts = dispatcher.sample();
-      return counts === undefined ? [] : { queue: dispatcher.keys.queue, ...counts };
-    });
+    const byQueue = new Map<string, MessageCounts | undefined>(this.bare.map((queue) => [queue, BARE_COUNTS]));
+    for (const dispatcher of this.dispatchers.all) byQueue.set(dispatcher.keys.queue, dispatcher.sample());
+    return [...byQueue].flatMap(([queue, counts]) => (counts === undefined ? [] : { queue, ...counts }));
   }
 
   /**
@@ -113,11 +118,14 @@ export class DispatchService implements BackgroundTask {
     const nowUs = this.ports.clock.monotonicUs();
     if (nowUs - this.discoveredUs < DISCOVERY_US || !routing.store.supports('dispatchers')) return;
     this.discoveredUs = nowUs;
-    const paging = { readTs: await timestamps.nextFor(UNLIMITED), limit: 1 };
-    const names = await queueNames(
-      async (start) => (await readPage(router, QUEUES_PREFIX, start, paging)).rows[0]?.key,
+    const paging = { readTs: await timestamps.nextFor(UNLIMITED), keysOnly: true };
+    const found = await findQueues(async (start, _, limit) =>
+      (await readPage(router, QUEUES_PREFIX, start, { ...paging, limit })).rows.map(({ key }) => key),
     );
-    for (const name of names) if (this.leads(new QueueKeys(name))) this.dispatchers.open(name);
+    const led = found.filter(({ name }) => this.leads(new QueueKeys(name)));
+    // The name of a queue outlasts its workers. Thousands of dispatchers for the queues of the past would overload the node.
+    this.bare = led.flatMap(({ name, isBare }) => (isBare ? name : [])).slice(0, BARE_SAMPLES_MAX);
+    for (const { name, isBare } of led) if (!isBare) this.dispatchers.open(name);
   }
 
   private leads(keys: QueueKeys): boolean {

@@ -21,7 +21,7 @@ export {
   restricts,
   type Settings,
 } from './settings';
-export { queueNames, queueOf, readPage } from './pages';
+export { BARE_COUNTS, findQueues, type FoundQueue, queueOf, readPage } from './pages';
 
 // Hand-out of messages.
 export { Dispatchers } from './dispatchers';

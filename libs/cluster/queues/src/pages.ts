@@ -1,14 +1,17 @@
-import { queueNameOf, QUEUES_PREFIX, type Row } from '@synod/messages';
+import { type MessageCounts, queueNameOf, QUEUES_PREFIX, type Row } from '@synod/messages';
 import { scanShards, type ShardRouter } from '@synod/routing';
 import { type Call, prefixEnd, successor } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { QueueKeys } from './layout';
 
 const PAGE_TIMEOUT_US = 30_000_000;
+/** Size of a page in the search for queues: keys for each queue that the last page has found, and their maximum. */
+const NAME_PAGE = { keysPerQueue: 4, keysMax: 1_000 };
 
 interface Paging {
   readonly readTs: Timestamp;
   readonly limit: number;
+  readonly keysOnly?: boolean;
   readonly call?: Call;
 }
 
@@ -28,20 +31,43 @@ export async function readPage(
   return { rows, next: more && last !== undefined ? successor(last.key) : undefined };
 }
 
+export interface FoundQueue {
+  readonly name: string;
+  /** Whether the queue has no key but `about`, which its first worker has left. Its counts are `BARE_COUNTS`, and need no dispatcher. */
+  readonly isBare: boolean;
+}
+
+export const BARE_COUNTS: MessageCounts = {
+  waiting: 0,
+  delayed: 0,
+  running: 0,
+  dead: 0,
+  lagMs: 0,
+  capped: false,
+  paused: false,
+};
+
 /**
- * Returns the names of the queues. Reads one key of each.
- * @param firstKey returns the first key of a range
+ * Returns all queues. Skips the rest of the queue in which a page ends. Pages grow only while they find many queues, so a long
+ * queue costs few keys, and a thousand empty ones few requests.
+ * @param firstKeys returns the first keys of a range: at most `limit`, and none only if the range is empty
  */
-export async function queueNames(
-  firstKey: (start: Buffer, end: Buffer) => Promise<Uint8Array | undefined>,
-): Promise<string[]> {
-  const names: string[] = [];
-  for (let start: Buffer = Buffer.from(QUEUES_PREFIX); ;) {
-    const first = await firstKey(start, endOf(QUEUES_PREFIX));
-    if (first === undefined) return names;
-    const keys = queueOf(Buffer.from(first));
-    if (keys !== undefined) names.push(keys.queue);
-    start = keys === undefined ? successor(Buffer.from(first)) : endOf(keys.prefix);
+export async function findQueues(
+  firstKeys: (start: Buffer, end: Buffer, limit: number) => Promise<readonly Uint8Array[]>,
+): Promise<FoundQueue[]> {
+  const found = new Map<string, FoundQueue>();
+  for (let start: Buffer = Buffer.from(QUEUES_PREFIX), limit = NAME_PAGE.keysPerQueue; ;) {
+    const page = await firstKeys(start, endOf(QUEUES_PREFIX), limit);
+    if (page.length === 0) return [...found.values()];
+    const knownCount = found.size;
+    for (const key of page.map((bytes) => Buffer.from(bytes))) {
+      const keys = queueOf(key);
+      // `about` is the first key of its queue, so any other key corrects this.
+      const isBare = keys?.about === key.toString();
+      if (keys !== undefined) found.set(keys.queue, { name: keys.queue, isBare });
+      start = keys === undefined || isBare ? successor(key) : endOf(keys.prefix);
+    }
+    limit = Math.min(NAME_PAGE.keysMax, NAME_PAGE.keysPerQueue * Math.max(1, found.size - knownCount));
   }
 }
 

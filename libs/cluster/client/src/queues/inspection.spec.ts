@@ -40,3 +40,22 @@ it.each([{}, { gt: '' }, ['a'], null].map((id) => [id]))('the id %j from a reque
   for (const call of ['get', 'cancel', 'result'] as const)
     await expect(queues[call]('mail', id)).rejects.toThrow('id is');
 });
+
+it('a list counts many queues, and keeps their order', async () => {
+  const { queues, settle } = aQueue();
+  const names = Array.from({ length: 50 }, (_, index) => `q${10 + index}`);
+  await settle(Promise.all(names.map((name) => queues.enqueue(name, 1))));
+  expect(await settle(queues.list())).toMatchObject(names.map((name) => ({ name, waiting: 1 })));
+});
+
+it('a list starts no dispatcher for a queue of which only the name is left', async () => {
+  const { queues, dispatchers, settle, pass } = aQueue();
+  const worker = queues.work('mail', () => undefined);
+  await pass();
+  await settle(worker.close());
+  const counts = await settle(queues.counts('mail'));
+  dispatchers.stopAll();
+  await pass();
+  expect(await settle(queues.list())).toEqual([counts]);
+  expect(dispatchers.all).toHaveLength(0);
+});

@@ -1,4 +1,12 @@
-import { decodeSettings, type DispatchClient, QUEUE_BYTES_MAX, QueueKeys, queueNames } from '@synod/queues';
+import {
+  BARE_COUNTS,
+  decodeSettings,
+  type FoundQueue,
+  type DispatchClient,
+  QUEUE_BYTES_MAX,
+  QueueKeys,
+  findQueues,
+} from '@synod/queues';
 import type { CallOptions, MessageOptions } from '../api/options';
 import type {
   CountOptions,
@@ -45,6 +53,8 @@ import type { Shared } from './shared';
 import { type Counters, QueueWorker } from './worker';
 
 const COUNT_MAX = 10_000;
+/** Number of queues that `list` counts at a time. */
+const COUNTS_AT_ONCE = 16;
 const PEEK_LIMIT = 20;
 const STATES: readonly unknown[] = ['waiting', 'delayed', 'running', 'dead'];
 
@@ -233,11 +243,14 @@ class StoredQueues implements Queues {
 
   async list(options?: CountOptions): Promise<QueueCounts[]> {
     const [limits, countMax] = [this.calls.steps(options), countMaxOf(options)];
-    const firstKey = async (start: Buffer, end: Buffer): Promise<Uint8Array | undefined> =>
-      (await this.store.kv.entries({ start, end }, { limit: 1, keysOnly: true, ...limits() }).toArray())[0]?.keyBytes;
+    const found = await findQueues(async (start, end, limit) => {
+      const page = await this.store.kv.entries({ start, end }, { limit, keysOnly: true, ...limits() }).toArray();
+      return page.map(({ keyBytes }) => keyBytes);
+    });
+    const count = async ({ name, isBare }: FoundQueue): Promise<QueueCounts> =>
+      isBare ? { name, ...BARE_COUNTS } : countOf(this.background.shared, new QueueKeys(name), countMax, limits);
     const all: QueueCounts[] = [];
-    for (const name of await queueNames(firstKey))
-      all.push(await countOf(this.background.shared, new QueueKeys(name), countMax, limits));
+    while (found.length > 0) all.push(...(await Promise.all(found.splice(0, COUNTS_AT_ONCE).map(count))));
     return all;
   }
 
