@@ -238,6 +238,11 @@ export class CoordinationHost {
     return this.watches.revision;
   }
 
+  /** Oldest revision that clients can read; −1 before the first compaction. */
+  get compactedRevision(): Revision {
+    return this.machine.keySpace.meta(this.options.store).compacted;
+  }
+
   get proposalCounts(): LeaderAccess['counts'] {
     return this.access.counts;
   }

@@ -20,6 +20,7 @@ import { readAlarms } from '../store/alarms';
 import { DEADLINE_MS, Examiner } from './examiner';
 import type { Coordination, Facts, KnownNode } from './facts';
 import { type LocalCluster, logFileOf, plannedNodes } from './local-cluster';
+import { queueFactsOf } from './queue-facts';
 
 const KV = serviceDefinition('etcdserverpb.KV');
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
@@ -76,6 +77,7 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
         coordination,
         backups,
         nodes,
+        queues: client && (await queueFactsOf(client, coordination, nodes, examiner)),
         certificates: certificates ?? [],
         gaps: examiner.gaps,
       };

@@ -4,6 +4,7 @@ import { colorsOf, type TextStream } from '../terminal';
 import { countText } from '../units';
 import { CLUSTER_RULES } from './cluster-rules';
 import type { Facts, Finding } from './facts';
+import { GROWTH_RULES } from './growth-rules';
 import { NODE_RULES } from './node-rules';
 
 /** Applies all rules. Returns the problems first, then the warnings. */
@@ -11,6 +12,7 @@ export function diagnose(facts: Facts): Finding[] {
   const findings = [
     ...CLUSTER_RULES.flatMap((rule) => rule(facts)),
     ...NODE_RULES.flatMap((rule) => facts.nodes.flatMap((node) => rule(node, facts) ?? [])),
+    ...GROWTH_RULES.flatMap((rule) => rule(facts) ?? []),
   ];
   return (['problem', 'warning'] as const).flatMap((level) => findings.filter(({ severity }) => severity === level));
 }

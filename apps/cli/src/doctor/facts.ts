@@ -1,6 +1,7 @@
 import type { ListedCertificate } from '@synod/certificates';
 import type { LogLine } from '@synod/client';
 import type { AgedBackup, Service, SpannedState } from '@synod/metadata';
+import type { QueueCounts } from '@synod/sdk';
 import type { RaisedAlarm } from '../store/alarms';
 import type { Sample } from './samples';
 
@@ -43,6 +44,17 @@ export type Coordination =
   /** The members work, but the read failed; for example, the password is wrong. */
   | { readonly state: 'failed'; readonly reason: string };
 
+export interface CountedQueue extends Pick<QueueCounts, 'name' | 'waiting' | 'dead' | 'lagMs'> {
+  readonly deadLetterTtlMs?: number | undefined;
+}
+
+export interface QueueFacts {
+  /** Number of all queues. */
+  readonly count: number;
+  /** Counted queues that have waiting messages or dead letters. */
+  readonly filled: readonly CountedQueue[];
+}
+
 /** Everything that the rules judge. */
 export interface Facts {
   /** Time on this machine's clock, in milliseconds since 1970. */
@@ -53,6 +65,7 @@ export interface Facts {
   /** Backups that the cluster knows; absent if they could not be read. */
   readonly backups?: readonly AgedBackup[] | undefined;
   readonly nodes: readonly NodeFacts[];
+  readonly queues?: QueueFacts | undefined;
   /** Certificates in this machine's certificate folder. */
   readonly certificates: readonly ListedCertificate[];
   /** Facts that could not be collected from a running node, with the reason. */

@@ -1,7 +1,7 @@
 import { serviceDefinition, type ServiceName } from '@synod/messages';
 import type { GroupStatus } from '@synod/groups';
 import type { GrpcServer } from '@synod/rpc';
-import type { Traffic } from '@synod/runtime';
+import { SynodError, type Traffic } from '@synod/runtime';
 import type { Metrics } from '@synod/service-kit';
 import { memberNumber } from '../membership/member-ids';
 import type { ConsensusNode } from '../node';
@@ -58,6 +58,7 @@ export function exposeAsEtcd(
     ['etcd_mvcc_db_total_size_in_use_in_bytes', 'Bytes of the store file that hold data.', () => stored().inUseBytes],
     ['etcd_debugging_mvcc_db_total_size_in_bytes', 'Size of the store file.', () => stored().fileBytes],
     ['etcd_debugging_mvcc_current_revision', 'Revision of the store.', () => Number(host.revision)],
+    ['etcd_debugging_mvcc_compact_revision', 'Revision of the last compaction.', () => compactedRevision(node)],
     ['etcd_debugging_mvcc_watcher_total', 'Open watches.', () => host.watches.size],
     ['etcd_debugging_mvcc_slow_watcher_total', 'Watches that are behind.', () => host.watches.behindCount],
   ];
@@ -79,6 +80,16 @@ export function exposeAsEtcd(
   text('etcd_cluster_version', 'cluster_version', ETCD_API_VERSION.replace(/\.\d+$/, ''));
   exposePeers(metrics, node);
   exposeCalls(metrics);
+}
+
+function compactedRevision({ host }: ConsensusNode): number {
+  try {
+    return Number(host.compactedRevision);
+  } catch (error) {
+    // The page must go on working, because it also reports the corruption.
+    if (error instanceof SynodError && error.kind === 'corrupt') return -1;
+    throw error;
+  }
 }
 
 /** Registers metrics for the bytes sent to and received from each peer. */
