@@ -78,7 +78,8 @@ async function follow(place: string, options: FollowOptions): Promise<void> {
       const folder = await createBackupFolder(place);
       using reports = new Reports();
       const report = (event: FollowEvent): void => {
-        if (event.kind === 'current') heartbeat.reached(millisecondsOf(event.ts));
+        // As a time, a moment includes its whole millisecond.
+        if (event.kind === 'current') heartbeat.reached(millisecondsOf(event.savedTs) - 1);
         else heartbeat.announce();
         reports.add(event);
       };
