@@ -5,6 +5,7 @@
 const SUBJECTS = {
   consensus: { 'apps/consensus': ['consensus', 'membership', 'watchers', 'lease-reads', 'etcdctl', 'etcd3-client'] },
   'storage and transactions': { 'apps/cli': ['sdk', 'store', 'collections', 'queues', 'splits'] },
+  backups: { 'apps/cli': ['backup-collection'] },
   jobs: { 'apps/mapreduce-master': ['jobs'], 'apps/mapreduce-worker': ['executors'] },
   'old data': {
     'apps/consensus': ['data-format', 'snapshot', 'etcd-snapshot'],
