@@ -13,6 +13,7 @@ const LAB = 'tools/deployment/e2e/lab';
 interface Report {
   readonly nodes: { readonly known: number; readonly answering: number };
   readonly findings: readonly { readonly severity: string; readonly what: string }[];
+  readonly backups: readonly { readonly host: string; readonly momentMs?: number }[];
   readonly facts: {
     readonly nodes: readonly {
       readonly nodeId: string;
@@ -81,6 +82,18 @@ async function renews(heading: string): Promise<void> {
   });
 }
 
+/** Waits until a follower has saved a new write, and returns its machine. */
+async function backupBecomesCurrent(): Promise<string> {
+  const sinceMs = Date.now();
+  await terminal.run('synod kv put followed yes');
+  let host: string | undefined;
+  await doctorFinds('a current backup', ({ backups }) => {
+    host = backups.find(({ momentMs = 0 }) => momentMs > sinceMs)?.host;
+    return host !== undefined;
+  });
+  return host!;
+}
+
 function threeMachines(): void {
   const unit = 'synod@host.service';
 
@@ -130,6 +143,15 @@ function threeMachines(): void {
     );
     expect(await terminal.run(checksums)).toBe(before);
     await terminal.run(`ssh m1 'sed -i /many/d ${config} && systemctl start ${unit}'`);
+  });
+
+  it('one machine keeps a backup current, and another takes over', async () => {
+    await terminal.run(block('Back up under systemd'));
+    const first = await backupBecomesCurrent();
+    await terminal.run(`ssh ${first} systemctl stop synod@backup`);
+    const second = await backupBecomesCurrent();
+    expect(second).not.toBe(first);
+    expect(await terminal.run(`ssh ${second} synod backup verify /mnt/vault/main`)).toContain('intact');
   });
 
   it('the nodes take renewed certificates', () => renews('Renew the certificates of the machines'));
@@ -183,6 +205,11 @@ function compose(): void {
     expect(output).toBe('tide 1\n');
   });
 
+  it('a follower keeps a backup current', async () => {
+    await backupBecomesCurrent();
+    expect(await terminal.run('synod backup verify /srv/backups/followed')).toContain('intact');
+  });
+
   it('the nodes take renewed certificates', () => renews('Renew the certificates of Compose'));
 
   it('the cluster works without one node of each service, and heals when they return', async () => {
@@ -207,6 +234,11 @@ function kubernetes(): void {
     await terminal.run(block('Try the cluster'));
     await becomesHealthy();
     await writesTransactsAndRunsAJob();
+  });
+
+  it('a follower keeps a backup current', async () => {
+    await backupBecomesCurrent();
+    expect(await terminal.run('synod backup verify followed')).toContain('intact');
   });
 
   it('the nodes take renewed certificates', () => renews('Renew the certificates in Kubernetes'));
