@@ -65,7 +65,8 @@ export class Lab {
       PATH: `${folder}/bin:${(process.env['PATH'] ?? '').replaceAll(/[^:]*node_modules\/\.bin:/g, '')}`,
     };
     const attempt = (commands: string): Promise<Finished> => {
-      const script = `cd ${folder}/synod; touch ${state}; . ${state}; trap '{ export -p; declare -f; } >${state}' EXIT\n${commands}`;
+      // The workspace of this test is built, but its copy is not.
+      const script = `unset SYNOD_BUILT; cd ${folder}/synod; touch ${state}; . ${state}; trap '{ export -p; declare -f; } >${state}' EXIT\n${commands}`;
       return finished(path.join(folder, 'enter'), ['bash', '-eo', 'pipefail', '-c', script], {
         env,
         withinMs: HANG_MS,
