@@ -9,6 +9,8 @@ jest.setTimeout(HANG_MS);
 /** Time limit for a cluster to notice a change. It is generous, because it only has to catch a hang. */
 const NOTICE_MS = 10 * 60_000;
 const LAB = 'tools/deployment/e2e/lab';
+/** Command that cuts the lab off. Only the build and the three machines need the registry of npm. */
+const DISCONNECT = 'ip link set outside down';
 
 interface Report {
   readonly nodes: { readonly known: number; readonly answering: number };
@@ -101,7 +103,8 @@ function threeMachines(): void {
     terminal = lab.terminal();
     await terminal.run(`${LAB}/machines.sh 1 2 3`);
   });
-  afterAll(() => terminal.run('podman rm --force --time 0 m1 m2 m3'));
+  // Podman copies /etc/hosts into new containers, where these names would hide those of Compose.
+  afterAll(() => terminal.run(`sed -i '/^10[.]77[.]/d' /etc/hosts; podman rm --force --time 0 m1 m2 m3`));
 
   it('the commands lead to a secure cluster that works', async () => {
     await terminal.run(block('Three machines'));
@@ -174,7 +177,10 @@ function threeMachines(): void {
 }
 
 function compose(): void {
-  beforeAll(() => void (terminal = lab.terminal()));
+  beforeAll(async () => {
+    terminal = lab.terminal();
+    await terminal.run(DISCONNECT);
+  });
   afterAll(() => terminal.run(block('Remove the containers')));
 
   it('the commands lead to a secure cluster that works', async () => {
@@ -226,7 +232,7 @@ function kubernetes(): void {
 
   beforeAll(async () => {
     terminal = lab.terminal();
-    await terminal.run(`${LAB}/kubernetes.sh`);
+    await terminal.run(`${DISCONNECT}; ${LAB}/kubernetes.sh`);
   });
 
   it('the commands lead to a secure cluster that works', async () => {
@@ -279,6 +285,10 @@ whereInstalled(
       await lab.terminal().run(block('The command line') + block('The image'));
     });
     afterAll(() => lab.stop());
+
+    it('the address of an absent machine has no route out of the lab', async () => {
+      expect((await lab.terminal().attempt('ip route get 10.77.0.11')).err).toContain('No route to host');
+    });
 
     it('the image adds less than 75 MB to Node.js', async () => {
       const bytes = Number(await lab.terminal().run('podman image inspect --format {{.Size}} synod'));

@@ -28,6 +28,10 @@ if [ "${2-}" = inside ]; then
   rm -f /etc/resolv.conf && echo 'nameserver 10.0.2.3' >/etc/resolv.conf
   printf '[network]\nnetwork_backend = "netavark"\n[engine]\ncgroup_manager = "cgroupfs"\nevents_logger = "file"\n[containers]\ndefault_ulimits = ["nofile=%s", "nproc=%s"]\n' \
     "$(ulimit -Hn):$(ulimit -Hn)" 8192:8192 >/etc/containers/containers.conf
+  # All networks of the lab lie in the first range. When one is removed, its addresses must not follow the default route out of the lab.
+  # The second range has the metadata services of clouds.
+  ip link set lo up
+  for range in 10.64.0.0/10 169.254.0.0/16; do ip route add unreachable $range; done
   touch "$folder/started"
   # As process 1, the shell also collects orphans.
   while read -r; do :; done
