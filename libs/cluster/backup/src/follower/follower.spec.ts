@@ -199,6 +199,14 @@ it('a follower merges its own segments, and those of an earlier release', async 
   expect([await place.at(hour / 2), await place.at()]).toEqual([{ last: String(hour / 2) }, { n: '30' }]);
 });
 
+it('a follower merges again soon after its keys were renewed', async () => {
+  const { place, following, countTo } = aStore();
+  place.folder.before = (operation) =>
+    operation === 'remove' && place.folder.namesOf('remove').length === 1 && 'EACCES';
+  await following(() => countTo(60), { mergeCount: 5 });
+  expect(place.names('changes').length).toBeLessThan(30);
+});
+
 it('a follower cuts the changes of a long pause into hours', async () => {
   const { cluster, client, time, place, following } = aStore();
   await following();
@@ -214,7 +222,7 @@ it('keys that may not delete cause no copy and no warning, unless old moments mu
   const { place, following, countTo, count, events } = aStore();
   place.folder.before = (operation) => operation === 'remove' && 'EACCES';
   await following(() => countTo(30), { mergeCount: 5, fullEveryMs: 1_000 });
-  expect([count('interrupted'), place.folder.namesOf('remove').length, place.folder.namesOf('read')]).toEqual([
+  expect([count('interrupted'), new Set(place.folder.namesOf('remove')).size, place.folder.namesOf('read')]).toEqual([
     0,
     1,
     [],

@@ -11,8 +11,8 @@ import { Removals } from './removals';
 
 /** Name of no file. Removing it shows whether the keys may delete, before a merge writes a second copy of anything. */
 const PROBE = `${CHANGES}probe${UNFINISHED}`;
-/** Time after a denied removal in which nothing is merged, because each merge would only add a copy. */
-const DENIAL_US = 3_600_000_000;
+/** Longest pause of merging after a denied removal. The pause begins at one round, because expired keys are denied too. */
+const DENIAL_US_MAX = 3_600_000_000;
 
 /** Work of a follower that removes files. Only `keepMs` needs the right to delete; without that right, the rest is left out. */
 export class Housekeeping {
@@ -25,7 +25,7 @@ export class Housekeeping {
   /** Number of rounds since a full backup became unreadable. */
   private unreadableRounds = 0;
   private mayDelete = false;
-  private deniedUntilUs = -Infinity;
+  private denial = { untilUs: -Infinity, pauseUs: 0 };
 
   /** @param recentTs timestamp of the latest full backup. A restore most likely needs the segments after it, so they go first. */
   constructor(
@@ -57,8 +57,8 @@ export class Housekeeping {
   async merge(savedTs: Timestamp): Promise<void> {
     const { catalog, backlog } = this;
     const { clock } = this.context.ports;
-    if (clock.monotonicUs() < this.deniedUntilUs) return;
-    const denial = await this.removing(async (removals) => {
+    if (clock.monotonicUs() < this.denial.untilUs) return;
+    const error = await this.removing(async (removals) => {
       await this.probe();
       const context = { ...this.context, catalog, removals };
       this.recentTs = (await mergeSegments(context, this.recentTs, savedTs)).nextTs;
@@ -66,7 +66,9 @@ export class Housekeeping {
       const { nextTs, hasMore } = await mergeSegments(context, backlog.fromTs, backlog.beforeTs);
       this.backlog = hasMore ? { ...backlog, fromTs: nextTs } : undefined;
     });
-    if (denial !== undefined) this.deniedUntilUs = clock.monotonicUs() + DENIAL_US;
+    const longerUs = Math.min(DENIAL_US_MAX, Math.max(this.context.roundUs, 2 * this.denial.pauseUs));
+    const pauseUs = error === undefined ? 0 : longerUs;
+    this.denial = { untilUs: clock.monotonicUs() + pauseUs, pauseUs };
   }
 
   /** Lets pruning read these backups again after 1, 2, 4 … rounds. One failed read would otherwise keep a volume full. */
