@@ -24,7 +24,7 @@ async function aCluster(env: Record<string, string> = {}) {
   const run = (args: string) => place.synod(args.split(' '), { cwd: place.folder, env });
   const succeed = async (args: string): Promise<string> => {
     const { code, output } = await run(args);
-    expect({ code, output }).toMatchObject({ code: 0 });
+    expect({ code, output }).toEqual({ code: 0, output });
     return output;
   };
   let output = '';

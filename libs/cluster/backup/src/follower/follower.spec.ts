@@ -207,6 +207,17 @@ it('a follower merges again soon after its keys were renewed', async () => {
   expect(place.names('changes').length).toBeLessThan(30);
 });
 
+it('a follower that is stopped right after a full backup saves the time up to its stop', async () => {
+  const { cluster, client, time, place, following, countTo } = aStore();
+  await following(() => countTo(1));
+  const stop = new AbortController();
+  const report = ({ kind }: FollowEvent) => kind === 'full-saved' && stop.abort();
+  const options = { intervalMs: 5_000, fullEveryMs: 5_000, signal: stop.signal, report };
+  await time.until(followBackup(client, cluster.ports('follower:1'), place.folder, options));
+  place.harm(place.names('.rows').at(-1)!, 'damaged');
+  expect(await place.at()).toEqual({ n: '1' });
+});
+
 it('a follower cuts the changes of a long pause into hours', async () => {
   const { cluster, client, time, place, following } = aStore();
   await following();

@@ -1,5 +1,5 @@
 import type { SnapshotHold } from '@synod/routing';
-import { ByteReader, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
+import { ByteReader, type Cancel, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { ticksOf } from '../catalog/names';
 import { decodeChanges, encodeChanges, SEGMENT_BYTES, SPAN_MAX, writeSegment } from '../catalog/segment';
@@ -8,6 +8,8 @@ import type { FollowContext } from './options';
 
 /** Span of a segment without changes. It proves that nothing happened, which a missing file could not. */
 const IDLE_SEGMENT_MS = 60_000;
+/** Time for which a stopped follower still reads, to save all changes up to its stop. */
+const DRAIN_US = 1_000_000;
 const ALL_KEYS = { key: Buffer.alloc(0), isPrefix: true };
 
 /** Watches the store, and writes its changes as segments. */
@@ -55,7 +57,10 @@ export class SegmentWriter {
   async run(): Promise<void> {
     const watching = new AbortController();
     this.watching = watching;
-    const cancel = onAbort(this.context.signal, () => watching.abort());
+    let cancelDrain: Cancel | undefined;
+    const cancel = onAbort(this.context.signal, () => {
+      cancelDrain = this.context.ports.timers.after(DRAIN_US, () => watching.abort());
+    });
     [this.savedTs, this.rewindTs] = [this.rewindTs ?? this.savedTs, undefined];
     // An earlier watch may have read changes that it did not save.
     this.readTs = undefined;
@@ -66,6 +71,7 @@ export class SegmentWriter {
       else if (error !== watching.signal.reason) throw error;
     } finally {
       cancel();
+      cancelDrain?.();
     }
   }
 
@@ -95,6 +101,14 @@ export class SegmentWriter {
       cancelTick = ports.timers.after(intervalMs * 1_000, tick);
     };
     let cancelTick = ports.timers.after(intervalMs * 1_000, tick);
+    let stopTs: Timestamp | undefined;
+    const stopAt = (ts: Timestamp): void => {
+      stopTs = ts;
+      watch.askForProgress();
+    };
+    const cancelStop = onAbort(this.context.signal, () => {
+      client.timestamps.next().then(stopAt, () => this.watching?.abort());
+    });
     try {
       for await (const { changes, ts } of watch.batches) {
         // The watch lacks a shard that was founded since its start. The next watch reads this batch again.
@@ -106,6 +120,8 @@ export class SegmentWriter {
         const page = encodeChanges(changes);
         pages.push(page);
         bytes += page.length;
+        if (stopTs !== undefined && ts >= stopTs) break;
+        if (stopTs !== undefined) watch.askForProgress();
         if (!isDue && bytes < SEGMENT_BYTES) continue;
         isDue = false;
         const isWanted = afterTs <= this.wantedTs || afterTs < (this.hold?.ts ?? 0n);
@@ -116,6 +132,7 @@ export class SegmentWriter {
       if (this.savedTs !== undefined && this.readTs !== undefined) await this.save(this.savedTs, this.readTs, pages);
     } finally {
       cancelTick();
+      cancelStop();
     }
   }
 
