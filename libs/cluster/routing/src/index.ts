@@ -7,12 +7,12 @@ export type { ClientPorts } from './ports';
 // Routes to shards and to the timestamp oracle.
 export { Routing } from './routing/routing';
 export { writeConditionally } from './transactions/conditional';
-export { divide } from './routing/divide';
+export { divide } from './pipeline/divide/footprint-parts';
 export { scanRoot } from './key-value/scan';
 export { ShardMap } from './routing/shard-map';
 export { OrderedSpan } from './routing/ordered-span';
-export { FailoverClient } from './routing/failover-client';
-export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './routing/shard-router';
+export { FailoverClient } from './pipeline/send/failover-client';
+export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './pipeline/shard-router';
 export { TimestampClient } from './timestamp-client';
 export { readTimestamp } from './read-timestamp';
 export { type SnapshotHold, SnapshotHolds } from './snapshot-holds';

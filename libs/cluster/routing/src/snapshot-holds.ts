@@ -3,7 +3,7 @@ import type { StoreView } from '@synod/metadata';
 import { type Cancel, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from './ports';
-import type { ShardRouter } from './routing/shard-router';
+import type { ShardRouter } from './pipeline/shard-router';
 
 /** Protection of one snapshot against garbage collection. */
 export interface SnapshotHold {

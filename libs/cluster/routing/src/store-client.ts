@@ -18,7 +18,7 @@ import { MergedScan } from './key-value/scan';
 import type { ScanRange } from './key-value/scan-range';
 import { readTimestamp } from './read-timestamp';
 import { Routing } from './routing/routing';
-import { ShardRouter } from './routing/shard-router';
+import { ShardRouter } from './pipeline/shard-router';
 import { SnapshotHolds } from './snapshot-holds';
 import { SnapshotReader } from './transactions/snapshot-reader';
 import { TimestampClient } from './timestamp-client';

@@ -17,8 +17,8 @@ import {
 } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from './ports';
-import { Attesters } from './routing/attesters';
-import { FailoverClient } from './routing/failover-client';
+import { Attesters } from './pipeline/send/attesters';
+import { FailoverClient } from './pipeline/send/failover-client';
 import type { Routing } from './routing/routing';
 
 /** Maximum number of timestamps in one request to the oracle. */

@@ -41,7 +41,7 @@ export const IDLE_MUTANTS: readonly Mutant[] = [
     name: 'attester-not-heard',
     area: 'idle',
     breaks: 'The answer of a leader that has not asked its followers counts only if an attester confirms that leader.',
-    file: 'libs/cluster/routing/src/routing/attested-reads.ts',
+    file: 'libs/cluster/routing/src/pipeline/send/attested-reads.ts',
     find: 'attestation !== undefined && confirms(attestation, lead)',
     replace: 'true',
   },

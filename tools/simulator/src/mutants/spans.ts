@@ -5,7 +5,7 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     name: 'range-goes-to-one-shard',
     area: 'spans',
     breaks: 'Every shard that may own a key of a scanned range votes.',
-    file: 'libs/cluster/routing/src/routing/divide.ts',
+    file: 'libs/cluster/routing/src/pipeline/divide/footprint-parts.ts',
     find: 'map.shardsOf(range)',
     replace: '[map.shardOf(range.start)]',
   },

@@ -110,11 +110,11 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     name: 'definition-stays-on-one-shard',
     area: 'splits',
     breaks: 'A new definition reaches every shard of its collection.',
-    file: 'libs/cluster/routing/src/routing/divide.ts',
+    file: 'libs/cluster/routing/src/pipeline/divide/footprint-parts.ts',
     find: 'if (!hasSplits || !isDefinitionKey(key))',
     replace: 'if (true)',
     test: {
-      file: 'libs/cluster/routing/src/routing/divide.spec.ts',
+      file: 'libs/cluster/routing/src/pipeline/divide/footprint-parts.spec.ts',
       title: 'a definition is written to every shard of its collection, and a record only to its owner',
     },
   },

@@ -11,9 +11,9 @@ import { type Call, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runt
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
-import { type Batch, ShardBatcher } from '../routing/shard-batcher';
-import type { ShardRouter } from '../routing/shard-router';
-import { divide } from '../routing/divide';
+import { type Batch, ShardBatcher } from '../pipeline/batch/shard-batcher';
+import type { ShardRouter } from '../pipeline/shard-router';
+import { divide } from '../pipeline/divide/footprint-parts';
 import type { VersionedValue } from './versioned-value';
 import type { TimestampClient } from '../timestamp-client';
 

@@ -3,7 +3,7 @@ import { type Call, compareBytes, successor, SynodError, UNLIMITED } from '@syno
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ScanRange } from './scan-range';
 import type { ShardMap } from '../routing/shard-map';
-import type { ShardRequestOptions, ShardRouter, StorageAnswer } from '../routing/shard-router';
+import type { ShardRequestOptions, ShardRouter, StorageAnswer } from '../pipeline/shard-router';
 
 /** Number of rows up to which every node is asked for a whole page. Such a page never needs a second request. */
 const WHOLE_PAGE_ROWS = 64;

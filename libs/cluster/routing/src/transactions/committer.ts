@@ -8,7 +8,7 @@ import { type Call, type FailoverRules, SynodError, type Target } from '@synod/r
 import type { Decision, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
-import { FailoverClient } from '../routing/failover-client';
+import { FailoverClient } from '../pipeline/send/failover-client';
 
 /** Final outcome of a transaction attempt, as reported by a coordinator. */
 export interface AttemptOutcome {

@@ -2,7 +2,7 @@ import type { Epochs, Footprint } from '@synod/messages';
 import { type Call, SynodError } from '@synod/runtime';
 import type { Decision, TxnAttempt } from '@synod/two-phase-commit';
 import type { AttemptOutcome } from './committer';
-import type { ShardRouter, StorageAnswer } from '../routing/shard-router';
+import type { ShardRouter, StorageAnswer } from '../pipeline/shard-router';
 
 /**
  * Commits an attempt without a coordinator. All keys of the attempt must belong to its anchor shard, which stores the decision record.

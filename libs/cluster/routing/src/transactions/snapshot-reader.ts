@@ -5,7 +5,7 @@ import type { Routing } from '../routing/routing';
 import { type ScanLimits, scanShards } from '../key-value/scan';
 import type { ScanRange } from '../key-value/scan-range';
 import type { ShardMap } from '../routing/shard-map';
-import type { ShardRequestOptions, ShardRouter } from '../routing/shard-router';
+import type { ShardRequestOptions, ShardRouter } from '../pipeline/shard-router';
 import type { VersionedValue } from '../key-value/versioned-value';
 
 /** Reads keys from all shards at one timestamp. The result includes every transaction that committed at or below this timestamp. */

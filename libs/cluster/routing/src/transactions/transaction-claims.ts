@@ -3,7 +3,7 @@ import { type Call, type Cancel, type Clock, compareBytes, pipelineDepth, SynodE
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { contains, type ScanRange } from '../key-value/scan-range';
 import type { Routing } from '../routing/routing';
-import type { ShardRouter } from '../routing/shard-router';
+import type { ShardRouter } from '../pipeline/shard-router';
 import type { LocalTurns } from './local-turns';
 
 /** Attempt that has met a conflict. */

@@ -15,7 +15,7 @@ import {
 } from '@synod/runtime';
 import { datedTxnId, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 import type { AttemptOutcome, Committer } from './committer';
-import { divide } from '../routing/divide';
+import { divide } from '../pipeline/divide/footprint-parts';
 import { awaitDeletion, checkNotOutdated, OutdatedRun } from './outdated-run';
 import type { DirectClient } from '../key-value/direct-client';
 import { LocalTurns } from './local-turns';
@@ -24,7 +24,7 @@ import { OutcomeUnknownError } from './outcome-unknown-error';
 import type { ClientPorts } from '../ports';
 import { readTimestamp } from '../read-timestamp';
 import type { Routing } from '../routing/routing';
-import type { ShardRouter } from '../routing/shard-router';
+import type { ShardRouter } from '../pipeline/shard-router';
 import type { SnapshotHold, SnapshotHolds } from '../snapshot-holds';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from '../timestamp-client';
@@ -32,7 +32,7 @@ import { TimeUse } from './time-use';
 import { BufferedTransaction } from './transaction';
 import { TransactionClaims } from './transaction-claims';
 import { contains } from '../key-value/scan-range';
-import { type Cost, Waves } from '../routing/waves';
+import { type Cost, Waves } from '../pipeline/batch/waves';
 import { isWithinOneTag } from '../routing/shard-map';
 
 export interface TransactionOptions {

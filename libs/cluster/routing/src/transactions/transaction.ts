@@ -21,7 +21,7 @@ import { type Call, compareBytes, successor, SynodError, UNLIMITED } from '@syno
 import type { Timestamp } from '@synod/two-phase-commit';
 import { keyBytes, valueBytes, type Bytes } from '../limits';
 import { bounded, contains, limitOf, rangeOf, type RangeOptions, type ScanRange } from '../key-value/scan-range';
-import type { ShardRequestOptions } from '../routing/shard-router';
+import type { ShardRequestOptions } from '../pipeline/shard-router';
 import type { VersionedValue } from '../key-value/versioned-value';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TransactionClaims } from './transaction-claims';

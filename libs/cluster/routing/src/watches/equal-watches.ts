@@ -1,6 +1,6 @@
 import type { WatchedKeys } from '@synod/messages';
 import type { Cancel, WaitPorts } from '@synod/runtime';
-import type { ShardRouter } from '../routing/shard-router';
+import type { ShardRouter } from '../pipeline/shard-router';
 import { MergedChanges, type Selection } from './merged-changes';
 import { type Reader, SharedReads } from './shared-reads';
 

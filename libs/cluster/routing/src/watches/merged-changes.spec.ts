@@ -1,7 +1,7 @@
 import type { Change, ChangesRequest } from '@synod/messages';
 import { UNLIMITED } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ShardRouter } from '../routing/shard-router';
+import type { ShardRouter } from '../pipeline/shard-router';
 import { orderedKey, splitMap } from '../testing/split-map';
 import { MergedChanges } from './merged-changes';
 

@@ -2,7 +2,7 @@ import { type Change, type ChangesResult, type WatchedKeys, watchedRange } from 
 import { type Call, compareBytes, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ShardMap } from '../routing/shard-map';
-import type { ShardRouter } from '../routing/shard-router';
+import type { ShardRouter } from '../pipeline/shard-router';
 
 /** Size at which a batch ends, after the running commit. Many gRPC clients refuse messages above 4 MiB. */
 const BATCH_BYTES = 1 << 20;

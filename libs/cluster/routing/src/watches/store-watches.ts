@@ -5,7 +5,7 @@ import { MergedScan } from '../key-value/scan';
 import { rangeAfter } from '../key-value/scan-range';
 import type { ClientPorts } from '../ports';
 import { readTimestamp } from '../read-timestamp';
-import type { ShardRouter } from '../routing/shard-router';
+import type { ShardRouter } from '../pipeline/shard-router';
 import type { SnapshotHolds } from '../snapshot-holds';
 import type { TimestampClient } from '../timestamp-client';
 import { EqualWatches } from './equal-watches';

@@ -14,10 +14,10 @@ import {
 } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
-import type { Routing } from './routing';
-import { FailoverClient } from './failover-client';
-import { AttestedReads, wantsAttester } from './attested-reads';
-import type { ShardMap } from './shard-map';
+import type { Routing } from '../routing/routing';
+import { FailoverClient } from './send/failover-client';
+import { AttestedReads, wantsAttester } from './send/attested-reads';
+import type { ShardMap } from '../routing/shard-map';
 
 export type StorageAnswer = Exclude<StorageResponse, ErrorResponse>;
 

@@ -1,6 +1,6 @@
 import { callWithin } from '@synod/runtime';
 import { type Batch, type SendBatch, ShardBatcher } from './shard-batcher';
-import { MemoryCluster } from '../testing/memory-cluster';
+import { MemoryCluster } from '../../testing/memory-cluster';
 
 const TIMEOUT_US = 1_000_000;
 

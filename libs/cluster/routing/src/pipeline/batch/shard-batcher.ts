@@ -17,8 +17,8 @@ import {
   waitedTooLong,
 } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { Routing } from './routing';
-import type { ShardRouter } from './shard-router';
+import type { Routing } from '../../routing/routing';
+import type { ShardRouter } from '../shard-router';
 import { Waves } from './waves';
 
 /** Operations that travel to a shard in one request. */

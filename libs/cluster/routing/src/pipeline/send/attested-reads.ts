@@ -1,9 +1,9 @@
 import { type Attestation, confirms, type Lead, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { type ErrorResponse, pipelineDepth, SynodError, type Traced } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ClientPorts } from '../ports';
+import type { ClientPorts } from '../../ports';
 import { Attesters } from './attesters';
-import type { Routing } from './routing';
+import type { Routing } from '../../routing/routing';
 
 export type ReadRequest = StorageRequest & { readonly kind: 'get' | 'read' | 'list' | 'changes' };
 type Answer = Exclude<StorageResponse, ErrorResponse>;

@@ -1,5 +1,5 @@
-import { orderedKey, splitMap } from '../testing/split-map';
-import { divide } from './divide';
+import { orderedKey, splitMap } from '../../testing/split-map';
+import { divide } from './footprint-parts';
 
 it('a definition is written to every shard of its collection, and a record only to its owner', () => {
   const definition = { key: orderedKey('seats/'), value: Buffer.from('definition') };

@@ -8,7 +8,7 @@ import {
 } from '@synod/messages';
 import { prefixEnd } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ShardMap } from './shard-map';
+import type { ShardMap } from '../../routing/shard-map';
 
 interface Part {
   readonly reads: ReadVersion[];

@@ -1,6 +1,6 @@
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
 import { callWithin, serveRequests, SynodError } from '@synod/runtime';
-import { MemoryCluster } from '../testing';
+import { MemoryCluster } from '../../testing';
 import { FailoverClient } from './failover-client';
 
 const SECOND_US = 1_000_000;

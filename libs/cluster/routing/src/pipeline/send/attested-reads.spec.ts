@@ -2,7 +2,7 @@ import type { StorageRequest, Attestation } from '@synod/messages';
 import { ManualTime } from '@synod/metadata/testing';
 import { SynodError } from '@synod/runtime';
 import { type ReadRequest, AttestedReads } from './attested-reads';
-import { Zones } from './zones';
+import { Zones } from '../../routing/zones';
 
 const NODES = ['a', 'b', 'c'];
 const LEAD = { round: 5, replica: 2, attesters: [1, 3] };

@@ -7,7 +7,7 @@ import {
   RequestStream,
   type Target,
 } from '@synod/runtime';
-import type { ClientPorts } from '../ports';
+import type { ClientPorts } from '../../ports';
 
 /** Time limit of a probe. It outlasts the stream's check for silence. */
 const PROBE_TIMEOUT_US = 2_000_000;

@@ -1,7 +1,7 @@
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
 import { callWithin, type Effect, serveRequests, SynodError } from '@synod/runtime';
-import { FailoverClient } from './failover-client';
-import { ShardBatcher } from './shard-batcher';
+import { FailoverClient } from './send/failover-client';
+import { ShardBatcher } from './batch/shard-batcher';
 import { MemoryCluster } from '../testing';
 
 /** Starts a test server that accepts only `valid.token`. A request's `count` field sets the delay of its answer, in milliseconds. */
