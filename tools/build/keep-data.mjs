@@ -168,7 +168,9 @@ async function leaveInDoubt(client, state) {
   const keys = [0, 1].map((shard) => {
     for (let at = 0; ; at++) if (client.routing.shardOf(bytes(`~${state}/${at}`)) === shard) return `~${state}/${at}`;
   });
-  const ask = (shard, request) => client.router.request(shard, { shard, ...request });
+  const { router } = client;
+  // The checkouts up to 0.3.0 have `request` in place of `send`.
+  const ask = (shard, request) => router.send?.({ shard, ...request }) ?? router.request(shard, { shard, ...request });
   const attempt = { txn, attempt: 1, priority: beginTs };
   const work = (shard) => ({
     attempt,

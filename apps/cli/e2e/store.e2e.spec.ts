@@ -242,11 +242,7 @@ it('a shard answers a repeated batch again, and rejects its sequence number with
       wait: false,
     } as const;
     const send = (by: number) =>
-      client.store.router.request(
-        shard,
-        { ...batch, mutations: [{ kind: 'increment', key, by }] },
-        { timeoutUs: 60e6 },
-      );
+      client.store.router.send({ ...batch, mutations: [{ kind: 'increment', key, by }] }, { timeoutUs: 60e6 });
     expect(await send(1)).toEqual(await send(1));
     await expect(send(2)).rejects.toMatchObject({
       kind: 'invalid-argument',

@@ -129,11 +129,7 @@ whereInstalled('chromium', 'the console', () => {
           const id = datedTxnId(priority);
           const attempt = { txn: { id, anchor: (shard + 1) % 16 }, attempt: 1, priority };
           const footprint = { reads: [], ranges: [], writes: [{ key, value: key }] };
-          await router.request(
-            shard,
-            { kind: 'prepare', shard, attempt, alone: true, ...footprint },
-            { timeoutUs: 30_000_000 },
-          );
+          await router.send({ kind: 'prepare', shard, attempt, alone: true, ...footprint }, { timeoutUs: 30_000_000 });
           return succeeds(page.locator('.doubts tr', { hasText: id }).waitFor({ timeout: 5_000 }));
         });
         await page.locator('.doubts .empty').waitFor();

@@ -1,5 +1,6 @@
 import { unreachable } from '@synod/invariant';
-import type { Footprint, StorageRequest, StorageResponse } from '@synod/messages';
+import type { AnswerTo, Footprint, RequestOf } from '@synod/messages';
+import type { ShardRouter } from '@synod/routing';
 import { type Cancel, type Probes, SynodError, type Timers } from '@synod/runtime';
 import {
   Coordinator,
@@ -13,14 +14,8 @@ import {
 import type { Lockstep } from './lockstep';
 import type { CoordinatorOptions } from './options';
 
-/** Interface of the coordinator to the shards. In production, the `ShardRouter` of @synod/routing implements it. */
-export interface Shards {
-  /**
-   * Sends a request to the leader of a shard.
-   * @throws {SynodError} if the leader rejects the request or no leader answers in time
-   */
-  request(shard: ShardId, request: StorageRequest, options: { readonly timeoutUs: number }): Promise<StorageResponse>;
-}
+export type Shards = Pick<ShardRouter, 'send'>;
+type VoteRequest = RequestOf<'prepare' | 'commit-one-phase'>;
 
 const NO_WORK: Footprint = { reads: [], ranges: [], writes: [] };
 
@@ -124,13 +119,13 @@ export class CommitDriver {
     const otherShards = [...work.keys()].filter((other) => other !== shard && other !== attempt.txn.anchor);
     const alone = otherShards.length === 0;
     const listed = effect.kind === 'commit-one-phase' && !alone && { otherShards };
-    const request: StorageRequest = { attempt, alone, ...effect, ...listed, ...(work.get(shard) ?? NO_WORK) };
+    const request: VoteRequest = { attempt, alone, ...effect, ...listed, ...(work.get(shard) ?? NO_WORK) };
     this.feed({ kind: 'voted', shard, vote: await this.ports.lockstep.join(this.vote(shard, request)) });
   }
 
-  private async vote(shard: ShardId, request: StorageRequest): Promise<Vote> {
+  private async vote(shard: ShardId, request: VoteRequest): Promise<Vote> {
     try {
-      const response = await this.ports.shards.request(shard, request, { timeoutUs: this.options.prepareUs });
+      const response = await this.ports.shards.send(request, { timeoutUs: this.options.prepareUs });
       if (response.kind === 'conflict') this.conflictKey ??= response.key;
       return voteOf(shard, response);
     } catch (error) {
@@ -142,18 +137,14 @@ export class CommitDriver {
 
   private async decide({ proposal }: CoordinatorEffect & { kind: 'decide' }): Promise<void> {
     const { txn } = this.attempt;
-    const request: StorageRequest = { kind: 'decide', shard: txn.anchor, txn, proposal };
-    this.feed(await this.decision(request));
+    this.feed(await this.decision({ kind: 'decide', shard: txn.anchor, txn, proposal }));
   }
 
-  private async decision(request: StorageRequest): Promise<CoordinatorInput> {
+  private async decision(request: RequestOf<'decide'>): Promise<CoordinatorInput> {
     try {
-      const { anchor } = this.attempt.txn;
-      const response = await this.ports.shards.request(anchor, request, { timeoutUs: this.options.phaseTwoUs });
-      if (response.kind === 'record' && response.record.state !== 'none') {
-        return { kind: 'decided', record: response.record };
-      }
-      return { kind: 'decide-failed', reason: `the anchor answered with ${response.kind}` };
+      const { record } = await this.ports.shards.send(request, { timeoutUs: this.options.phaseTwoUs });
+      if (record.state !== 'none') return { kind: 'decided', record };
+      return { kind: 'decide-failed', reason: 'the anchor has decided nothing' };
     } catch (error) {
       this.ports.probes.sometimes('decide-answer-lost');
       return { kind: 'decide-failed', reason: reasonOf(error) };
@@ -162,18 +153,12 @@ export class CommitDriver {
 
   private async resolveAt({ shard, outcome }: CoordinatorEffect & { kind: 'resolve' }): Promise<void> {
     const { txn } = this.attempt;
-    const request: StorageRequest = { kind: 'resolve', shard, txn, outcome };
-    this.feed({ kind: (await this.isResolved(shard, request)) ? 'resolved' : 'resolve-failed', shard });
-  }
-
-  private async isResolved(shard: ShardId, request: StorageRequest): Promise<boolean> {
-    try {
-      const response = await this.ports.shards.request(shard, request, { timeoutUs: this.options.phaseTwoUs });
-      return response.kind === 'resolved';
-    } catch (error) {
-      reasonOf(error);
-      return false;
-    }
+    const sent = this.ports.shards.send(
+      { kind: 'resolve', shard, txn, outcome },
+      { timeoutUs: this.options.phaseTwoUs },
+    );
+    const failure = await sent.then(() => undefined, reasonOf);
+    this.feed({ kind: failure === undefined ? 'resolved' : 'resolve-failed', shard });
   }
 
   private tickLater(): void {
@@ -187,13 +172,11 @@ export class CommitDriver {
   }
 }
 
-function voteOf(shard: ShardId, response: StorageResponse): Vote {
+function voteOf(shard: ShardId, response: AnswerTo<VoteRequest>): Vote {
   if (response.kind === 'prepared') return { kind: 'yes', prepTs: response.prepTs };
   if (response.kind === 'conflict') return { kind: 'no', reason: response.reason, final: response.final };
-  if (response.kind === 'record' && response.record.state !== 'none') {
-    return { kind: 'decided', record: response.record };
-  }
-  return { kind: 'unreachable', reason: `shard ${shard} answered with ${response.kind}` };
+  if (response.record.state !== 'none') return { kind: 'decided', record: response.record };
+  return { kind: 'unreachable', reason: `shard ${shard} has neither voted nor decided` };
 }
 
 /**

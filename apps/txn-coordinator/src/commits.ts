@@ -1,5 +1,5 @@
 import { type AttemptOutcome, divide, noSpace, type Routing } from '@synod/routing';
-import { addsData, type Footprint, type StorageRequest, type Write } from '@synod/messages';
+import { addsData, type Footprint, type RequestOf, type Write } from '@synod/messages';
 import { type Probes, SynodError, type Timers } from '@synod/runtime';
 import {
   type DecisionRecord,
@@ -61,12 +61,12 @@ export class Commits {
     // If this coordinator is still committing the attempt, wait for the result. Otherwise, this query would abort a healthy commit.
     const reply = await this.drivers.get(nameOf(txn, attempt))?.answer;
     if (reply?.kind === 'outcome') return reply;
-    const record = await this.askAnchor(txn, { kind: 'status', shard: txn.anchor, txn });
+    const record = await this.askAnchor({ kind: 'status', shard: txn.anchor, txn });
     if (record.state !== 'none' && outcomeOf(attempt, record) !== 'undecided') return final(record);
     this.ports.probes.sometimes('outcome-decided-by-asking');
     const proposal = { state: 'aborted', attempt } as const;
     // Return the stored decision instead of the proposed abort, because the transaction may have committed in the meantime.
-    const after = await this.askAnchor(txn, { kind: 'decide', shard: txn.anchor, txn, proposal });
+    const after = await this.askAnchor({ kind: 'decide', shard: txn.anchor, txn, proposal });
     if (after.state === 'none')
       throw new SynodError('outcome-unknown', `the anchor of ${txn.id} decided nothing; ask again`);
     return final(after);
@@ -127,10 +127,8 @@ export class Commits {
     throw new SynodError('outcome-unknown', `${reply.reason}; ask for the outcome of ${txn.id}@${txn.anchor}`);
   }
 
-  private async askAnchor(txn: TxnHandle, request: StorageRequest): Promise<DecisionRecord> {
-    const response = await this.ports.shards.request(txn.anchor, request, { timeoutUs: this.options.phaseTwoUs });
-    if (response.kind === 'record') return response.record;
-    throw new SynodError('outcome-unknown', `the anchor of ${txn.id} answered with ${response.kind}; ask again`);
+  private async askAnchor(request: RequestOf<'status' | 'decide'>): Promise<DecisionRecord> {
+    return (await this.ports.shards.send(request, { timeoutUs: this.options.phaseTwoUs })).record;
   }
 }
 

@@ -94,7 +94,7 @@ export class CoordinatorNode {
       this.options,
     );
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
-    const reader = new SnapshotReader(this.routing, this.router);
+    const reader = new SnapshotReader(this.router);
     const { routing, router, timestamps, commits, holds } = this;
     this.undated = new UndatedTransactions({ commits, shards: router, routing, timestamps }, this.options);
     this.transactions = new TransactionClient(ports, {
@@ -104,7 +104,7 @@ export class CoordinatorNode {
       timestamps,
       holds,
       committer: commits,
-      direct: new DirectClient(ports, routing, router, timestamps),
+      direct: new DirectClient(ports, router, timestamps),
     });
     this.thin = new ThinTransactions(
       identity.nodeId,

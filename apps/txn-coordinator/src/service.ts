@@ -62,8 +62,8 @@ export function coordinatorService(
     },
     Increment: {
       admits: ['store-user'],
-      handle: async ({ transaction, key, by, ttlMs }, _context, permit) => {
-        await thin.increment(permit, transaction, key, Number(by), expiryFromWire({ ttlMs }).ttlMs);
+      handle: ({ transaction, key, by, ttlMs }, _context, permit) => {
+        thin.increment(permit, transaction, key, Number(by), expiryFromWire({ ttlMs }).ttlMs);
         return {};
       },
     },

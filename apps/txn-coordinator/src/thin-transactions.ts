@@ -14,7 +14,7 @@ import {
   TransactionClaims,
   type TransactionRow,
 } from '@synod/routing';
-import { expires, type Expiry, type Footprint } from '@synod/messages';
+import type { Expiry, Footprint } from '@synod/messages';
 import { type Call, callWithin, type Cancel, type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
 import { datedTxnId, type Timestamp, type TxnHandle } from '@synod/two-phase-commit';
 import type { Commits } from './commits';
@@ -117,9 +117,8 @@ export class ThinTransactions {
     this.open(permit, name).transaction.delete(key);
   }
 
-  async increment(permit: Permit, name: string, key: Buffer, by: number, ttlMs?: number): Promise<void> {
+  increment(permit: Permit, name: string, key: Buffer, by: number, ttlMs?: number): void {
     authorizeIncrement(key, permit);
-    await this.parts.router.require('increments-in-transactions', 'an increment in a transaction', {});
     this.open(permit, name).transaction.increment(key, by, ttlMs);
   }
 
@@ -179,8 +178,6 @@ export class ThinTransactions {
     const commit = async (): Promise<AttemptOutcome> => {
       // The user may have lost a right since the write was buffered.
       permit.checkFootprint(footprint);
-      if (footprint.writes.some(expires))
-        await this.parts.router.require('key-deadlines', 'a time to live in a transaction', {});
       return this.parts.commits.commit(attempt, footprint);
     };
     const { outcome, conflict, reason } = await commit().catch((error: unknown) => {

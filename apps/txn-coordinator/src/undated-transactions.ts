@@ -104,10 +104,9 @@ export class UndatedTransactions implements Pick<Commits, 'commit' | 'outcome'> 
   /** Returns the decision record of a transaction; undefined if the anchor has forgotten transactions of its age. */
   private async recordOf(txn: TxnHandle): Promise<DecisionRecord | undefined> {
     const response = await this.parts.shards
-      .request(txn.anchor, { kind: 'status', shard: txn.anchor, txn }, { timeoutUs: this.options.phaseTwoUs })
+      .send({ kind: 'status', shard: txn.anchor, txn }, { timeoutUs: this.options.phaseTwoUs })
       .catch(unlessExpired);
-    if (response === undefined || response.kind === 'record') return response?.record;
-    throw new SynodError('unavailable', `the anchor of ${txn.id} answered with ${response.kind}; ask again`);
+    return response?.record;
   }
 }
 

@@ -40,8 +40,6 @@ export interface FailoverRules {
   /** Time limit for the answer of one node. The limit doubles after each round in which a node has exceeded it. */
   readonly tryTimeoutUs: number;
   readonly delivery?: Delivery | undefined;
-  /** Whether a try outlasts `tryTimeoutUs` while the node reports that it works on the request. Only for request streams. */
-  readonly isPatient?: boolean;
   /** Whether retries need no token of the `RetryBudget`, because a lease depends on them. */
   readonly isUrgent?: boolean;
 }
@@ -53,12 +51,6 @@ export interface FailoverPorts {
   readonly tokens?: TokenSource | undefined;
 }
 
-const PAUSE_MIN_US = 10_000;
-/** Maximum pause between retries. With a longer pause, clients would notice a new leader too late. */
-const PAUSE_MAX_US = 250_000;
-/** Bounds of the pause after `overloaded`. */
-const SHED_PAUSE_MIN_US = 40_000;
-const SHED_PAUSE_MAX_US = 1_000_000;
 /** Time for which a node that is down gets no request while others are up. Matches the TTL of node registrations. */
 const AVOID_US = 10_000_000;
 /** Time for which leader hints that point to a node that is down are ignored, because they may be stale. */
@@ -108,8 +100,7 @@ export class Failover {
     ask: (address: string, timeoutUs: number) => Promise<T>,
   ): Promise<T> {
     const { clock, tokens, closed } = this.ports;
-    const backoff = new Backoff(this.ports, PAUSE_MIN_US, PAUSE_MAX_US);
-    let shedBackoff: Backoff | undefined;
+    const backoff = new Backoff(this.ports);
     const tried: string[] = [];
     /** Whether the call has paused. Until then, it only looks for the leader. */
     let isRetry = false;
@@ -164,7 +155,7 @@ export class Failover {
         if (error.kind === 'unauthenticated' && logins++ < LOGINS_MAX && (await this.logIn(token, call, lost)))
           tried.pop();
         else if (error.kind === 'overloaded') {
-          await (shedBackoff ??= new Backoff(this.ports, SHED_PAUSE_MIN_US, SHED_PAUSE_MAX_US)).pause(call);
+          await backoff.pause(call, error);
           isRetry = true;
           // The other nodes would only name the same leader.
           if (target.leader === address) tried.pop();

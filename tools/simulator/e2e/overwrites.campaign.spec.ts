@@ -120,8 +120,7 @@ class Load {
       for (let turn = turns.shift(); turn !== undefined && this.puts < KEYS + OVERWRITES; turn = turns.shift()) {
         const { shard, numbers } = turn;
         const mutations = this.batchOf(numbers, turn.sequence * BATCH_PUTS);
-        await this.client.store.router.request(
-          shard,
+        await this.client.store.router.send(
           { kind: 'mutate', shard, session, sequence: ++turn.sequence, mutations, wait: true },
           PATIENT,
         );
@@ -137,8 +136,7 @@ class Load {
     for (const { shard, numbers } of this.shards) {
       for (let start = 0; start < numbers.length; start += BATCH_PUTS) {
         const part = numbers.slice(start, start + BATCH_PUTS);
-        const answer = await this.client.store.router.request(
-          shard,
+        const answer = await this.client.store.router.send(
           { kind: 'get', shard, keys: part.map(keyOf), wait: true },
           PATIENT,
         );

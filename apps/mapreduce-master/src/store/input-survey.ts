@@ -89,7 +89,7 @@ export class InputSurvey {
     // The heirs of a hashed root have similar keys, so the first stands for all.
     const heirs = this.routing.map.heirsOf(whole.shard, whole);
     const [shard = whole.shard] = heirs;
-    const answer = await this.router.request(shard, {
+    const answer = await this.router.send({
       kind: 'survey',
       shard,
       start,
@@ -97,8 +97,6 @@ export class InputSurvey {
       limit,
       pieceBytes: Math.ceil(pieceBytes / heirs.length),
     });
-    if (answer.kind !== 'surveyed')
-      throw new SynodError('corrupt', `shard ${shard} answered a survey with ${answer.kind}`);
     return answer.pieces.map((piece, at) => ({
       ...piece,
       shard: whole.shard,
@@ -127,16 +125,7 @@ export class InputSurvey {
   }
 
   private async firstRows({ shard, start, end }: Piece, limit: number): Promise<readonly Row[]> {
-    const answer = await scanRoot(this.router, {
-      kind: 'scan',
-      shard,
-      start,
-      end,
-      limit,
-      readTs: this.rows.readTs,
-    });
-    if (answer.kind === 'scan') return answer.rows;
-    throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);
+    return (await scanRoot(this.router, { kind: 'scan', shard, start, end, limit, readTs: this.rows.readTs })).rows;
   }
 
   private splitOf(pieces: readonly Piece[]): SizedSplit {

@@ -1,5 +1,5 @@
-import type { ShardRouter } from '@synod/routing';
-import { packRows } from '@synod/messages';
+import { MemoryCluster } from '@synod/routing/testing';
+import { packRows, type RequestOf } from '@synod/messages';
 import { SynodError, systemTimers } from '@synod/runtime';
 import { splitPages } from './split-pages';
 
@@ -9,8 +9,8 @@ it.each(['packed', 'scan'] as const)(
   'a split yields each row once from %s answers, although a prefetch fails',
   async (kind) => {
     let requests = 0;
-    const request: ShardRouter['request'] = async (shard, scan) => {
-      if (++requests === 2 || scan.kind !== 'scan') throw new SynodError('unavailable', 'no answer');
+    const send = async ({ shard, ...scan }: RequestOf<'scan'>) => {
+      if (++requests === 2) throw new SynodError('unavailable', 'no answer');
       const keys = SHARDS[shard]!.filter((key) => key >= scan.start.toString());
       const rows = keys
         .slice(0, 2)
@@ -20,9 +20,11 @@ it.each(['packed', 'scan'] as const)(
       if (scan.start.length === 0) return { kind, rows: packRows([]), resume: Buffer.from('A') };
       return { kind, rows: packRows(rows), resume: more ? Buffer.from(keys[2]!) : undefined };
     };
+    const { router } = new MemoryCluster(4).client();
+    jest.spyOn(router, 'send').mockImplementation(send as never);
     const ranges = SHARDS.map((_, shard) => ({ shard, start: Buffer.alloc(0), end: Buffer.alloc(0) }));
     const fields: string[] = [];
-    for await (const { bytes, bounds } of splitPages({ request, routing: {} } as ShardRouter, systemTimers, {
+    for await (const { bytes, bounds } of splitPages(router, systemTimers, {
       kind: 'store',
       readTs: 1n,
       ranges,

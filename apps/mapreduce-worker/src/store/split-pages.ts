@@ -1,7 +1,7 @@
 import { scanRoot, type ShardRouter } from '@synod/routing';
 import type { RowPage, ShardRange, SplitOrder } from '@synod/engine';
 import { packRows, rowBounds, type StorageResponse } from '@synod/messages';
-import { successor, SynodError, type Timers } from '@synod/runtime';
+import { successor, type Timers } from '@synod/runtime';
 
 /**
  * Target size of a scan page. It is just below 1 MiB, the size at which a shard truncates a page. With a larger target, the shard would
@@ -51,7 +51,7 @@ async function firstPage(
   const { shard } = range;
   const [start, end] = [Buffer.from(range.start), Buffer.from(range.end)];
   const request = { kind: 'scan', shard, start, end, limit, readTs, packed: true } as const;
-  const { rows, resume } = packed(shard, await scanRoot(router, request, { timeoutUs: PAGE_US }));
+  const { rows, resume } = packed(await scanRoot(router, request, { timeoutUs: PAGE_US }));
   const ranges = resume === undefined ? others : [{ shard, start: Buffer.from(resume), end }, ...others];
   const bounds = rowBounds(rows);
   const fitting = rows.length === 0 ? limit : Math.ceil((PAGE_BYTES / rows.length) * (bounds.length / 4));
@@ -59,9 +59,8 @@ async function firstPage(
 }
 
 /** Converts a scan response to the packed format. Rows come unpacked from storage nodes of an earlier release, and after a split. */
-function packed(shard: number, answer: StorageResponse): StorageResponse & { kind: 'packed' } {
+function packed(answer: StorageResponse & { kind: 'scan' | 'packed' }): StorageResponse & { kind: 'packed' } {
   if (answer.kind === 'packed') return answer;
-  if (answer.kind !== 'scan') throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);
   const last = answer.more ? answer.rows.at(-1) : undefined;
   return { kind: 'packed', rows: packRows(answer.rows), resume: last && successor(last.key) };
 }

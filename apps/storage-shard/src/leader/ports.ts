@@ -1,5 +1,5 @@
-import type { StorageRequest, StorageResponse } from '@synod/messages';
-import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import type { AnswerTo, StorageRequest } from '@synod/messages';
+import type { Timestamp } from '@synod/two-phase-commit';
 
 /** Interface from a shard's leader to the timestamp oracle. */
 export interface TimestampSource {
@@ -16,5 +16,5 @@ export interface ShardRouter {
    * Sends a request to the leader of a shard.
    * @throws {SynodError} the error of the shard's leader; `unavailable` or `outcome-unknown` if no leader answered in time
    */
-  request(shard: ShardId, request: StorageRequest): Promise<StorageResponse>;
+  send<const R extends StorageRequest>(request: R): Promise<AnswerTo<R>>;
 }

@@ -23,7 +23,7 @@ const PAGE_BYTES_MAX = 2 << 20;
 
 /** Returns the gRPC handlers that read collections. The node reads the shards as any client does. */
 export function collectionsService(
-  { routing, router, timestamps }: ServedNode,
+  { router, timestamps }: ServedNode,
   guard: Guard,
   clock = systemClock,
 ): ServiceHandlers<typeof COLLECTIONS_SERVICE> {
@@ -37,7 +37,7 @@ export function collectionsService(
     permit.checkScan(start, end);
     const call = callWithin(clock, Math.min(remainingMs * 1_000, TIMEOUT_US_MAX));
     if (!(await new OrderedSpan(router).exists(call))) return undefined;
-    return new PresentView(new SnapshotReader(routing, router), await timestamps.nextFor(call), () => call);
+    return new PresentView(new SnapshotReader(router), await timestamps.nextFor(call), () => call);
   }
 
   async function open(name: string, remainingMs: number, permit: Permit): Promise<[Layout, RowView]> {

@@ -38,7 +38,7 @@ async function served(guard = openGuard) {
   for (const key of ['a/1', 'a/2', 'a/3', 'b']) {
     const shard = routing.shardOf(Buffer.from(key));
     const write = onePhaseOf(shard, { txn: key, writes: { [key]: `of ${key}` } });
-    await cluster.time.until(router.request(shard, write));
+    await cluster.time.until(router.send(write));
   }
   const until = <T>(answer: T | Promise<T>): Promise<T> => cluster.time.until(Promise.resolve(answer));
   const scan = (fields: {

@@ -11,7 +11,7 @@ import {
 } from '@synod/routing';
 import { type BootstrappedCluster, foundSpan, Registration, type StoreChange } from '@synod/metadata';
 import { type Caller, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
-import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { type AnswerTo, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import type { ShardId } from '@synod/two-phase-commit';
 import { REST_US_MAX } from '../maintenance/active-shards';
@@ -74,7 +74,7 @@ export class StorageNode implements RequestNode {
   private readonly mover: Mover;
   private readonly spreadExpiry: SpreadExpiry;
   private readonly registration: Registration;
-  private readonly local = { request: this.requestLocalFirst.bind(this) };
+  private readonly local = { send: this.sendLocalFirst.bind(this) };
   private readonly flow = new WriteFlow({ congestion: () => this.replicas.replication.backlog.congestion() });
   private readonly groupCommit: GroupCommit;
   /** Returns the longer of the two round trips of a write: to the oracle, and to the peers. */
@@ -90,8 +90,8 @@ export class StorageNode implements RequestNode {
     this.routing = new Routing({ ...ports, coordination });
     this.timestamps = new TimestampClient(ports, () => this.oracleAddresses(), this.routing);
     this.router = new ShardRouter(ports, this.routing);
-    this.direct = new DirectClient(ports, this.routing, this.router, this.timestamps);
-    this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
+    this.direct = new DirectClient(ports, this.router, this.timestamps);
+    this.recent = new RecentReader(ports, this.router, { cacheBytes: 0 });
     this.groupCommit = new GroupCommit(this.timestamps, this.flow, ports, this.roundTripUs);
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     const { router, timestamps, holds } = this;
@@ -277,15 +277,16 @@ export class StorageNode implements RequestNode {
   }
 
   /** Sends a request to the leader of a shard. If the leader is on this node, calls it directly instead of over the network. */
-  private async requestLocalFirst(shard: ShardId, request: StorageRequest): Promise<StorageResponse> {
+  private async sendLocalFirst<R extends StorageRequest>(request: R): Promise<AnswerTo<R>> {
+    const { shard } = request;
     this.tasks.active.touch(shard);
     const host = this.replicas.hosts.get(shard);
     try {
-      if (host?.leads === true) return await runAtShard(host, request);
+      if (host?.leads === true) return (await runAtShard(host, request)) as AnswerTo<R>;
     } catch (error) {
       if (!(error instanceof SynodError) || error.kind !== 'not-leader') throw error;
     }
-    return this.router.request(shard, request);
+    return this.router.send(request);
   }
 
   /** Waits until the cluster is created, and checks that this data folder belongs to the cluster. */

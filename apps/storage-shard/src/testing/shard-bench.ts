@@ -152,7 +152,7 @@ export class ShardBench {
           },
         },
         timestamps,
-        router: { request: (to, request) => this.route(to, request) },
+        router: { send: (request) => this.route(request.shard, request) as never },
         retentionMs: () => this.retentionMs,
         listsParticipants: () => storeSupports(this.initialStoreVersion, 'listed-participants'),
         owns: (key) => key.toString('latin1').startsWith(`${shard}/`) || isJobRowKey(key) || isOrderedKey(key),

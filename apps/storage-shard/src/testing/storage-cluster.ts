@@ -79,7 +79,7 @@ export class StorageCluster {
   async ask(request: StorageRequest): Promise<StorageResponse> {
     const { router } = this.client.host as { router: ShardRouter };
     let settled: { value: StorageResponse } | { error: unknown } | undefined;
-    router.request(request.shard, request).then(
+    router.send(request).then(
       (value) => (settled = { value }),
       (error: unknown) => (settled = { error }),
     );

@@ -118,7 +118,6 @@ async function* pagesOf({ router }: StoreClient, shard: ShardId, readTs: Timesta
   for (let start = UNBOUNDED; ;) {
     const request = { kind: 'scan', shard, start, end: UNBOUNDED, limit: PAGE_ROWS, readTs } as const;
     const answer = await scanRoot(router, request, { timeoutUs: PAGE_TIMEOUT_US });
-    if (answer.kind !== 'scan') throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);
     yield answer.rows;
     const last = answer.rows.at(-1);
     if (!answer.more || last === undefined) return;

@@ -1,5 +1,5 @@
 import type { DisputedRow, DisputePage, Ruling } from '@synod/messages';
-import { SynodError, type Timers } from '@synod/runtime';
+import type { Timers } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardRouter } from '@synod/routing';
 
@@ -9,14 +9,12 @@ const POLL_US = 250_000;
 const RULING_US = 30_000_000;
 
 /** Returns the phase of a shard's dispute, and a page of its rows. */
-export async function readDispute(
+export function readDispute(
   router: ShardRouter,
   shard: ShardId,
   start: Buffer = Buffer.alloc(0),
 ): Promise<DisputePage> {
-  const answer = await router.request(shard, { kind: 'show-dispute', shard, start });
-  if (answer.kind === 'dispute') return answer;
-  throw new SynodError('corrupt', `shard ${shard} answered a request for its dispute with ${answer.kind}`);
+  return router.send({ kind: 'show-dispute', shard, start });
 }
 
 /** Yields the rows of a page and of all pages that follow. */
@@ -50,6 +48,6 @@ export async function settleDispute(
     }
   };
   await awaitRest();
-  await router.request(shard, { kind: 'settle-dispute', shard, ...ruling }, { timeoutUs: RULING_US });
+  await router.send({ kind: 'settle-dispute', shard, ...ruling }, { timeoutUs: RULING_US });
   return awaitRest();
 }

@@ -1,4 +1,5 @@
 import {
+  type AnswerTo,
   type Counted,
   dispatchProtocol,
   type Offers,
@@ -8,12 +9,12 @@ import {
   type Take,
 } from '@synod/messages';
 import { type ClientPorts, FailoverClient, type StoreClient } from '@synod/routing';
-import { type Call, orWithin, SynodError, waitFor } from '@synod/runtime';
+import { type Call, orWithin, waitFor } from '@synod/runtime';
 import { Dispatchers } from './dispatchers';
 import type { QueueKeys } from './layout';
 
 const TIMEOUT_US = 30_000_000;
-const RULES = { effect: 'read', tryTimeoutUs: POLL_US + 2_000_000 } as const;
+const RULES = { tryTimeoutUs: POLL_US + 2_000_000 } as const;
 
 /** Sends requests to the dispatchers of queues. */
 export class DispatchClient {
@@ -33,24 +34,15 @@ export class DispatchClient {
     const { router, routing } = this.store;
     const isServed =
       this.own.all.length > 0 ? routing.store.supports('dispatchers') : await router.supports('dispatchers', { call });
-    const answer = isServed
-      ? await this.ask(keys, request, call)
-      : await waitFor(
-          this.ports,
-          call,
-          this.own.handle(request, () => call.signal?.aborted === true),
-          'a message',
-        );
-    if (answer.kind === 'offers') return answer;
-    throw new SynodError('corrupt', `a dispatcher answered a take with ${answer.kind}`);
+    if (isServed) return this.ask(keys, request, call);
+    const offers = this.own.open(keys.queue).take(take, () => call.signal?.aborted === true);
+    return waitFor(this.ports, call, offers, 'a message');
   }
 
   /** Returns no counts if the cluster has no dispatchers yet. */
   async count(keys: QueueKeys, call: Call): Promise<Counted> {
     if (!(await this.store.router.supports('dispatchers', { call }))) return { counts: undefined, enforced: false };
-    const answer = await this.ask(keys, { kind: 'count', queue: keys.queue }, call);
-    if (answer.kind === 'counted') return answer;
-    throw new SynodError('corrupt', `a dispatcher answered a count with ${answer.kind}`);
+    return this.ask(keys, { kind: 'count', queue: keys.queue }, call);
   }
 
   /** @throws {SynodError} `failed-precondition` with the name of the feature, if the cluster has no dispatchers yet */
@@ -63,7 +55,7 @@ export class DispatchClient {
     this.failover?.close();
   }
 
-  private ask(keys: QueueKeys, request: QueueRequest, call: Call): Promise<QueueResponse> {
+  private ask<const R extends QueueRequest>(keys: QueueKeys, request: R, call: Call): Promise<AnswerTo<R>> {
     const { routing, router } = this.store;
     router.closed.throwIfAborted();
     this.own.stopAll();

@@ -12,7 +12,7 @@ export { scanRoot } from './key-value/scan';
 export { ShardMap } from './routing/shard-map';
 export { OrderedSpan } from './routing/ordered-span';
 export { FailoverClient } from './pipeline/send/failover-client';
-export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './pipeline/shard-router';
+export { ShardRouter, type ShardRequestOptions } from './pipeline/shard-router';
 export { TimestampClient } from './timestamp-client';
 export { readTimestamp } from './read-timestamp';
 export { type SnapshotHold, SnapshotHolds } from './snapshot-holds';
@@ -55,12 +55,8 @@ export { SnapshotReader } from './transactions/snapshot-reader';
 export { BufferedTransaction, type Transaction, type TransactionRow } from './transactions/transaction';
 export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
 export { TransactionClaims } from './transactions/transaction-claims';
-export {
-  anchorKeyOf,
-  type Committed,
-  TransactionClient,
-  type TransactionOptions,
-} from './transactions/transaction-client';
+export { anchorKeyOf } from './transactions/attempts';
+export { type Committed, TransactionClient, type TransactionOptions } from './transactions/transaction-client';
 export type { AttemptOutcome } from './transactions/committer';
 export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/outcome-unknown-error';
 export { definitionsAt } from './collections/span-definitions';

@@ -13,11 +13,11 @@ function bench(upgraded = true) {
     { clock: time, timers: time, log: silentLog },
     { settings: DEFAULT_SETTINGS, supports: () => upgraded },
     {
-      request: async (_, request) => {
+      send: async (request) => {
         if (request.kind !== 'hold') throw new Error(`unexpected ${request.kind}`);
         asked.push(request.readTs);
         if (request.readTs < FLOOR) throw new SynodError('expired', 'too old');
-        return { kind: 'held', leaseMs: 60_000 };
+        return { kind: 'held', leaseMs: 60_000 } as never;
       },
     },
   );

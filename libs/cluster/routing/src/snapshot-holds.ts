@@ -36,7 +36,7 @@ export class SnapshotHolds {
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'log'>,
     private readonly store: Pick<StoreView, 'settings' | 'supports'>,
-    private readonly router: Pick<ShardRouter, 'request'>,
+    private readonly router: Pick<ShardRouter, 'send'>,
   ) {}
 
   /**
@@ -88,8 +88,8 @@ export class SnapshotHolds {
     // Nothing is collected during an upgrade, and nodes of the previous release do not know the request.
     if (!this.store.supports('garbage-collection') || (this.lease.ts <= ts && nowUs < this.lease.renewAtUs)) return;
     try {
-      const answer = await this.router.request(SAFE_POINT_SHARD, { kind: 'hold', shard: SAFE_POINT_SHARD, readTs: ts });
-      if (answer.kind === 'held') this.lease = { ts, renewAtUs: nowUs + (answer.leaseMs * 1_000) / RENEWALS_PER_LEASE };
+      const answer = await this.router.send({ kind: 'hold', shard: SAFE_POINT_SHARD, readTs: ts });
+      this.lease = { ts, renewAtUs: nowUs + (answer.leaseMs * 1_000) / RENEWALS_PER_LEASE };
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       hold.lost = error.kind === 'expired';

@@ -101,14 +101,14 @@ export class StoreClient<C extends Coordination = Coordination> {
     this.routing = new Routing({ ...ports, coordination });
     this.router = new ShardRouter(ports, this.routing);
     this.timestamps = new TimestampClient(ports, oracle, this.routing);
-    this.committer = new Committer(ports, this.routing);
+    this.committer = new Committer(ports, this.router);
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
-    this.reader = new SnapshotReader(this.routing, this.router);
+    this.reader = new SnapshotReader(this.router);
     const { routing, router, reader, timestamps, committer, holds } = this;
-    const direct = new DirectClient(ports, routing, router, timestamps);
+    const direct = new DirectClient(ports, router, timestamps);
     this.direct = direct;
     this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer, holds, direct });
-    this.recent = new RecentReader(ports, routing, router, options);
+    this.recent = new RecentReader(ports, router, options);
     this.spans = new OrderedSpan(router);
     this.watches = new StoreWatches(ports, { router, timestamps, holds });
   }
@@ -189,7 +189,7 @@ export class StoreClient<C extends Coordination = Coordination> {
   private async leaderOf(shard: ShardId, call: Call): Promise<string | undefined> {
     try {
       const nothing = { kind: 'read', shard, keys: [], readTs: 0n } as const;
-      await this.router.request(shard, nothing, { call });
+      await this.router.send(nothing, { call });
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       return undefined;

@@ -1,4 +1,5 @@
 import {
+  type AnswerTo,
   confirms,
   type IssuedTimestamps,
   oracleProtocol,
@@ -30,6 +31,8 @@ const TIMEOUT_US = 10_000_000;
  * the client, at the coordinator and at the shard.
  */
 const TRY_PATIENCE = 3;
+
+type Attested = AnswerTo<{ kind: 'attest' }>;
 
 interface Waiter extends Traced {
   readonly count: number;
@@ -63,7 +66,7 @@ export class TimestampClient {
     endpoints: () => readonly string[],
     routing?: Pick<Routing, 'service' | 'zones'>,
   ) {
-    this.failover = new FailoverClient<TimestampRequest, TimestampResponse>(ports, oracleProtocol());
+    this.failover = new FailoverClient(ports, oracleProtocol());
     this.oracle = { name: 'the timestamp oracle', candidates: endpoints, led: true, leader: undefined };
     this.members = routing?.service('consensus', 0);
     this.attesters = new Attesters(ports.clock, routing?.zones.isNear ?? (() => false), (address) =>
@@ -166,32 +169,26 @@ export class TimestampClient {
       attester === undefined
         ? undefined
         : this.attest(attester).catch((error: unknown) => attesters.failed(attester, error));
-    let issued = issuedIn(await asked);
+    let issued = await asked;
     if (issued.lead !== undefined && !isConfirmed(issued.lead, await attesting)) {
       // The attester may be a learner, or the oracle itself under another name.
       if (attester !== undefined) attesters.failed(attester);
-      issued = issuedIn(await this.ask(count, call));
+      issued = await this.ask(count, call);
     }
     attesters.roundTrip.record(sentUs, clock.monotonicUs());
     return issued.first;
   }
 
-  private ask(count: number, call: Call, attested?: true): Promise<TimestampResponse> {
-    // A lost timestamp does no harm, so the request counts as a read.
-    const rules = { effect: 'read', tryTimeoutUs: TRY_PATIENCE * this.attesters.timeoutUs, isPatient: true } as const;
+  private ask(count: number, call: Call, attested?: true): Promise<IssuedTimestamps> {
+    const rules = { tryTimeoutUs: TRY_PATIENCE * this.attesters.timeoutUs, isPatient: true };
     return this.failover.ask(this.oracle, { kind: 'timestamps', count, attested }, call, rules);
   }
 
-  private attest(address: string): Promise<TimestampResponse> {
+  private attest(address: string): Promise<Attested> {
     return this.failover.askAt(address, { kind: 'attest' }, this.attesters.timeoutUs);
   }
 }
 
-function issuedIn(answer: TimestampResponse): IssuedTimestamps {
-  if (answer.kind === 'timestamps') return answer;
-  throw new SynodError('corrupt', `the oracle answered with ${answer.kind}`);
-}
-
-function isConfirmed(lead: NonNullable<IssuedTimestamps['lead']>, answer: TimestampResponse | undefined): boolean {
-  return answer?.kind === 'attestation' && answer.clusterId === lead.clusterId && confirms(answer, lead);
+function isConfirmed(lead: NonNullable<IssuedTimestamps['lead']>, answer: Attested | undefined): boolean {
+  return answer?.clusterId === lead.clusterId && confirms(answer, lead);
 }

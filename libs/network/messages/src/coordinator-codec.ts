@@ -1,4 +1,6 @@
 import { messageCodec } from './message-codec';
+import type { DeclaredProtocol } from './requests/declaration';
+import { COORDINATOR_REQUESTS } from './requests/tables';
 import { required } from './required';
 import type { txnV1 } from './gen/types';
 import { unreachable } from '@synod/invariant';
@@ -6,7 +8,7 @@ import type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
 import { withFastPath } from './fast-path';
 import * as fastCommits from './gen/fast/commits';
 import * as fastOutcomes from './gen/fast/outcomes';
-import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
+import type { ErrorResponse, Numbered } from '@synod/runtime';
 import {
   attemptFromWire,
   attemptToWire,
@@ -23,7 +25,7 @@ import {
 } from './wire';
 import { WireError } from './wire-error';
 
-export type CoordinatorProtocol = RequestProtocol<CoordinatorRequest, CoordinatorResponse>;
+export type CoordinatorProtocol = DeclaredProtocol<CoordinatorRequest, CoordinatorResponse>;
 
 /** Returns the name and codecs of the transaction coordinator's protocol. */
 export function coordinatorProtocol(): CoordinatorProtocol {
@@ -39,6 +41,7 @@ export function generalCoordinatorProtocol(): CoordinatorProtocol {
   const cancellation: CoordinatorRequest = { kind: 'begin' };
   return {
     name: '/synod.txn.v1.TransactionCoordinator/Exchange',
+    requests: COORDINATOR_REQUESTS,
     cancellation,
     up: {
       encode: (batch) => up.encode(batchToWire(batch, toWire)),

@@ -1,8 +1,10 @@
 import { unreachable } from '@synod/invariant';
-import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
+import type { ErrorResponse, Numbered } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { storageV1 } from './gen/types';
 import { messageCodec } from './message-codec';
+import type { DeclaredProtocol } from './requests/declaration';
+import { QUEUE_REQUESTS } from './requests/tables';
 import { required } from './required';
 import { batchFromWire, batchToWire, errorFromWire, errorToWire, withTraceparent } from './wire';
 import { wireInt64 } from './wire-int64';
@@ -57,13 +59,14 @@ export type QueueRequest = { readonly queue: string } & (
 );
 export type QueueResponse = ({ readonly kind: 'offers' } & Offers) | ({ readonly kind: 'counted' } & Counted);
 
-export function dispatchProtocol(): RequestProtocol<QueueRequest, QueueResponse> {
+export function dispatchProtocol(): DeclaredProtocol<QueueRequest, QueueResponse> {
   const up = messageCodec('synod.storage.v1.PollRequest');
   const down = messageCodec('synod.storage.v1.PollResponse');
   const toWire = withTraceparent(requestToWire);
   const cancellation: QueueRequest = { kind: 'count', queue: '' };
   return {
     name: '/synod.storage.v1.Dispatch/Poll',
+    requests: QUEUE_REQUESTS,
     cancellation,
     longPollUs: POLL_US,
     up: {

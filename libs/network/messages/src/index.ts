@@ -64,6 +64,22 @@ export {
 } from './limits';
 // Requests that services send to each other, and their codecs.
 export type { Row } from './row';
+export {
+  checkAnswer,
+  type DeclaredProtocol,
+  type Message,
+  type Need,
+  type RequestDeclaration,
+  type TouchedKeys,
+} from './requests/declaration';
+export { upgradeAdvice } from './requests/needs';
+export {
+  type AnswerTo,
+  COORDINATOR_REQUESTS,
+  declarationOf,
+  type RequestOf,
+  STORAGE_REQUESTS,
+} from './requests/tables';
 export type { NewestValue, StorageRequest, StorageResponse } from './storage';
 export { SAFE_POINT_SHARD, type GcReport, type GcTarget } from './storage';
 export type { ListRequest, ListResult } from './list';
@@ -98,6 +114,7 @@ export {
   spanOfCollection,
   spanOfRoot,
   spanOwns,
+  isWithinOneTag,
 } from './span';
 export type { IssuedTimestamps, TimestampRequest, TimestampResponse } from './oracle';
 export type { CoordinatorRequest, CoordinatorResponse } from './coordinator';

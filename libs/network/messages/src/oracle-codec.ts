@@ -4,15 +4,17 @@ import { withFastPath } from './fast-path';
 import * as fastRequests from './gen/fast/timestamp-requests';
 import * as fastResponses from './gen/fast/timestamps';
 import { messageCodec } from './message-codec';
+import type { DeclaredProtocol } from './requests/declaration';
+import { ORACLE_REQUESTS } from './requests/tables';
 import { required } from './required';
 import { unreachable } from '@synod/invariant';
 import type { TimestampRequest, TimestampResponse } from './oracle';
-import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
+import type { ErrorResponse, Numbered } from '@synod/runtime';
 import { errorFromWire, errorToWire, withTraceparent } from './wire';
 import { wireInt64 } from './wire-int64';
 import { WireError } from './wire-error';
 
-export type OracleProtocol = RequestProtocol<TimestampRequest, TimestampResponse>;
+export type OracleProtocol = DeclaredProtocol<TimestampRequest, TimestampResponse>;
 
 /** Returns the protocol (name and codecs) for requests to the timestamp oracle. */
 export function oracleProtocol(): OracleProtocol {
@@ -29,6 +31,7 @@ export function generalOracleProtocol(): OracleProtocol {
   );
   return {
     name: '/synod.consensus.v1.TimestampOracle/Exchange',
+    requests: ORACLE_REQUESTS,
     // Clients split their batches at this size.
     upBytesMax: 1024 * 1024,
     up: {

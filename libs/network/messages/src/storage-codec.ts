@@ -1,8 +1,10 @@
 import { messageCodec } from './message-codec';
+import type { DeclaredProtocol } from './requests/declaration';
+import { STORAGE_REQUESTS } from './requests/tables';
 import { required } from './required';
 import type { storageV1 } from './gen/types';
 import { unreachable } from '@synod/invariant';
-import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
+import type { ErrorResponse, Numbered } from '@synod/runtime';
 import { claimFromWire, claimToWire } from './claim';
 import { disputeFromWire, disputeToWire, listingFromWire, listingToWire } from './dispute';
 import { listedFromWire, listedToWire, listFromWire, listToWire } from './list';
@@ -32,7 +34,7 @@ import {
 } from './wire';
 import { WireError } from './wire-error';
 
-export type StorageProtocol = RequestProtocol<StorageRequest, StorageResponse>;
+export type StorageProtocol = DeclaredProtocol<StorageRequest, StorageResponse>;
 
 /** Returns the protocol (name and codecs) for requests to the shards of a storage node. */
 export function storageProtocol(): StorageProtocol {
@@ -48,6 +50,7 @@ export function generalStorageProtocol(): StorageProtocol {
   const cancellation: StorageRequest = { kind: 'ping', shard: 0 };
   return {
     name: '/synod.storage.v1.Storage/Exchange',
+    requests: STORAGE_REQUESTS,
     cancellation,
     up: {
       encode: (batch) => up.encode(batchToWire(batch, toWire)),

@@ -1,14 +1,11 @@
 import { type Call, orWithin, waitFor, type WaitPorts } from '../call';
 import type { Cancel } from '../clock';
 import type { SynodError } from '../errors';
-import { ServiceTime, waitedTooLong } from './service-time';
+import { AdmissionWindow } from './admission-window';
+import { waitedTooLong } from './service-time';
 
 /** Time limit for the wait, if the caller has set none. */
 const WAIT_US = 30_000_000;
-/** Number of calls, running or waiting, below which slow calls are no sign of an overload. */
-const CROWD = 4;
-/** Share of its time limit that a call should take once it runs. */
-const TARGET_SHARE = 1 / 4;
 
 interface Waiter {
   readonly call: Call;
@@ -17,27 +14,20 @@ interface Waiter {
   isAdmitted: boolean;
 }
 
-/**
- * Limits the number of a client's concurrent calls of one kind. Calls run in the order of their arrival, if they still have the time.
- *
- * If many calls run and some reach their deadlines, the servers spread their time over too many calls. The limit then falls until calls are
- * quick again, and rises while they are. It is restored when no call is left.
- */
+/** Queue that admits a client's calls of one kind, as many at a time as its `AdmissionWindow` allows. */
 export class Turnstile {
   private running = 0;
-  private limit: number;
+  private readonly window: AdmissionWindow;
   private readonly waiting = new Set<Waiter>();
-  private readonly serviceTime = new ServiceTime();
 
   constructor(
     private readonly ports: WaitPorts,
-    private readonly runningMax: number,
-    /** Time at which a call last ended before its deadline. If none does, the cause is an outage, and a lower limit would not help. */
-    private readonly progress = { atUs: -Infinity },
+    runningMax: number,
+    progress?: { atUs: number },
     /** Called when the last call has left. */
     private readonly emptied?: () => void,
   ) {
-    this.limit = runningMax;
+    this.window = new AdmissionWindow({ min: 1, max: runningMax, step: 1 }, progress);
   }
 
   /** @throws the errors of `work` and of `enter` */
@@ -57,25 +47,17 @@ export class Turnstile {
    * @throws the errors of `waitFor`; {SynodError} `overloaded` if the wait has left too little time
    */
   enter(call: Call): Cancel | Promise<Cancel> {
-    if (this.running >= this.limit) return this.wait(call).then(() => this.begin(call));
+    if (this.running >= this.window.size) return this.wait(call).then(() => this.begin(call));
     this.running++;
     return this.begin(call);
   }
 
-  private begin({ deadlineUs, timeoutUs }: Call): Cancel {
+  private begin(call: Call): Cancel {
     const { clock } = this.ports;
-    const [startUs, company] = [clock.monotonicUs(), this.running];
+    const [startUs, load] = [clock.monotonicUs(), this.running];
     return () => {
-      const nowUs = clock.monotonicUs();
-      const slowness = (nowUs - startUs) / (TARGET_SHARE * timeoutUs);
-      const isLate = nowUs >= deadlineUs;
-      const isCongested =
-        isLate && this.progress.atUs > startUs - 4 * timeoutUs && this.running + this.waiting.size >= CROWD;
-      if (!isLate) this.progress.atUs = nowUs;
-      if (slowness > 1 && (isCongested || this.limit < this.runningMax))
-        this.limit = Math.max(1, Math.min(this.limit, Math.floor(company / slowness)));
-      else if (!isLate && slowness < 1 / 2) this.limit = Math.min(this.runningMax, this.limit + 1 / this.limit);
-      this.serviceTime.record(nowUs - startUs);
+      const callCount = this.running + this.waiting.size;
+      this.window.record({ call, startUs, weight: 1, load, callCount }, clock.monotonicUs());
       this.passOn();
     };
   }
@@ -96,10 +78,9 @@ export class Turnstile {
   private passOn(): void {
     this.running--;
     for (const waiter of this.waiting) {
-      if (this.running >= this.limit) return;
+      if (this.running >= this.window.size) return;
       this.waiting.delete(waiter);
-      // The last waiter displaces nobody, so it may always try.
-      if (this.waiting.size > 0 && this.serviceTime.isTooLate(waiter.call, this.ports.clock.monotonicUs())) {
+      if (this.window.refuses(waiter.call, this.waiting.size, this.ports.clock.monotonicUs())) {
         waiter.refuse(waitedTooLong(waiter.call));
         continue;
       }
@@ -108,7 +89,7 @@ export class Turnstile {
       waiter.admit();
     }
     if (this.running > 0) return;
-    this.limit = this.runningMax;
+    this.window.reset();
     this.emptied?.();
   }
 }

@@ -66,7 +66,7 @@ export const CROWDS = {
       const router = new ShardRouter({ ...ports, transport }, routing);
       const key = Buffer.from(`key/${index}`);
       const shard = routing.shardOf(key);
-      return () => router.request(shard, { kind: 'get', shard, keys: [key], wait: false }, { timeoutUs: 60_000_000 });
+      return () => router.send({ kind: 'get', shard, keys: [key], wait: false }, { timeoutUs: 60_000_000 });
     });
     for (let first = 0; first < gets.length; first += 100)
       await Promise.all(gets.slice(first, first + 100).map((get) => get()));

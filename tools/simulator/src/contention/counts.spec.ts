@@ -58,10 +58,10 @@ async function add(transaction: Transaction, key: string, by: number, lock = fal
 
 /** Records the requests that clients and coordinators send to shards from now on. */
 function requests(): { readonly of: (kind: StorageRequest['kind']) => Promise<unknown>[] } {
-  const { mock } = jest.spyOn(ShardRouter.prototype, 'request');
+  const { mock } = jest.spyOn(ShardRouter.prototype, 'send');
   return {
     of: (kind) =>
-      mock.calls.flatMap(([, request], at) =>
+      mock.calls.flatMap(([request], at) =>
         request.kind === kind ? (mock.results[at]?.value as Promise<unknown>) : [],
       ),
   };

@@ -61,8 +61,7 @@ export class OldSnapshots implements Workload {
  * expire.
  */
 async function hold({ client }: ClientHost, readTs: bigint): Promise<bigint> {
-  const answer = await client.store.router.request(SAFE_POINT_SHARD, { kind: 'hold', shard: SAFE_POINT_SHARD, readTs });
-  if (answer.kind !== 'held') throw new Error(`a hold was answered as ${answer.kind}`);
+  const answer = await client.store.router.send({ kind: 'hold', shard: SAFE_POINT_SHARD, readTs });
   return readTs + spanOf(answer.leaseMs);
 }
 

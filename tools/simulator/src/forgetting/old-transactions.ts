@@ -35,7 +35,7 @@ export class OldTransactions implements Workload {
     const txn = { id: datedTxnId(beginTs, other > 1 ? ON_CHILD : undefined), anchor };
     const key = keyAt(client, other, txn.id);
     const common = { attempt: { txn, attempt: 1, priority: beginTs }, alone: true, reads: [], ranges: [] };
-    const vote = await client.store.router.request(other, {
+    const vote = await client.store.router.send({
       kind: 'prepare',
       shard: other,
       ...common,
@@ -49,7 +49,7 @@ export class OldTransactions implements Workload {
       ...common,
       writes: [],
     } as const;
-    const first = await client.store.router.request(txn.anchor, commit);
+    const first = await client.store.router.send(commit);
     if (first.kind !== 'record' || first.record.state !== 'committed') return;
 
     await pause(host, ABSENCE_US_MAX);
@@ -61,7 +61,7 @@ export class OldTransactions implements Workload {
       );
     const abort = { kind: 'decide', shard: txn.anchor, txn, proposal: { state: 'aborted', attempt: 1 } } as const;
     for (const late of [commit, abort]) {
-      const again = await client.store.router.request(txn.anchor, late);
+      const again = await client.store.router.send(late);
       if (!isDeepStrictEqual(again, first) && (again.kind !== 'conflict' || again.final))
         throw new Broken(
           'history',

@@ -70,7 +70,7 @@ async function garbageOf({ rows, limits, highestTs, sessions }: ShardStateMachin
 async function abortStrangers({ client }: ClientHost): Promise<void> {
   for (const id of ['f'.repeat(32), datedTxnId(await client.store.timestamps.next()), datedTxnId(TIMESTAMP_MAX - 1n)]) {
     await client.store.router
-      .request(0, { kind: 'decide', shard: 0, txn: { id, anchor: 0 }, proposal: { state: 'aborted', attempt: 1 } })
+      .send({ kind: 'decide', shard: 0, txn: { id, anchor: 0 }, proposal: { state: 'aborted', attempt: 1 } })
       .catch((error: unknown) => {
         if (!(error instanceof SynodError)) throw error;
       });

@@ -45,10 +45,10 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     name: 'increments-commit-with-stale-reads',
     area: 'contention',
     breaks: 'A commit that is sent again without its function validates its reads again.',
-    file: 'libs/cluster/routing/src/transactions/transaction-client.ts',
-    find: 'if (!mayCommitAgain(footprint, key)) run = undefined;',
+    file: 'libs/cluster/routing/src/transactions/attempts.ts',
+    find: "return action === 'commit-again' ? run : undefined;",
     replace:
-      'run = footprint.writes.some(({ by }) => by) ? { ...run, footprint: { ...footprint, reads: [], ranges: [] } } : undefined;',
+      'return run.footprint.writes.some(({ by }) => by) ? { ...run, footprint: { ...run.footprint, reads: [], ranges: [] } } : undefined;',
   },
   {
     name: 'reverse-page-locks-the-wrong-part',
@@ -75,9 +75,9 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     name: 'list-forgets-a-skipped-shard',
     area: 'contention',
     breaks: 'A shard that the node does not lead is read at its leader.',
-    file: 'libs/cluster/routing/src/key-value/scan.ts',
-    find: 'if (skippedShards.length === 0) return;',
-    replace: 'return;',
+    file: 'libs/cluster/routing/src/pipeline/divide/divider.ts',
+    find: 'skippedShards.map((stray) => askNode([stray]))',
+    replace: '[]',
   },
   {
     name: 'intent-loses-its-ttl',

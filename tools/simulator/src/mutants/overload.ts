@@ -31,7 +31,7 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     area: 'overload',
     breaks: 'A client holds back the pages that the nodes cannot serve in time.',
     file: 'libs/runtime/src/overload/turnstile.ts',
-    find: 'if (this.running >= this.limit) return this.wait(call)',
+    find: 'if (this.running >= this.window.size) return this.wait(call)',
     replace: 'if (false) return this.wait(call)',
     livenessChecks: ['overload-keeps-throughput', 'turns-stay-short'],
   },

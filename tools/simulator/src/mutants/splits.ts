@@ -139,8 +139,20 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     area: 'splits',
     breaks: 'A watch goes on at a child where the parent has stopped.',
     file: 'libs/cluster/routing/src/watches/merged-changes.ts',
-    find: 'this.marks.get(map.ancestorIn(this.map, shard)) as Timestamp',
-    replace: 'this.marks.get(shard) ?? this.position',
+    find: '({ completeTs }) => completeTs === position',
+    replace: '({ completeTs, part }) => completeTs === position || part.map !== this.router.routing.map',
+    test: {
+      file: 'libs/cluster/routing/src/watches/merged-changes.spec.ts',
+      title: 'a watch repeats no change when a shard splits that is ahead of the others',
+    },
+  },
+  {
+    name: 'part-forgets-its-heirs',
+    area: 'splits',
+    breaks: 'The answers to a range cover the children of a shard that has split meanwhile.',
+    file: 'libs/cluster/routing/src/pipeline/divide/divider.ts',
+    find: 'map.ancestorIn(part.map, heir)',
+    replace: 'heir',
     test: {
       file: 'libs/cluster/routing/src/watches/merged-changes.spec.ts',
       title: 'a watch repeats no change when a shard splits that is ahead of the others',

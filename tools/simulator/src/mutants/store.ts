@@ -279,7 +279,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'A write whose call has ended in the queue is never sent.',
     file: 'libs/cluster/routing/src/pipeline/batch/shard-batcher.ts',
-    find: 'const entries = taken.filter((entry) => this.isLive(entry, nowUs));',
+    find: 'const entries = taken.filter((entry) => pending.isLive(entry, startUs));',
     replace:
       'const entries = taken; for (const entry of taken) if (entry.hasEnded) Object.assign(entry, { hasEnded: false, reject: () => undefined });',
   },
@@ -287,7 +287,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     name: 'late-write-reported-as-failed',
     area: 'store',
     breaks: 'A write that is in flight at its deadline has an unknown outcome.',
-    file: 'libs/cluster/routing/src/pipeline/batch/shard-batcher.ts',
+    file: 'libs/cluster/routing/src/pipeline/admit/pending-calls.ts',
     find: 'if (delivery?.inDoubt === true) {',
     replace: 'if (false as boolean) {',
   },

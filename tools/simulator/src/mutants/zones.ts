@@ -16,8 +16,8 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     area: 'zones',
     breaks: 'An attester that is late confirms no timestamp.',
     file: 'libs/cluster/routing/src/timestamp-client.ts',
-    find: "return answer?.kind === 'attestation' &&",
-    replace: "return answer === undefined || answer.kind === 'attestation' &&",
+    find: 'return answer?.clusterId',
+    replace: 'return answer === undefined || answer.clusterId',
     livenessChecks: ['watches-catch-up'],
   },
   {

@@ -38,7 +38,7 @@ export class LateRepeats implements Workload {
 
   private async commitNew({ client: { store }, random }: ClientHost): Promise<void> {
     const ports = this.machine.host as NodePorts;
-    const committer = (this.committer ??= new Committer(ports, store.routing));
+    const committer = (this.committer ??= new Committer(ports, store.router));
     const priority = await store.timestamps.next();
     const attempt = { txn: { id: datedTxnId(priority), anchor: 0 }, attempt: 1, priority };
     const key = Buffer.from(`repeats/${random.below(KEYS)}`);

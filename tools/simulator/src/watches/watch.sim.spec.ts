@@ -167,10 +167,10 @@ it('an idle watch and a stalled reader send nothing, and writes cost nothing aft
     for (const watch of [idle, stalled] as KeyWatch[]) await next(watch);
     const waiting = next(idle as KeyWatch);
     await bench.sleep(SECOND_US);
-    const { mock } = jest.spyOn(ShardRouter.prototype, 'request');
+    const { mock } = jest.spyOn(ShardRouter.prototype, 'send');
     for (let round = 0; round < 20; round++) await bench.fill('a/', 10);
     await bench.sleep(20 * SECOND_US);
-    expect(mock.calls.filter(([, { kind }]) => kind === 'changes')).toEqual([]);
+    expect(mock.calls.filter(([{ kind }]) => kind === 'changes')).toEqual([]);
     expect(bench.nodes.map(({ notifier }) => notifier.count)).toEqual([2, 2, 2]);
     expect((await take(stalled as KeyWatch, 200)).lines).toHaveLength(200);
     stop.abort();
@@ -259,12 +259,12 @@ it('a lone put beside 200 watches on each of two connections causes one request 
       const watches = Array.from({ length: 400 }, (_, index) => bench.host(index % 2).client.kv.watch('a/'));
       const batches = Promise.all(watches.map(next));
       await bench.sleep(SECOND_US);
-      const { mock } = jest.spyOn(ShardRouter.prototype, 'request').mockClear();
+      const { mock } = jest.spyOn(ShardRouter.prototype, 'send').mockClear();
       await bench.client.kv.put('a/1', 'x');
       expect(new Set((await batches).map(({ changes }) => changes.map(({ key }) => key).join()))).toEqual(
         new Set(['a/1']),
       );
-      expect(mock.calls.filter(([, { kind }]) => kind === 'changes')).toHaveLength(2);
+      expect(mock.calls.filter(([{ kind }]) => kind === 'changes')).toHaveLength(2);
       expect(
         bench.nodes.map(({ notifier, watches }) => [notifier.count, watches.sentChanges, watches.readChanges]),
       ).toEqual([[2, 2, 1]]);

@@ -72,7 +72,7 @@ export class Intruders implements Workload {
     const batch = overheard.get('mutate');
     if (batch?.kind !== 'mutate') return;
     const mutations = [{ kind: 'put', key: keyAt(client, batch.shard, GUEST_PREFIX), value: undefined }] as const;
-    if ((await endOf(client.store.router.request(batch.shard, { ...batch, mutations }))) !== 'invalid-argument') return;
+    if ((await endOf(client.store.router.send({ ...batch, mutations }))) !== 'invalid-argument') return;
     this.breaches.push({ name: 'ids-belong-to-their-owner', detail: `mallory met root's session ${batch.session}` });
   }
 
@@ -82,8 +82,8 @@ export class Intruders implements Workload {
     const { shard } = commit;
     const { txn, attempt } = commit.attempt;
     await this.forbid('ids-belong-to-their-owner', {
-      'forged commit': client.store.router.request(shard, { ...commit, reads: [], ranges: [], writes: [] }),
-      abort: client.store.router.request(shard, {
+      'forged commit': client.store.router.send({ ...commit, reads: [], ranges: [], writes: [] }),
+      abort: client.store.router.send({
         kind: 'decide',
         shard,
         txn,
@@ -122,7 +122,7 @@ function abandonLocks(client: Client, random: Random): Promise<unknown> {
   const start = Buffer.from(`${GUEST_PREFIX}{${id}}`);
   const shard = client.store.routing.shardOf(start);
   return endOf(
-    client.store.router.request(shard, {
+    client.store.router.send({
       kind: 'commit-one-phase',
       shard,
       attempt: { txn: { id, anchor: shard }, attempt: 1, priority: 0n },

@@ -108,7 +108,7 @@ export class SilentCoups implements Workload {
         direct.get(key).then(({ version }) => version >= ts),
         reader.scan({ start: key, end: successor(key) }, 1, ts, {}).then(({ rows }) => rows[0]?.version === ts),
         router
-          .request(shard, {
+          .send({
             kind: 'changes',
             shard,
             otherShards,

@@ -41,8 +41,10 @@ function createCluster(storeVersion: number, lateShards: readonly number[] = [])
     timestamps: { next: () => Promise.resolve(bench.now()) },
   };
   driver = new SafePointDriver({ clock: bench.time, log: silentLog }, node, {
-    request: (shard, request) =>
-      bench.unreachable.has(shard) ? Promise.reject(new SynodError('unavailable', 'cut off')) : bench.send(request),
+    send: (request) =>
+      bench.unreachable.has(request.shard)
+        ? Promise.reject(new SynodError('unavailable', 'cut off'))
+        : (bench.send(request) as never),
   });
 }
 

@@ -91,8 +91,8 @@ export class ReplicaReads {
     const askedUs = this.ports.clock.monotonicUs();
     this.next = 'requested';
     try {
-      const answer = await this.router.request(shard, { kind: 'read-index', shard });
-      this.next = answer.kind === 'read-index' ? { instance: answer.instance, askedUs } : undefined;
+      const answer = await this.router.send({ kind: 'read-index', shard });
+      this.next = { instance: answer.instance, askedUs };
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       this.next = undefined; // The next get asks again.

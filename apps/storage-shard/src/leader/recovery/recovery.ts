@@ -1,6 +1,6 @@
 import { type Log, type Probes, SynodError, type Clock } from '@synod/runtime';
-import { type Decision, type DecisionRecord, type Lock, recover, type ShardId, txnName } from '@synod/two-phase-commit';
-import type { StorageRequest } from '@synod/messages';
+import { type Decision, type DecisionRecord, type Lock, recover, txnName } from '@synod/two-phase-commit';
+import type { RequestOf } from '@synod/messages';
 import type { Leadership } from '../leadership';
 import type { ShardHostOptions } from '../options';
 import type { ShardRouter } from '../ports';
@@ -112,7 +112,7 @@ export class Recovery {
         return step.outcome;
       case 'decide': {
         const record = await this.ask({ kind: 'decide', shard: txn.anchor, txn, proposal: step.proposal });
-        if (record.state === 'none') throw unexpected(txn.anchor, 'an empty record after a decision');
+        if (record.state === 'none') throw new SynodError('unavailable', `shard ${txn.anchor} has decided nothing`);
         this.ports.probes.sometimes(
           record.state === 'aborted' ? 'dead-coordinator-recovered' : 'recovery-lost-to-commit',
         );
@@ -131,15 +131,7 @@ export class Recovery {
     throw error;
   }
 
-  private async ask(request: StorageRequest): Promise<DecisionRecord> {
-    const { shard } = request;
-    const response = await this.router.request(shard, request);
-    if (response.kind === 'error') throw new SynodError(response.error.kind, response.error.message);
-    if (response.kind !== 'record') throw unexpected(shard, response.kind);
-    return response.record;
+  private async ask(request: RequestOf<'status' | 'decide'>): Promise<DecisionRecord> {
+    return (await this.router.send(request)).record;
   }
-}
-
-function unexpected(shard: ShardId, what: string): SynodError {
-  return new SynodError('unavailable', `shard ${shard} answered with ${what}; is it of another release?`);
 }

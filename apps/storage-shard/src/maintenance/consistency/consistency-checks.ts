@@ -263,7 +263,7 @@ export class ConsistencyChecks implements BackgroundTask {
         'a replica differs from the majority and will be rebuilt; check the disk and memory of its node',
         { shard, nodeId, instance, digest: hash.toString(16) },
       );
-      await this.node.router.request(shard, { kind: 'expel', shard, replicaId });
+      await this.node.router.send({ kind: 'expel', shard, replicaId });
     }
   }
 

@@ -8,7 +8,7 @@ import { digestCommand } from '../../state/digesting-machine';
 import { nodeAt } from '../replicas/peer-addresses';
 
 /** Time limit for a follower to apply the `digest` command. A follower that takes longer is left out of the replica comparison. */
-const ASK = { effect: 'read', tryTimeoutUs: 2_000_000 } as const;
+const ASK = { tryTimeoutUs: 2_000_000 } as const;
 
 type DigestRequest = StorageRequest & { kind: 'digest' };
 type Digest = StorageResponse & { kind: 'digest' };
@@ -75,7 +75,7 @@ export class DigestExchange {
         } as const;
         const asked = voter.replicaId === group.status().replicaId ? this.answer(request) : this.ask(voter, request);
         const answer = await asked.catch(() => undefined);
-        return answer?.kind === 'digest' ? { ...voter, ...answer } : [];
+        return answer === undefined ? [] : { ...voter, ...answer };
       }),
     );
     return { instance, digests: digests.flat(), voterCount: voters.length, next: own.next, workUs };
@@ -113,10 +113,7 @@ export class DigestExchange {
     this.nodes.close();
   }
 
-  private async ask(
-    { nodeId = '', incarnation }: GroupMember,
-    request: DigestRequest,
-  ): Promise<StorageResponse | undefined> {
+  private async ask({ nodeId = '', incarnation }: GroupMember, request: DigestRequest): Promise<Digest | undefined> {
     // Waiting for a node that is down would cost the whole time limit for each part.
     if (!this.node.replicas.replication.isResponsive(nodeId, incarnation)) return undefined;
     const address = this.node.routing.find('storage-shard', nodeId)?.address;

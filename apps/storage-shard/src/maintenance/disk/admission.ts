@@ -13,7 +13,7 @@ import type { StorageNodeOptions } from '../node-options';
 import { RESCUE_ADVICE } from './outage-log';
 import { nodeAt } from '../replicas/peer-addresses';
 
-const PING = { effect: 'read', tryTimeoutUs: 1_000_000 } as const;
+const PING = { tryTimeoutUs: 1_000_000 } as const;
 const RETRY_US = 100_000;
 
 type Pong = StorageResponse & { kind: 'pong' };
@@ -90,7 +90,7 @@ export class Admission {
     const call = callWithin(this.ports.clock, PING.tryTimeoutUs);
     const answer = await client.ask(nodeAt(address), { kind: 'ping', shard: 0 }, call, PING).catch(() => undefined);
     client.close();
-    return answer?.kind === 'pong' ? answer : undefined;
+    return answer;
   }
 }
 

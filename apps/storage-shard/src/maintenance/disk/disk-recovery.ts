@@ -81,7 +81,7 @@ async function waitForMajorities(
  * succeeds only if the other replicas form a majority.
  */
 function hasMajority(router: ShardRouter, shard: number): Promise<boolean> {
-  return router.request(shard, { kind: 'read-index', shard }).then(
+  return router.send({ kind: 'read-index', shard }).then(
     () => true,
     () => false,
   );

@@ -18,14 +18,20 @@ it('idle shards take turns, and the horizon never passes the last answer of any 
     timestamps: { next: () => Promise.resolve((nowTs += spanOf(30_000))) },
   };
   const driver = new SafePointDriver({ clock: time, log: silentLog }, node, {
-    request: (shard, request) => {
+    send: (request) => {
       if (request.kind !== 'raise-floor') throw new Error(request.kind);
-      const { safePoint } = request;
+      const { shard, safePoint } = request;
       ({ horizon } = request);
       if (settled.some((ts) => ts < horizon)) overtakes++;
       asked.push(shard);
       settled[shard] = safePoint;
-      return Promise.resolve({ kind: 'floor', safePoint, settledTs: safePoint, cutoverTs: 1n, idle: shard > 0 });
+      return Promise.resolve({
+        kind: 'floor',
+        safePoint,
+        settledTs: safePoint,
+        cutoverTs: 1n,
+        idle: shard > 0,
+      } as never);
     },
   });
   const cycle = async (): Promise<Set<number>> => {
@@ -56,11 +62,17 @@ it('the horizon waits for an old transaction at the child of a split', async () 
   };
   let horizon = 0n;
   const driver = new SafePointDriver({ clock: time, log: silentLog }, node, {
-    request: (shard, request) => {
+    send: (request) => {
       if (request.kind !== 'raise-floor') throw new Error(request.kind);
-      const { safePoint } = request;
+      const { shard, safePoint } = request;
       ({ horizon } = request);
-      return Promise.resolve({ kind: 'floor', safePoint, settledTs: settled[shard]!, cutoverTs: 1n, idle: false });
+      return Promise.resolve({
+        kind: 'floor',
+        safePoint,
+        settledTs: settled[shard]!,
+        cutoverTs: 1n,
+        idle: false,
+      } as never);
     },
   });
   const runCycles = async (): Promise<void> => {

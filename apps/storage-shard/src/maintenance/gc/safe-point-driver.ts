@@ -137,10 +137,8 @@ export class SafePointDriver implements BackgroundTask {
     return reports;
   }
 
-  private async raise(shard: ShardId, target: GcTarget): Promise<GcReport> {
-    const answer = await this.router.request(shard, { kind: 'raise-floor', shard, ...target });
-    if (answer.kind === 'floor') return answer;
-    throw new SynodError('corrupt', `shard ${shard} answered raise-safePoint with ${answer.kind}`);
+  private raise(shard: ShardId, target: GcTarget): Promise<GcReport> {
+    return this.router.send({ kind: 'raise-floor', shard, ...target });
   }
 
   private failed(error: unknown): undefined {

@@ -213,9 +213,7 @@ async function send(led: LedShard, shard: ShardId, step?: Inheritance): Promise<
   led.check();
   const { router, ports } = led.host.parts;
   const command = step === undefined ? Buffer.alloc(0) : encodeCommand({ kind: 'split', step });
-  const answer = await router.request(shard, { kind: 'inherit', shard, command });
-  if (answer.kind !== 'inherited')
-    throw new SynodError('corrupt', `shard ${shard} answered its rows with ${answer.kind}`);
+  const answer = await router.send({ kind: 'inherit', shard, command });
   if (step !== undefined) ports.probes.sometimes('split-sent-rows');
   return decodeSpanRow(answer.spanRow);
 }

@@ -28,8 +28,8 @@ export class SpreadExpiry implements BackgroundTask {
     const { ports, parts } = this;
     const { routing } = parts.router;
     parts.router.closed.throwIfAborted();
-    const committer = (this.committer ??= new Committer(ports, routing));
-    const reader = new SnapshotReader(routing, parts.router);
+    const committer = (this.committer ??= new Committer(ports, parts.router));
+    const reader = new SnapshotReader(parts.router);
     await new TransactionClient(ports, { ...parts, routing, reader, committer }).run(async (tx) => {
       // A shard takes writes to a collection only with a read of its definition.
       const definitions = keys.flatMap((key) => definitionKeyOf(key) ?? []);

@@ -85,8 +85,8 @@ async function vote(
   // Invariant `repeats-keep-their-outcome`: this may be a repeat of a commit that the parent has applied. Without the parent's record,
   // this shard would take the commit's own writes for a conflict, and answer with a final no.
   if (row?.kind === 'owner' && priority <= (row.origin?.ts ?? -1n) && txn.anchor !== parts.shard) {
-    const status = await parts.router.request(txn.anchor, { kind: 'status', shard: txn.anchor, txn });
-    if (status.kind === 'record' && status.record.state === 'committed') return status;
+    const status = await parts.router.send({ kind: 'status', shard: txn.anchor, txn });
+    if (status.record.state === 'committed') return status;
   }
   return await prepares.prepare(request, otherShards);
 }

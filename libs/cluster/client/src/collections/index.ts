@@ -38,10 +38,9 @@ export function openCollections(parts: ClientParts): Collections {
 
 async function readableDefinitions(parts: ClientParts, call: Call): Promise<Map<string, Definition>> {
   const shard = parts.store.routing.shardOf(Buffer.from(ORDERED_PREFIX));
-  const answer = await parts.store.router.request(shard, { kind: 'identify', shard }, { call });
+  const answer = await parts.store.router.send({ kind: 'identify', shard }, { call });
   // A cluster without users names no prefixes, and neither does a node of release 0.3.0.
-  const prefixes =
-    answer.kind === 'identity' && answer.collectionPrefixes?.length ? answer.collectionPrefixes : undefined;
+  const prefixes = answer.collectionPrefixes?.length ? answer.collectionPrefixes : undefined;
   return inSnapshot(
     parts,
     () => call,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey } from '@synod/metadata';
-import type { StorageAnswer } from '@synod/routing';
+import type { StorageResponse } from '@synod/messages';
 import { MemoryCluster, ORACLE_NODES, serveMemoryCoordinator } from '@synod/routing/testing';
 import { SynodClient } from './synod-client';
 
@@ -60,14 +60,14 @@ describe('KeyValueClient', () => {
     const { cluster, client } = bench(4);
     const names = Array.from({ length: 200 }, (_, index) => String(index)).sort();
     await cluster.time.until(Promise.all(names.map((name) => client.kv.put(name, name))));
-    const request = jest.spyOn(client.router, 'request');
+    const request = jest.spyOn(client.router, 'send');
     const walk = async (): Promise<string[]> => {
       const rows = [];
       for await (const row of client.kv.rows({ pageRows: 20 })) rows.push(row);
       return text(rows);
     };
     expect(await cluster.time.until(walk())).toEqual(names);
-    const answers = await Promise.all(request.mock.results.map(({ value }) => value as Promise<StorageAnswer>));
+    const answers = await Promise.all(request.mock.results.map(({ value }) => value as Promise<StorageResponse>));
     expect(answers.flatMap((answer) => (answer.kind === 'scan' ? answer.rows : [])).length).toBe(names.length);
   });
 

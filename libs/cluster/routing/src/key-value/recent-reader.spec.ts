@@ -11,17 +11,12 @@ async function readerOf(atReplica: NewestValue) {
   const { routing, router } = cluster.client();
   await time.until(routing.ready());
   const sent: StorageRequest[] = [];
-  const reader = new RecentReader(cluster.ports('client:1'), routing, {
-    closed: router.closed,
-    followSplit: () => Promise.reject(new Error('no shard splits')),
-    roundTripUs: () => 0,
-    ready: () => routing.ready(),
-    request: async (_, request) => {
-      sent.push(request);
-      await new Promise<void>((resolve) => time.after(20_000, resolve));
-      if (request.kind !== 'get-recent') return { kind: 'got', values: [FOUND] };
-      return { kind: 'got-recent', values: request.keys.map(() => atReplica), ageUs: 30_000 };
-    },
+  const reader = new RecentReader(cluster.ports('client:1'), router);
+  jest.spyOn(router, 'send').mockImplementation(async (request) => {
+    sent.push(request);
+    await new Promise<void>((resolve) => time.after(20_000, resolve));
+    if (request.kind !== 'get-recent') return { kind: 'got', values: [FOUND] };
+    return { kind: 'got-recent', values: request.keys.map(() => atReplica), ageUs: 30_000 };
   });
   return { time, sent, reader, get: (maxAgeMs: number) => reader.get(Buffer.from('k'), maxAgeMs) };
 }

@@ -1,7 +1,6 @@
-import type { NewestValue, StorageRequest } from '@synod/messages';
-import { orWithin, SynodError, UNLIMITED } from '@synod/runtime';
+import type { NewestValue, RequestOf } from '@synod/messages';
+import { orWithin, UNLIMITED } from '@synod/runtime';
 import type { ClientPorts } from '../ports';
-import type { Routing } from '../routing/routing';
 import { type Batch, ShardBatcher } from '../pipeline/batch/shard-batcher';
 import type { ShardRouter } from '../pipeline/shard-router';
 import type { VersionedValue } from './versioned-value';
@@ -32,12 +31,11 @@ export class RecentReader {
 
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'timers'>,
-    routing: Routing,
-    private readonly router: Pick<ShardRouter, 'request' | 'ready' | 'closed' | 'roundTripUs' | 'followSplit'>,
+    private readonly router: ShardRouter,
     { cacheBytes = CACHE_BYTES_DEFAULT }: CacheOptions = {},
   ) {
     this.cache = new ValueCache(cacheBytes);
-    this.batcher = new ShardBatcher(ports, routing, router, (batch) => this.send(batch));
+    this.batcher = new ShardBatcher(ports, router, { send: (batch) => this.send(batch) });
   }
 
   /** Reads a value that is at most `maxAgeMs` out of date at the time of the call. The caller must have validated the arguments. */
@@ -52,14 +50,11 @@ export class RecentReader {
     const keys = operations.map(({ key }) => key);
     const maxAgeUs = Math.min(...operations.map((get) => get.maxAgeUs));
     // Only the leader can wait for a locked key.
-    const request: StorageRequest = wait
+    const request: RequestOf<'get' | 'get-recent'> = wait
       ? { kind: 'get', shard, keys, wait }
       : { kind: 'get-recent', shard, keys, maxAgeUs };
     const sentUs = this.ports.clock.monotonicUs();
-    const answer = await this.router.request(shard, request, { call, delivery });
-    if (answer.kind !== 'got' && answer.kind !== 'got-recent') {
-      throw new SynodError('corrupt', `shard ${shard} answered a get with ${answer.kind}`);
-    }
+    const answer = await this.router.send(request, { call, delivery });
     // Ages add up: the age at the replica, the whole round trip, and the time in the cache.
     const currentAtUs = sentUs - (answer.kind === 'got' ? 0 : answer.ageUs);
     answer.values.forEach((found, index) => {

@@ -21,13 +21,17 @@ function served(login: () => string) {
     { inflightMax: 10 },
   );
   const tokens = { token: 'old', renewToken: async (): Promise<string> => (tokens.token = login()) };
+  const protocol = oracleProtocol();
+  const requests = { ...protocol.requests };
   const client = new FailoverClient<TimestampRequest, TimestampResponse>(
     { ...cluster.ports('client:1'), tokens },
-    oracleProtocol(),
+    { ...protocol, requests },
   );
   const target = { name: 'server', candidates: () => ['server:1'], led: false, leader: undefined };
-  const ask = (count: number, effect: Effect = 'once') =>
-    client.ask(target, { kind: 'timestamps', count }, callWithin(time, 5e6), { effect, tryTimeoutUs: 100_000 });
+  const ask = (count: number, effect: Effect = 'once') => {
+    requests.timestamps = { ...requests.timestamps, effect };
+    return client.ask(target, { kind: 'timestamps', count }, callWithin(time, 5e6), { tryTimeoutUs: 100_000 });
+  };
   return { time, valid, ask };
 }
 
@@ -68,19 +72,16 @@ it('a read fails with the answer of the node, although the answer to an earlier 
 
 it('a forbidden call does not fail or reorder the other calls of its batch', async () => {
   const cluster = new MemoryCluster();
-  const { routing, router } = cluster.client();
+  const { router } = cluster.client();
   const ran: number[] = [];
-  const batcher = new ShardBatcher<number, number>(
-    cluster.ports('client:1'),
-    routing,
-    router,
-    async ({ operations }) => {
+  const batcher = new ShardBatcher<number, number>(cluster.ports('client:1'), router, {
+    send: async ({ operations }) => {
       if (operations.includes(4)) throw new SynodError('permission-denied', 'not 4');
       // The shard stops early, as it does with large values.
       ran.push(...operations.slice(0, 2));
       return operations.slice(0, 2);
     },
-  );
+  });
   const calls = [0, 1, 2, 3, 4, 5].map((call) =>
     batcher.run(Buffer.from('k'), call, 1, callWithin(cluster.time, 1e6)).catch(() => 'denied'),
   );

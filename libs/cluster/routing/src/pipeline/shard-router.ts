@@ -1,25 +1,39 @@
-import { mutationBytes, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
+// A call passes four stages on the way to its shards. Each has a folder.
+//   1. admit    refuses what the cluster cannot do yet, bounds memory, and ends each call at its deadline. In an overload, one rule
+//               (`AdmissionWindow`) limits the work that leaves a queue.
+//   2. divide   finds the shards of the keys, and again after `wrong-shard`. No other stage knows that shards split.
+//   3. batch    gives the operations for a shard one request, and sends the requests of a busy client in waves
+//   4. send     finds and confirms the leader, and repeats a request under one `Backoff` and one `RetryBudget`
+// The stages learn the facts about a request from its declaration in @synod/messages. A request that names its shard skips 2 and 3.
+// Source: `plan.rs` of TiKV's Rust client.
+import {
+  type AnswerTo,
+  declarationOf,
+  type Need,
+  storageProtocol,
+  type StorageRequest,
+  type StorageResponse,
+  upgradeAdvice,
+} from '@synod/messages';
 import type { ClusterRecord } from '@synod/metadata';
 import {
   type Call,
   type Delivery,
-  type ErrorResponse,
   orWithin,
-  pause,
   type StoreFeature,
   SynodError,
   Turnstile,
   UNLIMITED,
   waitFor,
+  type WaitPorts,
 } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
-import { FailoverClient } from './send/failover-client';
-import { AttestedReads, wantsAttester } from './send/attested-reads';
 import type { ShardMap } from '../routing/shard-map';
-
-export type StorageAnswer = Exclude<StorageResponse, ErrorResponse>;
+import { Divider } from './divide/divider';
+import { AttestedReads, wantsAttester } from './send/attested-reads';
+import { FailoverClient } from './send/failover-client';
 
 export interface ShardRequestOptions {
   /** Call on whose behalf the request is sent. */
@@ -36,8 +50,6 @@ const TRY_TIMEOUT_US = 2_000_000;
 const TRY_US_PER_BYTE = 10;
 /** Number of pages that a client reads at a time. */
 const PAGES_MAX = 64;
-/** Pauses between two looks at the map while a split ends. The longest also passes between two reads of the map from the cluster. */
-const SPLIT_PAUSE_US = { min: 1_000, max: 500_000 };
 /** Requests without an attester whose senders need to know the round trip. */
 const FREQUENT = new Set<StorageRequest['kind']>(['mutate', 'commit-one-phase', 'get-recent']);
 
@@ -45,21 +57,22 @@ const FREQUENT = new Set<StorageRequest['kind']>(['mutate', 'commit-one-phase', 
 export class ShardRouter {
   /** Queue for pages. A page needs an answer from every node, so nodes that each refused other requests would complete none. */
   readonly pages: Turnstile;
+  readonly divider: Divider;
+  /** Ports for waits and pauses that end with `close`. */
+  readonly waits: WaitPorts & Pick<ClientPorts, 'random'>;
   private readonly failover: FailoverClient<StorageRequest, StorageResponse>;
   private readonly attested: AttestedReads;
-  private isRefreshingMap = false;
+  /** Features that a read has confirmed before the cache had them. A cluster never loses a feature. */
+  private readonly confirmed = new Set<StoreFeature>();
 
   constructor(
     private readonly ports: ClientPorts,
     readonly routing: Routing,
   ) {
-    this.failover = new FailoverClient<StorageRequest, StorageResponse>(
-      ports,
-      storageProtocol(),
-      () => routing.cluster?.clusterId,
-      emptyRead(0),
-    );
-    this.pages = new Turnstile({ clock: ports.clock, timers: ports.timers, closed: this.closed }, PAGES_MAX);
+    this.failover = new FailoverClient(ports, storageProtocol(), () => routing.cluster?.clusterId, emptyRead(0));
+    this.waits = { clock: ports.clock, timers: ports.timers, random: ports.random, closed: this.closed };
+    this.pages = new Turnstile(this.waits, PAGES_MAX);
+    this.divider = new Divider(this.waits, routing, (options) => this.callOf(options));
     this.attested = new AttestedReads(ports, routing, (address, request, timeoutUs) =>
       this.failover.askAt(address, request, timeoutUs),
     );
@@ -71,85 +84,61 @@ export class ShardRouter {
   /**
    * Sends a request to the leader of a shard. A `get-recent` request goes to a near replica first.
    * @throws {SynodError} `outcome-unknown` if a write may have taken effect; `unavailable` or `overloaded` if no leader answered in time;
-   * otherwise the error that the leader returned
+   * the errors of `admit`; otherwise the error that the leader returned
    */
-  request(shard: ShardId, request: StorageRequest, options: ShardRequestOptions = {}): Promise<StorageAnswer> {
-    const { routing, ports, failover } = this;
-    const target =
-      request.kind === 'get-recent' ? routing.anyReplica(shard, ports.random.below(1 << 16)) : routing.shard(shard);
+  send<const R extends StorageRequest>(request: R, options: ShardRequestOptions = {}): Promise<AnswerTo<R>> {
+    const { routing, ports, failover, attested } = this;
+    const { kind, shard } = request;
+    const { needs, writtenBytes } = declarationOf(request);
     const call = this.callOf(options);
-    const rules = {
-      effect: onlyReads(request) ? 'read' : 'idempotent',
-      tryTimeoutUs: TRY_TIMEOUT_US + TRY_US_PER_BYTE * writtenBytes(request),
-      delivery: options.delivery,
-      isPatient: true,
-    } as const;
+    const admitted = this.admit(needs?.(request), call);
+    if (admitted !== undefined) return admitted.then(() => this.send(request, { ...options, call }));
+    const target =
+      kind === 'get-recent' ? routing.anyReplica(shard, ports.random.below(1 << 16)) : routing.shard(shard);
+    const tryTimeoutUs = TRY_TIMEOUT_US + TRY_US_PER_BYTE * (writtenBytes?.(request) ?? 0);
+    const rules = { tryTimeoutUs, delivery: options.delivery, isPatient: true };
     if (routing.store.supports('attested-reads')) {
-      if (wantsAttester(request)) return this.attested.read(request, (read) => failover.ask(target, read, call, rules));
-      if (FREQUENT.has(request.kind)) this.attested.measure(shard);
+      if (wantsAttester(request))
+        return attested.read(request, (read) => failover.ask(target, read, call, rules)) as Promise<AnswerTo<R>>;
+      if (FREQUENT.has(kind)) attested.measure(shard);
     }
     return failover.ask(target, request, call, rules);
   }
 
-  /** Waits until the shards of the cluster are known. Unlike `Routing.ready`, the wait ends with its call and with `close`. */
-  async ready(options: ShardRequestOptions): Promise<ClusterRecord> {
-    const { routing, ports, closed } = this;
-    return (
-      routing.cluster ??
-      waitFor({ ...ports, closed }, this.callOf(options), routing.ready(), 'the start of the cluster')
-    );
-  }
-
-  /** Reads the shard map as `Routing.readMap` does. The wait ends with its call and with `close`. */
-  async readMap(options: ShardRequestOptions = {}): Promise<ShardMap> {
-    const { routing, ports, closed } = this;
-    await this.ready(options);
-    return waitFor({ ...ports, closed }, this.callOf(options), routing.readMap(), 'the map of the shards');
-  }
-
   /**
-   * Handles the failure of a request that was routed by `stale`. If its shard has split, waits for a newer map, by which the caller then
-   * routes again.
-   * @throws `error` unless it is `wrong-shard`; `unavailable` if the split does not end in time
+   * Checks that the cluster has the feature that a request needs. The sender must check, because a node of an earlier release ignores
+   * unknown fields, such as a time to live. Returns a promise only if the call must wait, or fails.
+   * @throws {SynodError} `failed-precondition` during an upgrade
    */
-  async followSplit(error: unknown, stale: ShardMap, options: ShardRequestOptions = {}): Promise<void> {
-    if (!(error instanceof SynodError) || error.kind !== 'wrong-shard') throw error;
-    const { routing, ports, closed } = this;
-    const call = this.callOf(options);
-    for (let us = SPLIT_PAUSE_US.min; routing.map === stale; us = Math.min(Math.ceil(1.3 * us), SPLIT_PAUSE_US.max)) {
-      call.signal?.throwIfAborted();
-      closed.throwIfAborted();
-      if (ports.clock.monotonicUs() >= call.deadlineUs)
-        throw new SynodError('unavailable', 'a shard has not finished its split in time; see "synod shards"', {
-          cause: error,
-        });
-      // The new map normally arrives through a watch, but the member that serves the watch may be cut off.
-      if (us === SPLIT_PAUSE_US.max) void this.refreshMap();
-      await pause({ ...ports, closed }, call, us);
-    }
+  admit(need: Need | undefined, call: Call): Promise<void> | undefined {
+    return need === undefined || this.knows(need.feature) ? undefined : this.require(need.feature, need.name, { call });
+  }
+
+  /** Checks a feature as `admit` does, for a call whose requests do not show that it needs one. */
+  async require(feature: StoreFeature, name: string, options: ShardRequestOptions): Promise<void> {
+    if (!(await this.supports(feature, options)))
+      throw new SynodError('failed-precondition', upgradeAdvice({ feature, name }));
   }
 
   /** Reports whether the cluster has a feature. A negative answer of the cache is checked, because the cache may be stale. */
   async supports(feature: StoreFeature, options: ShardRequestOptions): Promise<boolean> {
-    const { routing, ports, closed } = this;
-    if (routing.store.supports(feature)) return true;
+    if (this.knows(feature)) return true;
     await this.ready(options);
-    return waitFor(
-      { ...ports, closed },
-      this.callOf(options),
-      routing.store.readSupports(feature),
-      'the version of the store',
-    );
+    const read = this.routing.store.readSupports(feature);
+    if (await waitFor(this.waits, this.callOf(options), read, 'the version of the store')) this.confirmed.add(feature);
+    return this.knows(feature);
   }
 
-  /**
-   * Checks that the cluster has a feature.
-   * @param name name of the feature in the error message
-   * @throws {SynodError} `failed-precondition` during an upgrade
-   */
-  async require(feature: StoreFeature, name: string, options: ShardRequestOptions): Promise<void> {
-    if (await this.supports(feature, options)) return;
-    throw new SynodError('failed-precondition', `${name} needs a finished upgrade; run "synod upgrade finalize"`);
+  /** Waits until the shards of the cluster are known. Unlike `Routing.ready`, the wait ends with its call and with `close`. */
+  async ready(options: ShardRequestOptions): Promise<ClusterRecord> {
+    const { routing } = this;
+    return routing.cluster ?? waitFor(this.waits, this.callOf(options), routing.ready(), 'the start of the cluster');
+  }
+
+  /** Reads the shard map as `Routing.readMap` does. The wait ends with its call and with `close`. */
+  async readMap(options: ShardRequestOptions = {}): Promise<ShardMap> {
+    await this.ready(options);
+    return waitFor(this.waits, this.callOf(options), this.routing.readMap(), 'the map of the shards');
   }
 
   /** Signal that aborts in `close`. */
@@ -186,14 +175,8 @@ export class ShardRouter {
     this.failover.close();
   }
 
-  private async refreshMap(): Promise<void> {
-    if (this.isRefreshingMap) return;
-    this.isRefreshingMap = true;
-    await Promise.allSettled([
-      this.routing.readMap(),
-      pause({ ...this.ports, closed: this.closed }, UNLIMITED, SPLIT_PAUSE_US.max),
-    ]);
-    this.isRefreshingMap = false;
+  private knows(feature: StoreFeature): boolean {
+    return this.routing.store.supports(feature) || this.confirmed.has(feature);
   }
 
   private callOf({ call = UNLIMITED, timeoutUs = DEFAULT_TIMEOUT_US }: ShardRequestOptions): Call {
@@ -204,46 +187,4 @@ export class ShardRouter {
 /** Returns a request without an effect that every release answers. */
 function emptyRead(shard: ShardId): StorageRequest {
   return { kind: 'read', shard, keys: [], readTs: 0n };
-}
-
-function onlyReads(request: StorageRequest): boolean {
-  switch (request.kind) {
-    case 'identify':
-    case 'digest':
-    case 'show-dispute':
-    case 'ping':
-    case 'attest':
-    case 'get':
-    case 'get-recent':
-    case 'read-index':
-    case 'read':
-    case 'scan':
-    case 'list':
-    case 'changes':
-    case 'survey':
-    // A claim changes no data, so a lost answer leaves no outcome in doubt.
-    case 'claim':
-    case 'release':
-    case 'status':
-    // The founding changes no data either.
-    case 'found-span':
-      return true;
-    case 'mutate':
-    case 'prepare':
-    case 'commit-one-phase':
-    case 'inherit':
-    case 'expel':
-    case 'settle-dispute':
-    case 'hold':
-    case 'raise-floor':
-    case 'decide':
-    case 'resolve':
-      return false;
-  }
-}
-
-function writtenBytes(request: StorageRequest): number {
-  if (request.kind === 'inherit') return request.command.length;
-  if (request.kind === 'mutate') return request.mutations.reduce((sum, each) => sum + mutationBytes(each), 0);
-  return 'writes' in request ? request.writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) : 0;
 }

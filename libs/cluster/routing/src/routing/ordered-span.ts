@@ -24,8 +24,7 @@ export class OrderedSpan {
   async found(key: Buffer, call: Call = UNLIMITED): Promise<void> {
     if (await this.exists(call)) return;
     const options = { call, timeoutUs: TIMEOUT_US };
-    await this.router.require('ordered-span', 'a collection', options);
-    await this.router.request(0, { kind: 'found-span', shard: 0, key }, options);
+    await this.router.send({ kind: 'found-span', shard: 0, key }, options);
     if (!(await this.exists(call)))
       throw new SynodError('corrupt', 'the ordered span was founded, but has no descriptor');
   }

@@ -29,8 +29,8 @@ describe('ShardRouter', () => {
     const moved = otherThan(cluster.leaders.get(3));
     const first = cluster.leaders.get(3)!;
     cluster.leaders.set(3, moved);
-    await cluster.time.until(client.router.request(3, nothing(3)));
-    await cluster.time.until(client.router.request(3, nothing(3)));
+    await cluster.time.until(client.router.send(nothing(3)));
+    await cluster.time.until(client.router.send(nothing(3)));
     expect(sent).toEqual([storageAddress(first), storageAddress(moved), storageAddress(moved)]);
     expect(client.router.leaderOf(3)).toBe(storageAddress(moved));
   });
@@ -41,7 +41,7 @@ describe('ShardRouter', () => {
     await cluster.time.until(client.routing.ready());
     const sent = watchRequests(cluster);
     cluster.leaders.set(0, undefined);
-    const answer = client.router.request(0, nothing(0));
+    const answer = client.router.send(nothing(0));
     await cluster.time.advance(1_500_000);
     expect(new Set(sent).size).toBe(3);
     expect(sent.length).toBeLessThan(60);
@@ -53,8 +53,8 @@ describe('ShardRouter', () => {
     const cluster = new MemoryCluster();
     const client = cluster.client();
     const old = cluster.leaders.get(5)!;
-    await cluster.time.until(client.router.request(5, nothing(5)));
-    const answer = client.router.request(5, nothing(5));
+    await cluster.time.until(client.router.send(nothing(5)));
+    const answer = client.router.send(nothing(5));
     cluster.network.kill(storageAddress(old));
     cluster.leaders.set(5, otherThan(old));
     await expect(cluster.time.until(answer, 1_000_000)).resolves.toMatchObject({ kind: 'read' });
@@ -66,7 +66,7 @@ describe('ShardRouter', () => {
     await cluster.time.until(client.routing.ready());
     const sent = watchRequests(cluster);
     // All storage nodes name `storage-shard-9` as the leader. No such node exists.
-    const answer = client.router.request(1, nothing(1), { timeoutUs: 1_000_000 });
+    const answer = client.router.send(nothing(1), { timeoutUs: 1_000_000 });
     cluster.leaders.set(1, 'storage-shard-9');
     await expect(cluster.time.until(answer)).rejects.toMatchObject({ kind: 'unavailable' });
     expect(sent.length).toBeLessThan(60);
@@ -79,14 +79,14 @@ describe('ShardRouter', () => {
     cluster.network.fate = ({ protocol, direction }) =>
       protocol === STORAGE && direction === 'down' ? 'lost' : 'delivered';
     const txn = { id: '0'.repeat(32), anchor: 2 };
-    const write = client.router.request(2, {
+    const write = client.router.send({
       kind: 'decide',
       shard: 2,
       txn,
       proposal: { state: 'aborted', attempt: 1 },
     });
     await expect(cluster.time.until(write)).rejects.toMatchObject({ kind: 'outcome-unknown' });
-    await expect(cluster.time.until(client.router.request(2, nothing(2)))).rejects.toMatchObject({
+    await expect(cluster.time.until(client.router.send(nothing(2)))).rejects.toMatchObject({
       kind: 'unavailable',
     });
     expect(cluster.shards[2]!.state.decision(txn)).toEqual({ state: 'aborted', attempt: 1 });
@@ -100,7 +100,7 @@ describe('ShardRouter', () => {
     jest.spyOn(cluster.shards[4]!, 'handle').mockImplementation(() => {
       throw new SynodError('wrong-shard', 'the key does not belong to shard 4');
     });
-    await expect(cluster.time.until(client.router.request(4, nothing(4)))).rejects.toMatchObject({
+    await expect(cluster.time.until(client.router.send(nothing(4)))).rejects.toMatchObject({
       kind: 'wrong-shard',
     });
     expect(sent).toHaveLength(1);
@@ -111,7 +111,7 @@ describe('ShardRouter', () => {
     const client = cluster.client();
     await cluster.time.until(client.routing.ready());
     cluster.leaders.set(0, undefined);
-    const answer = client.router.request(0, nothing(0));
+    const answer = client.router.send(nothing(0));
     await cluster.time.advance(10_000);
     client.close();
     await expect(cluster.time.until(answer, 1_000_000)).rejects.toMatchObject({ kind: 'unavailable' });

@@ -39,6 +39,7 @@ export class Routing {
   private readonly descriptors: SpanPlacement[] = [];
   /** Map of `descriptors`. It is built at its first use, so that splits cost an idle client next to nothing. */
   private knownMap: ShardMap | undefined;
+  private mapChange: AbortController | undefined;
 
   constructor(ports: {
     readonly coordination: Coordination;
@@ -82,6 +83,11 @@ export class Routing {
     return (this.knownMap ??= new ShardMap(this.known.shardCount, [...this.descriptors]));
   }
 
+  /** Signal that aborts when a newer map replaces the present one. */
+  get mapReplaced(): AbortSignal {
+    return (this.mapChange ??= new AbortController()).signal;
+  }
+
   /** Returns a map with every shard that was founded before this call. */
   async readMap(): Promise<ShardMap> {
     this.learnSpans(await this.store.readSpans());
@@ -113,6 +119,11 @@ export class Routing {
       this.shards.set(shard, known);
     }
     return known;
+  }
+
+  /** Returns the address at which the search for a shard's leader begins; empty if no node of the shard is known. */
+  firstNodeOf(shard: ShardId): string {
+    return this.shard(shard).leader ?? this.addressesOf(shard)[0] ?? '';
   }
 
   /**
@@ -231,7 +242,8 @@ export class Routing {
       const { parent = 0, pending } = descriptor;
       if (pending !== true && this.descriptors[parent - this.known.shardCount]?.pending === true) continue;
       this.descriptors[index] = descriptor;
-      this.knownMap = undefined;
+      this.mapChange?.abort();
+      this.knownMap = this.mapChange = undefined;
       this.voters.delete(descriptor.shard);
     }
   }

@@ -1,7 +1,6 @@
-import { hashTag, shardOf } from '@synod/consistent-hashing';
-import { isOrderedKey, placeOfKey, type Span, spanHolds, spanOwns } from '@synod/messages';
+import { shardOf } from '@synod/consistent-hashing';
+import { isOrderedKey, isWithinOneTag, placeOfKey, type Span, spanHolds, spanOwns } from '@synod/messages';
 import { presentSpans, type SpanPlacement } from '@synod/metadata';
-import { prefixEnd } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 
 /** Range of keys, without `end`. An empty `end` sets no upper limit. */
@@ -169,14 +168,4 @@ function lastIndex(owners: readonly Owner[], passes: (owner: Owner) => boolean):
     else high = middle;
   }
   return low;
-}
-
-/**
- * Reports whether a range lies within one hash tag: all its keys share a prefix with a complete tag, such as `cart/{ada}`. Such a range is
- * stored in a single shard.
- */
-export function isWithinOneTag({ start, end }: Bounds): boolean {
-  if (hashTag(start).length === start.length || end.length === 0) return false;
-  const tagEnd = prefixEnd(start.subarray(0, start.indexOf('}', start.indexOf('{')) + 1));
-  return tagEnd !== undefined && end.compare(tagEnd) <= 0;
 }

@@ -1,4 +1,9 @@
 import { ORDERED_PREFIX, ORDERED_SPAN } from '@synod/messages';
+import { ManualTime } from '@synod/metadata/testing';
+import { orWithin, Turnstile, UNLIMITED } from '@synod/runtime';
+import { Divider } from '../pipeline/divide/divider';
+import type { ShardRouter } from '../pipeline/shard-router';
+import type { Routing } from '../routing/routing';
 import { ShardMap } from '../routing/shard-map';
 
 /** Returns a key of the ordered span. */
@@ -16,4 +21,16 @@ export function splitMap(...cuts: string[]): ShardMap {
     start: ORDERED_PREFIX + cut,
   }));
   return new ShardMap(1, [root, ...children]);
+}
+
+/** Returns a router with a real divider, whose requests go to `send`. The test changes the map through `routing`. */
+export function routerOver(
+  routing: Pick<Routing, 'map' | 'firstNodeOf'> & Partial<Pick<Routing, 'readMap'>>,
+  send: (request: never) => Promise<unknown>,
+  time = new ManualTime(),
+): ShardRouter {
+  const ports = { clock: time, timers: time };
+  Object.assign(routing, { store: { supports: () => true }, mapReplaced: new AbortController().signal });
+  const divider = new Divider(ports, routing as Routing, ({ call = UNLIMITED }) => orWithin(call, time, 5_000_000));
+  return { routing, send, divider, pages: new Turnstile(ports, 1), ready: () => undefined } as unknown as ShardRouter;
 }

@@ -1,13 +1,14 @@
 import {
+  COORDINATOR_REQUESTS,
   coordinatorProtocol,
   type CoordinatorRequest,
   type CoordinatorResponse,
   type Footprint,
 } from '@synod/messages';
-import { type Call, type FailoverRules, SynodError, type Target } from '@synod/runtime';
+import type { Call, Target } from '@synod/runtime';
 import type { Decision, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
-import type { Routing } from '../routing/routing';
+import type { ShardRouter } from '../pipeline/shard-router';
 import { FailoverClient } from '../pipeline/send/failover-client';
 
 /** Final outcome of a transaction attempt, as reported by a coordinator. */
@@ -35,13 +36,10 @@ export class Committer {
 
   constructor(
     ports: ClientPorts,
-    private readonly routing: Routing,
+    private readonly router: ShardRouter,
   ) {
-    this.failover = new FailoverClient<CoordinatorRequest, CoordinatorResponse>(
-      ports,
-      coordinatorProtocol(),
-      () => routing.cluster?.clusterId,
-    );
+    const { routing } = router;
+    this.failover = new FailoverClient(ports, coordinatorProtocol(), () => routing.cluster?.clusterId);
     this.coordinators = routing.service('txn-coordinator', ports.random.below(1 << 16));
   }
 
@@ -50,11 +48,10 @@ export class Committer {
    * @throws {SynodError} `outcome-unknown` if the attempt may have committed; the caller must then ask for the result with `outcome`. Any
    * other error means that the commit did not start.
    */
-  commit(attempt: TxnAttempt, footprint: Footprint, call: Call): Promise<AttemptOutcome> {
-    return this.ask(attempt.txn, { kind: 'commit', attempt, ...footprint }, call, {
-      effect: 'once',
-      tryTimeoutUs: COMMIT_TRY_US,
-    });
+  async commit(attempt: TxnAttempt, footprint: Footprint, call: Call): Promise<AttemptOutcome> {
+    const request = { kind: 'commit', attempt, ...footprint } as const;
+    await this.router.admit(COORDINATOR_REQUESTS.commit.needs(request), call);
+    return this.failover.ask(this.near(attempt.txn), request, call, { tryTimeoutUs: COMMIT_TRY_US });
   }
 
   /**
@@ -62,29 +59,19 @@ export class Committer {
    * @throws {SynodError} `outcome-unknown`, `unavailable` or `overloaded` if no coordinator returned the outcome in time
    */
   outcome(txn: TxnHandle, attempt: number, call: Call): Promise<AttemptOutcome> {
-    return this.ask(txn, { kind: 'outcome', txn, attempt }, call, {
-      effect: 'idempotent',
-      tryTimeoutUs: OUTCOME_TRY_US,
-    });
+    return this.failover.ask(this.near(txn), { kind: 'outcome', txn, attempt }, call, { tryTimeoutUs: OUTCOME_TRY_US });
   }
 
   close(): void {
     this.failover.close();
   }
 
-  private async ask(
-    { anchor }: TxnHandle,
-    request: CoordinatorRequest,
-    call: Call,
-    rules: FailoverRules,
-  ): Promise<AttemptOutcome> {
-    const { routing, coordinators } = this;
-    const candidates = (): readonly string[] => {
-      const shard = routing.shard(anchor);
-      return routing.zones.nearestFirst(coordinators.candidates(), shard.leader ?? shard.candidates()[0]);
+  private near({ anchor }: TxnHandle): Target {
+    const { coordinators } = this;
+    const { routing } = this.router;
+    return {
+      ...coordinators,
+      candidates: () => routing.zones.nearestFirst(coordinators.candidates(), routing.firstNodeOf(anchor)),
     };
-    const answer = await this.failover.ask({ ...coordinators, candidates }, request, call, rules);
-    if (answer.kind === 'outcome') return answer;
-    throw new SynodError('outcome-unknown', `a coordinator answered ${request.kind} with ${answer.kind}`);
   }
 }

@@ -1,19 +1,16 @@
 import type { ConditionalWrite, MutationResult } from '@synod/messages';
-import { type Call, SynodError, UNLIMITED } from '@synod/runtime';
+import { type Call, UNLIMITED } from '@synod/runtime';
 import type { DirectClient } from '../key-value/direct-client';
 import type { TransactionClient } from './transaction-client';
 
-/** Runs a conditional write wherever its keys lie: as one mutation, or as a transaction if splits have spread the keys. */
+/** Runs a conditional write wherever its keys lie: as one mutation, or as a transaction if they lie on several shards. */
 export async function writeConditionally(
   { direct, transactions }: { readonly direct: DirectClient; readonly transactions: TransactionClient },
   write: ConditionalWrite,
   call: Call = UNLIMITED,
 ): Promise<MutationResult> {
-  try {
-    if (!direct.isSpread(write)) return await direct.mutate(write, call);
-  } catch (error) {
-    if (!(error instanceof SynodError) || error.kind !== 'wrong-shard') throw error;
-  }
+  const { outcome, number } = await direct.mutate(write, call);
+  if (outcome !== 'spread') return { outcome, number };
   const committed = await transactions.run(
     async (tx): Promise<MutationResult> => {
       const rows = await Promise.all(write.checks.map(({ key }) => tx.getRow(key)));

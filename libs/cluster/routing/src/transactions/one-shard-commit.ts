@@ -1,8 +1,8 @@
 import type { Epochs, Footprint } from '@synod/messages';
 import { type Call, SynodError } from '@synod/runtime';
-import type { Decision, TxnAttempt } from '@synod/two-phase-commit';
+import type { Decision, DecisionRecord, TxnAttempt } from '@synod/two-phase-commit';
 import type { AttemptOutcome } from './committer';
-import type { ShardRouter, StorageAnswer } from '../pipeline/shard-router';
+import type { ShardRouter } from '../pipeline/shard-router';
 
 /**
  * Commits an attempt without a coordinator. All keys of the attempt must belong to its anchor shard, which stores the decision record.
@@ -16,22 +16,22 @@ export async function commitAtAnchor(
 ): Promise<AttemptOutcome> {
   const shard = attempt.txn.anchor;
   const request = { kind: 'commit-one-phase', shard, attempt, alone: true, afterTs: 0n, ...footprint } as const;
-  const answer = await router.request(shard, request, { call });
+  const answer = await router.send(request, { call });
   if (answer.kind !== 'conflict') return outcomeOf(decisionIn(answer), 'recovery aborted the transaction');
   const proposal = { state: 'aborted', attempt: attempt.attempt } as const;
   if (answer.final) return outcomeOf(proposal, answer.reason, answer.key);
   // Invariant `unlogged-refusal-is-final`: a delayed copy of the request could still commit, so the abort needs a record.
   try {
-    const decided = await router.request(shard, { kind: 'decide', shard, txn: attempt.txn, proposal }, { call });
+    const decided = await router.send({ kind: 'decide', shard, txn: attempt.txn, proposal }, { call });
     return outcomeOf(decisionIn(decided), answer.reason, answer.key);
   } catch (error) {
     throw error instanceof SynodError ? new SynodError('outcome-unknown', error.message, { cause: error }) : error;
   }
 }
 
-function decisionIn(answer: StorageAnswer): Decision {
-  if (answer.kind === 'record' && answer.record.state !== 'none') return answer.record;
-  throw new SynodError('outcome-unknown', `the anchor shard answered a commit with ${answer.kind}`);
+function decisionIn({ record }: { readonly record: DecisionRecord }): Decision {
+  if (record.state !== 'none') return record;
+  throw new SynodError('outcome-unknown', 'the anchor shard has decided nothing');
 }
 
 function outcomeOf(outcome: Decision, abortReason: string, key?: Buffer): AttemptOutcome {

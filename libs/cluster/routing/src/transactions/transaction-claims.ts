@@ -38,7 +38,8 @@ const RELEASE_TIMEOUT_US = 1_000_000;
 export class TransactionClaims {
   /** Read timestamp for the next attempt, if it was fetched beside the claims. */
   readTs: Timestamp | undefined;
-  private attempt = 1;
+  /** Number of the present attempt. A shard ends claims by this number, so each `release` uses one up. */
+  attempt = 1;
   private conflicts = 0;
   /** Highest number of shards of a scanned range. */
   private widestRange = 0;
@@ -120,12 +121,8 @@ export class TransactionClaims {
     }
   }
 
-  /**
-   * Waits for the turns of the next attempt. Ends early if a shard fails or the time is over.
-   * @returns false if the caller must `release` this attempt's claims, and queue for the following attempt
-   */
-  async queue(): Promise<boolean> {
-    let isQueued = true;
+  /** Waits for the turns of the next attempt. Ends early if a shard fails or the time is over. */
+  async queue(): Promise<void> {
     if (this.wanted.size > 0) {
       const call = this.call();
       const claims = [...this.wanted.values()];
@@ -133,11 +130,13 @@ export class TransactionClaims {
       // After a local turn, only other clients can hold the keys. Far from the shards, the hope that none does saves round trips.
       const hopes =
         this.endTurn !== undefined && !this.hasTriedTogether && pipelineDepth(this.parts.router.roundTripUs()) > 1;
-      if (hopes) isQueued = await this.takeTogether(claims, call);
-      else await this.take(claims, call);
+      if (!hopes) await this.take(claims, call);
+      else if (!(await this.takeTogether(claims, call))) {
+        this.release();
+        await this.queue();
+      }
     }
     this.waitedUs = 0;
-    return isQueued;
   }
 
   /**
@@ -155,7 +154,7 @@ export class TransactionClaims {
       asked.delete(routing.shardOf(key));
     for (const shard of asked) {
       const request = { kind: 'release', shard, priority, attempt } as const;
-      router.request(shard, request, { timeoutUs: RELEASE_TIMEOUT_US }).catch(() => undefined);
+      router.send(request, { timeoutUs: RELEASE_TIMEOUT_US }).catch(() => undefined);
     }
     asked.clear();
     this.held.clear();
@@ -256,9 +255,7 @@ export class TransactionClaims {
       this.asked.add(shard);
       // A refused request may have taken some of its claims.
       for (const claim of claims) if (this.last === undefined || inClaimOrder(this.last, claim) < 0) this.last = claim;
-      const answer = await this.parts.router.request(shard, request, { call });
-      if (answer.kind !== 'claimed')
-        throw new SynodError('corrupt', `shard ${shard} answered a claim with ${answer.kind}`);
+      const answer = await this.parts.router.send(request, { call });
       if (answer.granted || !wait) return answer.granted && attempt === this.attempt;
     }
     return false;

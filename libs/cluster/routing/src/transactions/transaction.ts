@@ -8,6 +8,7 @@ import {
   type Expiry,
   type Footprint,
   isOrderedKey,
+  isWithinOneTag,
   type ReadRange,
   type ReadVersion,
   type Row,
@@ -25,7 +26,6 @@ import type { ShardRequestOptions } from '../pipeline/shard-router';
 import type { VersionedValue } from '../key-value/versioned-value';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TransactionClaims } from './transaction-claims';
-import { isWithinOneTag } from '../routing/shard-map';
 
 /**
  * Key as a transaction sees it. After a write of the transaction itself, the version is 0, and a time to live counts from the read

@@ -1,14 +1,13 @@
 import type { Change, ChangesRequest } from '@synod/messages';
 import { UNLIMITED } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ShardRouter } from '../pipeline/shard-router';
-import { orderedKey, splitMap } from '../testing/split-map';
+import { orderedKey, routerOver, splitMap } from '../testing/split-map';
 import { MergedChanges } from './merged-changes';
 
 it('a watch repeats no change when a shard splits that is ahead of the others', async () => {
   const history: Change[] = [15n, 25n].map((version) => ({ key: orderedKey('seats/x'), value: undefined, version }));
-  const routing = { map: splitMap('seats/m'), shard: (shard: ShardId) => ({ leader: `node-${shard}` }) };
-  const request = (shard: ShardId, { afterTs, throughTs }: ChangesRequest) => {
+  const routing = { map: splitMap('seats/m'), firstNodeOf: (shard: ShardId) => `node-${shard}` };
+  const request = ({ shard, afterTs, throughTs }: ChangesRequest) => {
     // The first answer of shard 1 ends early, so the change that shard 2 sends has to wait.
     const completeTs = shard === 1 && afterTs === 1n ? 10n : throughTs;
     const changes = history.filter(
@@ -17,7 +16,7 @@ it('a watch repeats no change when a shard splits that is ahead of the others', 
     return Promise.resolve({ kind: 'changes', changes, completeTs, skippedShards: [] });
   };
   const selection = { roots: [1], keys: { key: orderedKey('seats/'), isPrefix: true }, keysOnly: false };
-  const merged = new MergedChanges({ routing, request } as unknown as ShardRouter, selection, 1n);
+  const merged = new MergedChanges(routerOver(routing, request), selection, 1n);
   const versionsThrough = async (ts: bigint) => (await merged.next(ts, UNLIMITED)).map(({ version }) => version);
 
   expect(await versionsThrough(20n)).toEqual([]);

@@ -1,6 +1,6 @@
 import { noticeProtocol, type Subscription, type WatchedKeys } from '@synod/messages';
 import type { StoreChange } from '@synod/metadata';
-import { type Cancel, type Connection, untilNextTick } from '@synod/runtime';
+import { Backoff, type Cancel, type Connection, untilNextTick } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
@@ -62,7 +62,8 @@ export class Notices {
   private readonly voters = new Map<ShardId, readonly string[]>();
   /** Timers and listeners. They exist only while there are watches. */
   private readonly running = new Map<'routing' | 'store' | 'refresh' | 'reconnect' | 'refused', Cancel>();
-  private reconnect = { delayUs: 0, atUs: -Infinity };
+  /** Latest attempt to reconnect. */
+  private reconnect: { readonly backoff: Backoff; readonly atUs: number } | undefined;
   private refreshUs = 0;
   private nextId = 1;
 
@@ -202,11 +203,12 @@ export class Notices {
     this.broken.add(address);
     if (this.running.has('reconnect')) return;
     const nowUs = this.ports.clock.monotonicUs();
-    const failsAgain = nowUs - this.reconnect.atUs < RECONNECT_MAX_US;
-    const delayUs = failsAgain ? Math.min(RECONNECT_MAX_US, 2 * this.reconnect.delayUs) : RECONNECT_MIN_US;
-    this.reconnect = { delayUs, atUs: nowUs + delayUs };
-    // The clients of a restarted node must not all return at the same moment.
-    this.after('reconnect', delayUs - this.ports.random.below(delayUs / 2), () => this.subscribeAll());
+    const { reconnect } = this;
+    const failsAgain = reconnect !== undefined && nowUs - reconnect.atUs < RECONNECT_MAX_US;
+    const backoff = failsAgain ? reconnect.backoff : new Backoff(this.ports, RECONNECT_MIN_US, RECONNECT_MAX_US);
+    const delayUs = backoff.nextUs();
+    this.reconnect = { backoff, atUs: nowUs + delayUs };
+    this.after('reconnect', delayUs, () => this.subscribeAll());
   }
 
   private wake(id: number, ts: Timestamp | undefined): void {

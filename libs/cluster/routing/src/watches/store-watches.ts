@@ -66,8 +66,6 @@ interface Start extends WatchPosition {
 
 const START_TIMEOUT_US = 30_000_000;
 const PAGE_ROWS = 1_000;
-const PAUSE_MIN_US = 10_000;
-const PAUSE_MAX_US = 250_000;
 
 /** Opens the watches of one client. They end when the router is closed. */
 export class StoreWatches {
@@ -112,7 +110,6 @@ class Watch {
     const { after, snapshot = false, timeoutUs = START_TIMEOUT_US, signal } = this.options;
     const call = callWithin(this.ports.clock, timeoutUs, signal);
     const { clusterId } = await router.ready({ call });
-    await router.require('watches', 'a watch', { call });
     const { keys } = this;
     const { map } = router.routing;
     const roots = this.options.roots ?? (keys.isPrefix ? map.rootsOf(watchedRange(keys)) : [map.rootOf(keys.key)]);
@@ -208,10 +205,7 @@ class Watch {
         const before = reader.position;
         const changes = await this.persist((call) => reads.next(reader, throughTs, call));
         if (reader.position === before)
-          await new Backoff(this.waitPorts(), PAUSE_MIN_US, PAUSE_MIN_US).pause({
-            ...UNLIMITED,
-            signal: this.options.signal,
-          });
+          await new Backoff(this.parts.router.waits).pause({ ...UNLIMITED, signal: this.options.signal });
         if (changes.length === 0 || this.hasEnded()) continue;
         owesBatch = false;
         yield batchOf(changes);
@@ -242,7 +236,7 @@ class Watch {
     const { clock, log } = this.ports;
     const { timeoutUs, signal } = this.options;
     const call = timeoutUs === undefined ? { ...UNLIMITED, signal } : callWithin(clock, timeoutUs, signal);
-    for (let backoff: Backoff | undefined; ;) {
+    for (const backoff = new Backoff(this.parts.router.waits); ;) {
       try {
         return await read(call);
       } catch (error) {
@@ -251,13 +245,9 @@ class Watch {
         if (this.hasEnded() || clock.monotonicUs() >= call.deadlineUs || error.details.reason === 'other-cluster')
           throw error;
         log.debug('a watch waits for the cluster', { reason: error.message });
-        await (backoff ??= new Backoff(this.waitPorts(), PAUSE_MIN_US, PAUSE_MAX_US)).pause(call);
+        await backoff.pause(call, error);
       }
     }
-  }
-
-  private waitPorts(): ClientPorts & { readonly closed: AbortSignal } {
-    return { ...this.ports, closed: this.parts.router.closed };
   }
 
   private hasEnded(): boolean {

@@ -17,25 +17,16 @@ export async function writeAlone(context: Context, edit: Edit, call: Call): Prom
   const replacement = await edit.decide(row);
   if (replacement === undefined) return undefined;
   const mutation = mutationOf(context, edit.place, row, replacement);
-  const isSpread = mutation !== undefined && store.direct.isSpread(mutation);
-  if (mutation !== undefined && !isSpread && (await tryMutation(context, mutation, call))) return replacement;
+  const outcome = mutation && (await store.direct.mutate(mutation, call)).outcome;
+  if (outcome === 'written') return replacement;
   const committed = await store.transactions.run(
     async (tx) => {
-      if (edit.isInsert !== true && !isSpread) await tx.getRow(key, { lock: true });
+      if (edit.isInsert !== true && outcome !== 'spread') await tx.getRow(key, { lock: true });
       return new TransactionRows(context, tx).edit(edit);
     },
     { call },
   );
   return committed.value;
-}
-
-async function tryMutation({ store }: ClientParts, mutation: Mutation, call: Call): Promise<boolean> {
-  try {
-    return (await store.direct.mutate(mutation, call)).outcome === 'written';
-  } catch (error) {
-    if (hasKind(error, 'wrong-shard')) return false;
-    throw error;
-  }
 }
 
 export async function newestRow({ store }: ClientParts, key: Buffer, call: Call): Promise<Row | undefined> {

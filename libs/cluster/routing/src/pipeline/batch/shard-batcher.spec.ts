@@ -1,27 +1,31 @@
-import { callWithin } from '@synod/runtime';
-import { type Batch, type SendBatch, ShardBatcher } from './shard-batcher';
+import { callWithin, SynodError } from '@synod/runtime';
+import { type Batch, type BatchKind, ShardBatcher } from './shard-batcher';
 import { MemoryCluster } from '../../testing/memory-cluster';
+
+type Send = BatchKind<string, string>['send'];
 
 const TIMEOUT_US = 1_000_000;
 
 /** Returns a batcher for a single shard, and a log of the batches that it sends. Each operation is a string, which is also its key. */
-async function batcherWith(send: SendBatch<string, string>) {
+async function batcherWith(send: Send) {
   const cluster = new MemoryCluster(1);
   const { time } = cluster;
   const { routing, router } = cluster.client();
   await time.until(routing.ready());
   const sent: Batch<string>[] = [];
-  const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), routing, router, async (batch) => {
-    sent.push(batch);
-    await new Promise<void>((resolve) => time.after(100_000, resolve));
-    return send(batch);
+  const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), router, {
+    send: async (batch) => {
+      sent.push(batch);
+      await new Promise<void>((resolve) => time.after(100_000, resolve));
+      return send(batch);
+    },
   });
   const run = (key: string, size = 1, timeoutUs = TIMEOUT_US) =>
     batcher.run(Buffer.from(key), key, size, callWithin(time, timeoutUs));
   return { time, sent, run, lists: () => sent.map(({ operations }) => operations.join('')) };
 }
 
-const echo: SendBatch<string, string> = ({ operations }) => Promise.resolve(operations);
+const echo: Send = ({ operations }) => Promise.resolve(operations);
 
 it('the calls of one turn share a batch, and later calls share the next', async () => {
   const { time, run, lists } = await batcherWith(echo);
@@ -41,13 +45,18 @@ it('operations that the shard did not run are sent again', async () => {
 });
 
 it.each([
-  { timeoutUs: 1_000_000, sizes: [1, 8] },
-  { timeoutUs: 300_000, sizes: [1, 4, 4] },
-])('after a batch has taken 100 ms of $timeoutUs µs, batches have $sizes calls', async ({ timeoutUs, sizes }) => {
-  const { time, run, sent } = await batcherWith(echo);
-  await time.until(run('a', 1, timeoutUs));
-  await time.until(Promise.all(Array.from({ length: 8 }, () => run('a', 64 << 10, 100 * TIMEOUT_US))));
-  expect(sent.map(({ operations }) => operations.length)).toEqual(sizes);
+  { first: 'was answered at once', failure: undefined, sizes: [8, 8, 8] },
+  { first: 'was refused before its answer', failure: new SynodError('overloaded', 'busy'), sizes: [8, 4, 5, 5, 2] },
+])('after a batch that $first, batches have $sizes calls, until no call is left', async ({ failure, sizes }) => {
+  const { time, run, sent } = await batcherWith(({ operations, delivery }) => {
+    if (sent.length === 1) delivery.failure = failure;
+    return Promise.resolve(operations);
+  });
+  const burst = (length: number) => time.until(Promise.all(Array.from({ length }, () => run('a', 64 << 10))));
+  await burst(24);
+  await time.advance(1);
+  await burst(8);
+  expect(sent.map(({ operations }) => operations.length)).toEqual([...sizes, 8]);
 });
 
 it('a locked key waits alone, until its time limit', async () => {
@@ -72,9 +81,11 @@ describe('a call to an idle shard while another shard has a batch in flight', ()
     await time.until(routing.ready());
     const startUs = time.monotonicUs();
     const sent: number[] = [];
-    const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), routing, router, ({ operations }) => {
-      sent.push(time.monotonicUs() - startUs);
-      return new Promise((resolve) => time.after(answerUs, () => resolve(operations)));
+    const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), router, {
+      send: ({ operations }) => {
+        sent.push(time.monotonicUs() - startUs);
+        return new Promise((resolve) => time.after(answerUs, () => resolve(operations)));
+      },
     });
     const keys = Array.from({ length: 20 }, (_, byte) => Buffer.of(byte));
     const run = (shard: number) =>

@@ -2,6 +2,7 @@ import {
   type Epochs,
   type Footprint,
   isDefinitionKey,
+  type Mutation,
   type ReadRange,
   type ReadVersion,
   type Write,
@@ -49,4 +50,12 @@ export function divide(map: ShardMap, { reads, ranges, writes }: Footprint): Map
     for (const shard of holders.length > 0 ? holders : [map.shardOf(read.key)]) at(shard).reads.push(read);
   }
   return parts;
+}
+
+/** Returns the shard that has all keys of a mutation; undefined if splits have spread them. */
+export function shardOfMutation(map: ShardMap, mutation: Mutation): ShardId | undefined {
+  const shard = map.shardOf(mutation.key);
+  if (mutation.kind !== 'conditional' || !map.hasSplits) return shard;
+  const parts = divide(map, { reads: mutation.checks, ranges: [], writes: mutation.writes });
+  return parts.size === 1 && parts.has(shard) ? shard : undefined;
 }

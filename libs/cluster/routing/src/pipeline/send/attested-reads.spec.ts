@@ -15,11 +15,12 @@ async function read(shards: number[], attest: (shard: number) => Attestation[], 
   const asked: [string, StorageRequest][] = [];
   const routing = {
     zones: new Zones({ nodes: () => [], onChange: () => () => undefined }, undefined),
+    firstNodeOf: (shard: number) => NODES[shard % 3]!,
     shard: (shard: number) => ({ name: '', led: true, leader: NODES[shard % 3], candidates: () => voters }),
   };
   const reads = new AttestedReads({ clock: new ManualTime() }, routing, async (address, request) => {
     asked.push([address, request]);
-    return { kind: 'attestations', attestations: request.kind === 'attest' ? request.shards.flatMap(attest) : [] };
+    return { kind: 'attestations', attestations: request.shards.flatMap(attest) };
   });
   const send = async ({ attested }: ReadRequest) => {
     const values = [{ value: undefined, version: attested ? 1n : 2n }];

@@ -1,12 +1,13 @@
-import { type Attestation, confirms, type Lead, type StorageRequest, type StorageResponse } from '@synod/messages';
-import { type ErrorResponse, pipelineDepth, SynodError, type Traced } from '@synod/runtime';
+import { type AnswerTo, confirms, type Lead, type RequestOf, type StorageRequest } from '@synod/messages';
+import { pipelineDepth, SynodError, type Traced } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../../ports';
 import { Attesters } from './attesters';
 import type { Routing } from '../../routing/routing';
 
-export type ReadRequest = StorageRequest & { readonly kind: 'get' | 'read' | 'list' | 'changes' };
-type Answer = Exclude<StorageResponse, ErrorResponse>;
+export type ReadRequest = RequestOf<'get' | 'read' | 'list' | 'changes'>;
+type Answer = AnswerTo<ReadRequest>;
+type Attested = AnswerTo<RequestOf<'attest'>>;
 
 interface Read extends Traced {
   readonly request: ReadRequest;
@@ -18,10 +19,10 @@ interface Read extends Traced {
 interface Inquiry {
   readonly shards: ShardId[];
   /** Undefined until the request is sent. Its value is undefined if the attester has failed. */
-  answer?: Promise<Answer | undefined>;
+  answer?: Promise<Attested | undefined>;
 }
 
-const PROBE: StorageRequest = { kind: 'attest', shard: 0, shards: [] };
+const PROBE: RequestOf<'attest'> = { kind: 'attest', shard: 0, shards: [] };
 const PROBE_TIMEOUT_US = 2_000_000;
 /** Pause between two measurements by a client that only writes. A long round trip is measured sooner, because it may be wrong. */
 const MEASURE_PAUSE = { usMax: 1_000_000, roundTrips: 8 } as const;
@@ -48,9 +49,9 @@ export class AttestedReads {
 
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'tracer'>,
-    private readonly routing: Pick<Routing, 'shard' | 'zones'>,
+    private readonly routing: Pick<Routing, 'shard' | 'zones' | 'firstNodeOf'>,
     /** Sends a request to one node, once. */
-    private readonly ask: (address: string, request: StorageRequest, timeoutUs: number) => Promise<Answer>,
+    private readonly ask: (address: string, request: RequestOf<'attest'>, timeoutUs: number) => Promise<Attested>,
   ) {
     this.attesters = new Attesters(ports.clock, routing.zones.isNear, (address) =>
       this.probe(address, this.attesters.timeoutUs),
@@ -91,8 +92,8 @@ export class AttestedReads {
       this.nextMeasurementUs = sentUs + Math.min(MEASURE_PAUSE.usMax, MEASURE_PAUSE.roundTrips * roundTrip.us);
   }
 
-  private probe(address: string, timeoutUs: number): Promise<Answer> {
-    const ask = (): Promise<Answer> =>
+  private probe(address: string, timeoutUs: number): Promise<Attested> {
+    const ask = (): Promise<Attested> =>
       this.ask(address, PROBE, timeoutUs).catch((error: unknown) => {
         this.attesters.failed(address, error);
         throw error;
@@ -106,7 +107,7 @@ export class AttestedReads {
     this.gathered = [];
     /** Inquiries by address. Every node that gets a read has an entry, so that the choice wakes as few further nodes as it can. */
     const inquiries = new Map<string, Inquiry>();
-    for (const { request } of gathered) inquiries.set(this.leaderOf(request.shard), { shards: [] });
+    for (const { request } of gathered) inquiries.set(this.routing.firstNodeOf(request.shard), { shards: [] });
     const byShard = new Map<ShardId, Inquiry>();
     const isAttested = gathered.map(({ request }) => this.assign(request, inquiries, byShard));
     for (const [address, inquiry] of inquiries)
@@ -119,7 +120,7 @@ export class AttestedReads {
 
   /** Chooses an attester for each shard of a request. Reports whether all have one. */
   private assign(request: ReadRequest, inquiries: Map<string, Inquiry>, byShard: Map<ShardId, Inquiry>): boolean {
-    const leader = this.leaderOf(request.shard);
+    const leader = this.routing.firstNodeOf(request.shard);
     for (const shard of 'otherShards' in request ? [request.shard, ...request.otherShards] : [request.shard]) {
       if (byShard.has(shard)) continue;
       const attester = this.attesters.choose(this.routing.shard(shard).candidates(), leader, inquiries);
@@ -132,14 +133,9 @@ export class AttestedReads {
     return true;
   }
 
-  private leaderOf(shard: ShardId): string {
-    const target = this.routing.shard(shard);
-    return target.leader ?? target.candidates()[0] ?? '';
-  }
-
-  private inquire(address: string, shards: ShardId[], reads: readonly Read[]): Promise<Answer | undefined> {
+  private inquire(address: string, shards: ShardId[], reads: readonly Read[]): Promise<Attested | undefined> {
     const { attesters } = this;
-    const ask = (): Promise<Answer> => this.ask(address, { kind: 'attest', shard: 0, shards }, attesters.timeoutUs);
+    const ask = (): Promise<Attested> => this.ask(address, { kind: 'attest', shard: 0, shards }, attesters.timeoutUs);
     return (this.ports.tracer?.shared(reads, ask) ?? ask()).catch((error: unknown) => attesters.failed(address, error));
   }
 
@@ -153,7 +149,7 @@ export class AttestedReads {
     // A leader without a lead has asked its followers itself.
     for (const lead of leadsIn(answer)) {
       const { shard = request.shard } = lead;
-      const attestation = attestationIn(await byShard.get(shard)?.answer, shard);
+      const attestation = (await byShard.get(shard)?.answer)?.attestations.find((each) => each.shard === shard);
       if (attestation !== undefined && confirms(attestation, lead)) continue;
       answer = await this.send(read, read.request);
       break;
@@ -179,11 +175,5 @@ function withAttester(request: ReadRequest): ReadRequest {
 
 function leadsIn(answer: Answer): readonly (Lead & { readonly shard?: ShardId })[] {
   if (answer.kind === 'listed' || answer.kind === 'changes') return answer.leads ?? [];
-  return (answer.kind === 'got' || answer.kind === 'read') && answer.lead !== undefined ? [answer.lead] : [];
-}
-
-function attestationIn(answer: Answer | undefined, shard: ShardId): Attestation | undefined {
-  if (answer?.kind !== 'attestations') return undefined;
-  for (const attestation of answer.attestations) if (attestation.shard === shard) return attestation;
-  return undefined;
+  return answer.lead === undefined ? [] : [answer.lead];
 }

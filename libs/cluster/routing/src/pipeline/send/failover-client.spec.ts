@@ -27,7 +27,7 @@ it('a call reaches a leader soon after its restart, and all calls share one prob
 
   network.kill('leader:1');
   const calls = Array.from({ length: 3 }, () =>
-    client.ask(target, request, callWithin(time, SECOND_US), { effect: 'read', tryTimeoutUs: SECOND_US }),
+    client.ask(target, request, callWithin(time, SECOND_US), { tryTimeoutUs: SECOND_US }),
   );
   await time.advance(SECOND_US / 10);
   network.revive('leader:1');

@@ -1,19 +1,23 @@
 import {
-  type Call,
-  type ErrorResponse,
-  Failover,
-  type FailoverRules,
-  type RequestProtocol,
-  RequestStream,
-  type Target,
-} from '@synod/runtime';
+  type AnswerTo,
+  checkAnswer,
+  type DeclaredProtocol,
+  type Message,
+  type RequestDeclaration,
+} from '@synod/messages';
+import { type Call, Failover, type FailoverRules, RequestStream, type Target } from '@synod/runtime';
 import type { ClientPorts } from '../../ports';
 
 /** Time limit of a probe. It outlasts the stream's check for silence. */
 const PROBE_TIMEOUT_US = 2_000_000;
 
+interface TryRules extends Pick<FailoverRules, 'tryTimeoutUs' | 'delivery'> {
+  /** Whether a try outlasts `tryTimeoutUs` while the node reports that it works on the request. */
+  readonly isPatient?: boolean;
+}
+
 /** Sends the requests of one protocol through a `Failover`, over one stream for each node. */
-export class FailoverClient<Req, Res extends { readonly kind: string }> {
+export class FailoverClient<Req extends Message, Res extends Message> {
   private readonly failover: Failover;
   private readonly streams = new Map<string, RequestStream<Req, Res>>();
   /** Streams that were opened with a previous access token. Each stream stays open until its pending requests are answered. */
@@ -23,7 +27,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
 
   constructor(
     private readonly ports: ClientPorts,
-    private readonly protocol: RequestProtocol<Req, Res>,
+    private readonly protocol: DeclaredProtocol<Req, Res>,
     /** Returns the id of the cluster that this client belongs to. Nodes of other clusters must not execute the client's requests. */
     private readonly clusterId?: () => string | undefined,
     /** Request without an effect. It finds out whether a leader that was down is back, while no call has to wait for that node. */
@@ -37,24 +41,37 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
   }
 
   /** Sends a request and returns the answer. Throws the errors of `Failover.run`. */
-  ask(target: Target, request: Req, call: Call, rules: FailoverRules): Promise<Exclude<Res, ErrorResponse>> {
-    return this.failover.run(target, call, rules, (address, timeoutUs) =>
-      this.askAt(address, request, timeoutUs, call.signal, rules.isPatient === true ? call.deadlineUs : undefined),
+  ask<const R extends Req>(
+    target: Target,
+    request: R,
+    call: Call,
+    { tryTimeoutUs, delivery, isPatient }: TryRules,
+  ): Promise<AnswerTo<R>> {
+    const { effect } = this.declarationOf(request);
+    return this.failover.run(target, call, { effect, tryTimeoutUs, delivery }, (address, timeoutUs) =>
+      this.askAt(address, request, timeoutUs, call.signal, isPatient === true ? call.deadlineUs : undefined),
     );
   }
 
-  /** Sends a request to one node, once. Throws the errors of `RequestStream.request`. */
-  async askAt(
+  /** Sends a request to one node, once. Throws the errors of `RequestStream.request` and `checkAnswer`. */
+  async askAt<const R extends Req>(
     address: string,
-    request: Req,
+    request: R,
     timeoutUs: number,
     signal?: AbortSignal,
     patientUntilUs?: number,
-  ): Promise<Exclude<Res, ErrorResponse>> {
+  ): Promise<AnswerTo<R>> {
     this.closed.throwIfAborted();
     const stream = this.stream(address);
     try {
-      return await stream.request(request, { timeoutUs, patientUntilUs, signal, clusterId: this.clusterId?.() });
+      const answer = await stream.request(request, {
+        timeoutUs,
+        patientUntilUs,
+        signal,
+        clusterId: this.clusterId?.(),
+      });
+      checkAnswer(this.declarationOf(request), request, answer, address);
+      return answer as Message as AnswerTo<R>;
     } finally {
       if (stream.isOpen) this.failover.markUp(address);
       else this.failover.markDown(address);
@@ -66,6 +83,10 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
   close(): void {
     this.failover.close();
     for (const stream of [...this.streams.values(), ...this.retired]) stream.close();
+  }
+
+  private declarationOf(request: Req): RequestDeclaration<Req, Res> {
+    return this.protocol.requests[request.kind as Req['kind']];
   }
 
   private async probe(address: string, request: Req): Promise<void> {

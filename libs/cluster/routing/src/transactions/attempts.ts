@@ -1,0 +1,263 @@
+import { ownedTxnId } from '@synod/access';
+import { invariant } from '@synod/invariant';
+import { checkTransaction, type Footprint, type Write } from '@synod/messages';
+import { rowText } from '@synod/records';
+import {
+  Backoff,
+  type Call,
+  type Cancel,
+  orWithin,
+  SynodError,
+  UNLIMITED,
+  waitFor,
+  type WaitPorts,
+} from '@synod/runtime';
+import { datedTxnId, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
+import { divide } from '../pipeline/divide/footprint-parts';
+import type { SnapshotHold } from '../snapshot-holds';
+import { type Abort, afterAbort, isLastRun, type NextAttempt } from './after-abort';
+import type { AttemptOutcome } from './committer';
+import { commitAtAnchor } from './one-shard-commit';
+import { OutcomeUnknownError } from './outcome-unknown-error';
+import { awaitDeletion, checkNotOutdated, OutdatedRun } from './outdated-run';
+import type { TimeUse } from './time-use';
+import type { Pace } from './traffic';
+import { BufferedTransaction } from './transaction';
+import { TransactionClaims } from './transaction-claims';
+import type { Committed, SharedParts, TransactionOptions } from './transaction-client';
+
+/** Default time limit for asking for an outcome. */
+export const SETTLE_US = 30_000_000;
+
+/** Result of one run of a transaction's function. */
+interface Run<T> {
+  readonly value: T;
+  readonly transaction: BufferedTransaction;
+  readonly footprint: Footprint;
+  /** Time that the function took. */
+  readonly workUs: number;
+}
+
+/** Attempts of one transaction. Each runs the function and commits. A further one begins only if the last is known to have aborted. */
+export class Attempts<T> {
+  private readonly call: Call;
+  private readonly claims: TransactionClaims;
+  private readonly backoff: Backoff;
+  /** Id and anchor. The first attempt with writes chooses them, and later attempts keep them (invariant `one-record-per-transaction`). */
+  private txn: TxnHandle | undefined;
+  private runs = 0;
+  /** Number of commits whose answer was lost. */
+  private settled = 0;
+  private leaveTurnstile: Cancel | undefined;
+
+  /** @param hold first snapshot. Its timestamp is the priority of all attempts, and the lower one wins a conflict. */
+  constructor(
+    private readonly parts: SharedParts,
+    private readonly work: (transaction: BufferedTransaction) => Promise<T>,
+    private readonly options: TransactionOptions,
+    private readonly hold: SnapshotHold,
+    private readonly time: TimeUse,
+    private readonly pace: Pace,
+  ) {
+    const { ports, routing, router, timestamps, traffic } = parts;
+    const beginWait = (): Call => {
+      traffic.leave(pace);
+      return time.limit;
+    };
+    const claimParts = { clock: ports.clock, routing, router, timestamps, turns: traffic.turns };
+    this.claims = new TransactionClaims(claimParts, hold.ts, beginWait, options.mayClaim);
+    this.call = options.call ?? UNLIMITED;
+    this.backoff = new Backoff(router.waits);
+  }
+
+  async untilCommitted(): Promise<Committed<T>> {
+    let committed: Footprint | undefined;
+    try {
+      for (let run: Run<T> | undefined; ;) {
+        run ??= await this.runFunction().catch((error: unknown) => this.afterOutdatedRun(error));
+        if (run === undefined) continue;
+        const { value, footprint, transaction } = run;
+        const attempts = this.claims.attempt;
+        // All reads come from one snapshot, so a transaction without writes is already serializable and needs no commit.
+        if (footprint.writes.length === 0) return { value, attempts, ts: transaction.readTs, settled: this.settled };
+        if (this.hold.lost) throw outlived();
+        const txn = (this.txn ??= await this.chooseHandle(footprint));
+        const ended = await this.tryCommit({ txn, attempt: attempts, priority: this.hold.ts }, run);
+        if (ended.outcome.state === 'aborted') {
+          run = await this.afterRefusal(run, ended);
+          continue;
+        }
+        // The owner may commit under the same id, so a foreign attempt is bad input and must not stop a coordinator.
+        if (this.options.owner !== undefined && ended.outcome.attempt !== attempts) throw idReused();
+        invariant(ended.outcome.attempt === attempts, 'one-attempt-commits', () => `${txn.id}: ${attempts}`);
+        committed = footprint;
+        this.parts.ports.onWrites?.(footprint.writes);
+        return { value, attempts, ts: ended.outcome.commitTs, settled: this.settled, txn };
+      }
+    } finally {
+      this.claims.release(committed);
+      this.leaveTurnstile?.();
+    }
+  }
+
+  /** @throws {OutdatedRun} in place of the function's result or error, if it needs a newer snapshot */
+  private async runFunction(): Promise<Run<T>> {
+    const { call, claims, time, hold } = this;
+    const { ports, router, reader, timestamps, traffic, direct } = this.parts;
+    const readTs =
+      claims.attempt === 1
+        ? hold.ts
+        : (claims.readTs ?? (await traffic.send(this.pace, () => timestamps.nextFor(call))));
+    const startUs = ports.clock.monotonicUs();
+    const transaction = new BufferedTransaction(
+      {
+        read: (...args) => time.waitingFor(traffic.send(this.pace, () => reader.read(...args))),
+        scan: (...args) => time.waitingFor(reader.scan(...args)),
+      },
+      readTs,
+      { call, timeoutUs: time.limit.deadlineUs - startUs },
+      { lock: (keys) => time.waitingFor(claims.lock(keys)), holds: (key) => claims.holds(key) },
+    );
+    time.addRuns(1);
+    try {
+      const value = await callFunction(router.waits, this.work, transaction);
+      return { value, transaction, footprint: transaction.footprint(), workUs: ports.clock.monotonicUs() - startUs };
+    } finally {
+      time.addRuns(-1);
+      transaction.end();
+      if (direct !== undefined) checkNotOutdated(transaction, hold.ts);
+    }
+  }
+
+  private async chooseHandle({ writes }: Footprint): Promise<TxnHandle> {
+    const { parts } = this;
+    const { ports, router } = parts;
+    const call = this.time.limit;
+    await router.ready({ call });
+    const anchor = router.routing.shardOf(anchorKeyOf(writes));
+    if (ports.tokens !== undefined)
+      parts.user ??= (await router.send({ kind: 'identify', shard: anchor }, { call })).user;
+    const id = datedTxnId(this.hold.ts, ports.random.bytes(4).toString('hex'));
+    return { id: ownedTxnId(id, this.options.owner ?? parts.user), anchor };
+  }
+
+  private tryCommit(attempt: TxnAttempt, { footprint, transaction }: Run<T>): AttemptOutcome | Promise<AttemptOutcome> {
+    checkTransaction({ attempt, ...footprint });
+    // A hopeless commit would cost log entries, and its locks would delay the holders of the claims.
+    const mayWithdraw = this.runs === 0 && !isLastRun({ runs: 0, runsMax: this.options.maxAttempts });
+    const contended = mayWithdraw ? transaction.contendedKey() : undefined;
+    if (contended !== undefined) return withdrawn(attempt.attempt, contended);
+    return this.parts.traffic.send(this.pace, () => this.commit(attempt, footprint), 'costly');
+  }
+
+  /** @throws {OutcomeUnknownError} if the answer is lost, and the outcome cannot be found in time */
+  private async commit(attempt: TxnAttempt, footprint: Footprint): Promise<AttemptOutcome> {
+    const { router, committer, ports } = this.parts;
+    try {
+      const parts = divide(router.routing.map, footprint);
+      const atAnchor = parts.size === 1 ? parts.get(attempt.txn.anchor) : undefined;
+      if (atAnchor !== undefined) return await commitAtAnchor(router, attempt, atAnchor, this.time.limit);
+      return await committer.commit(attempt, footprint, this.time.limit);
+    } catch (error) {
+      // Invariant `unknown-is-never-reported-as-aborted`: if the transaction may have committed, ask for its outcome instead of running it
+      // again.
+      if (!(error instanceof SynodError) || error.kind !== 'outcome-unknown') throw error;
+      this.settled++;
+      ports.log.debug('the answer to a commit was lost; asking for its outcome', { txn: attempt.txn.id });
+      const call = orWithin(this.call, ports.clock, this.options.settleUs ?? SETTLE_US);
+      return await committer.outcome(attempt.txn, attempt.attempt, call).catch((failure: unknown) => {
+        throw failure instanceof SynodError ? new OutcomeUnknownError(attempt.txn, attempt.attempt, error) : failure;
+      });
+    }
+  }
+
+  /** Ends the present attempt with its claims, and returns the decision about the next one. */
+  private abort(abort: Abort): NextAttempt {
+    const { claims, runs, options } = this;
+    const next = afterAbort(
+      { attempt: claims.attempt, runs, runsMax: options.maxAttempts, hasClaims: claims.areSupported },
+      abort,
+    );
+    this.runs = next.runs;
+    claims.release();
+    return next;
+  }
+
+  /** @throws `error` unless it is an `OutdatedRun` */
+  private async afterOutdatedRun(error: unknown): Promise<undefined> {
+    const { direct } = this.parts;
+    if (!(error instanceof OutdatedRun) || direct === undefined) throw error;
+    // The claims end first. The deletion may be a transaction, which would wait for them.
+    const { action } = this.abort({ kind: 'outdated', expiredKeyCount: error.expiredKeys.length });
+    await awaitDeletion(direct, error.expiredKeys, this.hold.ts, this.backoff, this.time.limit);
+    if (action === 'give-up') throw new SynodError('conflict', error.message);
+  }
+
+  /** Waits until the next attempt may begin. Returns the run if that attempt can commit it again. */
+  private async afterRefusal(run: Run<T>, ended: AttemptOutcome): Promise<Run<T> | undefined> {
+    const { claims, time } = this;
+    const { ports, router, traffic } = this.parts;
+    const { attempt } = claims;
+    const { action, pauses, queuesAt } = this.abort({ kind: 'refused', footprint: run.footprint, key: ended.key });
+    if (action === 'give-up') throw aborted(ended, attempt);
+    traffic.leave(this.pace);
+    if (pauses) await this.backoff.pause(time.limit);
+    if (queuesAt !== undefined) {
+      claims.learn({ ...run, scanned: run.transaction.scanned, key: queuesAt, anchor: this.txn?.anchor });
+      try {
+        this.leaveTurnstile ??= await traffic.contended.of(queuesAt.toString('latin1')).enter(time.limit);
+      } catch (error) {
+        throw this.call.signal?.aborted === true || router.closed.aborted ? error : aborted(ended, attempt);
+      }
+    }
+    await claims.queue();
+    if (ports.clock.monotonicUs() >= time.limit.deadlineUs) throw aborted(ended, attempt);
+    if (ended.conflict) time.retryAfterConflict(ended.reason);
+    return action === 'commit-again' ? run : undefined;
+  }
+}
+
+/** Calls the function of a transaction, and waits for it no longer than the transaction's call allows. */
+export function callFunction<T>(
+  ports: WaitPorts,
+  work: (transaction: BufferedTransaction) => Promise<T>,
+  transaction: BufferedTransaction,
+): Promise<T> {
+  transaction.call.signal?.throwIfAborted();
+  return waitFor(ports, transaction.call, Promise.resolve(work(transaction)), "the transaction's function");
+}
+
+/**
+ * Returns the key whose shard becomes the anchor. An increment comes first: the anchor takes no lock, so many transactions can add to a
+ * popular counter in one log entry.
+ * @param writes at least one write, in key order
+ */
+export function anchorKeyOf(writes: readonly Write[]): Buffer {
+  const [smallest] = writes as readonly [Write];
+  return (writes.find(({ by }) => by !== undefined) ?? smallest).key;
+}
+
+/** Returns the outcome of an attempt that was not sent to any shard. */
+function withdrawn(attempt: number, key: Buffer): AttemptOutcome {
+  const reason = `another transaction has claimed ${rowText(key) ?? `key ${JSON.stringify(key.toString())}`}`;
+  return { outcome: { state: 'aborted', attempt }, conflict: true, reason, key };
+}
+
+function outlived(): SynodError {
+  return new SynodError('expired', 'the transaction has outlived its snapshot, and nothing was written; run it again');
+}
+
+function idReused(): SynodError {
+  return new SynodError(
+    'outcome-unknown',
+    'another request has committed under the id of this transaction; read the keys to see the result',
+  );
+}
+
+function aborted({ conflict, reason }: AttemptOutcome, attempts: number): SynodError {
+  const times = attempts === 1 ? 'once' : `${attempts} times`;
+  return new SynodError(
+    conflict ? 'conflict' : 'unavailable',
+    `the transaction was tried ${times} and aborted: ${reason}`,
+  );
+}

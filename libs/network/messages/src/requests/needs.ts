@@ -1,0 +1,31 @@
+import type { Mutation } from '../mutation';
+import { isWithinOneTag } from '../span';
+import { expires, type Footprint } from '../transaction';
+import type { Need } from './declaration';
+
+export const COLLECTION: Need = { feature: 'ordered-span', name: 'a collection' };
+const RENEWAL: Need = { feature: 'key-deadlines', name: 'a renewal' };
+const TIME_TO_LIVE: Need = { feature: 'time-to-live', name: 'a time to live' };
+
+export function needOfMutations({ mutations }: { readonly mutations: readonly Mutation[] }): Need | undefined {
+  let need: Need | undefined;
+  for (const { kind, ttlMs } of mutations) {
+    if (kind === 'conditional') return COLLECTION;
+    if (kind === 'renew') need = RENEWAL;
+    else if (ttlMs !== undefined) need ??= TIME_TO_LIVE;
+  }
+  return need;
+}
+
+export function needOfFootprint({ ranges, writes }: Footprint): Need | undefined {
+  if (!ranges.every(isWithinOneTag))
+    return { feature: 'ranges-across-shards', name: 'a scan beyond one hash tag in a transaction that writes' };
+  if (writes.some(({ by }) => by !== undefined))
+    return { feature: 'increments-in-transactions', name: 'an increment in a transaction' };
+  return writes.some(expires) ? { feature: 'key-deadlines', name: 'a time to live in a transaction' } : undefined;
+}
+
+/** Returns the message with which both sides refuse a request during an upgrade. */
+export function upgradeAdvice({ name }: Need): string {
+  return `${name} needs a finished upgrade; run "synod upgrade finalize"`;
+}

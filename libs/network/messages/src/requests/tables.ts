@@ -1,0 +1,137 @@
+import type { CoordinatorRequest, CoordinatorResponse } from '../coordinator';
+import type { QueueRequest, QueueResponse } from '../dispatch';
+import { checkedKeysOf, mutationBytes, writesOf } from '../mutation';
+import type { TimestampRequest, TimestampResponse } from '../oracle';
+import type { StorageRequest, StorageResponse } from '../storage';
+import type { Footprint } from '../transaction';
+import { type WatchedKeys, watchedRange } from '../watch';
+import type { Message, RequestDeclaration, RequestTable, TouchedKeys } from './declaration';
+import { COLLECTION, needOfFootprint, needOfMutations } from './needs';
+
+const BY_KEYS: TouchedKeys<{ readonly keys: readonly Buffer[] }> = { reads: ({ keys }) => keys };
+const BY_RANGE: TouchedKeys<{ readonly start: Buffer; readonly end: Buffer }> = { scans: (range) => [range] };
+const BY_WATCHED_KEYS: TouchedKeys<{ readonly keys: WatchedKeys }> = {
+  reads: ({ keys }) => (keys.isPrefix ? [] : [keys.key]),
+  scans: ({ keys }) => (keys.isPrefix ? [watchedRange(keys)] : []),
+};
+
+const VOTE: Omit<RequestDeclaration<Footprint, StorageResponse>, 'answers'> = {
+  effect: 'idempotent',
+  needs: needOfFootprint,
+  keys: {
+    reads: ({ reads }) => reads.map(({ key }) => key),
+    scans: ({ ranges }) => ranges,
+    writes: ({ writes }) => writes,
+  },
+  writtenBytes: ({ writes }) => writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0),
+};
+
+export const STORAGE_REQUESTS = {
+  get: { effect: 'read', answers: ['got'], keys: BY_KEYS },
+  'get-recent': { effect: 'read', answers: ['got-recent'], keys: BY_KEYS },
+  read: {
+    effect: 'read',
+    answers: ['read'],
+    accepts: ({ keys }, answer) => 'values' in answer && answer.values.length === keys.length,
+    keys: BY_KEYS,
+  },
+  scan: {
+    effect: 'read',
+    answers: ['scan', 'packed'],
+    accepts: ({ packed }, { kind }) => packed === true || kind === 'scan',
+    keys: BY_RANGE,
+  },
+  list: {
+    effect: 'read',
+    answers: ['listed'],
+    // Before the upgrade, a sender reads forwards with `scan`.
+    needs: ({ reverse }) => (reverse ? { feature: 'lists', name: 'a list in reverse' } : undefined),
+    keys: BY_RANGE,
+  },
+  survey: { effect: 'read', answers: ['surveyed'], keys: BY_RANGE },
+  changes: {
+    effect: 'read',
+    answers: ['changes'],
+    needs: () => ({ feature: 'watches', name: 'a watch' }),
+    keys: BY_WATCHED_KEYS,
+  },
+  mutate: {
+    effect: 'idempotent',
+    answers: ['mutated'],
+    needs: needOfMutations,
+    keys: { reads: ({ mutations }) => checkedKeysOf(mutations), writes: ({ mutations }) => writesOf(mutations) },
+    writtenBytes: ({ mutations }) => mutations.reduce((sum, each) => sum + mutationBytes(each), 0),
+  },
+  prepare: { ...VOTE, answers: ['prepared', 'conflict', 'record'] },
+  'commit-one-phase': { ...VOTE, answers: ['record', 'conflict'] },
+  decide: { effect: 'idempotent', answers: ['record'] },
+  status: { effect: 'read', answers: ['record'] },
+  resolve: { effect: 'idempotent', answers: ['resolved'] },
+  // The next three change no data, so a lost answer leaves no outcome in doubt.
+  claim: { effect: 'read', answers: ['claimed'], needs: () => ({ feature: 'claims', name: 'a claim' }) },
+  release: { effect: 'read', answers: ['released'] },
+  'found-span': {
+    effect: 'read',
+    answers: ['span-founded'],
+    needs: () => COLLECTION,
+    keys: { writes: ({ key }) => [{ key, value: undefined }] },
+  },
+  inherit: {
+    effect: 'idempotent',
+    answers: ['inherited'],
+    needs: () => ({ feature: 'splits', name: 'a split' }),
+    writtenBytes: ({ command }) => command.length,
+  },
+  attest: { effect: 'read', answers: ['attestations'] },
+  'read-index': { effect: 'read', answers: ['read-index'] },
+  hold: { effect: 'idempotent', answers: ['held'] },
+  'raise-floor': { effect: 'idempotent', answers: ['floor'] },
+  digest: { effect: 'read', answers: ['digest'] },
+  expel: { effect: 'idempotent', answers: ['expelled'] },
+  'show-dispute': { effect: 'read', answers: ['dispute'] },
+  'settle-dispute': { effect: 'idempotent', answers: ['settling'] },
+  identify: { effect: 'read', answers: ['identity'] },
+  ping: { effect: 'read', answers: ['pong'] },
+} as const satisfies RequestTable<StorageRequest, StorageResponse>;
+
+export const COORDINATOR_REQUESTS = {
+  begin: { effect: 'read', answers: ['begun'] },
+  commit: { effect: 'once', answers: ['outcome'], needs: needOfFootprint },
+  outcome: { effect: 'idempotent', answers: ['outcome'] },
+} as const satisfies RequestTable<CoordinatorRequest, CoordinatorResponse>;
+
+export const ORACLE_REQUESTS = {
+  // A lost timestamp does no harm, so the request counts as a read.
+  timestamps: { effect: 'read', answers: ['timestamps'] },
+  attest: { effect: 'read', answers: ['attestation'] },
+} as const satisfies RequestTable<TimestampRequest, TimestampResponse>;
+
+export const QUEUE_REQUESTS = {
+  take: { effect: 'read', answers: ['offers'] },
+  count: { effect: 'read', answers: ['counted'] },
+} as const satisfies RequestTable<QueueRequest, QueueResponse>;
+
+type OfKind<Res, Kind> = Kind extends string ? Extract<Res, { readonly kind: Kind }> : never;
+type Declared<Table extends Record<string, { readonly answers: readonly string[] }>, Res, R extends Message> = OfKind<
+  Res,
+  Table[R['kind']]['answers'][number]
+>;
+
+/** Type of the answer to a request of any of the four protocols. */
+export type AnswerTo<R extends Message> = R extends StorageRequest
+  ? Exclude<
+      Declared<typeof STORAGE_REQUESTS, StorageResponse, R>,
+      'packed' extends keyof R ? never : { kind: 'packed' }
+    >
+  : R extends CoordinatorRequest
+    ? Declared<typeof COORDINATOR_REQUESTS, CoordinatorResponse, R>
+    : R extends TimestampRequest
+      ? Declared<typeof ORACLE_REQUESTS, TimestampResponse, R>
+      : Declared<typeof QUEUE_REQUESTS, QueueResponse, R>;
+
+export type RequestOf<K extends StorageRequest['kind']> = Extract<StorageRequest, { readonly kind: K }>;
+
+/** Returns the declaration of a request's kind. Its functions must be called with that request only. */
+export function declarationOf(request: StorageRequest): RequestDeclaration<StorageRequest, StorageResponse> {
+  return STORAGE_REQUESTS[request.kind] as RequestDeclaration<StorageRequest, StorageResponse>;
+}
