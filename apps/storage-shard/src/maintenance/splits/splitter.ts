@@ -10,23 +10,23 @@
 //   7. purge     the parent deletes the moved rows and the journal                                     parent's log
 //
 // The moving keys pause from 4 to 6. No step is ever undone, each may be repeated, and the leader remembers nothing that the two logs and
-// the descriptor do not tell its successor.
+// the descriptor do not tell its successor. From 3 on, `nextStep` chooses the step.
 // Source: the chunk migration of MongoDB (clone, catch up, critical section), with the list of changes kept in the replicated state.
 import type { Span } from '@synod/messages';
 import { publishSplit, type SpanPlacement } from '@synod/metadata';
-import { noSpace } from '@synod/routing';
 import { type Cancel, type PointSnapshot, SynodError, withSnapshotOf } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardHost } from '../../leader/shard-host';
 import { encodeCommand } from '../../state/commands';
 import { reachesInto } from '../../state/splits/ownership';
-import { decodeSpanRow, type SpanRow, type Split } from '../../state/splits/span-row';
+import { decodeSpanRow, type Progress, type SpanRow, type Split } from '../../state/splits/span-row';
 import type { Inheritance, SplitStep } from '../../state/splits/split-steps';
 import type { BackgroundTask } from '../background-task';
 import type { ConsistencyChecks } from '../consistency/consistency-checks';
 import type { TaskNode } from '../replicas/shard-replicas';
 import { type LedShard, LedShards } from './led-shard';
 import { MovingRows } from './moving-rows';
+import { type ChildView, type NextStep, nextStep } from './next-step';
 import { changedRows, copiedRows, leftoverRows } from './parent-rows';
 
 /** Longest time for which new transactions are held back, so that those with locks in the moving span can end. */
@@ -91,18 +91,49 @@ export class Splitter implements BackgroundTask {
       void this.runs.run(host, (led) => this.split(led, child));
   }
 
+  /** Takes steps until the split has ended or must wait for a later tick. */
   private async split(led: LedShard, child: SpanPlacement): Promise<void> {
-    const { stateMachine: state, parts } = led.host;
+    const { stateMachine: state, leadership, parts } = led.host;
     if (state.ownership.split === undefined) await this.begin(led, child);
-    if (state.ownership.split?.child !== child.shard) return;
-    if (state.ownership.split.phase !== 'purging') {
-      if (!(await this.handOver(led, child.shard))) return;
-      parts.ports.probes.sometimes('split-handed-over');
-      await publishSplit(this.node.options.coordination, child);
-      parts.ports.probes.sometimes('split-published');
-      parts.ports.log.info('a shard has split', { shard: parts.shard, child: child.shard });
+    let answer: ChildView | undefined;
+    while (state.ownership.split?.child === child.shard) {
+      const { split } = state.ownership;
+      const step = this.next(led, split, answer);
+      switch (step.kind) {
+        case 'ask-child':
+          answer = { row: await send(led, child.shard) };
+          break;
+        case 'copy':
+          answer = { row: await this.copy(led, split, step.from) };
+          break;
+        case 'send-changes': {
+          const row = await send(led, child.shard, changedRows(led.host, split, step.from));
+          answer = { row, changesAsOf: split.journalCount };
+          break;
+        }
+        case 'commit':
+          if (!(await this.commit(led, split))) return;
+          break;
+        case 'publish':
+          parts.ports.probes.sometimes('split-handed-over');
+          await publishSplit(this.node.options.coordination, child);
+          parts.ports.probes.sometimes('split-published');
+          parts.ports.log.info('a shard has split', { shard: parts.shard, child: child.shard });
+          return this.purge(led, child.shard);
+        case 'purge':
+          return this.purge(led, child.shard);
+        case 'confirm-leadership':
+          return leadership.barrier();
+        case 'wait':
+          return parts.ports.log.debug('a split was interrupted', { shard: parts.shard, reason: step.reason });
+      }
     }
-    await this.purge(led, child.shard);
+  }
+
+  private next(led: LedShard, split: Split, child: ChildView | undefined): NextStep {
+    led.check();
+    const isDisputed = led.host.stateMachine.dispute !== undefined;
+    return nextStep({ split, isDisputed, isChildFull: this.node.routing.fullNodeOf(split.child) !== undefined }, child);
   }
 
   private async begin(led: LedShard, { shard: child, start, end }: SpanPlacement): Promise<void> {
@@ -122,55 +153,28 @@ export class Splitter implements BackgroundTask {
     parts.ports.log.info('a split has begun', { shard: parts.shard, child });
   }
 
-  /** Copies, commits and hands over. Returns false if transactions have kept the span locked. */
-  private async handOver(led: LedShard, child: ShardId): Promise<boolean> {
-    const { host } = led;
-    for (let progress = await send(led, child); progress.kind === 'receiver';) {
-      const split = this.sendable(led);
-      // Only another leader can have sent newer rows. The barrier makes this one notice.
-      if (progress.asOf > split.journalCount) return host.leadership.barrier().then(() => false);
-      if (progress.nextRow !== undefined) {
-        progress = await this.copy(led, split, progress);
-        continue;
-      }
-      progress = await send(led, child, changedRows(host, split, progress));
-      const hasCaughtUp = progress.kind === 'receiver' && progress.journalCount >= split.journalCount;
-      if (hasCaughtUp && split.phase === 'copying' && !(await this.commit(led, split))) return false;
-    }
-    return true;
-  }
-
   /**
    * Sends the rest of the span's rows, as they are now. The journal names all later changes. A copy that saw them too would chase growing
    * keys, and send them twice.
    */
-  private copy(led: LedShard, split: Split, from: SpanRow): Promise<SpanRow> {
+  private copy(led: LedShard, split: Split, from: Progress): Promise<SpanRow> {
     const { store, keys } = led.host.stateMachine.rows;
+    const { shard, ports } = led.host.parts;
     return withSnapshotOf(store, keys.whole, async (snapshot) => {
       const moment = { snapshot, split, moving: movingRows(led, snapshot, split.span) };
-      let progress = from;
-      while (progress.kind === 'receiver' && progress.nextRow !== undefined && progress.asOf <= split.journalCount) {
-        this.sendable(led);
-        const step = await copiedRows(led.host, moment, progress, led.nextScale());
-        progress = step.rows.length === 0 ? step.next : await send(led, split.child, step);
+      for (let progress = from; ;) {
+        const copied = await copiedRows(led.host, moment, progress, led.nextScale());
+        const row = copied.rows.length === 0 ? copied.next : await send(led, split.child, copied);
         await led.rest();
+        const step = this.next(led, split, { row });
+        if (step.kind === 'send-changes') ports.log.info('a split has copied its rows', { shard, child: split.child });
+        if (step.kind !== 'copy') return row;
+        progress = step.from;
       }
-      led.host.parts.ports.log.info('a split has copied its rows', { shard: led.host.parts.shard, child: split.child });
-      return progress;
     });
   }
 
-  /** Returns the split as it stands. @throws {SynodError} if no rows may be sent now */
-  private sendable(led: LedShard): Split {
-    led.check();
-    const { ownership, dispute } = led.host.stateMachine;
-    const split = ownership.split as Split;
-    if (dispute !== undefined) throw new SynodError('disputed', 'the replicas of the shard differ');
-    const fullNode = split.phase === 'copying' ? this.node.routing.fullNodeOf(split.child) : undefined;
-    if (fullNode !== undefined) throw noSpace(split.child, fullNode);
-    return split;
-  }
-
+  /** Gives the span up. Returns false if transactions have kept it locked. */
   private async commit(led: LedShard, { child, span }: Split): Promise<boolean> {
     const { gate, stateMachine: state, parts } = led.host;
     const { clock, probes } = parts.ports;
