@@ -3,6 +3,7 @@ import type { ScanRange } from '@synod/routing';
 import { type Clock, type Log, type Probes, SynodError, type Timers, type Tracer } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { Gate } from './gate/gate';
+import { GuardedRows } from './gate/guarded-rows';
 import { DisputeKeeper } from './dispute-keeper';
 import { KeyExpiry } from './writes/key-expiry';
 import { DigestingMachine } from '../state/digesting-machine';
@@ -64,6 +65,9 @@ export interface ShardHostParts {
   readonly options?: Partial<ShardHostOptions>;
 }
 
+/** Replica as a request sees it. The stored rows are reachable only through `rows`, so a request cannot forget their check. */
+export type RequestHost = Omit<ShardHost, 'stateMachine'> & { readonly stateMachine: Omit<ShardStateMachine, 'rows'> };
+
 /** Replica of one shard on this node. As a follower, it serves only reads that allow stale values. */
 export class ShardHost {
   readonly stateMachine: ShardStateMachine;
@@ -77,6 +81,7 @@ export class ShardHost {
   readonly pipeline: WritePipeline;
   readonly resolves: LazyResolves;
   readonly gate: Gate;
+  readonly rows: GuardedRows;
   readonly gc: GcRequests;
   readonly reads: ShardReads;
   readonly mutations: ShardMutations;
@@ -106,16 +111,18 @@ export class ShardHost {
       parts.roundTripUs,
     );
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
-    const { pipeline, recovery, resolves } = this;
-    this.gate = new Gate(state, leadership, { pipeline, recovery, resolves }, options, ports);
+    this.rows = new GuardedRows(shard, state);
+    const { rows, pipeline, recovery, resolves } = this;
+    this.gate = new Gate(state, leadership, { rows, pipeline, recovery, resolves }, options, ports);
     this.expiry = new KeyExpiry(state, pipeline, this.gate, parts, ports);
     this.gc = new GcRequests(state, leadership, timestamps, parts.retentionMs);
     this.collector = new ShardCollector(state, leadership, parts.flow, options, ports);
-    this.reads = new ShardReads(shard, state, leadership, this.gate, this.expiry, options, ports);
-    this.replicaReads = new ReplicaReads(shard, state, leadership, router, this.expiry.due, parts.recentGets, ports);
+    this.reads = new ShardReads(shard, state, rows, leadership, this.gate, this.expiry, options, ports);
+    const { due } = this.expiry;
+    this.replicaReads = new ReplicaReads(shard, rows, state.locks, leadership, router, due, parts.recentGets, ports);
     this.changes = new ShardChanges(shard, state, this.gate, ports.probes);
     this.mutations = new ShardMutations(this.expiry, this.gate, options, ports);
-    this.prepares = new ShardPrepares(state, leadership, pipeline, this.gate, this.expiry, ports);
+    this.prepares = new ShardPrepares(rows, leadership, pipeline, this.gate, this.expiry, ports);
     this.load = new ShardLoad(ports.clock, options.loadPeriodUs);
     state.memory.listener = {
       written: (key, ts) => parts.watches.written(shard, key, ts, leadership.leads),

@@ -3,7 +3,7 @@ import type { Group } from '@synod/groups';
 import type { Mutation, StorageRequest, StorageResponse, Write } from '@synod/messages';
 import type { Caller, Demand, Work } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ShardHost } from '../leader/shard-host';
+import type { RequestHost } from '../leader/shard-host';
 import type { NodeWatches } from './watches/node-watches';
 
 export type Kind = StorageRequest['kind'];
@@ -64,8 +64,8 @@ export interface ShardRequest<K extends Kind> extends Facts<RequestOf<K>> {
    * Throws `invalid-argument` for a malformed request.
    * @returns the size of a write, which the write pipeline must then admit
    */
-  readonly validate?: (request: RequestOf<K>, host: ShardHost) => number | void;
-  readonly run: (host: ShardHost, request: RequestOf<K>, work: Work) => Answer;
+  readonly validate?: (request: RequestOf<K>, host: RequestHost) => number | void;
+  readonly run: (host: RequestHost, request: RequestOf<K>, work: Work) => Answer;
 }
 
 /** Request that concerns the node, or several of its shards. */
@@ -79,7 +79,7 @@ export type Declaration<K extends Kind> = ShardRequest<K> | NodeRequest<K>;
 
 /** Parts of a storage node that requests use. */
 export interface RequestNode {
-  readonly replicas: { readonly hosts: ReadonlyMap<ShardId, ShardHost> };
+  readonly replicas: { readonly hosts: ReadonlyMap<ShardId, RequestHost> };
   readonly groups: ReadonlyMap<ShardId, Pick<Group<unknown>, 'status'>>;
   readonly watches: NodeWatches;
   readonly dispatch: { checkWatch(request: RequestOf<'changes'>): Promise<void> | undefined };
@@ -88,5 +88,5 @@ export interface RequestNode {
   readonly withdrawal: { expel(request: RequestOf<'expel'>): Answer };
   foundSpan(): Promise<void>;
   /** @throws {SynodError} `not-leader` if the node has no replica of the shard */
-  hostOf(shard: ShardId): ShardHost;
+  hostOf(shard: ShardId): RequestHost;
 }

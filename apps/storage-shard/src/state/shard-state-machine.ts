@@ -100,7 +100,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   sessions = new Sessions();
   /** Rows that the shard must not serve or change; undefined while no dispute is open. */
   dispute: Dispute | undefined;
-  ownership: Ownership;
+  ownership = new Ownership();
   private readonly beganWithDuplicates: boolean;
   private readonly events: LockEvent[] = [];
   /** Rows that `preload` has read for the next `load`. */
@@ -114,7 +114,6 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     /** Store version in which the cluster was created. The default is safe for a reader: it loses no version of an older layout. */
     initialStoreVersion = STORE_VERSION,
   ) {
-    this.ownership = new Ownership(shard);
     this.beganWithDuplicates = !storeSupports(initialStoreVersion, 'begins-in-current-layout');
   }
 
@@ -359,7 +358,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   private loadSpan(stored: Buffer | undefined): void {
-    this.ownership = new Ownership(this.shard, stored && decodeSpanRow(stored));
+    this.ownership = new Ownership(stored && decodeSpanRow(stored));
     const span = this.ownership.owner?.span;
     this.keys.versions.window = span && windowOf(span);
   }

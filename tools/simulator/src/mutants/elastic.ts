@@ -40,7 +40,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     area: 'elastic',
     breaks: 'A removed replica answers no read.',
     file: 'apps/storage-shard/src/maintenance/replicas/shard-replicas.ts',
-    find: 'host.reads.retire();',
+    find: 'host.rows.retire();',
     replace: '',
     test: {
       file: 'apps/storage-shard/src/maintenance/moves/moves.sim.spec.ts',

@@ -85,8 +85,8 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     area: 'healing',
     breaks: 'A get fails for a disputed key.',
     file: 'apps/storage-shard/src/leader/reads/reads.ts',
-    find: 'if (wait) await this.gate.awaitIntents(names, horizon);\n    this.state.dispute?.checkKeys(names);',
-    replace: 'if (wait) await this.gate.awaitIntents(names, horizon);',
+    find: 'const values = this.rows.read({ keys },',
+    replace: 'const values = this.rows.read(this.state.dispute ? {} : { keys },',
     test: {
       file: 'apps/storage-shard/src/leader/reads/reads.spec.ts',
       title: 'a leader rejects a get of a disputed key, and answers for other keys',
@@ -105,8 +105,8 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     area: 'healing',
     breaks: 'A get with an age limit fails for a disputed key.',
     file: 'apps/storage-shard/src/leader/reads/replica-reads.ts',
-    find: 'dispute?.checkKeys(keys.map(keyText));',
-    replace: '',
+    find: 'const stored = this.rows.read({ keys },',
+    replace: 'const stored = this.rows.read(this.rows.state.dispute ? {} : { keys },',
     test: {
       file: 'apps/storage-shard/src/leader/reads/replica-reads.spec.ts',
       title: 'a follower rejects a get of a disputed key',

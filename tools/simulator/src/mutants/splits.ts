@@ -73,8 +73,8 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     name: 'parent-reads-a-moved-key',
     area: 'splits',
     breaks: 'A read checks the owner of its keys.',
-    file: 'apps/storage-shard/src/state/splits/ownership.ts',
-    find: '!keys.every((key) => this.holds(key))',
+    file: 'apps/storage-shard/src/leader/gate/guarded-rows.ts',
+    find: '!ownership.holds(key)',
     replace: 'false',
   },
   {
@@ -102,8 +102,8 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     name: 'range-ignores-the-epoch',
     area: 'splits',
     breaks: 'A shard refuses a list or a watch of a client that has missed its split.',
-    file: 'apps/storage-shard/src/state/splits/ownership.ts',
-    find: 'if (epoch < own) throw hasSplit(this.shard);',
+    file: 'apps/storage-shard/src/leader/gate/guarded-rows.ts',
+    find: 'if (epoch < ownership.epoch) throw hasSplit(this.shard);',
     replace: '',
   },
   {

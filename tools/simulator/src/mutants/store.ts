@@ -14,7 +14,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'A transaction commits only if its scanned ranges still have the same rows.',
     file: 'apps/storage-shard/src/leader/writes/prepares.ts',
-    find: 'await isUnchanged(this.state.rows, range)',
+    find: 'isUnchanged(rows, range)',
     replace: 'true',
   },
   {
@@ -86,7 +86,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'A replica does not return the value under an intent.',
     file: 'apps/storage-shard/src/leader/reads/replica-reads.ts',
-    find: 'locks.intent(keyText(key)) !== undefined',
+    find: 'this.locks.intent(keyText(key)) !== undefined',
     replace: 'false',
   },
   {

@@ -4,10 +4,8 @@ import {
   covers,
   type Key,
   type Lock,
-  type PrepareOutcome,
   type Refusal,
   type Timestamp,
-  validate,
   waitOrDie,
   type Work,
 } from '@synod/two-phase-commit';
@@ -21,14 +19,12 @@ import type { ShardHostOptions } from '../options';
 import type { WritePipeline } from '../pipeline/write-pipeline';
 import type { LazyResolves } from '../recovery/lazy-resolves';
 import type { Recovery } from '../recovery/recovery';
+import type { GuardedRows, VoteOutcome } from './guarded-rows';
 import { type Place, LockWaits } from './lock-waits';
 import { ShardClaims } from './shard-claims';
 
 /** Attempt of a transaction that asks for a vote. `alone` is set if it uses no other shard. */
 type Voter = Pick<Work<Update>, 'attempt'> & { readonly alone: boolean };
-
-/** Result of a logged request for a vote. It is `moved` if a split has taken some of its keys. */
-export type VoteOutcome = PrepareOutcome | { readonly kind: 'moved' };
 
 /** Refusal of a vote in favour of an older request. */
 export interface Yielded {
@@ -56,9 +52,10 @@ export class Gate {
   private closed: { readonly span: Span; readonly reopened: Promise<unknown> } | undefined;
 
   constructor(
-    private readonly state: ShardStateMachine,
+    private readonly state: Omit<ShardStateMachine, 'rows'>,
     private readonly leadership: Leadership,
     private readonly parts: {
+      readonly rows: GuardedRows;
       readonly pipeline: WritePipeline;
       readonly recovery: Recovery;
       readonly resolves: LazyResolves;
@@ -160,11 +157,7 @@ export class Gate {
     try {
       for (;;) {
         if (this.closed !== undefined && reachesInto(this.closed.span, locksOf(work))) await this.closed.reopened;
-        // The rows of a moved key are outdated or gone, and must not decide a vote.
-        if (!this.state.ownership.admits(work)) return { kind: 'moved' };
-        this.state.dispute?.checkWork(work);
-        // A refusal or a repeat is answered from the applied state, without a log entry.
-        const known = validate(this.state.rows, work);
+        const known = this.parts.rows.knownVote(work);
         // A vote never waits for a claim: the claim's holder may be reading a key that this attempt has locked elsewhere.
         const claimed = known === undefined ? this.claims.blocking(work) : undefined;
         if (claimed !== undefined) return { kind: 'yielded', to: 'claim', key: claimed };
@@ -203,6 +196,7 @@ export class Gate {
     const giveUpUs = clock.monotonicUs() + waitUs;
     for (const key of keys) {
       for (let lock = lockOf(key); lock !== undefined; lock = lockOf(key)) {
+        // The lock on a disputed key may last until the settlement.
         this.state.dispute?.checkKeys([key]);
         if (clock.monotonicUs() >= giveUpUs) return key;
         probes.sometimes(probe);

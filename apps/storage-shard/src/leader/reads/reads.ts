@@ -11,7 +11,7 @@ import { KEY_COST_BYTES, type Probes, SynodError, type Work, successor } from '@
 import type { ScanPage, Version } from '@synod/store';
 import type { Key, Timestamp, ShardId } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
-import type { Dispute } from '../../state/disputes/dispute';
+import type { GuardedRows } from '../gate/guarded-rows';
 import { snapshotExpired } from '../gc/gc-requests';
 import { keyText } from '../../state/rows/key-text';
 import type { ShardRowsReader, ShardRows } from '../../state/rows/shard-rows';
@@ -52,11 +52,10 @@ export interface RangeRead {
  * read waits for that write. A read never waits for later writes, so writers cannot starve readers.
  */
 export class ShardReads {
-  private retired = false;
-
   constructor(
     private readonly shard: ShardId,
-    private readonly state: ShardStateMachine,
+    private readonly state: Pick<ShardStateMachine, 'locks' | 'limits'>,
+    private readonly rows: GuardedRows,
     private readonly leadership: Leadership,
     private readonly gate: Gate,
     private readonly expiry: KeyExpiry,
@@ -76,12 +75,8 @@ export class ShardReads {
     if (slice !== undefined) await slice;
     const horizon = this.gate.newestIntentTs(names);
     if (wait) await this.gate.awaitIntents(names, horizon);
-    this.state.dispute?.checkKeys(names);
-    this.state.ownership.checkKeys(keys);
-    const values = newestValues(
-      this.state.rows,
-      keys,
-      (_, index) => this.gate.intentAtOrBelow(names[index] as Key, horizon) !== undefined,
+    const values = this.rows.read({ keys }, ({ rows }) =>
+      newestValues(rows, keys, (_, index) => this.gate.intentAtOrBelow(names[index] as Key, horizon) !== undefined),
     );
     const isDue = (found: NewestValue | undefined): boolean =>
       found !== 'locked' && this.expiry.due.seemsOver(found?.deadline);
@@ -102,29 +97,28 @@ export class ShardReads {
     const names = keys.map(keyText);
     const lead = await this.gate.catchUp((latched) => names.some((key) => latched.has(key)), attested);
     await this.gate.awaitIntents(names, readTs);
-    this.state.dispute?.checkKeys(names);
-    let bytes = 0;
-    let sliceBytes = Infinity;
-    const values: (Version & { claimed?: true })[] = [];
-    for (const key of keys) {
-      if (sliceBytes >= SLICE_BYTES) {
-        sliceBytes = 0;
-        const slice = this.slice(work);
-        if (slice !== undefined) await slice;
+    return this.rows.read({ keys }, async (state): Promise<StorageResponse> => {
+      let bytes = 0;
+      let sliceBytes = Infinity;
+      const values: (Version & { claimed?: true })[] = [];
+      for (const key of keys) {
+        if (sliceBytes >= SLICE_BYTES) {
+          sliceBytes = 0;
+          const slice = this.slice(work);
+          if (slice !== undefined) await slice;
+        }
+        let found: Version = state.rows.newest(key) ?? NEVER_WRITTEN;
+        if (found.version > readTs) found = (await state.rows.readAt(key, readTs)) ?? NEVER_WRITTEN;
+        if (found.deadline !== undefined && found.deadline <= readTs) this.expiry.due.reached(found.deadline);
+        sliceBytes += KEY_COST_BYTES + (found.value?.length ?? 0);
+        bytes += found.value?.length ?? 0;
+        if (bytes > TRANSACTION_BYTES_MAX)
+          throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
+        this.checkRetained(readTs);
+        values.push(this.gate.claims.isClaimed(names[values.length] as Key) ? { ...found, claimed: true } : found);
       }
-      let found: Version = this.state.rows.newest(key) ?? NEVER_WRITTEN;
-      if (found.version > readTs) found = (await this.state.rows.readAt(key, readTs)) ?? NEVER_WRITTEN;
-      if (found.deadline !== undefined && found.deadline <= readTs) this.expiry.due.reached(found.deadline);
-      sliceBytes += KEY_COST_BYTES + (found.value?.length ?? 0);
-      bytes += found.value?.length ?? 0;
-      if (bytes > TRANSACTION_BYTES_MAX)
-        throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
-      this.checkRetained(readTs);
-      values.push(this.gate.claims.isClaimed(names[values.length] as Key) ? { ...found, claimed: true } : found);
-    }
-    this.state.ownership.checkKeys(keys);
-    this.state.dispute?.checkKeys(names);
-    return { kind: 'read', values, lead };
+      return { kind: 'read', values, lead };
+    });
   }
 
   /**
@@ -155,8 +149,9 @@ export class ShardReads {
     this.leadership.current();
     const options = { start, end: end.length === 0 ? undefined : end, limit, pieceBytes };
     await this.slice(work);
-    const { keys, store } = this.state.rows;
-    return { kind: 'surveyed', pieces: await keys.versions.survey(store, options) };
+    // The footprint is empty, because the scans of the pieces are checked.
+    const pieces = await this.rows.read({}, ({ rows }) => rows.keys.versions.survey(rows.store, options));
+    return { kind: 'surveyed', pieces };
   }
 
   /**
@@ -168,7 +163,7 @@ export class ShardReads {
   range(start: Buffer, end: Buffer | undefined, readTs: Timestamp, leads?: ShardLead[], epoch = 0): RangeRead {
     const term = this.leadership.current();
     let undecided: Key[] = [];
-    let dispute: Dispute | undefined;
+    const page = this.rows.page(epoch);
     return {
       catchUp: async () => {
         const lead = await this.gate.catchUp((latched) => keysIn(latched, start, end).length > 0, leads && true);
@@ -179,14 +174,10 @@ export class ShardReads {
         this.leadership.assertStill(term);
         // List the intents before reading. The page would miss a transaction that commits during the read.
         undecided = [...this.state.locks.keysWithIntents()].filter((key) => this.gate.intentAtOrBelow(key, readTs));
-        // The page is a snapshot, so a dispute that is settled during the read still counts.
-        ({ dispute } = this.state);
-        return this.state.rows;
+        return page.begin();
       },
       finish: (from, to) => {
-        this.checkNotRetired();
-        this.state.ownership.checkEpoch(epoch);
-        (dispute ?? this.state.dispute)?.checkRange(from, to);
+        page.finish(from, to);
         this.checkRetained(readTs);
         // Intents beyond this page do not block it.
         if (undecided.length > 0) undecided = keysIn(undecided, from, to);
@@ -194,19 +185,6 @@ export class ShardReads {
       },
       awaitIntents: () => this.gate.awaitIntents(undecided, readTs),
     };
-  }
-
-  /** Records that the shard has removed this replica. The node erases the replica's rows after this call. */
-  retire(): void {
-    this.retired = true;
-  }
-
-  /**
-   * Throws if this replica has been removed from its shard (invariant `no-read-after-removal`). Removal erases the replica's data, so a
-   * read that was waiting for the disk at the time may have seen incomplete data.
-   */
-  checkNotRetired(): void {
-    if (this.retired) throw new SynodError('not-leader', `shard ${this.shard} has left this node; try again`);
   }
 
   /** Asks for a slice. Fails if this replica no longer leads after a wait, because its rows may have been erased meanwhile. */

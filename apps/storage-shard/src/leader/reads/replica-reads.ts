@@ -2,7 +2,8 @@ import type { StorageRequest, StorageResponse } from '@synod/messages';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { keyText } from '../../state/rows/key-text';
-import type { ShardStateMachine } from '../../state/shard-state-machine';
+import type { LockTable } from '../../state/rows/lock-table';
+import type { GuardedRows } from '../gate/guarded-rows';
 import type { Leadership } from '../leadership';
 import { newestValues } from './reads';
 import type { ShardRouter } from '../ports';
@@ -33,7 +34,8 @@ export class ReplicaReads {
 
   constructor(
     private readonly shard: ShardId,
-    private readonly state: ShardStateMachine,
+    private readonly rows: GuardedRows,
+    private readonly locks: LockTable,
     private readonly leadership: Leadership,
     private readonly router: ShardRouter,
     private readonly due: DueKeys,
@@ -58,11 +60,9 @@ export class ReplicaReads {
       ageUs = 0;
     }
     if (!this.leadership.leads) this.ports.probes.sometimes('follower-answered');
-    const { rows, locks, dispute, ownership } = this.state;
-    ownership.checkKeys(keys);
-    dispute?.checkKeys(keys.map(keyText));
     // An intent may belong to a transaction that committed long ago. The client then asks the leader, which waits for the decision.
-    const stored = newestValues(rows, keys, (key) => locks.intent(keyText(key)) !== undefined);
+    const isLocked = (key: Buffer): boolean => this.locks.intent(keyText(key)) !== undefined;
+    const stored = this.rows.read({ keys }, ({ rows }) => newestValues(rows, keys, isLocked));
     // Only the leader can delete an expired key.
     const values = stored.map((found) => (found !== 'locked' && this.due.seemsOver(found.deadline) ? 'locked' : found));
     this.counts.answered += values.length;

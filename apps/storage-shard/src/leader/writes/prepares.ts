@@ -8,20 +8,13 @@ import {
   type StorageResponse,
 } from '@synod/messages';
 import { type Probes, SynodError } from '@synod/runtime';
-import {
-  isFinal,
-  type Key,
-  type Refusal,
-  type ShardId,
-  type Timestamp,
-  validate,
-  type Work,
-} from '@synod/two-phase-commit';
-import type { Gate, VoteOutcome, Yielded } from '../gate/gate';
+import { isFinal, type Key, type Refusal, type ShardId, type Timestamp, type Work } from '@synod/two-phase-commit';
+import type { Gate, Yielded } from '../gate/gate';
+import type { GuardedRows, VoteOutcome } from '../gate/guarded-rows';
 import type { ShardWork } from '../../state/commands';
 import { keyBytes, keyText, keyName, rangeName } from '../../state/rows/key-text';
 import { isExpiring, type Update, updateOf } from '../../state/rows/row-codec';
-import type { ShardResult, ShardStateMachine } from '../../state/shard-state-machine';
+import type { ShardResult } from '../../state/shard-state-machine';
 import type { Leadership, Term } from '../leadership';
 import { oracleBehind, type WritePipeline } from '../pipeline/write-pipeline';
 import type { ShardRowsReader } from '../../state/rows/shard-rows';
@@ -33,7 +26,7 @@ type Prepare = StorageRequest & { kind: 'prepare' | 'commit-one-phase' };
 /** Votes on transactions at the shard's leader. The state machine validates keys; the leader waits for locks and validates ranges. */
 export class ShardPrepares {
   constructor(
-    private readonly state: ShardStateMachine,
+    private readonly rows: GuardedRows,
     private readonly leadership: Leadership,
     private readonly pipeline: WritePipeline,
     private readonly gate: Gate,
@@ -88,9 +81,8 @@ export class ShardPrepares {
 
   /** Returns a conflict if the oracle confirms that the transaction has read expired keys, and starts their deletion. */
   private async expiryConflict(request: Prepare, work: ShardWork): Promise<StorageResponse | undefined> {
-    this.state.dispute?.checkWork(work);
     // A repeat gets the answer of the first copy.
-    const known = validate(this.state.rows, work);
+    const known = this.rows.knownVote(work);
     if (known !== undefined && known.kind !== 'refused') return undefined;
     const term = this.leadership.current();
     const now = await this.expiry.readTime();
@@ -114,7 +106,8 @@ export class ShardPrepares {
   private async rangeConflict(request: Prepare, term: Term): Promise<StorageResponse | undefined> {
     // Applying a command cannot scan. So the leader validates the ranges now, while their locks keep all writers out.
     for (const range of request.ranges) {
-      if (await isUnchanged(this.state.rows, range)) continue;
+      // The footprint is empty, because the logged prepare has passed the checks, and its locks keep a split out.
+      if (await this.rows.read({}, ({ rows }) => isUnchanged(rows, range))) continue;
       this.ports.probes.sometimes('phantom-detected');
       const start = keyText(range.start);
       return conflict(`${rangeName(start)} has changed since it was read`, start);

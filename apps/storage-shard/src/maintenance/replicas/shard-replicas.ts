@@ -199,7 +199,7 @@ export class ShardReplicas {
       leaderChanged: () => this.tasks.notify('leaderChanged', shard),
       configurationChanged: () => this.tasks.notify('configurationChanged', shard),
       removed: () => {
-        host.reads.retire();
+        host.rows.retire();
         this.groups.delete(shard);
         this.hosts.delete(shard);
         this.tasks.active.remove(shard);

@@ -2,12 +2,12 @@ import { checkKey, SCAN_ROWS_MAX } from '@synod/messages';
 import { checkScanBounds, type ScanRange } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
-import type { ShardHost } from '../../leader/shard-host';
+import type { RequestHost } from '../../leader/shard-host';
 import { keyText, printableKey } from '../../state/rows/key-text';
 import type { RequestOf } from '../declaration';
 
 /** @throws {SynodError} `wrong-shard` unless the shard is responsible for the key at `list[index]` */
-export function checkOwn({ parts }: ShardHost, key: Buffer, list: string, index: number): void {
+export function checkOwn({ parts }: RequestHost, key: Buffer, list: string, index: number): void {
   if (parts.owns(key)) return;
   throw new SynodError(
     'wrong-shard',
@@ -16,7 +16,7 @@ export function checkOwn({ parts }: ShardHost, key: Buffer, list: string, index:
 }
 
 /** @throws {SynodError} `wrong-shard` unless the shard may own a key of the range at `list[index]` */
-export function checkOverlap({ parts }: ShardHost, range: ScanRange, list: string, index: number): void {
+export function checkOverlap({ parts }: RequestHost, range: ScanRange, list: string, index: number): void {
   if (parts.overlaps(range)) return;
   throw new SynodError(
     'wrong-shard',
@@ -34,7 +34,7 @@ export function checkPage(request: RequestOf<'scan' | 'list' | 'survey'>): void 
     throw new SynodError('invalid-argument', `limit is ${request.limit}: 1 to ${SCAN_ROWS_MAX}`);
 }
 
-export function checkAnchor({ parts }: ShardHost, { anchor }: TxnHandle): void {
+export function checkAnchor({ parts }: RequestHost, { anchor }: TxnHandle): void {
   if (anchor !== parts.shard)
     throw new SynodError('invalid-argument', `txn.anchor is ${anchor}: this is shard ${parts.shard}`);
 }

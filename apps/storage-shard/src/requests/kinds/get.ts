@@ -8,7 +8,7 @@ import {
 import { SynodError } from '@synod/runtime';
 import type { NodeRequest, RequestOf, ShardRequest } from '../declaration';
 import { checkKeys } from './checks';
-import type { ShardHost } from '../../leader/shard-host';
+import type { RequestHost } from '../../leader/shard-host';
 
 const NEWEST: Pick<ShardRequest<'get' | 'get-recent'>, 'callers' | 'keys' | 'cost' | 'countsAs' | 'validate'> = {
   callers: ['store-user', 'storage-shard'],
@@ -48,8 +48,7 @@ export const read: ShardRequest<'read'> = {
     checkTimestamp(readTs, 'readTs');
   },
   run(host, request, work) {
-    const answer = (): Promise<StorageResponse> =>
-      host.reads.read(request, work).finally(() => host.reads.checkNotRetired());
+    const answer = (): Promise<StorageResponse> => host.reads.read(request, work);
     return beginsOlderBackup(request) ? checkNoCollections(host).then(answer) : answer();
   },
 };
@@ -62,7 +61,7 @@ function beginsOlderBackup({ keys }: RequestOf<'read'>): boolean {
   return keys.length === 1 && key?.[0] === 0 && key.equals(RESTORE_MARKER);
 }
 
-async function checkNoCollections({ parts }: ShardHost): Promise<void> {
+async function checkNoCollections({ parts }: RequestHost): Promise<void> {
   if (!(await parts.hasOrderedSpan())) return;
   throw new SynodError(
     'failed-precondition',

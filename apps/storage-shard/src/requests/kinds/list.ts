@@ -11,7 +11,7 @@ import { linkedKey } from '@synod/records';
 import { prefixEnd, SynodError, type Work } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { type RangeRead, readPage } from '../../leader/reads/reads';
-import type { ShardHost } from '../../leader/shard-host';
+import type { RequestHost } from '../../leader/shard-host';
 import { type NodeRequest, PAGE, type ShardRequest } from '../declaration';
 import { checkPage } from './checks';
 
@@ -43,7 +43,7 @@ export const list: NodeRequest<'list'> = {
  * @throws {SynodError} `not-leader` if this node does not lead `request.shard`; the other errors of a scan
  */
 async function listAtNode(
-  hosts: ReadonlyMap<ShardId, ShardHost>,
+  hosts: ReadonlyMap<ShardId, RequestHost>,
   request: ListRequest,
   work: Work,
 ): Promise<StorageResponse> {
@@ -66,7 +66,7 @@ async function listAtNode(
 
 /** Reads the rows for `ListRequest.withLinked`, as the client's next request would. That saves a page of an index a round trip. */
 async function readLinked(
-  host: ShardHost | undefined,
+  host: RequestHost | undefined,
   { shard, start, readTs, attested }: ListRequest,
   entries: readonly Row[],
   work: Work,
@@ -82,7 +82,6 @@ async function readLinked(
       { kind: 'read', shard, keys, readTs, attested },
       work,
     )) as StorageResponse & { kind: 'read' };
-    host.reads.checkNotRetired();
     if (lead !== undefined) leads?.push({ shard, ...lead });
     return values
       .map(({ value, version, deadline }, at) => value && { key: keys[at] as Buffer, value, version, deadline })
@@ -102,7 +101,7 @@ export const scan: ShardRequest<'scan'> = {
     checkPage(request);
     checkTimestamp(request.readTs, 'readTs');
   },
-  run: (host, request, work) => host.reads.scan(request, work).finally(() => host.reads.checkNotRetired()),
+  run: (host, request, work) => host.reads.scan(request, work),
 };
 
 export const survey: ShardRequest<'survey'> = {

@@ -3,7 +3,8 @@ import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { type Decision, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
 import { outcomeExpired } from '../../leader/gc/gc-requests';
-import type { ShardHost } from '../../leader/shard-host';
+import type { RequestHost } from '../../leader/shard-host';
+import type { ShardRows } from '../../state/rows/shard-rows';
 import type { ShardRequest } from '../declaration';
 import { checkAnchor } from './checks';
 
@@ -49,11 +50,11 @@ export const status: ShardRequest<'status'> = {
     checkHandle(txn);
     checkAnchor(host, txn);
   },
-  async run({ leadership, stateMachine: state }, { txn }) {
-    await leadership.barrier();
-    state.dispute?.checkTxn(txn);
-    if (state.isCollected(txn)) throw outcomeExpired(txn);
-    return { kind: 'record', record: state.rows.decision(txn) };
+  async run(host, { txn }) {
+    await host.leadership.barrier();
+    const record = host.rows.read({ txn }, ({ rows }) => rows.decision(txn));
+    if (host.stateMachine.isCollected(txn)) throw outcomeExpired(txn);
+    return { kind: 'record', record };
   },
 };
 
@@ -69,8 +70,7 @@ export const resolve: ShardRequest<'resolve'> = {
   async run(host, { shard, txn, outcome }) {
     const { stateMachine: state, gc, resolves, gate } = host;
     host.leadership.current();
-    state.dispute?.checkTxn(txn);
-    if (alreadyEnded(host, txn, outcome)) return { kind: 'resolved' };
+    if (host.rows.read({ txn }, ({ rows }) => alreadyEnded(rows, txn, outcome))) return { kind: 'resolved' };
     if (gc.mayBeFromFuture(txn)) await gc.checkNotFromFuture(txn);
     if (outcome.state === 'committed') {
       checkTimestamp(outcome.commitTs, 'outcome.commitTs');
@@ -93,14 +93,14 @@ export const resolve: ShardRequest<'resolve'> = {
  * Rejects a commit timestamp that is ahead of the timestamp oracle. A shard's timestamps must increase, so a commit in the future would
  * block all writes until the oracle caught up.
  */
-async function checkIssued({ parts }: ShardHost, commitTs: Timestamp): Promise<void> {
+async function checkIssued({ parts }: RequestHost, commitTs: Timestamp): Promise<void> {
   const now = await parts.timestamps.next(1);
   if (commitTs > now)
     throw new SynodError('invalid-argument', `outcome.commitTs is ${commitTs}: the oracle has only reached ${now}`);
 }
 
 /** Reports whether this shard has already recorded the given transaction outcome. If so, no new log entry is needed. */
-function alreadyEnded({ stateMachine: { rows } }: ShardHost, txn: TxnHandle, outcome: Decision): boolean {
+function alreadyEnded(rows: ShardRows, txn: TxnHandle, outcome: Decision): boolean {
   const state = rows.participation(txn);
   if (state.phase === 'prepared') return false;
   const known = state.phase === 'working' ? rows.decision(txn) : { ...state, state: state.phase };

@@ -1,7 +1,7 @@
 import { checkTransaction, expires, type StorageResponse } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ShardHost } from '../../leader/shard-host';
+import type { RequestHost } from '../../leader/shard-host';
 import type { RequestOf, ShardRequest } from '../declaration';
 import { checkAnchor, checkOverlap } from './checks';
 
@@ -68,14 +68,14 @@ export const commitOnePhase: ShardRequest<'commit-one-phase'> = {
 };
 
 /** Returns the size of the transaction's part. */
-function checkVote(request: RequestOf<Vote>, host: ShardHost): number {
+function checkVote(request: RequestOf<Vote>, host: RequestHost): number {
   const bytes = checkTransaction(request);
   request.ranges.forEach((range, index) => checkOverlap(host, range, 'ranges', index));
   return bytes;
 }
 
 async function vote(
-  { gc, prepares, stateMachine, parts }: ShardHost,
+  { gc, prepares, stateMachine, parts }: RequestHost,
   request: RequestOf<Vote>,
   otherShards?: readonly ShardId[],
 ): Promise<StorageResponse> {

@@ -21,10 +21,7 @@ import type { Owner, SpanRow, Split } from './span-row';
  */
 export class Ownership {
   /** @param row undefined for a shard that has had no part in a split */
-  constructor(
-    private readonly shard: ShardId,
-    readonly row?: SpanRow,
-  ) {}
+  constructor(readonly row?: SpanRow) {}
 
   get owner(): Owner | undefined {
     return this.row?.kind === 'owner' ? this.row : undefined;
@@ -61,18 +58,6 @@ export class Ownership {
     const concernsChildren = (ranges?.length ?? 0) > 0 || writes.some(({ key }) => isDefinitionKey(keyBytes(key)));
     if (concernsChildren && epoch !== this.epoch) return false;
     return [...reads, ...writes].every(({ key }) => this.holds(keyBytes(key)));
-  }
-
-  /** @throws {SynodError} `wrong-shard` */
-  checkKeys(keys: readonly Buffer[]): void {
-    if (this.row !== undefined && !keys.every((key) => this.holds(key))) throw hasSplit(this.shard);
-  }
-
-  /** @throws {SynodError} `wrong-shard` if the caller has missed a split; `not-leader` if this replica has */
-  checkEpoch(epoch: number): void {
-    const own = this.epoch;
-    if (epoch < own) throw hasSplit(this.shard);
-    if (epoch > own) throw new SynodError('not-leader', `this replica of shard ${this.shard} is behind; try again`);
   }
 
   private canRun(mutation: Mutation): boolean {

@@ -74,7 +74,7 @@ it('a child refuses older rows, and all rows after the handover', () => {
 });
 
 it('a transaction that has missed a split may use the keys that stay, but no range, and may not write the definition', () => {
-  const parent = new Ownership(16, committed);
+  const parent = new Ownership(committed);
   const writing = (key: string) => ({
     attempt,
     reads: [{ key: DEFINITION, version: 1n }],
