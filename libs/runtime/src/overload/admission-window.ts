@@ -12,20 +12,20 @@ const REFUSAL_SLOWNESS = 2;
 export interface WindowBounds {
   readonly min: number;
   readonly max: number;
-  /** Growth after a whole window of quick work. */
-  readonly step: number;
+  /** Returns the growth after one quick piece of work. */
+  readonly growth: (size: number) => number;
 }
 
 /** Call or batch that has left its queue, and has now ended. */
 export interface EndedWork {
   readonly call: Call;
   readonly startUs: number;
-  /** Part of the window that this work has used. */
-  readonly weight: number;
-  /** Part of the window that was in use at `startUs`, with `weight`. */
+  /** Size of the window under which the work has run, or of its used part. */
   readonly load: number;
-  /** Number of calls that run or wait. */
-  readonly callCount: number;
+  /** Size of a batch. */
+  readonly bytes?: number;
+  /** Number of calls that run or wait beside a single call, with that call. */
+  readonly callCount?: number;
   /** Whether a node has answered `overloaded`. */
   readonly wasRefused?: boolean;
 }
@@ -33,9 +33,11 @@ export interface EndedWork {
 /**
  * The admission rule of a client's queues: the amount of work that a queue lets out at once.
  *
- * An overload begins when a node refuses work, or when a call in a crowd misses its deadline. The window then shrinks until work takes a
- * quarter of its time limit, and grows while work takes less than an eighth. It is whole again when no call is left. Calls beyond the
- * window wait in order, and are refused once they can no longer finish.
+ * In an overload, the window shrinks until work takes a quarter of its time limit. It grows while work takes less than an eighth. Calls
+ * beyond the window wait in order, and are refused once they can no longer finish.
+ *
+ * An overload begins with a refusal, or with a slow batch that could be smaller. A single call may be slow because it waits for a lock,
+ * so it counts only if it misses its deadline in a crowd.
  * Source: Chiu & Jain, "Analysis of the Increase and Decrease Algorithms for Congestion Avoidance in Computer Networks", 1989.
  */
 export class AdmissionWindow {
@@ -50,15 +52,15 @@ export class AdmissionWindow {
     this.size = bounds.max;
   }
 
-  record({ call, startUs, weight, load, callCount, wasRefused = false }: EndedWork, nowUs: number): void {
-    const { min, max, step } = this.bounds;
+  record({ call, startUs, load, bytes = 0, callCount = 0, wasRefused = false }: EndedWork, nowUs: number): void {
+    const { min, max, growth } = this.bounds;
     const slowness = Math.max((nowUs - startUs) / (TARGET_SHARE * call.timeoutUs), wasRefused ? REFUSAL_SLOWNESS : 0);
     const isLate = nowUs >= call.deadlineUs;
     const isCrowdedOut = isLate && callCount >= CROWD && this.progress.atUs > startUs - 4 * call.timeoutUs;
     if (!isLate) this.progress.atUs = nowUs;
-    if (slowness > 1 && (wasRefused || isCrowdedOut || this.size < max))
+    if (slowness > 1 && (wasRefused || bytes > min || isCrowdedOut || this.size < max))
       this.size = Math.max(min, Math.min(this.size, Math.floor(load / slowness)));
-    else if (!isLate && slowness < 1 / 2) this.size = Math.min(max, this.size + (step * weight) / this.size);
+    else if (!isLate && slowness < 1 / 2) this.size = Math.min(max, this.size + growth(this.size));
     this.serviceTime.record(nowUs - startUs);
   }
 

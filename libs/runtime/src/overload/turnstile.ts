@@ -27,7 +27,7 @@ export class Turnstile {
     /** Called when the last call has left. */
     private readonly emptied?: () => void,
   ) {
-    this.window = new AdmissionWindow({ min: 1, max: runningMax, step: 1 }, progress);
+    this.window = new AdmissionWindow({ min: 1, max: runningMax, growth: (size) => 1 / size }, progress);
   }
 
   /** @throws the errors of `work` and of `enter` */
@@ -57,7 +57,7 @@ export class Turnstile {
     const [startUs, load] = [clock.monotonicUs(), this.running];
     return () => {
       const callCount = this.running + this.waiting.size;
-      this.window.record({ call, startUs, weight: 1, load, callCount }, clock.monotonicUs());
+      this.window.record({ call, startUs, load, callCount }, clock.monotonicUs());
       this.passOn();
     };
   }

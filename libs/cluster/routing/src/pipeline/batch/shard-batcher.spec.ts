@@ -45,18 +45,20 @@ it('operations that the shard did not run are sent again', async () => {
 });
 
 it.each([
-  { first: 'was answered at once', failure: undefined, sizes: [8, 8, 8] },
-  { first: 'was refused before its answer', failure: new SynodError('overloaded', 'busy'), sizes: [8, 4, 5, 5, 2] },
-])('after a batch that $first, batches have $sizes calls, until no call is left', async ({ failure, sizes }) => {
+  { first: 'a quick batch', bytes: 64 << 10, timeoutUs: TIMEOUT_US, sizes: [1, 8] },
+  { first: 'a slow batch', bytes: 64 << 10, timeoutUs: 200_000, sizes: [1, 4, 4] },
+  { first: 'a late batch', bytes: 64 << 10, timeoutUs: 99_000, sizes: [1, 2, 3, 3] },
+  { first: 'a late batch of one small key', bytes: 1, timeoutUs: 99_000, sizes: [1, 8] },
+  { first: 'a refusal', bytes: 1, timeoutUs: TIMEOUT_US, sizes: [1, 4, 4] },
+])('after $first and a pause, batches have $sizes calls', async ({ first, bytes, timeoutUs, sizes }) => {
   const { time, run, sent } = await batcherWith(({ operations, delivery }) => {
-    if (sent.length === 1) delivery.failure = failure;
+    if (first === 'a refusal' && sent.length === 1) delivery.failure = new SynodError('overloaded', 'busy');
     return Promise.resolve(operations);
   });
-  const burst = (length: number) => time.until(Promise.all(Array.from({ length }, () => run('a', 64 << 10))));
-  await burst(24);
-  await time.advance(1);
-  await burst(8);
-  expect(sent.map(({ operations }) => operations.length)).toEqual([...sizes, 8]);
+  await time.until(Promise.allSettled([run('a', bytes, timeoutUs)]));
+  await time.advance(TIMEOUT_US);
+  await time.until(Promise.all(Array.from({ length: 8 }, () => run('a', 64 << 10, 100 * TIMEOUT_US))));
+  expect(sent.map(({ operations }) => operations.length)).toEqual(sizes);
 });
 
 it('a locked key waits alone, until its time limit', async () => {

@@ -55,7 +55,7 @@ interface Queue<Op, Result> {
 }
 
 /** Size at which a batch is closed. It shrinks in an overload, because a refused batch must travel again, and a late one was in vain. */
-const BATCH_BYTES = { min: 16 << 10, max: 512 << 10, step: 2 << 10 };
+const BATCH_BYTES = { min: 16 << 10, max: 512 << 10, growth: (): number => 2 << 10 };
 /** Estimated memory overhead per call in bytes, excluding its key and values. */
 const CALL_BYTES = 256;
 /**
@@ -151,7 +151,6 @@ export class ShardBatcher<Op, Result> {
     queue.inflight--;
     this.formBatch(queue);
     if (queue.inflight === 0 && !queue.isForming) this.queues.delete(queue.name);
-    if (this.queues.size === 0) this.window.reset();
   }
 
   /** Takes a batch from a queue. While more calls wait than fit, refuses those that can no longer finish. */
@@ -172,8 +171,7 @@ export class ShardBatcher<Op, Result> {
     const { pending, ports } = this;
     const startUs = ports.clock.monotonicUs();
     const entries = taken.filter((entry) => pending.isLive(entry, startUs));
-    const [oldest] = entries;
-    if (oldest === undefined) return [];
+    if (entries.length === 0) return [];
     let isWithdrawn = false;
     const delivery: Delivery = {
       inDoubt: false,
@@ -186,13 +184,13 @@ export class ShardBatcher<Op, Result> {
         return !isWithdrawn;
       },
     };
-    let [deadlineUs, bytes] = [0, 0];
+    let [deadlineUs, timeoutUs, bytes] = [0, 0, 0];
     for (const entry of entries) {
       entry.delivery = delivery;
       deadlineUs = Math.max(deadlineUs, entry.call.deadlineUs);
+      timeoutUs = Math.max(timeoutUs, entry.call.timeoutUs);
       bytes += entry.bytes;
     }
-    const callCount = pending.count;
     const call = { deadlineUs, timeoutUs: deadlineUs - startUs, signal: undefined };
     const batch = { shard, operations: entries.map(({ operation }) => operation), wait, call, delivery };
     let failure: unknown;
@@ -205,7 +203,7 @@ export class ShardBatcher<Op, Result> {
     } finally {
       for (const entry of entries) entry.delivery = undefined;
       const wasRefused = delivery.failure?.kind === 'overloaded';
-      const work = { call: oldest.call, startUs, weight: bytes, load: bytes, callCount, wasRefused };
+      const work = { call: { deadlineUs, timeoutUs }, startUs, load: this.window.size, bytes, wasRefused };
       if (!wait) this.window.record(work, ports.clock.monotonicUs());
     }
     return isWithdrawn ? entries : this.afterFailure(failure, batch, entries);
