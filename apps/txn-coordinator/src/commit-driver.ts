@@ -14,7 +14,7 @@ import {
 import type { Lockstep } from './lockstep';
 import type { CoordinatorOptions } from './options';
 
-export type Shards = Pick<ShardRouter, 'send'>;
+export type Shards = Pick<ShardRouter, 'send' | 'admit'>;
 type VoteRequest = RequestOf<'prepare' | 'commit-one-phase'>;
 
 const NO_WORK: Footprint = { reads: [], ranges: [], writes: [] };

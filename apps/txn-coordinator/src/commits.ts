@@ -1,6 +1,6 @@
 import { type AttemptOutcome, divide, noSpace, type Routing } from '@synod/routing';
-import { addsData, type Footprint, type RequestOf, type Write } from '@synod/messages';
-import { type Probes, SynodError, type Timers } from '@synod/runtime';
+import { addsData, COORDINATOR_REQUESTS, type Footprint, type RequestOf, type Write } from '@synod/messages';
+import { type Probes, SynodError, type Timers, UNLIMITED } from '@synod/runtime';
 import {
   type DecisionRecord,
   outcomeOf,
@@ -43,6 +43,7 @@ export class Commits {
     const { routing } = this.ports;
     if (routing.mayBeNew(attempt.txn.anchor)) await routing.readMap();
     checkCommit({ attempt, ...footprint }, routing.shardCount);
+    await this.ports.shards.admit(COORDINATOR_REQUESTS.commit.needs(footprint), UNLIMITED);
     const driver = this.drivers.get(nameOf(attempt.txn, attempt.attempt)) ?? this.drive(attempt, footprint);
     const told = this.told(attempt, await driver.answer);
     if (told.outcome.state === 'aborted' && driver.rejection !== undefined) throw driver.rejection;

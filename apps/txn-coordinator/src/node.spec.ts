@@ -525,3 +525,13 @@ function ask(
   );
   return stream.request(request, { timeoutUs: 30_000_000 });
 }
+
+it('during an upgrade, no shard hears of a transaction if one of its parts needs a new feature', async () => {
+  const { cluster, nodes, asked } = bench(1);
+  const running = nodes[0]!.transactions.run(async (transaction) => {
+    transaction.increment(firstKey, 1);
+    transaction.put(secondKey, 'plain');
+  });
+  await expect(cluster.time.until(running)).rejects.toThrow('an increment in a transaction needs a finished upgrade');
+  expect(asked).toEqual([]);
+});

@@ -69,6 +69,7 @@ async function served(guard = openGuard) {
     );
   const mutate = (mutations: storageV1.Mutation__Output[]) => until(Mutate({ mutations }, context));
   return {
+    direct,
     until,
     scan,
     mutate,
@@ -172,4 +173,11 @@ describe('Mutate', () => {
 it.each(['prefix', 'after'])('Scan refuses an oversized %s instead of forwarding it', async (field) => {
   const { scan } = await served();
   await expect(scan({ [field]: 'x'.repeat(99_999) })).rejects.toMatchObject({ kind: 'invalid-argument' });
+});
+
+it('a mutation whose keys lie on several shards gets an error, and does not look like a failed check', async () => {
+  const { direct, mutate } = await served();
+  jest.spyOn(direct, 'mutate').mockResolvedValue({ outcome: 'spread', number: 0, ts: 0n });
+  const { results } = await mutate([{ key: Buffer.from('b'), change: 'delete', delete: {} }]);
+  expect(results).toMatchObject([{ written: false, error: { kind: 'wrong-shard' } }]);
 });

@@ -184,6 +184,11 @@ function rowsMaxOf(limit: number): number {
 function mutationResult(settled: PromiseSettledResult<Mutated>): storageV1.MutationResult {
   if (settled.status === 'fulfilled') {
     const { outcome, ts, number } = settled.value;
+    if (outcome === 'spread')
+      return {
+        written: false,
+        error: { kind: 'wrong-shard', message: 'the keys lie on several shards; use a transaction' },
+      };
     return outcome === 'written'
       ? { written: true, version: ts.toString(), number }
       : { written: false, ...(number > 0 && { number }) };

@@ -1,9 +1,9 @@
-import { mutationBytes, type StorageRequest, type Mutation, type Write } from '@synod/messages';
+import { mutationBytes, type StorageRequest, type Mutation, upgradeAdvice, type Write } from '@synod/messages';
 import type { StoreView } from '@synod/metadata';
 import { type Demand, KEY_COST_BYTES, SynodError, URGENT, type Work } from '@synod/runtime';
 import type { Audience, Permit } from '@synod/access';
 import type { ShardHost } from '../leader/shard-host';
-import { type Answer, FEATURES } from './declaration';
+import type { Answer } from './declaration';
 import { checkOwn } from './kinds/checks';
 import { declarationOf } from './table';
 
@@ -32,9 +32,8 @@ export function countRefused(hosts: ReadonlyMap<number, ShardHost>, request: Sto
  * that yet.
  */
 export function checkFeature(request: StorageRequest, store: Pick<StoreView, 'supports'>): void {
-  const feature = declarationOf(request).needs?.(request);
-  if (feature === undefined || store.supports(feature)) return;
-  throw new SynodError('unavailable', `${FEATURES[feature]} needs a finished upgrade; run "synod upgrade finalize"`);
+  const need = declarationOf(request).needs?.(request);
+  if (need !== undefined && !store.supports(need.feature)) throw new SynodError('unavailable', upgradeAdvice(need));
 }
 
 /**
@@ -46,7 +45,8 @@ export function runAtShard(host: ShardHost, request: StorageRequest, work: Work 
   if (!('run' in declaration)) throw new Error(`the node answers ${request.kind} itself`);
   const { validate, keys, run } = declaration;
   const writeBytes = validate?.(request, host);
-  if (host.awaitsSpan && Object.values(keys).some((keysOf) => keysOf(request).length > 0)) host.checkHasSpan();
+  if (host.awaitsSpan && [keys.reads, keys.scans, keys.writes].some((keysOf) => keysOf?.(request).length))
+    host.checkHasSpan();
   if (declaration.countsAs !== undefined) host.load.record(request);
   let index = 0;
   for (const key of keys.reads?.(request) ?? []) checkOwn(host, key, 'keys', index++);

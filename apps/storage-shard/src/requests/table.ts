@@ -1,4 +1,4 @@
-import type { StorageRequest } from '@synod/messages';
+import { type RequestDeclaration, STORAGE_REQUESTS, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { Declaration, Kind } from './declaration';
 import { attest, get, getRecent, read, readIndex } from './kinds/get';
 import { changes } from './kinds/changes';
@@ -51,7 +51,14 @@ const REQUESTS: { readonly [K in Kind]: Declaration<K> } = {
   ping,
 };
 
-/** Returns the declaration of a request's kind. Its functions must be called with that request only. */
-export function declarationOf(request: StorageRequest): Declaration<Kind> {
-  return REQUESTS[request.kind] as Declaration<Kind>;
+type Shared = RequestDeclaration<StorageRequest, StorageResponse>;
+type Whole = Declaration<Kind> & Shared & Required<Pick<Shared, 'keys'>>;
+
+const WHOLE = Object.fromEntries(
+  Object.entries(REQUESTS).map(([kind, own]) => [kind, { ...STORAGE_REQUESTS[kind as Kind], ...own }]),
+);
+
+/** Returns the shared and the node's own facts about a request's kind. Its functions must be called with that request only. */
+export function declarationOf(request: StorageRequest): Whole {
+  return WHOLE[request.kind] as Whole;
 }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { checkTimestamp, SAFE_POINT_SHARD, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { checkTimestamp, SAFE_POINT_SHARD, type RequestOf, type AnswerTo } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { beginTsOf, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
 import type { Leadership } from '../leadership';
@@ -49,7 +49,7 @@ export class GcRequests {
    * Protects the snapshot at `readTs` from garbage collection for a limited time.
    * @throws {SynodError} `expired` if the snapshot is too old
    */
-  async hold({ shard, readTs }: StorageRequest & { kind: 'hold' }): Promise<StorageResponse> {
+  async hold({ shard, readTs }: RequestOf<'hold'>): Promise<AnswerTo<'hold'>> {
     checkTimestamp(readTs, 'readTs');
     if (shard !== SAFE_POINT_SHARD)
       throw new SynodError('invalid-argument', `shard is ${shard}: send holds to shard ${SAFE_POINT_SHARD}`);
@@ -66,7 +66,7 @@ export class GcRequests {
     return { kind: 'held', leaseMs };
   }
 
-  async raise(request: StorageRequest & { kind: 'raise-floor' }): Promise<StorageResponse> {
+  async raise(request: RequestOf<'raise-floor'>): Promise<AnswerTo<'raise-floor'>> {
     for (const field of ['safePoint', 'horizon', 'clockTs'] as const) checkTimestamp(request[field], field);
     if (request.cutoverTs !== undefined) checkTimestamp(request.cutoverTs, 'cutoverTs');
     this.admit();

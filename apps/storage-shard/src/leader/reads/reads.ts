@@ -2,8 +2,8 @@ import {
   isJobRowKey,
   packRows,
   type ShardLead,
-  type StorageRequest,
-  type StorageResponse,
+  type RequestOf,
+  type AnswerTo,
   TRANSACTION_BYTES_MAX,
   type NewestValue,
 } from '@synod/messages';
@@ -27,8 +27,6 @@ const GET_BYTES_MAX = 1 << 20;
 const BATCH_WAIT_US = 50_000;
 
 const NEVER_WRITTEN = { value: undefined, version: 0n } as const;
-
-type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
 
 /** Amount that a read of many keys handles in one slice. It is that of a full `get`. */
 const SLICE_BYTES = 1 << 20;
@@ -67,7 +65,11 @@ export class ShardReads {
    * Reads the newest value of each key. Each key is a separate linearizable read. Only a key that seems to have expired needs the oracle.
    * @param onExpired whether to delete such a key, or to answer that it is locked
    */
-  async get(request: Request<'get'>, work: Work, onExpired: 'delete' | 'refuse' = 'delete'): Promise<StorageResponse> {
+  async get(
+    request: RequestOf<'get'>,
+    work: Work,
+    onExpired: 'delete' | 'refuse' = 'delete',
+  ): Promise<AnswerTo<'get'>> {
     const { keys, wait, attested } = request;
     const names = keys.map(keyText);
     const lead = await this.gate.catchUp((latched) => names.some((name) => latched.has(name)), attested);
@@ -93,11 +95,11 @@ export class ShardReads {
    * Reads several keys at one timestamp.
    * @throws {SynodError} `not-leader`; `overloaded`; `expired`; `unavailable` if a conflicting transaction stayed undecided for too long
    */
-  async read({ keys, readTs, attested }: Request<'read'>, work: Work): Promise<StorageResponse> {
+  async read({ keys, readTs, attested }: RequestOf<'read'>, work: Work): Promise<AnswerTo<'read'>> {
     const names = keys.map(keyText);
     const lead = await this.gate.catchUp((latched) => names.some((key) => latched.has(key)), attested);
     await this.gate.awaitIntents(names, readTs);
-    return this.rows.read({ keys }, async (state): Promise<StorageResponse> => {
+    return this.rows.read({ keys }, async (state): Promise<AnswerTo<'read'>> => {
       let bytes = 0;
       let sliceBytes = Infinity;
       const values: (Version & { claimed?: true })[] = [];
@@ -130,7 +132,7 @@ export class ShardReads {
    * A packed scan may return an empty page even though more rows follow. This avoids a request timeout when the scan has to skip many keys
    * that are deleted or newer than the snapshot.
    */
-  async scan({ start, end, limit, readTs, packed }: Request<'scan'>, work: Work): Promise<StorageResponse> {
+  async scan({ start, end, limit, readTs, packed }: RequestOf<'scan'>, work: Work): Promise<AnswerTo<'scan'>> {
     const stop = end.length === 0 ? undefined : end;
     for (let from = start; ;) {
       const reads = new Map([[this.shard, this.range(from, stop, readTs)]]);
@@ -145,7 +147,7 @@ export class ShardReads {
   }
 
   /** Divides a key range into pieces and estimates their sizes. Does not wait for pending writes, because the sizes need not be exact. */
-  async survey({ start, end, limit, pieceBytes }: Request<'survey'>, work: Work): Promise<StorageResponse> {
+  async survey({ start, end, limit, pieceBytes }: RequestOf<'survey'>, work: Work): Promise<AnswerTo<'survey'>> {
     this.leadership.current();
     const options = { start, end: end.length === 0 ? undefined : end, limit, pieceBytes };
     await this.slice(work);

@@ -1,4 +1,4 @@
-import type { StorageRequest, StorageResponse } from '@synod/messages';
+import type { RequestOf, AnswerTo } from '@synod/messages';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { keyText } from '../../state/rows/key-text';
@@ -47,7 +47,7 @@ export class ReplicaReads {
    * Reads keys from the local state. A follower fails instead of waiting to catch up, so that the client can quickly try another replica.
    * @throws {SynodError} `not-leader` if the state of a follower may be too old
    */
-  async get({ keys, maxAgeUs }: StorageRequest & { kind: 'get-recent' }): Promise<StorageResponse> {
+  async get({ keys, maxAgeUs }: RequestOf<'get-recent'>): Promise<AnswerTo<'get-recent'>> {
     let ageUs = this.ageUs();
     // Renew early, so that steady readers never find the state too old.
     if (ageUs > maxAgeUs / 2 && this.next === undefined) void this.requestReadIndex();
@@ -70,7 +70,7 @@ export class ReplicaReads {
   }
 
   /** Answers a replica's request for a read index, after a majority has confirmed this leader. */
-  async readIndex(): Promise<StorageResponse> {
+  async readIndex(): Promise<AnswerTo<'read-index'>> {
     await this.leadership.barrier();
     return { kind: 'read-index', instance: this.leadership.appliedThrough };
   }

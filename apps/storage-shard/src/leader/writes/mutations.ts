@@ -4,8 +4,8 @@ import {
   isOrderedKey,
   type Mutation,
   mutationBytes,
-  type StorageRequest,
-  type StorageResponse,
+  type RequestOf,
+  type AnswerTo,
   writesOf,
 } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
@@ -19,14 +19,14 @@ import { hasSplit } from '../../state/splits/ownership';
 import type { ShardHostOptions } from '../options';
 import type { KeyExpiry } from './key-expiry';
 
-type Mutate = StorageRequest & { kind: 'mutate' };
+type Mutate = RequestOf<'mutate'>;
 
 /** Handles batches of mutations on the shard's leader. The state machine decides every outcome. */
 export class ShardMutations {
   /** Lifetime of an idle session, in timestamp units. */
   private readonly retention: Timestamp;
   /** Batches in progress, by session. */
-  private readonly running = new Map<Timestamp, { request: Mutate; response: Promise<StorageResponse> }>();
+  private readonly running = new Map<Timestamp, { request: Mutate; response: Promise<AnswerTo<'mutate'>> }>();
 
   constructor(
     private readonly expiry: KeyExpiry,
@@ -41,7 +41,7 @@ export class ShardMutations {
    * Runs a batch of mutations.
    * @throws {SynodError} `outcome-unknown` if the batch may take effect; `failed-precondition` if its session has expired
    */
-  mutate(request: Mutate): Promise<StorageResponse> {
+  mutate(request: Mutate): Promise<AnswerTo<'mutate'>> {
     const earlier = this.running.get(request.session);
     // Clients repeat a slow batch. Logging every copy would be safe, but would add work to a disk that is already too slow.
     if (earlier !== undefined)
@@ -53,7 +53,7 @@ export class ShardMutations {
     return response;
   }
 
-  private waitAndRun(request: Mutate): Promise<StorageResponse> {
+  private waitAndRun(request: Mutate): Promise<AnswerTo<'mutate'>> {
     const keys = writesOf(request.mutations).map(({ key }) => keyText(key));
     if (!request.wait) return this.run(request, keys);
     const due = this.dueRecords(request, this.expiry.due.estimate());
@@ -62,7 +62,7 @@ export class ShardMutations {
     return this.expiry.awaitDeletion(due, this.options.lockWaitUs).then(() => this.runAfterLocks(request, keys));
   }
 
-  private runAfterLocks(request: Mutate, keys: readonly Key[]): Promise<StorageResponse> {
+  private runAfterLocks(request: Mutate, keys: readonly Key[]): Promise<AnswerTo<'mutate'>> {
     const checked = checkedKeysOf(request.mutations).map(keyText);
     return this.gate.afterClaimsAndLocks(keys, async () => {
       await this.gate.awaitIntents(checked, this.gate.newestIntentTs(checked));
@@ -70,7 +70,7 @@ export class ShardMutations {
     });
   }
 
-  private async run(request: Mutate, keys: readonly Key[]): Promise<StorageResponse> {
+  private async run(request: Mutate, keys: readonly Key[]): Promise<AnswerTo<'mutate'>> {
     const { mutations } = request;
     let bytes = 0;
     for (const mutation of mutations) bytes += mutationBytes(mutation);

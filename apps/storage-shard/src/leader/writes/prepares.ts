@@ -4,8 +4,8 @@ import {
   isJobRowKey,
   isOrderedKey,
   type ReadRange,
-  type StorageRequest,
-  type StorageResponse,
+  type RequestOf,
+  type AnswerTo,
 } from '@synod/messages';
 import { type Probes, SynodError } from '@synod/runtime';
 import { isFinal, type Key, type Refusal, type ShardId, type Timestamp, type Work } from '@synod/two-phase-commit';
@@ -21,7 +21,7 @@ import type { ShardRowsReader } from '../../state/rows/shard-rows';
 import { later, spanOf } from '../../state/rows/timestamps';
 import type { KeyExpiry } from './key-expiry';
 
-type Prepare = StorageRequest & { kind: 'prepare' | 'commit-one-phase' };
+type Prepare = RequestOf<'prepare' | 'commit-one-phase'>;
 
 /** Votes on transactions at the shard's leader. The state machine validates keys; the leader waits for locks and validates ranges. */
 export class ShardPrepares {
@@ -39,7 +39,7 @@ export class ShardPrepares {
    * @param otherShards other participants, to keep in the decision record of a commit
    * @throws {SynodError} `outcome-unknown` if the request may take effect; with any other kind, this request has not committed anything
    */
-  async prepare(request: Prepare, otherShards?: readonly ShardId[]): Promise<StorageResponse> {
+  async prepare(request: Prepare, otherShards?: readonly ShardId[]): Promise<AnswerTo<Prepare>> {
     const work = workOf(request);
     const inOneEntry = request.kind === 'commit-one-phase' && request.ranges.length === 0;
     const term = this.leadership.current();
@@ -53,7 +53,7 @@ export class ShardPrepares {
     const vote = responseTo(outcome);
     if (vote.kind !== 'prepared') return vote;
     if (request.kind === 'prepare') return (await this.rangeConflict(request, term)) ?? vote;
-    let response: StorageResponse | undefined;
+    let response: AnswerTo<Prepare> | undefined;
     try {
       response = await this.rangeConflict(request, term);
       response ??= responseTo(
@@ -80,7 +80,7 @@ export class ShardPrepares {
   }
 
   /** Returns a conflict if the oracle confirms that the transaction has read expired keys, and starts their deletion. */
-  private async expiryConflict(request: Prepare, work: ShardWork): Promise<StorageResponse | undefined> {
+  private async expiryConflict(request: Prepare, work: ShardWork): Promise<AnswerTo<Prepare> | undefined> {
     // A repeat gets the answer of the first copy.
     const known = this.rows.knownVote(work);
     if (known !== undefined && known.kind !== 'refused') return undefined;
@@ -103,7 +103,7 @@ export class ShardPrepares {
   }
 
   /** Returns a conflict if a key range has changed since the prepared transaction scanned it. */
-  private async rangeConflict(request: Prepare, term: Term): Promise<StorageResponse | undefined> {
+  private async rangeConflict(request: Prepare, term: Term): Promise<AnswerTo<Prepare> | undefined> {
     // Applying a command cannot scan. So the leader validates the ranges now, while their locks keep all writers out.
     for (const range of request.ranges) {
       // The footprint is empty, because the logged prepare has passed the checks, and its locks keep a split out.
@@ -165,7 +165,7 @@ function outcomeIn(result: ShardResult): VoteOutcome {
   throw new Error(`a request for a vote was answered as ${result.kind}`);
 }
 
-function conflict(reason: string, key: Key): StorageResponse {
+function conflict(reason: string, key: Key): AnswerTo<Prepare> {
   return { kind: 'conflict', reason, final: false, key: keyBytes(key) };
 }
 
@@ -187,7 +187,7 @@ function workOf({ attempt, reads, ranges, writes, epochs }: Prepare): ShardWork 
   };
 }
 
-function responseTo(outcome: VoteOutcome | Yielded): StorageResponse {
+function responseTo(outcome: VoteOutcome | Yielded): AnswerTo<Prepare> {
   switch (outcome.kind) {
     case 'prepared':
       return { kind: 'prepared', prepTs: outcome.prepTs };

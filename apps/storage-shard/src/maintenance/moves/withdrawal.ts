@@ -1,6 +1,6 @@
 import type { GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
 import { isReady, leaderView, type Standing, withChanged, withoutMember } from '@synod/membership';
-import type { StorageRequest, StorageResponse } from '@synod/messages';
+import type { RequestOf, AnswerTo } from '@synod/messages';
 import type { Registration } from '@synod/metadata';
 import { hasQuorum } from '@synod/paxos';
 import { SynodError } from '@synod/runtime';
@@ -74,7 +74,7 @@ export class Withdrawal implements BackgroundTask, Standing {
    * Discards the rows of a replica, in a shard that this node leads. For its own replica, the leader transfers leadership instead.
    * @throws {SynodError} `unavailable` if the replica may still use its rows; the caller must retry
    */
-  async expel({ shard, replicaId }: StorageRequest & { kind: 'expel' }): Promise<StorageResponse> {
+  async expel({ shard, replicaId }: RequestOf<'expel'>): Promise<AnswerTo<'expel'>> {
     const group = this.node.replicas.groups.get(shard);
     if (group?.status().replicaId === replicaId) await this.stepDown(group);
     else if (group?.status().role === 'leader' && (await this.discard(group, replicaId))) return { kind: 'expelled' };

@@ -14,7 +14,7 @@
 // Source: the chunk migration of MongoDB (clone, catch up, critical section), with the list of changes kept in the replicated state.
 import type { Span } from '@synod/messages';
 import { publishSplit, type SpanPlacement } from '@synod/metadata';
-import { type Cancel, type PointSnapshot, SynodError, withSnapshotOf } from '@synod/runtime';
+import { type Cancel, type PointSnapshot, withSnapshotOf } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardHost } from '../../leader/shard-host';
 import { encodeCommand } from '../../state/commands';

@@ -4,10 +4,6 @@ import { type NodeRequest, PAGE } from '../declaration';
 
 export const changes: NodeRequest<'changes'> = {
   callers: ['store-user', 'storage-shard'],
-  keys: {
-    reads: ({ keys }) => (keys.isPrefix ? [] : [keys.key]),
-    scans: ({ keys }) => (keys.isPrefix ? [watchedRange(keys)] : []),
-  },
   cost: PAGE,
   async runAtNode(node, request, work) {
     node.hostOf(request.shard).checkHasSpan();

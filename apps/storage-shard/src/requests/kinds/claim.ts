@@ -4,10 +4,8 @@ import { checkOverlap, checkOwn } from './checks';
 
 export const claim: ShardRequest<'claim'> = {
   callers: ['store-user', 'txn-coordinator', 'storage-shard'],
-  keys: {},
   // A claim may wait for long, and costs nothing meanwhile. The shard limits the number of waiting claims.
   cost: { lane: 'read', bytes: 0 },
-  needs: () => 'claims',
   forUser: (request, permit, user) => ({
     ...request,
     owner: user.name,
@@ -27,7 +25,6 @@ export const claim: ShardRequest<'claim'> = {
 
 export const release: ShardRequest<'release'> = {
   callers: claim.callers,
-  keys: {},
   cost: 'urgent',
   forUser: (request, _, user) => ({ ...request, owner: user.name }),
   run({ leadership, gate }, request) {

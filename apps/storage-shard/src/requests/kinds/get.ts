@@ -2,7 +2,7 @@ import {
   type Attestation,
   checkBatchLength,
   checkTimestamp,
-  type StorageResponse,
+  type AnswerTo,
   TRANSACTION_KEYS_MAX,
 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
@@ -10,9 +10,8 @@ import type { NodeRequest, RequestOf, ShardRequest } from '../declaration';
 import { checkKeys } from './checks';
 import type { RequestHost } from '../../leader/shard-host';
 
-const NEWEST: Pick<ShardRequest<'get' | 'get-recent'>, 'callers' | 'keys' | 'cost' | 'countsAs' | 'validate'> = {
+const NEWEST: Pick<ShardRequest<'get' | 'get-recent'>, 'callers' | 'cost' | 'countsAs' | 'validate'> = {
   callers: ['store-user', 'storage-shard'],
-  keys: { reads: ({ keys }) => keys },
   cost: 'read',
   countsAs: 'read',
   validate({ keys }) {
@@ -30,7 +29,6 @@ export const getRecent: ShardRequest<'get-recent'> = {
 
 export const readIndex: ShardRequest<'read-index'> = {
   callers: ['storage-shard'],
-  keys: {},
   cost: 'urgent',
   run: (host) => host.replicaReads.readIndex(),
 };
@@ -38,7 +36,6 @@ export const readIndex: ShardRequest<'read-index'> = {
 export const read: ShardRequest<'read'> = {
   // A read of no keys finds the shard's leader for `synod status`, and needs no right.
   callers: ['user', 'job', 'txn-coordinator', 'storage-shard'],
-  keys: { reads: ({ keys }) => keys },
   cost: 'read',
   countsAs: 'read',
   validate({ keys, readTs }) {
@@ -48,7 +45,7 @@ export const read: ShardRequest<'read'> = {
     checkTimestamp(readTs, 'readTs');
   },
   run(host, request, work) {
-    const answer = (): Promise<StorageResponse> => host.reads.read(request, work);
+    const answer = (): Promise<AnswerTo<'read'>> => host.reads.read(request, work);
     return beginsOlderBackup(request) ? checkNoCollections(host).then(answer) : answer();
   },
 };
@@ -75,7 +72,6 @@ async function checkNoCollections({ parts }: RequestHost): Promise<void> {
  */
 export const attest: NodeRequest<'attest'> = {
   callers: ['user', 'job', 'txn-coordinator', 'storage-shard'],
-  keys: {},
   cost: 'urgent',
   runAtNode({ groups }, { shards }) {
     const attestations: Attestation[] = [];

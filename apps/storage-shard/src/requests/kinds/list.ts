@@ -5,7 +5,7 @@ import {
   type Row,
   type ListRequest,
   type ShardLead,
-  type StorageResponse,
+  type AnswerTo,
 } from '@synod/messages';
 import { linkedKey } from '@synod/records';
 import { prefixEnd, SynodError, type Work } from '@synod/runtime';
@@ -20,7 +20,6 @@ const LINKED_MAX = 128;
 
 export const list: NodeRequest<'list'> = {
   callers: ['store-user', 'storage-shard'],
-  keys: { scans: (range) => [range] },
   cost: PAGE,
   forUser(request, permit) {
     const prefix = request.withLinked && definitionKeyOf(request.start);
@@ -46,7 +45,7 @@ async function listAtNode(
   hosts: ReadonlyMap<ShardId, RequestHost>,
   request: ListRequest,
   work: Work,
-): Promise<StorageResponse> {
+): Promise<AnswerTo<'list'>> {
   const { shard, otherShards, start, readTs, limit, reverse, keysOnly } = request;
   const end = request.end.length === 0 ? undefined : request.end;
   const reads = new Map<ShardId, RangeRead>();
@@ -78,10 +77,7 @@ async function readLinked(
     (key): key is Buffer => key !== undefined && host.parts.owns(key) && host.stateMachine.ownership.holds(key),
   );
   try {
-    const { values, lead } = (await host.reads.read(
-      { kind: 'read', shard, keys, readTs, attested },
-      work,
-    )) as StorageResponse & { kind: 'read' };
+    const { values, lead } = await host.reads.read({ kind: 'read', shard, keys, readTs, attested }, work);
     if (lead !== undefined) leads?.push({ shard, ...lead });
     return values
       .map(({ value, version, deadline }, at) => value && { key: keys[at] as Buffer, value, version, deadline })
@@ -95,7 +91,6 @@ async function readLinked(
 
 export const scan: ShardRequest<'scan'> = {
   callers: ['store-user', 'storage-shard'],
-  keys: { scans: (range) => [range] },
   cost: PAGE,
   validate(request) {
     checkPage(request);
@@ -106,7 +101,6 @@ export const scan: ShardRequest<'scan'> = {
 
 export const survey: ShardRequest<'survey'> = {
   callers: ['store-user'],
-  keys: { scans: (range) => [range] },
   // A survey keeps up to 10,000 keys in memory.
   cost: { lane: 'long', bytes: 1 << 20 },
   validate: checkPage,

@@ -16,7 +16,6 @@ const TRUSTED_TS_LEAD = 1_000n << LOGICAL_BITS;
 
 export const decide: ShardRequest<'decide'> = {
   callers: ['store-user', 'txn-coordinator', 'storage-shard'],
-  keys: {},
   cost: 'urgent',
   forUser(request, permit) {
     permit.checkOwnTxn(request.txn);
@@ -44,7 +43,6 @@ export const decide: ShardRequest<'decide'> = {
 
 export const status: ShardRequest<'status'> = {
   callers: ['txn-coordinator', 'storage-shard'],
-  keys: {},
   cost: 'urgent',
   validate({ txn }, host) {
     checkHandle(txn);
@@ -61,7 +59,6 @@ export const status: ShardRequest<'status'> = {
 export const resolve: ShardRequest<'resolve'> = {
   // A shard believes the outcome and the commit timestamp in a resolve.
   callers: ['txn-coordinator'],
-  keys: {},
   cost: 'urgent',
   validate({ txn, outcome }) {
     checkHandle(txn);

@@ -1,4 +1,4 @@
-import { checkTransaction, expires, type StorageResponse } from '@synod/messages';
+import { checkTransaction, type AnswerTo } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { RequestHost } from '../../leader/shard-host';
@@ -7,18 +7,9 @@ import { checkAnchor, checkOverlap } from './checks';
 
 type Vote = 'prepare' | 'commit-one-phase';
 
-const VOTE: Pick<ShardRequest<Vote>, 'keys' | 'cost' | 'countsAs' | 'needs'> = {
-  keys: {
-    reads: ({ reads }) => reads.map(({ key }) => key),
-    scans: ({ ranges }) => ranges,
-    writes: ({ writes }) => writes,
-  },
+const VOTE: Pick<ShardRequest<Vote>, 'cost' | 'countsAs'> = {
   cost: 'write',
   countsAs: 'commit',
-  needs({ writes }) {
-    if (writes.some(expires)) return 'key-deadlines';
-    return writes.some(({ by }) => by !== undefined) ? 'increments-in-transactions' : undefined;
-  },
 };
 
 export const prepare: ShardRequest<'prepare'> = {
@@ -63,7 +54,10 @@ export const commitOnePhase: ShardRequest<'commit-one-phase'> = {
   },
   run(host, request) {
     const { alone, otherShards = alone ? [] : undefined } = request;
-    return vote(host, request, host.parts.listsParticipants() ? otherShards : undefined);
+    // An anchor that has prepared goes on to commit, so it never answers `prepared`.
+    return vote(host, request, host.parts.listsParticipants() ? otherShards : undefined) as Promise<
+      AnswerTo<'commit-one-phase'>
+    >;
   },
 };
 
@@ -78,7 +72,7 @@ async function vote(
   { gc, prepares, stateMachine, parts }: RequestHost,
   request: RequestOf<Vote>,
   otherShards?: readonly ShardId[],
-): Promise<StorageResponse> {
+): Promise<AnswerTo<Vote>> {
   const { txn, priority } = request.attempt;
   if (gc.mayBeFromFuture(txn)) await gc.checkNotFromFuture(txn);
   const { row } = stateMachine.ownership;

@@ -6,11 +6,10 @@ import { type NodeRequest, PAGE, type ShardRequest } from '../declaration';
 import { checkKeys, checkOwn } from './checks';
 
 /** Facts of the requests that storage nodes send to each other. */
-const AMONG_NODES = { callers: ['storage-shard'], keys: {}, cost: 'urgent' } as const;
+const AMONG_NODES = { callers: ['storage-shard'], cost: 'urgent' } as const;
 
 export const identify: NodeRequest<'identify'> = {
   callers: ['user', 'job'],
-  keys: {},
   cost: 'urgent',
   needsNoData: true,
   runAtNode: (_node, _request, _work, permit) => ({
@@ -22,9 +21,7 @@ export const identify: NodeRequest<'identify'> = {
 
 export const foundSpan: NodeRequest<'found-span'> = {
   callers: ['store-user'],
-  keys: { writes: ({ key }) => [{ key, value: undefined }] },
   cost: PAGE,
-  needs: () => 'ordered-span',
   async runAtNode(node, { key }) {
     if (!isDefinitionKey(key)) throw new SynodError('invalid-argument', 'key is not the prefix of a collection');
     await node.foundSpan();
@@ -51,7 +48,6 @@ export const expel: NodeRequest<'expel'> = {
 export const hold: ShardRequest<'hold'> = {
   // A master holds the snapshots of its jobs, but cannot read them.
   callers: ['store-user', 'txn-coordinator', 'storage-shard', 'mapreduce-master'],
-  keys: {},
   cost: 'urgent',
   run: (host, request) => host.gc.hold(request),
 };
@@ -69,7 +65,6 @@ export const raiseFloor: ShardRequest<'raise-floor'> = {
 
 export const inherit: ShardRequest<'inherit'> = {
   ...AMONG_NODES,
-  needs: () => 'splits',
   async run({ parts, leadership, pipeline, stateMachine }, { command: bytes }) {
     const command = bytes.length === 0 ? undefined : decodeCommand(bytes);
     if (!parts.isChild || (command !== undefined && (command.kind !== 'split' || command.step.kind !== 'inherit')))
@@ -82,14 +77,12 @@ export const inherit: ShardRequest<'inherit'> = {
 export const showDispute: ShardRequest<'show-dispute'> = {
   // A dispute shows the keys of all users, and its settlement overwrites them.
   callers: ['administrator'],
-  keys: {},
   cost: PAGE,
   run: (host, { start }) => host.disputes.page(start).then((page) => ({ kind: 'dispute', ...page })),
 };
 
 export const settleDispute: ShardRequest<'settle-dispute'> = {
   callers: showDispute.callers,
-  keys: {},
   cost: 'urgent',
   validate({ key }, host) {
     if (key === undefined) return;

@@ -8,6 +8,9 @@ import { type WatchedKeys, watchedRange } from '../watch';
 import type { Message, RequestDeclaration, RequestTable, TouchedKeys } from './declaration';
 import { COLLECTION, needOfFootprint, needOfMutations } from './needs';
 
+/** Rights follow from the keys, so each request to a shard must declare them, even if it has none. */
+type WithKeys = { readonly keys: object };
+
 const BY_KEYS: TouchedKeys<{ readonly keys: readonly Buffer[] }> = { reads: ({ keys }) => keys };
 const BY_RANGE: TouchedKeys<{ readonly start: Buffer; readonly end: Buffer }> = { scans: (range) => [range] };
 const BY_WATCHED_KEYS: TouchedKeys<{ readonly keys: WatchedKeys }> = {
@@ -15,7 +18,7 @@ const BY_WATCHED_KEYS: TouchedKeys<{ readonly keys: WatchedKeys }> = {
   scans: ({ keys }) => (keys.isPrefix ? [watchedRange(keys)] : []),
 };
 
-const VOTE: Omit<RequestDeclaration<Footprint, StorageResponse>, 'answers'> = {
+const VOTE: Omit<RequestDeclaration<Footprint, StorageResponse>, 'answers'> & WithKeys = {
   effect: 'idempotent',
   needs: needOfFootprint,
   keys: {
@@ -64,12 +67,12 @@ export const STORAGE_REQUESTS = {
   },
   prepare: { ...VOTE, answers: ['prepared', 'conflict', 'record'] },
   'commit-one-phase': { ...VOTE, answers: ['record', 'conflict'] },
-  decide: { effect: 'idempotent', answers: ['record'] },
-  status: { effect: 'read', answers: ['record'] },
-  resolve: { effect: 'idempotent', answers: ['resolved'] },
+  decide: { effect: 'idempotent', answers: ['record'], keys: {} },
+  status: { effect: 'read', answers: ['record'], keys: {} },
+  resolve: { effect: 'idempotent', answers: ['resolved'], keys: {} },
   // The next three change no data, so a lost answer leaves no outcome in doubt.
-  claim: { effect: 'read', answers: ['claimed'], needs: () => ({ feature: 'claims', name: 'a claim' }) },
-  release: { effect: 'read', answers: ['released'] },
+  claim: { effect: 'read', answers: ['claimed'], needs: () => ({ feature: 'claims', name: 'a claim' }), keys: {} },
+  release: { effect: 'read', answers: ['released'], keys: {} },
   'found-span': {
     effect: 'read',
     answers: ['span-founded'],
@@ -80,19 +83,20 @@ export const STORAGE_REQUESTS = {
     effect: 'idempotent',
     answers: ['inherited'],
     needs: () => ({ feature: 'splits', name: 'a split' }),
+    keys: {},
     writtenBytes: ({ command }) => command.length,
   },
-  attest: { effect: 'read', answers: ['attestations'] },
-  'read-index': { effect: 'read', answers: ['read-index'] },
-  hold: { effect: 'idempotent', answers: ['held'] },
-  'raise-floor': { effect: 'idempotent', answers: ['floor'] },
-  digest: { effect: 'read', answers: ['digest'] },
-  expel: { effect: 'idempotent', answers: ['expelled'] },
-  'show-dispute': { effect: 'read', answers: ['dispute'] },
-  'settle-dispute': { effect: 'idempotent', answers: ['settling'] },
-  identify: { effect: 'read', answers: ['identity'] },
-  ping: { effect: 'read', answers: ['pong'] },
-} as const satisfies RequestTable<StorageRequest, StorageResponse>;
+  attest: { effect: 'read', answers: ['attestations'], keys: {} },
+  'read-index': { effect: 'read', answers: ['read-index'], keys: {} },
+  hold: { effect: 'idempotent', answers: ['held'], keys: {} },
+  'raise-floor': { effect: 'idempotent', answers: ['floor'], keys: {} },
+  digest: { effect: 'read', answers: ['digest'], keys: {} },
+  expel: { effect: 'idempotent', answers: ['expelled'], keys: {} },
+  'show-dispute': { effect: 'read', answers: ['dispute'], keys: {} },
+  'settle-dispute': { effect: 'idempotent', answers: ['settling'], keys: {} },
+  identify: { effect: 'read', answers: ['identity'], keys: {} },
+  ping: { effect: 'read', answers: ['pong'], keys: {} },
+} as const satisfies RequestTable<StorageRequest, StorageResponse> & Record<StorageRequest['kind'], WithKeys>;
 
 export const COORDINATOR_REQUESTS = {
   begin: { effect: 'read', answers: ['begun'] },
@@ -117,17 +121,19 @@ type Declared<Table extends Record<string, { readonly answers: readonly string[]
   Table[R['kind']]['answers'][number]
 >;
 
-/** Type of the answer to a request of any of the four protocols. */
-export type AnswerTo<R extends Message> = R extends StorageRequest
-  ? Exclude<
-      Declared<typeof STORAGE_REQUESTS, StorageResponse, R>,
-      'packed' extends keyof R ? never : { kind: 'packed' }
-    >
-  : R extends CoordinatorRequest
-    ? Declared<typeof COORDINATOR_REQUESTS, CoordinatorResponse, R>
-    : R extends TimestampRequest
-      ? Declared<typeof ORACLE_REQUESTS, TimestampResponse, R>
-      : Declared<typeof QUEUE_REQUESTS, QueueResponse, R>;
+/** Type of the answer to a request of any of the four protocols, or to a kind of request to a shard. */
+export type AnswerTo<R extends Message | StorageRequest['kind']> = R extends string
+  ? Declared<typeof STORAGE_REQUESTS, StorageResponse, { kind: R }>
+  : R extends StorageRequest
+    ? Exclude<
+        Declared<typeof STORAGE_REQUESTS, StorageResponse, R>,
+        'packed' extends keyof R ? never : { kind: 'packed' }
+      >
+    : R extends CoordinatorRequest
+      ? Declared<typeof COORDINATOR_REQUESTS, CoordinatorResponse, R>
+      : R extends TimestampRequest
+        ? Declared<typeof ORACLE_REQUESTS, TimestampResponse, R>
+        : Declared<typeof QUEUE_REQUESTS, QueueResponse, R & Message>;
 
 export type RequestOf<K extends StorageRequest['kind']> = Extract<StorageRequest, { readonly kind: K }>;
 

@@ -7,7 +7,7 @@ import type { Routing } from '../../routing/routing';
 
 export type ReadRequest = RequestOf<'get' | 'read' | 'list' | 'changes'>;
 type Answer = AnswerTo<ReadRequest>;
-type Attested = AnswerTo<RequestOf<'attest'>>;
+type Attested = AnswerTo<'attest'>;
 
 interface Read extends Traced {
   readonly request: ReadRequest;
