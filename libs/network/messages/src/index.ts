@@ -14,7 +14,8 @@ export {
 } from './service-definition';
 // Descriptors of the .proto files, for reflection.
 export { fileDescriptors, type FileDescriptor } from './file-descriptors';
-export { expiryFromWire, recordToWire, withTraceparent } from './wire';
+export { expiryFromWire, recordToWire } from './wire';
+export { withTraceparent } from './exchange';
 export { WireError } from './wire-error';
 export { required } from './required';
 export { wireInt64 } from './wire-int64';

@@ -1,5 +1,6 @@
 import { leadToWire, withRound } from './attestation';
 import type { consensusV1 } from './gen/types';
+import { responseCodec, withTraceparent } from './exchange';
 import { withFastPath } from './fast-path';
 import * as fastRequests from './gen/fast/timestamp-requests';
 import * as fastResponses from './gen/fast/timestamps';
@@ -10,7 +11,7 @@ import { required } from './required';
 import { unreachable } from '@synod/invariant';
 import type { TimestampRequest, TimestampResponse } from './oracle';
 import type { ErrorResponse, Numbered } from '@synod/runtime';
-import { errorFromWire, errorToWire, withTraceparent } from './wire';
+import { errorFromWire, errorToWire } from './wire';
 import { wireInt64 } from './wire-int64';
 import { WireError } from './wire-error';
 
@@ -25,7 +26,6 @@ export function oracleProtocol(): OracleProtocol {
 /** Returns the same protocol with the codecs that protobufjs generates, which know every message. */
 export function generalOracleProtocol(): OracleProtocol {
   const up = messageCodec('synod.consensus.v1.ExchangeRequest');
-  const down = messageCodec('synod.consensus.v1.ExchangeResponse');
   const toWire = withTraceparent(({ id, body }: Numbered<TimestampRequest>) =>
     body.kind === 'attest' ? { id, attest: true } : { id, count: body.count, ...(body.attested && { attested: true }) },
   );
@@ -43,11 +43,7 @@ export function generalOracleProtocol(): OracleProtocol {
           traceparent: traceparent || undefined,
         })),
     },
-    down: {
-      encode: (batch) => down.encode({ responses: batch.map(responseToWire) }),
-      decode: (bytes) =>
-        down.decode(bytes).responses.map((message) => ({ id: message.id, body: responseFromWire(message) })),
-    },
+    down: responseCodec(messageCodec('synod.consensus.v1.ExchangeResponse'), responseToWire, responseFromWire),
   };
 }
 

@@ -1,6 +1,6 @@
 import { required } from './required';
 import type { storageV1 } from './gen/types';
-import type { ErrorKind, ErrorReason, Numbered, RemoteError } from '@synod/runtime';
+import type { ErrorKind, ErrorReason, RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { Expiry, Footprint, Write } from './transaction';
 import { wireInt64 } from './wire-int64';
@@ -144,65 +144,4 @@ export function errorFromWire(error: storageV1.Error__Output | null | undefined)
 function reasonInWording(kind: ErrorKind, message: string): ErrorReason | undefined {
   if (kind === 'not-leader' && message.includes('has no leader')) return 'no-leader';
   return message.endsWith('if the cluster was restored or replaced, connect again') ? 'other-cluster' : undefined;
-}
-
-/** Fields of a batch of requests on a stream that carries time limits and cancellations. */
-interface WireBatch<Message> {
-  requests: Message[];
-  clusterId?: string;
-  timeoutsMs: number[];
-  cancelledIds: number[];
-}
-
-export function batchToWire<Body, Message>(
-  batch: readonly Numbered<Body>[],
-  toWire: (request: Numbered<Body>) => Message,
-): WireBatch<Message> {
-  const requests = batch.filter(isRequest);
-  // The id of the last request is valid for all, because a client's cluster id never changes once it is known.
-  const clusterId = requests.at(-1)?.clusterId;
-  return {
-    requests: requests.map(toWire),
-    ...(clusterId !== undefined && { clusterId }),
-    timeoutsMs: timeoutsOf(requests),
-    cancelledIds: requests.length === batch.length ? [] : batch.filter(({ cancels }) => cancels).map(({ id }) => id),
-  };
-}
-
-function isRequest({ cancels }: Numbered<unknown>): boolean {
-  return cancels === undefined;
-}
-
-/** Returns the field `timeouts_ms` of a batch. */
-function timeoutsOf(requests: readonly Numbered<unknown>[]): number[] {
-  const timeoutsMs: number[] = [];
-  for (const { timeoutMs = 0 } of requests) timeoutsMs.push(timeoutMs);
-  return timeoutsMs.some(Boolean) ? timeoutsMs : [];
-}
-
-/** @param cancellation see `RequestProtocol.cancellation` */
-export function batchFromWire<Body, Message extends { readonly id: number; readonly traceparent: string }>(
-  { requests, clusterId, timeoutsMs, cancelledIds }: WireBatch<Message>,
-  fromWire: (message: Message) => Body,
-  cancellation: Body,
-): Numbered<Body>[] {
-  const batch = requests.map((message, index): Numbered<Body> => ({
-    id: message.id,
-    body: fromWire(message),
-    clusterId,
-    traceparent: message.traceparent || undefined,
-    timeoutMs: timeoutsMs[index] || undefined,
-  }));
-  for (const id of cancelledIds) batch.push({ id, body: cancellation, cancels: true });
-  return batch;
-}
-
-/** Wraps a request encoder so that it adds each request's trace context. A request without a trace context is encoded unchanged. */
-export function withTraceparent<Body, Message>(
-  toWire: (request: Numbered<Body>) => Message,
-): (request: Numbered<Body>) => Message {
-  return (request) => {
-    const { traceparent } = request;
-    return traceparent === undefined ? toWire(request) : { ...toWire(request), traceparent };
-  };
 }
