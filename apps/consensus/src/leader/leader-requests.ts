@@ -1,4 +1,13 @@
-import { type consensusV1, messageCodec, required, withTraceparent, WireError } from '@synod/messages';
+import {
+  type consensusV1,
+  fromWireByMember,
+  messageCodec,
+  required,
+  responseCodec,
+  toWireByKind,
+  withTraceparent,
+  WireError,
+} from '@synod/messages';
 import { unreachable } from '@synod/invariant';
 import type { ErrorKind, ErrorResponse, Numbered, RemoteError, RequestProtocol } from '@synod/runtime';
 import type { Instance } from '@synod/paxos';
@@ -58,63 +67,41 @@ export function forwardProtocol(): ForwardProtocol {
       encode: (batch) => up.encode({ requests: batch.map(toWire) }),
       decode: (bytes) => up.decode(bytes).requests.map(requestFromWire),
     },
-    down: {
-      encode: (batch) => down.encode({ responses: batch.map(responseToWire) }),
-      decode: (bytes) => down.decode(bytes).responses.map(responseFromWire),
-    },
+    down: responseCodec(down, responseToWire, responseFromWire),
   };
 }
 
-function requestToWire({ id, body }: Numbered<LeaderRequest>): consensusV1.LeaderRequest {
-  switch (body.kind) {
-    case 'propose':
-      return { id, propose: { command: body.command } };
-    case 'propose-all':
-      return { id, proposeAll: { commands: [...body.commands] } };
-    case 'barrier':
-      return { id, barrier: {} };
-    case 'keep-alive':
-      return { id, keepAlive: { lease: body.lease.toString() } };
-    case 'time-to-live':
-      return { id, timeToLive: { lease: body.lease.toString() } };
-    case 'change-members':
-      return { id, changeMembers: operationToWire(body.operation) };
-    case 'report-state': {
-      const { nodeId, position, hash, strongHash, snapshotThrough } = body.report;
-      const optional = {
-        ...(strongHash === undefined ? {} : { strongHash: strongHash.toString() }),
-        ...(snapshotThrough === undefined ? {} : { snapshotThrough }),
-      };
-      return { id, reportState: { nodeId, ...position, hash: hash.toString(), ...optional } };
-    }
-  }
-}
+const requestToWire = toWireByKind<LeaderRequest, consensusV1.LeaderRequest>({
+  propose: ({ command }) => ({ propose: { command } }),
+  'propose-all': ({ commands }) => ({ proposeAll: { commands: [...commands] } }),
+  barrier: () => ({ barrier: {} }),
+  'keep-alive': ({ lease }) => ({ keepAlive: { lease: lease.toString() } }),
+  'time-to-live': ({ lease }) => ({ timeToLive: { lease: lease.toString() } }),
+  'change-members': ({ operation }) => ({ changeMembers: operationToWire(operation) }),
+  'report-state': ({ report }) => {
+    const { nodeId, position, hash, strongHash, snapshotThrough } = report;
+    const optional = {
+      ...(strongHash === undefined ? {} : { strongHash: strongHash.toString() }),
+      ...(snapshotThrough === undefined ? {} : { snapshotThrough }),
+    };
+    return { reportState: { nodeId, ...position, hash: hash.toString(), ...optional } };
+  },
+});
 
 function requestFromWire(message: consensusV1.LeaderRequest__Output): Numbered<LeaderRequest> {
   return { id: message.id, body: requestBodyFromWire(message), traceparent: message.traceparent || undefined };
 }
 
-function requestBodyFromWire(message: consensusV1.LeaderRequest__Output): LeaderRequest {
-  switch (message.body) {
-    case 'propose':
-      return { kind: 'propose', command: required(message.propose, 'propose').command };
-    case 'proposeAll':
-      return { kind: 'propose-all', commands: required(message.proposeAll, 'propose_all').commands };
-    case 'barrier':
-      return { kind: 'barrier' };
-    case 'keepAlive':
-      return { kind: 'keep-alive', lease: BigInt(required(message.keepAlive, 'keep_alive').lease) };
-    case 'timeToLive':
-      return { kind: 'time-to-live', lease: BigInt(required(message.timeToLive, 'time_to_live').lease) };
-    case 'changeMembers': {
-      const changeMembers = required(message.changeMembers, 'change_members');
-      return { kind: 'change-members', operation: operationFromWire(changeMembers) };
-    }
-    case 'reportState': {
-      const { nodeId, instance, index, hash, strongHash, snapshotThrough } = required(
-        message.reportState,
-        'report_state',
-      );
+const requestBodyFromWire = fromWireByMember<consensusV1.LeaderRequest__Output, LeaderRequest>(
+  'the request to the leader',
+  {
+    propose: ({ command }) => ({ kind: 'propose', command }),
+    proposeAll: ({ commands }) => ({ kind: 'propose-all', commands }),
+    barrier: () => ({ kind: 'barrier' }),
+    keepAlive: ({ lease }) => ({ kind: 'keep-alive', lease: BigInt(lease) }),
+    timeToLive: ({ lease }) => ({ kind: 'time-to-live', lease: BigInt(lease) }),
+    changeMembers: (changeMembers) => ({ kind: 'change-members', operation: operationFromWire(changeMembers) }),
+    reportState: ({ nodeId, instance, index, hash, strongHash, snapshotThrough }) => {
       const report = {
         nodeId,
         position: { instance: Number(instance), index },
@@ -123,89 +110,58 @@ function requestBodyFromWire(message: consensusV1.LeaderRequest__Output): Leader
         snapshotThrough: snapshotThrough === undefined ? undefined : Number(snapshotThrough),
       };
       return { kind: 'report-state', report };
-    }
-    case undefined:
-      throw new WireError('the request to the leader has no body that this release knows');
-    default:
-      return unreachable(message.body);
-  }
-}
+    },
+  },
+);
 
-function responseToWire({ id, body }: Numbered<LeaderResponse | ErrorResponse>): consensusV1.LeaderResponse {
-  switch (body.kind) {
-    case 'applied':
-      return { id, applied: { result: encodeResult(body.result) } };
-    case 'applied-all':
-      return { id, appliedAll: { results: body.results.map((result) => encodeResult(result)) } };
-    case 'barrier':
-      return { id, barrierPassed: { applied: body.applied } };
-    case 'members-changed': {
-      const { refusal = '', configuration } = body;
-      return { id, membersChanged: { refusal, configuration: Buffer.from(JSON.stringify(configuration ?? null)) } };
-    }
-    case 'kept-alive':
-      return { id, keptAlive: { revision: body.revision.toString(), ttlSeconds: body.ttlSeconds.toString() } };
-    case 'lease-state':
-      return {
-        id,
-        leaseState: {
-          revision: body.revision.toString(),
-          grantedSeconds: body.grantedSeconds.toString(),
-          remainingSeconds: body.remainingSeconds.toString(),
-          keys: [...body.keys],
-        },
-      };
-    case 'state-reported':
-      return { id, stateReported: {} };
-    case 'error':
-      return { id, error: { kind: body.error.kind, message: body.error.message, hint: body.error.hint ?? '' } };
-  }
-}
+const responseToWire = toWireByKind<LeaderResponse | ErrorResponse, consensusV1.LeaderResponse>({
+  applied: ({ result }) => ({ applied: { result: encodeResult(result) } }),
+  'applied-all': ({ results }) => ({ appliedAll: { results: results.map((result) => encodeResult(result)) } }),
+  barrier: ({ applied }) => ({ barrierPassed: { applied } }),
+  'members-changed': ({ refusal = '', configuration }) => ({
+    membersChanged: { refusal, configuration: Buffer.from(JSON.stringify(configuration ?? null)) },
+  }),
+  'kept-alive': ({ revision, ttlSeconds }) => ({
+    keptAlive: { revision: revision.toString(), ttlSeconds: ttlSeconds.toString() },
+  }),
+  'lease-state': ({ revision, grantedSeconds, remainingSeconds, keys }) => ({
+    leaseState: {
+      revision: revision.toString(),
+      grantedSeconds: grantedSeconds.toString(),
+      remainingSeconds: remainingSeconds.toString(),
+      keys: [...keys],
+    },
+  }),
+  'state-reported': () => ({ stateReported: {} }),
+  error: ({ error }) => ({ error: { kind: error.kind, message: error.message, hint: error.hint ?? '' } }),
+});
 
-function responseFromWire(message: consensusV1.LeaderResponse__Output): Numbered<LeaderResponse | ErrorResponse> {
-  return { id: message.id, body: responseBodyFromWire(message) };
-}
-
-function responseBodyFromWire(message: consensusV1.LeaderResponse__Output): LeaderResponse | ErrorResponse {
-  switch (message.body) {
-    case 'applied':
-      return { kind: 'applied', result: decodeResult(required(message.applied, 'applied').result) };
-    case 'appliedAll':
-      return {
-        kind: 'applied-all',
-        results: required(message.appliedAll, 'applied_all').results.map((bytes) => decodeResult(bytes)),
-      };
-    case 'barrierPassed':
-      return { kind: 'barrier', applied: Number(required(message.barrierPassed, 'barrier_passed').applied) };
-    case 'membersChanged': {
-      const { refusal, configuration } = required(message.membersChanged, 'members_changed');
+const responseFromWire = fromWireByMember<consensusV1.LeaderResponse__Output, LeaderResponse | ErrorResponse>(
+  "the leader's response",
+  {
+    applied: ({ result }) => ({ kind: 'applied', result: decodeResult(result) }),
+    appliedAll: ({ results }) => ({ kind: 'applied-all', results: results.map((bytes) => decodeResult(bytes)) }),
+    barrierPassed: ({ applied }) => ({ kind: 'barrier', applied: Number(applied) }),
+    membersChanged: ({ refusal, configuration }) => {
       if (isEtcdErrorName(refusal)) return { kind: 'members-changed', refusal };
       return { kind: 'members-changed', configuration: JSON.parse(configuration.toString()) as GroupConfiguration };
-    }
-    case 'keptAlive': {
-      const { revision, ttlSeconds } = required(message.keptAlive, 'kept_alive');
-      return { kind: 'kept-alive', revision: BigInt(revision), ttlSeconds: BigInt(ttlSeconds) };
-    }
-    case 'leaseState': {
-      const state = required(message.leaseState, 'lease_state');
-      return {
-        kind: 'lease-state',
-        revision: BigInt(state.revision),
-        grantedSeconds: BigInt(state.grantedSeconds),
-        remainingSeconds: BigInt(state.remainingSeconds),
-        keys: state.keys,
-      };
-    }
-    case 'stateReported':
-      return { kind: 'state-reported' };
-    case 'error':
-      return { kind: 'error', error: errorFromWire(required(message.error, 'error')) };
-    case undefined:
-      throw new WireError('the response of the leader has no body that this release knows');
-    default:
-      return unreachable(message.body);
-  }
-}
+    },
+    keptAlive: ({ revision, ttlSeconds }) => ({
+      kind: 'kept-alive',
+      revision: BigInt(revision),
+      ttlSeconds: BigInt(ttlSeconds),
+    }),
+    leaseState: (state) => ({
+      kind: 'lease-state',
+      revision: BigInt(state.revision),
+      grantedSeconds: BigInt(state.grantedSeconds),
+      remainingSeconds: BigInt(state.remainingSeconds),
+      keys: state.keys,
+    }),
+    stateReported: () => ({ kind: 'state-reported' }),
+    error: (fields) => ({ kind: 'error', error: errorFromWire(fields) }),
+  },
+);
 
 function operationToWire(operation: MemberOperation): consensusV1.ChangeMembers {
   switch (operation.kind) {

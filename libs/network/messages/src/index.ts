@@ -15,7 +15,7 @@ export {
 // Descriptors of the .proto files, for reflection.
 export { fileDescriptors, type FileDescriptor } from './file-descriptors';
 export { expiryFromWire, recordToWire } from './wire';
-export { withTraceparent } from './exchange';
+export { fromWireByMember, responseCodec, toWireByKind, withTraceparent } from './exchange';
 export { WireError } from './wire-error';
 export { required } from './required';
 export { wireInt64 } from './wire-int64';
