@@ -176,12 +176,6 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     );
   }
 
-  /** Reports whether this replica and the replica on another node form a quorum. */
-  formsQuorumWith(nodeId: NodeId): boolean {
-    for (const partner of this.replica.partners) if (this.nodeOf(partner) === nodeId) return true;
-    return false;
-  }
-
   /** Reports whether the group has removed this replica. */
   hasRemoved(replicaId: ReplicaId): boolean {
     return this.memberOf(replicaId) === undefined && replicaId <= this.configuration.highestId;

@@ -8,7 +8,6 @@ import { PeerRoundTrips } from './peer-round-trips';
 import type { HostedGroup } from '../hosted-group';
 import type { LogArchives } from '../moves/log-archives';
 import { quietHeartbeatUs, type ReplicaHostOptions, type ReplicaHostPorts, type ReplicationTimes } from '../options';
-import { LateAccepts } from '../links/late-accepts';
 import { PeerLinks, type Peer, type PeerEvents } from '../links/peer-link';
 import type { LedGroup, PeerMessage } from '../links/peer-messages';
 
@@ -34,8 +33,6 @@ export class Peers {
   private readonly links: PeerLinks;
   private readonly failures: FailureDetector;
   private readonly health: LocalHealth;
-  /** Present if the node is thrifty. */
-  private readonly late: LateAccepts | undefined;
   /** Version of the list of groups that this node leads. Increases whenever the list changes. */
   private ledVersion = 1;
   private readonly sentLedVersion = new Map<NodeId, number>();
@@ -44,7 +41,7 @@ export class Peers {
   private stopped = false;
 
   constructor(
-    { identity, peerProtocol, ports, release, messaging }: ReplicaHostOptions,
+    { identity, peerProtocol, ports, release }: ReplicaHostOptions,
     private readonly times: ReplicationTimes,
     private readonly node: Node,
   ) {
@@ -58,7 +55,6 @@ export class Peers {
     this.links = new PeerLinks(identity, peerProtocol, ports, events, release);
     this.health = new LocalHealth(quietHeartbeatUs(times), times.electionTimeoutUs);
     this.failures = new FailureDetector(identity.nodeId, times.electionTimeoutUs, ports, node.syncTime, this.health);
-    if (messaging === 'thrifty') this.late = new LateAccepts(ports, (to, message) => this.links.send(to, message));
   }
 
   /** Starts to send heartbeats and to watch the leaders. */
@@ -124,9 +120,7 @@ export class Peers {
   send(group: HostedGroup<unknown>, { to, message }: Envelope): void {
     const nodeId = group.nodeOf(to);
     if (nodeId === undefined) return; // No node has joined as this member yet, or the member was removed.
-    const sent = { kind: 'group', group: group.bootstrap.group, from: group.self.replicaId, to, message } as const;
-    if (this.late === undefined) this.links.send(nodeId, sent);
-    else this.late.send(nodeId, sent, group);
+    this.links.send(nodeId, { kind: 'group', group: group.bootstrap.group, from: group.self.replicaId, to, message });
   }
 
   /** Records that this node gained or lost leadership of a group. The next heartbeat sends peers the updated list of groups. */
@@ -138,7 +132,6 @@ export class Peers {
   stop(): void {
     this.stopped = true;
     this.ticker?.stop();
-    this.late?.flush();
     this.links.stop();
   }
 
@@ -213,7 +206,6 @@ export class Peers {
       case 'group': {
         const group = this.node.groups.get(message.group);
         if (group === undefined || group.self.replicaId !== message.to) return; // A late message to a replica that is no longer on this node.
-        if (message.message.kind === 'accepted') this.late?.voted(peer.nodeId, message.group, message.message.instance);
         if (this.isFromMember(group, peer, message.from)) this.deliver(group, message.from, message.message);
         return;
       }
