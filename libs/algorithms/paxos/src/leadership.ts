@@ -177,14 +177,6 @@ export class Leadership {
     learner.watermarkAnnounced(this.ballot, this.quorumThrough);
   }
 
-  /** Reports whether a vote may be counted later: it is this leader's own and completes no quorum, or its value is already delivered. */
-  voteCanWait(from: ReplicaId, instance: Instance): boolean {
-    const proposal = this.proposals.get(instance);
-    if (proposal === undefined) return !this.awaitsProgress && this.lags(from); // A lagging member causes ticks.
-    const { members, votes } = proposal;
-    return from === members.self && !members.isQuorum(members.with(votes, from));
-  }
-
   progressReported(from: ReplicaId, chosenThrough: Instance): void {
     this.progress.set(from, chosenThrough);
   }

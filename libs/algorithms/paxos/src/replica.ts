@@ -257,16 +257,6 @@ export class Replica {
     return this.current.kind === 'leading' ? this.current.needsTicks : this.current.kind !== 'follower';
   }
 
-  /**
-   * Reports whether a message may wait for this replica's next input, because nothing waits for the message. Most votes complete no
-   * quorum. The host then saves a turn.
-   */
-  canWait(from: ReplicaId, message: Message): boolean {
-    if (message.kind !== 'accepted' || this.learner.knownThrough > this.chosenThrough) return false;
-    if (this.current.kind === 'follower') return from === this.members.self;
-    return this.leadershipIn(message.ballot)?.voteCanWait(from, message.instance) === true;
-  }
-
   /** Sets the current time. Later inputs use this time to check leases. */
   private advanceClock(nowUs: number): Effects {
     invariant(nowUs >= (this.nowUs ?? nowUs), 'time-never-goes-back', () => `${nowUs} after ${this.nowUs}`);

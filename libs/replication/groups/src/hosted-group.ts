@@ -271,11 +271,9 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     this.wake();
   }
 
-  /** Queues a message for the replica. A message for which nothing waits causes no turn, and is processed with the next input. */
+  /** Queues a message for the replica. */
   receive(from: ReplicaId, message: Message): void {
-    if (this.stopped) return;
-    this.inputs.push({ kind: 'receive', from, message });
-    if (!this.replica.canWait(from, message)) this.wake();
+    this.push({ kind: 'receive', from, message });
   }
 
   /**
