@@ -112,12 +112,22 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
     'libs/cluster/client/src/planted.ts',
     "export { MemoryCluster } from './testing/memory-cluster';",
   ],
+  [
+    'an import past the index of older formats',
+    'apps/consensus/src/planted.ts',
+    "import { x } from './older-formats/first-format'; x;",
+  ],
   ['a replica host that reads the clock', 'libs/replication/groups/src/planted.ts', 'export const now = Date.now();'],
   ['a service host that sets a timer', 'apps/consensus/src/node.ts', 'setTimeout(() => undefined, 1);'],
   ['the comma operator', 'apps/cli/src/planted.ts', 'export const next = () => (count(), true);'],
 ];
 
 const innocent: typeof planted = [
+  [
+    'an import of the index of older formats',
+    'apps/consensus/src/planted.ts',
+    "import { x } from './older-formats'; x;",
+  ],
   ['an app that imports a kit', 'apps/cli/src/planted.ts', "import { connect } from '@synod/client'; connect;"],
   [
     'the installed program that imports a service',

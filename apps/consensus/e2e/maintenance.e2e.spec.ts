@@ -7,7 +7,7 @@ import { serviceDefinition } from '@synod/messages';
 import { eventually, freePorts, whereInstalled } from '@synod/harness';
 import { GrpcChannels } from '@synod/rpc';
 import { TableStore } from '@synod/store';
-import { tablesIn } from '../src/engine/tables-folder';
+import { tablesIn } from '../src/tables-folder';
 import { spaceOf } from '@synod/runtime';
 import { restoreSnapshot } from '../src/snapshot/snapshot-restore';
 import { snapshotStatus } from '../src/snapshot/snapshot-status';

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { serviceDefinition } from '@synod/messages';
 import { eventually, succeeds } from '@synod/harness';
 import { GrpcChannels } from '@synod/rpc';
-import { revertFolder } from '../src/engine/lmdb-folder';
+import { revertFolder } from '../src/older-formats';
 import { Keeper, keptFolders, SMALL_LOG, unpack, type KeptFolders } from './kept-folders';
 import { unpackRelease } from './kept-release';
 import { TestCluster, type TestMember } from './test-cluster';

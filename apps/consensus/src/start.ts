@@ -28,7 +28,7 @@ import { ClusterPlanner } from './leader/cluster-planner';
 import { MemberServers } from './member-servers';
 import { ConsensusNode } from './node';
 
-export { revertFolder } from './engine/lmdb-folder';
+export { revertFolder } from './older-formats';
 
 /** Starts one member of the coordination service. The service is a Paxos group that serves the etcd v3 API. */
 export async function startConsensus(context: ServiceContext): Promise<Running> {

@@ -15,7 +15,7 @@ import { OutageLog } from './maintenance/disk/outage-log';
 import { COLLECTIONS_SERVICE, collectionsService } from './node/collections-service';
 import { storageService } from './node/service';
 
-export { revertFolder } from './maintenance/older-formats/revert-folder';
+export { revertFolder } from './maintenance/older-formats';
 // `synod backup save --data-dir` reads the folders of stopped nodes.
 export { type Rescue, rescue, type RescuedShard, shardsText } from './maintenance/rescue/rescue';
 export { StoppedFolders } from './maintenance/rescue/stopped-folders';

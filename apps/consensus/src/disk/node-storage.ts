@@ -17,9 +17,9 @@ import type { ConsensusNodeOptions } from '../node-options';
 import { checkRepairable, checkTables, findCorruption, recoverDisk } from './disk-recovery';
 import type { StorageGauge } from '../alarms/quota';
 import { TABLES_FOLDER, WAL_FOLDER } from '../data-format';
-import { convertFolder, LMDB_FOLDER, LMDB_FORMAT } from '../engine/lmdb-folder';
+import { convertFolder, LMDB_FOLDER, LMDB_FORMAT } from '../older-formats';
 import { claimLogFolder } from './log-folder';
-import { ALL_ROWS, tablesIn } from '../engine/tables-folder';
+import { ALL_ROWS, tablesIn } from '../tables-folder';
 
 /** Manages this node's data folder. Detects corrupt files before use and restores their data from the other members. */
 export class NodeStorage {

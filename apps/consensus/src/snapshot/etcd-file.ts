@@ -8,7 +8,7 @@ import { crc32c } from './crc32c';
 import { compactionOf, EtcdImport, valuesOf } from './etcd-import';
 import { BUCKETS, decodePlace, decodeVersion, NAMES } from './etcd-records';
 import { DIGEST_BYTES } from './snapshot-file';
-import type { RestoreStep, SnapshotOrigin, SnapshotSource, SnapshotStatus } from './snapshot-source';
+import type { RestoreStep, SnapshotOrigin, SnapshotSource, SnapshotStatus } from '../snapshot-source';
 
 /**
  * Block size used to detect whether a snapshot file ends with a digest. The size of a file without a digest is a multiple of this number.

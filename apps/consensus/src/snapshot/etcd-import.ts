@@ -16,7 +16,7 @@ import {
   NAMES,
   type StoredVersion,
 } from './etcd-records';
-import type { RestoreStep } from './snapshot-source';
+import type { RestoreStep } from '../snapshot-source';
 
 /** Number of bytes to import per store transaction. Limits memory use. */
 const STEP_BYTES = 1 << 20;

@@ -1,8 +1,8 @@
 import { open, type FileHandle } from 'node:fs/promises';
 import { SynodError } from '@synod/runtime';
 import { type DigestCheck, EtcdFile } from './etcd-file';
-import { FIRST_FORMAT_MAGIC, FirstFormatFile } from './first-format';
-import type { SnapshotSource } from './snapshot-source';
+import { FIRST_FORMAT_MAGIC, FirstFormatFile } from '../older-formats';
+import type { SnapshotSource } from '../snapshot-source';
 
 /**
  * Opens a snapshot file of etcd, or of any release of Synod.

@@ -14,7 +14,7 @@ import {
   NAMES,
   revisionMark,
 } from './etcd-records';
-import type { SnapshotOrigin } from './snapshot-source';
+import type { SnapshotOrigin } from '../snapshot-source';
 import type { StateSnapshot } from './state-snapshot';
 
 /** Size of the SHA-256 digest at the end of a snapshot file. */

@@ -5,8 +5,8 @@ import { type Disk, FolderInUse, openDisk, RELEASE, type Store, SynodError } fro
 import { DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { DATA_FOLDER, STORE_PREFIX, WAL_FOLDER } from '../data-format';
-import { LMDB_FORMAT, openLmdbCopy } from '../engine/lmdb-folder';
-import { tablesIn } from '../engine/tables-folder';
+import { LMDB_FORMAT, openConvertedCopy } from '../older-formats';
+import { tablesIn } from '../tables-folder';
 import { CONSENSUS_GROUP } from '../membership/bootstrap-protocol';
 import { BootstrapStore, type BootstrapRecord } from '../membership/bootstrap-store';
 import { snapshotFile } from './snapshot-file';
@@ -64,7 +64,7 @@ export async function snapshotOfFolder({ folder, file, withoutLog }: FolderSnaps
     try {
       const store =
         data.version.format === LMDB_FORMAT
-          ? await openLmdbCopy(data.folder, scratch)
+          ? await openConvertedCopy(data.folder, scratch)
           : await TableStore.open({ ...tablesIn(data.folder), mode: 'read-only' });
       try {
         const group = await readGroup(store, withoutLog ? undefined : disk);

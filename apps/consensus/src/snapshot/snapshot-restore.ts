@@ -7,13 +7,13 @@ import { openDisk, type Store, SynodError } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { DATA_FOLDER, STORE_PREFIX, TABLES_FOLDER, WAL_FOLDER } from '../data-format';
-import { tablesIn } from '../engine/tables-folder';
+import { tablesIn } from '../tables-folder';
 import { CONSENSUS_GROUP } from '../membership/bootstrap-protocol';
 import { BootstrapStore } from '../membership/bootstrap-store';
 import { KeySpaces } from '../state/key-spaces';
 import { startHistory } from '../state/separation';
 import { openSnapshot } from './open-snapshot';
-import type { SnapshotSource } from './snapshot-source';
+import type { SnapshotSource } from '../snapshot-source';
 
 export interface RestoreOptions {
   readonly file: string;

@@ -1,5 +1,5 @@
 import { openSnapshot } from './open-snapshot';
-import type { SnapshotStatus } from './snapshot-source';
+import type { SnapshotStatus } from '../snapshot-source';
 
 /**
  * Reads and checks a whole snapshot file.

@@ -19,7 +19,7 @@ import {
   NAMES,
 } from './etcd-records';
 import { openSnapshot } from './open-snapshot';
-import type { SnapshotStatus } from './snapshot-source';
+import type { SnapshotStatus } from '../snapshot-source';
 
 const PAGE_BYTES = 4_096;
 const key = Buffer.from('key');

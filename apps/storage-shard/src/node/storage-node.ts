@@ -28,7 +28,7 @@ import { ShardHost } from '../leader/shard-host';
 import { WriteFlow } from '../leader/pipeline/write-flow';
 import { GroupCommit } from '../leader/pipeline/group-commit';
 import type { StorageNodeOptions } from '../maintenance/node-options';
-import { fenceOlderReleases } from '../maintenance/older-formats/upgrade-fence';
+import { fenceOlderReleases } from '../maintenance/replicas/upgrade-fence';
 import { Mover } from '../maintenance/moves/mover';
 import { PeerAddresses } from '../maintenance/replicas/peer-addresses';
 import { Reconciler } from '../maintenance/replicas/reconciler';

@@ -1,12 +1,12 @@
 // Child process of kill.e2e.spec.ts. Commits numbered transactions to the store of a folder until it is killed. Flushes the store now and
-// then, and prints the highest durable number.
+// then, and prints the highest durable number. With the engine `LMDB`, it writes rows in bulk until the disk fails.
 import { writeSync } from 'node:fs';
-import { openDisk, type PointStore, type PointTransaction, systemTimers } from '@synod/runtime';
-import { openStore, TableStore } from '@synod/store';
+import { type Entry, openDisk, type PointTransaction, systemTimers } from '@synod/runtime';
+import { TableStore, writeLmdb } from '@synod/store';
 
 const KEYS_PER_TRANSACTION = 120;
 
-/** Writes and removes values of different sizes, so that LMDB frees and reuses pages of every kind. */
+/** Writes and removes values of different sizes, so that merges have garbage to free. */
 function churn(tx: PointTransaction, number: number): void {
   for (let key = 0; key < 20; key += 1) {
     const name = Buffer.from(`z/${(number * 31 + key * 7_919) % 3_000}`);
@@ -21,9 +21,9 @@ function fail(error: Error): never {
   process.exit(1);
 }
 
-async function main(engine: string, folder: string): Promise<void> {
+async function commitForever(folder: string): Promise<void> {
   const tables = { disk: openDisk(folder), timers: systemTimers, folder: 'tables', location: folder };
-  const store: PointStore = await (engine === 'LMDB' ? openStore({ folder }) : TableStore.open(tables));
+  const store = await TableStore.open(tables);
   let number = Number(store.get(Buffer.from('number')) ?? -1);
   for (;;) {
     for (let i = 0; i < 30; i += 1) {
@@ -43,4 +43,9 @@ async function main(engine: string, folder: string): Promise<void> {
   }
 }
 
-void main(process.argv[2] ?? '', process.argv[3] ?? '');
+function* endlessRows(): Generator<Entry> {
+  for (let number = 0; ; number++) yield { key: Buffer.from(`${number}`), value: Buffer.alloc(100) };
+}
+
+const [engine, folder = ''] = process.argv.slice(2);
+(engine === 'LMDB' ? writeLmdb(folder, endlessRows()) : commitForever(folder)).catch(fail);

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { lstat, mkdir, open, readdir, readFile, readlink, rename, stat, symlink } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { lstat, mkdir, open, readdir, readFile, readlink, rename, rm, stat, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { invariant } from '@synod/invariant';
 import * as z from 'zod';
@@ -326,6 +327,12 @@ async function quarantineLinked(link: string, quarantine: string): Promise<void>
 
 function drawIncarnation(): string {
   return randomBytes(8).toString('hex');
+}
+
+/** Removes the contents of a folder. The folder itself stays, because it may be a link to another disk. */
+export async function emptyFolder(folder: string): Promise<void> {
+  if (!existsSync(folder)) return;
+  for (const name of await readdir(folder)) await rm(path.join(folder, name), { recursive: true });
 }
 
 /** Creates a folder and its parents, and syncs the new directory entries. */

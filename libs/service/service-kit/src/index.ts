@@ -32,6 +32,7 @@ export { ClusterLink } from './node/cluster-link';
 // Parts of a running service.
 export {
   createFolder,
+  emptyFolder,
   DataFolder,
   FIXTURES,
   isDataFolder,

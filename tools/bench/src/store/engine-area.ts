@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { openDisk, type PointStore, readRange, systemTimers } from '@synod/runtime';
-import { openStore, TableStore } from '@synod/store';
+import { TableStore } from '@synod/store';
 import { table, whole } from '../measure';
 
 const VALUE = Buffer.alloc(100, 'x');
@@ -26,7 +26,6 @@ const ENGINES: Readonly<Record<string, (folder: string) => Promise<Engine>>> = {
   tables: async (folder) =>
     engineOf(await TableStore.open({ disk: openDisk(folder), timers: systemTimers, folder: 'tables' })),
   'classic-level': openLevel,
-  lmdb: async (folder) => engineOf(await openStore({ folder })),
 };
 
 /** Loads each engine with random keys, adds half as many again in small flushes, and then reads. Counts the time of all threads. */

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { silentLog } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
-import { openStore, TableStore } from '@synod/store';
-import { revertFolder } from '../older-formats/revert-folder';
+import { TableStore, writeLmdb } from '@synod/store';
+import { revertFolder } from '../older-formats';
 import { RowKeys } from '../../state/rows/shard-rows';
 import { NodeStorage } from './node-storage';
 import { openStoppedStore } from '../rescue/stopped-folders';
@@ -37,9 +37,8 @@ const openAsFormerRelease = (): Promise<DataFolder> =>
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'synod-storage-'));
   await (await openAsFormerRelease()).release();
-  const lmdb = await openStore({ folder: join(folder, 'store') });
-  lmdb.transaction((tx) => Object.entries(FORMER_ROWS).forEach(([key, value]) => tx.put(hex(key), hex(value))));
-  await lmdb.close();
+  const rows = Object.entries(FORMER_ROWS).map(([key, value]) => ({ key: hex(key), value: hex(value) }));
+  await writeLmdb(join(folder, 'store'), rows);
 });
 
 afterEach(() => rmSync(folder, { recursive: true }));
@@ -119,7 +118,7 @@ it('a migration that stopped before its commit starts again from nothing', async
 
 it('the remains of the LMDB store are ignored after the commit of a migration', async () => {
   await expectMigrated();
-  await (await openStore({ folder: join(folder, 'store') })).close();
+  await writeLmdb(join(folder, 'store'), []);
   await expectMigrated();
 });
 

@@ -5,7 +5,7 @@ import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, storeSuppo
 import { createFolder, DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { checkLog } from './disk-recovery';
-import { convertFolder } from '../older-formats/convert-store';
+import { convertFolder } from '../older-formats';
 import type { WatchedFolder } from './disk-watch';
 import { TABLES_FOLDER, TABLES_FORMAT, tablesIn, WAL_FOLDER } from '../folders';
 

@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
-import { readdir, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Entry, type Log, type PointStore, type PointTransaction, SynodError } from '@synod/runtime';
-import type { DataFolder } from '@synod/service-kit';
-import { checkStorePages, openStore, TableStore } from '@synod/store';
+import { type Entry, type Log, type PointStore, type PointTransaction, silentLog, SynodError } from '@synod/runtime';
+import { type DataFolder, emptyFolder } from '@synod/service-kit';
+import { copyToTables, type LmdbSource, readLmdb, TableStore } from '@synod/store';
 import { groupKeyOf } from '@synod/groups';
 import { TABLES_FOLDER, TABLES_FORMAT, tablesIn } from '../folders';
 import { LevelRows } from './leveldb/level-rows';
@@ -15,11 +16,9 @@ const GROUP_BYTES = 8;
 const TIMESTAMP_BYTES = 8;
 
 /** Folder of the store in format 1. */
-export const LMDB_FOLDER = 'store';
+const LMDB_FOLDER = 'store';
 /** Folder of the store in formats 2 to 4. */
 export const LEVEL_FOLDER = 'level';
-/** Amount of copied data between two flushes, in bytes. */
-const FLUSH_BYTES = 16 << 20;
 
 /**
  * Brings a data folder of an older format to the current one. The old store stays unchanged until `VERSION` commits the copy, so an
@@ -29,10 +28,10 @@ const FLUSH_BYTES = 16 << 20;
 export async function convertFolder(data: DataFolder, log: Log): Promise<void> {
   const { format, clusterId } = data.version;
   if (format < TABLES_FORMAT) {
-    const from = path.join(data.folder, format === 1 ? LMDB_FOLDER : LEVEL_FOLDER);
-    await empty(path.join(data.folder, TABLES_FOLDER));
+    const folder = storeFolderOf(data.folder, format);
+    await emptyFolder(path.join(data.folder, TABLES_FOLDER));
     // A node that has joined no cluster has nothing to keep.
-    if (clusterId !== undefined || existsSync(from)) await convertStore(from, data.folder, log);
+    if (clusterId !== undefined || existsSync(folder)) await convertStore({ folder }, data.folder, log);
     await data.recordFormat(TABLES_FORMAT);
   }
   for (const name of [LMDB_FOLDER, LEVEL_FOLDER])
@@ -40,66 +39,45 @@ export async function convertFolder(data: DataFolder, log: Log): Promise<void> {
 }
 
 /**
+ * Converts the store of a stopped node in the system's temporary folder, and opens the result, which `close` removes. Never changes the
+ * node's folder.
+ */
+export async function openConvertedCopy(dataFolder: string, format: number): Promise<PointStore> {
+  const scratch = await mkdtemp(path.join(tmpdir(), 'synod-stopped-'));
+  const discard = (): Promise<void> => rm(scratch, { recursive: true, force: true });
+  try {
+    await convertStore({ folder: storeFolderOf(dataFolder, format), scratch }, scratch, silentLog);
+    const store = await TableStore.open(tablesIn(scratch));
+    const close = store.close.bind(store);
+    return Object.assign(store, { close: () => close().finally(discard) });
+  } catch (error) {
+    await discard();
+    throw error;
+  }
+}
+
+function storeFolderOf(dataFolder: string, format: number): string {
+  return path.join(dataFolder, format === 1 ? LMDB_FOLDER : LEVEL_FOLDER);
+}
+
+/**
  * Copies an older store into a new one.
- * @param from folder of the older store, which is called `LMDB_FOLDER` or `LEVEL_FOLDER`
+ * @param from the older store, whose folder is called `LMDB_FOLDER` or `LEVEL_FOLDER`. LevelDB is read without a `scratch` copy.
  * @param dataFolder folder that receives the tables
  */
-export async function convertStore(from: string, dataFolder: string, log: Log): Promise<void> {
-  if (!existsSync(from)) throw new SynodError('corrupt', `${from} is missing`);
-  log.info('converting the store to tables', { from, to: path.join(dataFolder, TABLES_FOLDER) });
-  const target = await TableStore.open(tablesIn(dataFolder));
-  try {
-    await (path.basename(from) === LMDB_FOLDER ? copyLmdb : copyLevel)(from, target, log);
-  } finally {
-    await target.close();
+async function convertStore(from: LmdbSource, dataFolder: string, log: Log): Promise<void> {
+  const { folder } = from;
+  if (!existsSync(folder)) throw new SynodError('corrupt', `${folder} is missing`);
+  log.info('converting the store to tables', { from: folder, to: path.join(dataFolder, TABLES_FOLDER) });
+  const tables = tablesIn(dataFolder);
+  if (path.basename(folder) === LEVEL_FOLDER) {
+    const rows = new LevelRows(folder);
+    return copyToTables({ rows, share: () => rows.readBytes / (rows.totalBytes + 1) }, tables, log);
   }
-}
-
-function copyLevel(folder: string, target: PointStore, log: Log): Promise<void> {
-  const rows = new LevelRows(folder);
-  const copy = (transaction: PointTransaction, { key, value }: Entry): void => transaction.put(key, value);
-  return copyRows({ rows, copy, share: () => rows.readBytes / (rows.totalBytes + 1) }, target, log);
-}
-
-async function copyLmdb(folder: string, target: PointStore, log: Log): Promise<void> {
-  await checkStorePages(folder);
-  const source = await openStore({ folder });
-  try {
-    const snapshot = source.snapshot();
-    // Reading backwards returns the versions of each key oldest first.
-    const all = { start: Buffer.alloc(0), end: Buffer.of(0xff), reverse: true };
-    let total = 0;
-    for (const rows = snapshot.range(all)[Symbol.iterator](); rows.next().done !== true;) total++;
-    await copyRows({ rows: snapshot.range(all), copy: copyLmdbRow, share: (copied) => copied / total }, target, log);
-  } finally {
-    await source.close();
-  }
-}
-
-interface Source {
-  readonly rows: Iterable<Entry>;
-  readonly copy: (transaction: PointTransaction, row: Entry) => void;
-  /** Returns the share of the store that is done after a number of rows. */
-  readonly share: (copied: number) => number;
-}
-
-async function copyRows({ rows, copy, share }: Source, target: PointStore, log: Log): Promise<void> {
-  let copied = 0;
-  for (const row of rows) {
-    target.transaction((transaction) => copy(transaction, row));
-    copied++;
-    if (target.pendingBytes < FLUSH_BYTES) continue;
-    await target.flush();
-    log.info('converted rows', { copied, percent: Math.floor(100 * share(copied)) });
-  }
-  await target.flush();
-  log.info('converted rows', { copied, percent: 100 });
-}
-
-/** Removes the contents of a folder. The folder itself stays, because it may be a link to another disk. */
-export async function empty(folder: string): Promise<void> {
-  if (!existsSync(folder)) return;
-  for (const name of await readdir(folder)) await rm(path.join(folder, name), { recursive: true });
+  // Reading backwards returns the versions of each key oldest first.
+  return readLmdb(from, ({ descending: rows, count }) =>
+    copyToTables({ rows, convert: copyLmdbRow, share: (copied) => copied / count }, tables, log),
+  );
 }
 
 /** Copies a row of folder format 1, and converts it if it stores a version. The versions of a key must come oldest first. */

@@ -1,9 +1,9 @@
 import path from 'node:path';
 import { FORMATS, OLDEST_FORMATS, openDisk, STORE_KEY_BYTES_MAX, SynodError, withSnapshot } from '@synod/runtime';
-import { createFolder, DataFolder } from '@synod/service-kit';
+import { createFolder, DataFolder, emptyFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { TABLES_FOLDER, TABLES_FORMAT, tablesIn } from '../folders';
-import { empty, LEVEL_FOLDER } from './convert-store';
+import { LEVEL_FOLDER } from './convert-store';
 import { writeLevelDb } from './leveldb/level-writer';
 
 /** First format with LevelDB. The previous release opens it, and raises the number by itself. */
@@ -30,13 +30,13 @@ export async function revertFolder(folder: string): Promise<boolean> {
     }
     const level = path.join(data.folder, LEVEL_FOLDER);
     await createFolder(level);
-    await empty(level);
+    await emptyFolder(level);
     const store = await TableStore.open({ ...tablesIn(data.folder), mode: 'read-only' });
     await withSnapshot(store, (snapshot) => writeLevelDb(snapshot.range(ALL_ROWS), openDisk(level))).finally(() =>
       store.close(),
     );
     await data.recordFormat(LEVEL_FORMAT);
-    await empty(path.join(data.folder, TABLES_FOLDER));
+    await emptyFolder(path.join(data.folder, TABLES_FOLDER));
     return true;
   } finally {
     await data.release();

@@ -1,12 +1,10 @@
-import { readdir, realpath, chmod, cp, mkdtemp, rm } from 'node:fs/promises';
+import { readdir, realpath } from 'node:fs/promises';
 import path from 'node:path';
-import { FORMATS, openDisk, type PointStore, SynodError, silentLog } from '@synod/runtime';
+import { FORMATS, openDisk, type PointStore, SynodError } from '@synod/runtime';
 import { processUsing, readVersion, type Version } from '@synod/service-kit';
-import { existsSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { TableStore } from '@synod/store';
 import { isDamage, type StoppedFolder, refusal } from './best-copies';
-import { convertStore, LEVEL_FOLDER, LMDB_FOLDER } from '../older-formats/convert-store';
+import { openConvertedCopy } from '../older-formats';
 import { TABLES_FORMAT, tablesIn } from '../folders';
 
 const SERVICE = 'storage-shard';
@@ -159,26 +157,5 @@ async function storeOf(
  */
 export async function openStoppedStore(dataFolder: string, format: number): Promise<PointStore> {
   if (format >= TABLES_FORMAT) return TableStore.open({ ...tablesIn(dataFolder), mode: 'read-only' });
-  const scratch = await mkdtemp(path.join(tmpdir(), 'synod-stopped-'));
-  const discard = (): Promise<void> => rm(scratch, { recursive: true, force: true });
-  try {
-    const from = format === 1 ? await copyOfLmdb(dataFolder, scratch) : path.join(dataFolder, LEVEL_FOLDER);
-    await convertStore(from, scratch, silentLog);
-    const store = await TableStore.open(tablesIn(scratch));
-    const close = store.close.bind(store);
-    return Object.assign(store, { close: () => close().finally(discard) });
-  } catch (error) {
-    await discard();
-    throw error;
-  }
-}
-
-/** Copies an LMDB store, because LMDB writes to its folder even while it only reads. Returns the folder to read. */
-async function copyOfLmdb(dataFolder: string, scratch: string): Promise<string> {
-  const [from, to] = [path.join(dataFolder, LMDB_FOLDER), path.join(scratch, LMDB_FOLDER)];
-  if (!existsSync(from)) return from;
-  await cp(from, to, { recursive: true, dereference: true });
-  await chmod(to, 0o700);
-  for (const name of await readdir(to)) await chmod(path.join(to, name), 0o600);
-  return to;
+  return openConvertedCopy(dataFolder, format);
 }

@@ -14,7 +14,7 @@ import {
   SynodError,
   type Timers,
 } from '@synod/runtime';
-import { MemtableTransaction } from '../memtable-transaction';
+import { MemtableTransaction } from './memtable-transaction';
 import { Faults } from './faults';
 import { Gaps } from './gaps';
 import { Compactor, isDamage } from './merges/compactor';
@@ -61,16 +61,6 @@ export interface TableStoreOptions {
   /** Called whenever a read, a compaction or a scrub finds damaged data. */
   readonly onCorruption?: (corruption: SynodError) => void;
   readonly sizes?: TableSizes;
-}
-
-class Transaction extends MemtableTransaction implements StoreTransaction {
-  constructor(
-    memtable: Pick<SkipList, 'set'>,
-    store: Store,
-    readonly range: StoreTransaction['range'],
-  ) {
-    super(memtable, store);
-  }
 }
 
 /**
@@ -195,7 +185,7 @@ export class TableStore implements Store {
       active.set(key, value);
       if (this.hasGaps && value !== undefined) for (const { gaps } of this.readContexts) gaps.put(key);
     };
-    const transaction: Transaction = new Transaction({ set }, this, (range) =>
+    const transaction: MemtableTransaction = new MemtableTransaction({ set }, this, (range) =>
       this.read(range, () => {
         transaction.checkOpen();
         return this.view;

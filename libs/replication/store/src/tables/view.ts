@@ -1,4 +1,4 @@
-import { checkKey } from '../memtable-transaction';
+import { checkKey } from './memtable-transaction';
 import { hashKey } from './bloom-filter';
 import { MergingCursor } from './merging-cursor';
 import type { BlockAddress } from './prefetcher';

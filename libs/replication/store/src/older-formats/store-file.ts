@@ -3,35 +3,17 @@ import path from 'node:path';
 import { SynodError } from '@synod/runtime';
 import { HEADER_BYTES, kindOf, LmdbFile, PAGE, wordAt, type Head } from './lmdb-file';
 
+/** Name of the store file in its folder. */
+export const LMDB_FILE = 'data.mdb';
 const VERSION = 2;
 const PAGE_BYTES_MIN = 512;
 const PAGE_BYTES_MAX = 65_536;
 /** Maximum number of pages in a store file: 8 TiB with pages of 4 KiB. A file header with a larger number counts as corrupt. */
 const PAGES_MAX = 2 ** 31;
 
-/**
- * Checks both headers of a store file, and their root pages. LMDB reads these parts unchecked when it opens the file, so corruption there
- * may crash the process. `checkStorePages` checks all other pages.
- * @param folder folder of the store; a missing or empty file passes
- * @throws {SynodError} `corrupt`, with file and offset; `failed-precondition` if another version of LMDB wrote the file
- */
-export function checkStoreFile(folder: string): void {
-  withStoreFile(folder, currentHead);
-}
-
-/** Opens a store file, calls `check`, and closes the file. Returns undefined if there is no file to check; see `openStoreFile`. */
-export function withStoreFile<T>(folder: string, check: (file: LmdbFile) => T): T | undefined {
-  const file = openStoreFile(folder);
-  try {
-    return file && check(file);
-  } finally {
-    file?.close();
-  }
-}
-
 /** Opens a store file for a check. Returns undefined if the file is missing, is empty, or has a format that this code cannot read. */
 export function openStoreFile(folder: string): LmdbFile | undefined {
-  const file = LmdbFile.open(path.join(folder, 'data.mdb'));
+  const file = LmdbFile.open(path.join(folder, LMDB_FILE));
   // This code cannot read files from big-endian machines, or files with the shorter page headers of some lmdb-js builds.
   if (file === undefined || (file.size > 0 && endianness() === 'LE' && !file.hasShortHeaders)) return file;
   file.close();
@@ -40,7 +22,7 @@ export function openStoreFile(folder: string): LmdbFile | undefined {
 
 /**
  * Checks both file headers and their root pages, and returns the header of the newest version.
- * @throws {SynodError} see `checkStoreFile`
+ * @throws {SynodError} `corrupt`, with file and offset; `failed-precondition` if another version of LMDB wrote the file
  */
 export function currentHead(file: LmdbFile): Head {
   const first = file.head(0);

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { snapshotStatus } from './snapshot-status';
+import { snapshotStatus } from '../snapshot/snapshot-status';
 
 const saved = gunzipSync(readFileSync(path.join(__dirname, '../../testdata/snapshot-1.gz')));
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-first-format-'));

@@ -1,7 +1,7 @@
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey, StoreView } from '@synod/metadata';
 import { ManualTime, MemoryCoordination } from '@synod/metadata/testing';
 import { silentLog, storagePeerProtocol, systemRandom } from '@synod/runtime';
-import type { TaskNode } from '../replicas/shard-replicas';
+import type { TaskNode } from './shard-replicas';
 import { fenceOlderReleases } from './upgrade-fence';
 
 it.each([

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { openDisk, systemTimers } from '@synod/runtime';
 import type { TableStoreOptions } from '@synod/store';
-import { TABLES_FOLDER } from '../data-format';
+import { TABLES_FOLDER } from './data-format';
 
 /** Returns the options that open the store of a data folder. */
 export function tablesIn(dataFolder: string): TableStoreOptions {

@@ -14,26 +14,20 @@ const IN_OVERFLOW = 0x01;
 
 /** Key range allowed on a page, from `start` (included) to `end` (excluded). A missing bound leaves that side open. */
 interface Bounds {
-  readonly start?: Buffer;
-  readonly end?: Buffer;
-}
-
-export interface EntryPlace {
-  readonly offset: number;
-  readonly key: Buffer;
-  readonly value: Buffer;
+  readonly start?: Buffer | undefined;
+  readonly end?: Buffer | undefined;
 }
 
 export interface TreeVisitor {
   /** Called before a page is checked. For a large value that spans several pages, `count` is the number of pages. */
-  page?(number: number, count: number): void;
-  /** Called for every entry. The buffers of key and value are valid only during the call. */
-  entry?(entry: EntryPlace): void;
+  page(number: number, count: number): void;
+  /** Called for every value. The buffer is valid only during the call. */
+  value?(value: Buffer): void;
 }
 
 /** Validates the type, position and key order of every page in an LMDB tree. Reading a corrupt page through LMDB could crash the process. */
 export class TreeCheck {
-  readonly counts = { branchPages: 0, leafPages: 0, overflowPages: 0, entries: 0 };
+  private readonly counts = { branchPages: 0, leafPages: 0, overflowPages: 0, entries: 0 };
   private readonly leafPage: Page;
   private overflow = Buffer.alloc(0);
   private readonly fileBytes: number;
@@ -42,7 +36,7 @@ export class TreeCheck {
     private readonly file: LmdbFile,
     private readonly head: Head,
     private readonly tree: Tree,
-    private readonly visitor: TreeVisitor = {},
+    private readonly visitor: TreeVisitor,
   ) {
     this.leafPage = new Page(head.pageBytes);
     this.fileBytes = file.size;
@@ -50,19 +44,14 @@ export class TreeCheck {
 
   /**
    * Checks the tree incrementally, yielding after each leaf.
-   * @yields the first key of the next leaf; undefined after the last leaf
    * @throws {SynodError} `corrupt`, with file and offset
    */
-  *steps(): Generator<Buffer | undefined, void, void> {
+  *steps(): Generator<void> {
     const { root, depth } = this.tree;
     if (root === undefined) return;
     if (depth === 0)
       throw this.file.corruptionAt(this.head.offset, `its tree of ${this.tree.name} has a root but no depth`);
-    if (depth > 1) yield* this.below(root, depth, {});
-    else {
-      this.leaf(root, {});
-      yield undefined;
-    }
+    yield* this.below(root, depth, {});
   }
 
   /**
@@ -80,7 +69,12 @@ export class TreeCheck {
     }
   }
 
-  private *below(number: number, depth: number, bounds: Bounds): Generator<Buffer | undefined, void, void> {
+  private *below(number: number, depth: number, bounds: Bounds): Generator<void> {
+    if (depth === 1) {
+      this.leaf(number, bounds);
+      yield;
+      return;
+    }
     const page = new Page(this.head.pageBytes);
     this.load(page, number, PAGE.branch, bounds);
     this.counts.branchPages++;
@@ -88,12 +82,7 @@ export class TreeCheck {
     for (let index = 0; index < page.count; index++) {
       const start = end;
       end = index + 1 < page.count ? page.key(index + 1) : bounds.end;
-      const within = { ...(start === undefined ? {} : { start }), ...(end === undefined ? {} : { end }) };
-      if (depth > 2) yield* this.below(page.child(index), depth - 1, within);
-      else {
-        this.leaf(page.child(index), within);
-        yield end;
-      }
+      yield* this.below(page.child(index), depth - 1, { start, end });
     }
   }
 
@@ -105,11 +94,11 @@ export class TreeCheck {
     const { visitor } = this;
     for (let index = 0; index < page.count; index++) {
       if (page.isInOverflow(index)) this.readOverflow(page, index);
-      if (visitor.entry === undefined) continue;
+      if (visitor.value === undefined) continue;
       const value = page.isInOverflow(index)
         ? this.overflow.subarray(HEADER_BYTES, HEADER_BYTES + page.valueBytes(index))
         : page.value(index);
-      visitor.entry({ offset: this.offsetOf(number) + page.place(index), key: page.key(index), value });
+      visitor.value(value);
     }
   }
 
@@ -124,7 +113,7 @@ export class TreeCheck {
       throw this.corruptionIn(page.number, `its node ${index} has ${count} pages for ${bytes} bytes`);
     }
     // Read the whole value only if the visitor needs it. Otherwise read only the page header, because most of a file consists of values.
-    const wanted = this.visitor.entry === undefined ? HEADER_BYTES : count * pageBytes;
+    const wanted = this.visitor.value === undefined ? HEADER_BYTES : count * pageBytes;
     if (this.overflow.length < wanted) this.overflow = Buffer.alloc(wanted);
     const target = this.overflow.subarray(0, wanted);
     this.read(target, number, count, PAGE.overflow);
@@ -147,7 +136,7 @@ export class TreeCheck {
     }
     if (offset + count * this.head.pageBytes > this.fileBytes)
       throw this.corruptionIn(number, 'it is beyond the end of the file');
-    this.visitor.page?.(number, count);
+    this.visitor.page(number, count);
     if (this.file.read(target, offset) < target.length)
       throw this.corruptionIn(number, 'it is beyond the end of the file');
     if (wordAt(target, 0) !== number || (target[18]! & 0x0f) !== kind) {

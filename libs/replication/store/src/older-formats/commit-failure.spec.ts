@@ -12,11 +12,11 @@ describe('a failed commit of LMDB', () => {
       '/data',
       freeBytes,
     );
-    expect(message.slice(0, start.length)).toBe(start);
+    expect(message).toContain(`the store cannot be written: ${start}`);
   });
 
   it('is reported even if the reason never arrives', async () => {
     const { message } = await commitFailure(failed(new Promise(() => undefined)), '/no/such/folder');
-    expect(message).toMatch(/^Commit failed; check the disk/);
+    expect(message).toMatch(/^the store cannot be written: Commit failed; check the disk/);
   });
 });

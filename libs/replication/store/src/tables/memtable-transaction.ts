@@ -1,12 +1,13 @@
-import { type PointReader, type PointTransaction, STORE_KEY_BYTES_MAX, SynodError } from '@synod/runtime';
+import { type PointReader, STORE_KEY_BYTES_MAX, type StoreTransaction, SynodError } from '@synod/runtime';
 
 /** Transaction that changes the newest memtable directly. */
-export class MemtableTransaction implements PointTransaction {
+export class MemtableTransaction implements StoreTransaction {
   private isOpen = true;
 
   constructor(
     private readonly table: { set(key: Uint8Array, value: Uint8Array | undefined): void },
     private readonly reader: PointReader,
+    readonly range: StoreTransaction['range'],
   ) {}
 
   get(key: Uint8Array): Buffer | undefined {

@@ -16,7 +16,7 @@ const READ_AHEAD_BYTES = 4 << 20;
  *
  * Invariant `pages-are-whole`: a file that passes the check contains every page of its trees.
  * @param folder folder of the store; a missing or empty file passes
- * @throws {SynodError} see `checkStoreFile`
+ * @throws {SynodError} `corrupt`, with file and offset; `failed-precondition` if another version of LMDB wrote the file
  */
 export async function checkStorePages(folder: string): Promise<void> {
   const file = openStoreFile(folder);
@@ -39,14 +39,14 @@ async function checkAllPages(file: LmdbFile): Promise<void> {
   };
   const free: Buffer[] = [];
   await checkTree(new TreeCheck(file, head, head.data, { page }));
-  await checkTree(new TreeCheck(file, head, head.free, { page, entry: ({ value }) => free.push(Buffer.from(value)) }));
+  await checkTree(new TreeCheck(file, head, head.free, { page, value: (value) => free.push(Buffer.from(value)) }));
   for (const list of free) checkFreePages(list, { file, head, used });
 }
 
 async function checkTree(check: TreeCheck): Promise<void> {
   let began = performance.now();
-  for (const step of check.steps()) {
-    if (step === undefined || performance.now() - began < TURN_MS) continue;
+  for (const steps = check.steps(); steps.next().done !== true;) {
+    if (performance.now() - began < TURN_MS) continue;
     await setImmediate();
     began = performance.now();
   }

@@ -7,7 +7,7 @@ import { STORE_PREFIX } from '../data-format';
 import { countRecords, keyOfRecord, type RecordCounts } from '../state/key-space';
 import { RESERVED } from '../state/reserved';
 import { spanIncludes } from '../state/span';
-import type { RestoreStep, SnapshotSource, SnapshotStatus } from './snapshot-source';
+import type { RestoreStep, SnapshotSource, SnapshotStatus } from '../snapshot-source';
 
 /** First bytes of a snapshot file in the format of release 0.1. */
 export const FIRST_FORMAT_MAGIC = Buffer.from('SYNODSNP');

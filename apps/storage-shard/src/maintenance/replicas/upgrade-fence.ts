@@ -1,5 +1,5 @@
 import { STORE_VERSION } from '@synod/runtime';
-import type { TaskNode } from '../replicas/shard-replicas';
+import type { TaskNode } from './shard-replicas';
 
 /**
  * Follows the store version. Prevents releases that do not support that version from connecting to this node or opening its data folder.

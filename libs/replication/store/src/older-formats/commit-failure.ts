@@ -1,6 +1,6 @@
 import { statfsSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
-import { spaceOf } from '@synod/runtime';
+import { spaceOf, SynodError } from '@synod/runtime';
 
 /** Free space below which a disk counts as full. */
 const FULL_BYTES = 1024 * 1024;
@@ -16,7 +16,8 @@ export async function commitFailure(cause: Error, folder: string, freeBytes = fr
   const hidden = await Promise.race([commitError?.catch((error: Error) => error), setImmediate(undefined)]);
   const { message } = hidden ?? cause;
   const reason = freeBytes !== undefined && freeBytes < FULL_BYTES ? `No space left on device (${message})` : message;
-  return new Error(`${reason}; check the disk of ${folder} and its free space, then start the node again`, { cause });
+  const advice = `check the disk of ${folder} and its free space, then start the node again`;
+  return new SynodError('outcome-unknown', `the store cannot be written: ${reason}; ${advice}`, { cause });
 }
 
 function freeBytesOf(folder: string): number | undefined {

@@ -1,10 +1,9 @@
 import { mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { openStore } from '.';
-import { checkStoreFile } from './store-file';
+import { readLmdb, writeLmdb } from '.';
 
-describe('checkStoreFile', () => {
+describe('the check of an LMDB file before it is read', () => {
   let folder: string;
   let file: string;
 
@@ -14,16 +13,15 @@ describe('checkStoreFile', () => {
   });
   afterEach(() => rm(folder, { recursive: true }));
 
+  const countRows = (): Promise<number> => readLmdb({ folder }, ({ count }) => count);
+
   /** Runs several transactions, so that LMDB writes both file headers. */
   async function fill(): Promise<void> {
-    const store = await openStore({ folder });
     for (let round = 0; round < 3; round++) {
-      store.transaction((transaction) => {
-        for (let key = 0; key < 500; key++) transaction.put(Buffer.from(`k${key}`), Buffer.alloc(100, round));
-      });
-      await store.flush();
+      const value = Buffer.alloc(100, round);
+      const rows = Array.from({ length: 500 }, (_, key) => ({ key: Buffer.from(`k${key}`), value }));
+      await writeLmdb(folder, rows);
     }
-    await store.close();
   }
 
   /** Returns the offset of the root page of the data tree, according to the current file header. */
@@ -40,13 +38,13 @@ describe('checkStoreFile', () => {
   }
 
   it('accepts a missing, empty, new or used file', async () => {
-    checkStoreFile(folder);
+    expect(await countRows()).toBe(0);
     await writeFile(file, '');
-    checkStoreFile(folder);
-    await (await openStore({ folder })).close();
-    checkStoreFile(folder);
+    expect(await countRows()).toBe(0);
+    await writeLmdb(folder, []);
+    expect(await countRows()).toBe(0);
     await fill();
-    checkStoreFile(folder);
+    expect(await countRows()).toBe(500);
   });
 
   // Without the check, LMDB would open each of these files and then crash the process.
@@ -60,7 +58,7 @@ describe('checkStoreFile', () => {
   ])('is refused with the place when bits have changed in the %s', async (_, offset, bits) => {
     await fill();
     await flip(offset, bits);
-    await expect(openStore({ folder })).rejects.toMatchObject({
+    await expect(countRows()).rejects.toMatchObject({
       kind: 'corrupt',
       message: expect.stringMatching(/store: .*data\.mdb is corrupt at offset \d+/) as string,
     });
@@ -72,20 +70,20 @@ describe('checkStoreFile', () => {
   ])('is refused when the %s of a root page has changed', async (_, at) => {
     await fill();
     await flip((await rootOffset()) + at, 0x07);
-    await expect(openStore({ folder })).rejects.toThrow('no root page begins there');
+    await expect(countRows()).rejects.toThrow('no root page begins there');
   });
 
   it('rejects a file that ends before a root or within its header', async () => {
     await fill();
     await truncate(file, Math.max(2 * 4_096, await rootOffset()));
-    await expect(openStore({ folder })).rejects.toThrow('is beyond the end of the file');
+    await expect(countRows()).rejects.toThrow('is beyond the end of the file');
     await truncate(file, 100);
-    await expect(openStore({ folder })).rejects.toThrow('ends within its header');
+    await expect(countRows()).rejects.toThrow('ends within its header');
   });
 
   it('rejects a file of another version of LMDB', async () => {
     await fill();
     for (const head of [0, 4_096]) await flip(head + 28, 0x01);
-    await expect(openStore({ folder })).rejects.toMatchObject({ kind: 'failed-precondition' });
+    await expect(countRows()).rejects.toMatchObject({ kind: 'failed-precondition' });
   });
 });

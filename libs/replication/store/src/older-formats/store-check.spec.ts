@@ -1,9 +1,10 @@
-import { copyFile, mkdtemp, open, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { mkdtemp, open, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { checkStorePages, openStore } from '.';
-import type { LmdbStore } from './lmdb-store';
-import { currentHead, withStoreFile } from './store-file';
+import type { RootDatabase } from 'lmdb';
+import { openLmdb, readLmdb } from './lmdb-rows';
+import { checkStorePages } from './store-check';
+import { currentHead, openStoreFile } from './store-file';
 import { TreeCheck } from './tree-check';
 
 const PAGE_BYTES = 4_096;
@@ -25,11 +26,8 @@ describe('checkStorePages', () => {
   beforeAll(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'synod-pages-'));
     file = path.join(folder, 'data.mdb');
-    const store = await openStore({ folder });
-    for (let round = 0; round < 4; round++) {
-      fill(store, round);
-      await store.flush();
-    }
+    const store = openLmdb(folder);
+    for (let round = 0; round < 4; round++) await fill(store, round);
     await store.close();
     whole = await readFile(file);
     pages = listPages();
@@ -38,27 +36,27 @@ describe('checkStorePages', () => {
   afterAll(() => rm(folder, { recursive: true }));
 
   /** Builds a test B-tree with two branch levels and some overflow pages, using puts and deletes. */
-  function fill(store: LmdbStore, round: number): void {
-    store.transaction((transaction) => {
+  async function fill(store: RootDatabase<Buffer, Buffer>, round: number): Promise<void> {
+    await store.batch(() => {
       for (let key = 0; key < 4_000; key++) {
         const name = Buffer.from(`${'k'.repeat(40)}${key}`);
-        if (round > 0 && key % 7 === round) transaction.remove(name);
-        else transaction.put(name, Buffer.alloc(key % 500 === round ? 10_000 : key % 97, round));
+        if (round > 0 && key % 7 === round) void store.remove(name);
+        else void store.put(name, Buffer.alloc(key % 500 === round ? 10_000 : key % 97, round));
       }
     });
   }
 
   function listPages(): Pages {
     const found = { branch: [] as number[], leaf: [] as number[], overflow: [] as number[], free: [] as number[] };
-    withStoreFile(folder, (store) => {
-      const head = currentHead(store);
-      const page = (number: number): void => {
-        const kind = whole.readUInt16LE(number * PAGE_BYTES + 18) & 0x0f;
-        (kind === 1 ? found.branch : kind === 2 ? found.leaf : found.overflow).push(number);
-      };
-      Array.from(new TreeCheck(store, head, head.data, { page }).steps());
-      Array.from(new TreeCheck(store, head, head.free, { page: (number) => found.free.push(number) }).steps());
-    });
+    const store = openStoreFile(folder)!;
+    const head = currentHead(store);
+    const page = (number: number): void => {
+      const kind = whole.readUInt16LE(number * PAGE_BYTES + 18) & 0x0f;
+      (kind === 1 ? found.branch : kind === 2 ? found.leaf : found.overflow).push(number);
+    };
+    Array.from(new TreeCheck(store, head, head.data, { page }).steps());
+    Array.from(new TreeCheck(store, head, head.free, { page: (number) => found.free.push(number) }).steps());
+    store.close();
     return found;
   }
 
@@ -166,11 +164,7 @@ describe('checkStorePages', () => {
       const corruption = await checkStorePages(folder).catch((error: unknown) => error);
       if (corruption !== undefined) found++;
       else {
-        await copyFile(file, path.join(copy, 'data.mdb'));
-        const store = await openStore({ folder: copy });
-        for (const { value } of store.range({ start: Buffer.alloc(0), end: Buffer.from([255]) })) value.at(-1);
-        await store.close();
-        await rm(path.join(copy, 'lock.mdb'));
+        await readLmdb({ folder, scratch: copy }, ({ ascending, descending }) => [...ascending, ...descending]);
       }
       await writeFile(file, whole);
     }
