@@ -72,6 +72,7 @@ export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder }
 
 // Functions that all implementations of an interface share.
 export { compareBytes, prefixEnd, successor } from './byte-order';
+export { partitionPoint } from './partition-point';
 export { crc32 } from './crc32';
 export { decodeText, markedEncoding } from './text';
 export { ByteReader, ByteWriter } from './record-bytes';

@@ -1,3 +1,5 @@
+import { partitionPoint } from '@synod/runtime';
+
 /** Number of items at which a chunk is split. */
 const CHUNK_MAX = 1_024;
 
@@ -71,11 +73,5 @@ export class SortedList<T> {
 
 /** Returns the index of the first item that fails the test, by binary search. */
 function partition<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
-  let low = 0;
-  for (let high = items.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if (isBefore(items[middle] as T)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(items.length, (index) => isBefore(items[index] as T));
 }

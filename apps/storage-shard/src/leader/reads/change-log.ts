@@ -1,3 +1,4 @@
+import { partitionPoint } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 
 /** Name of a version. The value stays in the store. */
@@ -62,12 +63,6 @@ export class ChangeLog {
 
   /** Returns the index of the first entry above `ts`. */
   private indexAfter(ts: Timestamp): number {
-    let [low, high] = [0, this.entries.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.entries[middle] as ChangeId).ts <= ts) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.entries.length, (index) => (this.entries[index] as ChangeId).ts <= ts);
   }
 }
