@@ -30,7 +30,7 @@ import { Lockstep } from './lockstep';
 import { COORDINATOR_DEFAULTS, type CoordinatorOptions } from './options';
 import { AUDIENCES, authorizeOutcome } from './request-access';
 import { ThinTransactions } from './thin-transactions';
-import { UndatedTransactions } from './undated-transactions';
+import { UndatedTransactions } from './older-formats';
 
 export interface CoordinatorIdentity {
   readonly nodeId: string;

@@ -13,10 +13,10 @@ import {
   type TxnHandle,
   txnName,
 } from '@synod/two-phase-commit';
-import { checkCommit, checkOutcomeRequest } from './commit-check';
-import type { Shards } from './commit-driver';
-import type { Commits } from './commits';
-import type { CoordinatorOptions } from './options';
+import { checkCommit, checkOutcomeRequest } from '../commit-check';
+import type { Shards } from '../commit-driver';
+import type { Commits } from '../commits';
+import type { CoordinatorOptions } from '../options';
 
 /** Length of a period in units of timestamps: 8.192 s. An alias lies at most two periods ahead, which shards accept. */
 const PERIOD = 1n << 31n;

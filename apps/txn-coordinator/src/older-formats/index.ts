@@ -1,0 +1,2 @@
+// Code for the clients of earlier releases.
+export { UndatedTransactions } from './undated-transactions';
