@@ -1,6 +1,7 @@
 import { shardOf } from '@synod/consistent-hashing';
 import { isOrderedKey, isWithinOneTag, placeOfKey, type Span, spanHolds, spanOwns } from '@synod/messages';
 import { presentSpans, type SpanPlacement } from '@synod/metadata';
+import { partitionPoint } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 
 /** Range of keys, without `end`. An empty `end` sets no upper limit. */
@@ -106,14 +107,8 @@ export class ShardMap {
     if (range !== undefined && root === this.hashedCount) {
       const [from, to] = [range.start.toString('latin1'), range.end.toString('latin1')];
       const first = lastIndex(owners, ({ start }) => start <= from);
-      owners = owners.slice(
-        first,
-        1 +
-          Math.max(
-            first,
-            lastIndex(owners, ({ start }) => to === '' || start < to),
-          ),
-      );
+      const last = lastIndex(owners, ({ start }) => to === '' || start < to);
+      owners = owners.slice(first, 1 + Math.max(first, last));
     } else if (range !== undefined && isWithinOneTag(range)) return [this.heirAt(root, placeOfKey(range.start))];
     return owners.map(({ shard }) => shard);
   }
@@ -161,11 +156,6 @@ export class ShardMap {
 
 /** Returns the index of the last owner that passes a test, or 0. The owners that pass must come first. */
 function lastIndex(owners: readonly Owner[], passes: (owner: Owner) => boolean): number {
-  let [low, high] = [0, owners.length];
-  while (high - low > 1) {
-    const middle = (low + high) >> 1;
-    if (passes(owners[middle] as Owner)) low = middle;
-    else high = middle;
-  }
-  return low;
+  const count = partitionPoint(owners.length, (index) => passes(owners[index] as Owner));
+  return Math.max(0, count - 1);
 }
