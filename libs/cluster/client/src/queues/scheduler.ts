@@ -1,13 +1,11 @@
 import { parseRecord, type QueueKeys } from '@synod/queues';
-import { FORMATS, SynodError } from '@synod/runtime';
-import type { Entry } from '../api/key-values';
+import { Backoff, FORMATS, SynodError, UNLIMITED } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { Schedule } from '../api/queues';
 import { timeOf } from '../store/time';
 import { ById } from './by-id';
 import { Alarm } from './cluster-clock';
 import { DueTimes } from './due-times';
-import { Mirror } from './mirror';
 import { add, withDataStored } from './moves';
 import { readPlace, withPlace } from './places';
 import type { StoreTransaction } from './ports';
@@ -17,6 +15,8 @@ import type { Shared } from './shared';
 const BATCH_MAX = 100;
 /** Maximum number of schedules whose transactions run at a time. */
 const FIRING_MAX = 16;
+const PAUSE_US_MIN = 100_000;
+const PAUSE_US_MAX = 5_000_000;
 
 /**
  * Cron line that a schedule with `overlap: 'skip'` shows to a process that does not know the option. That process fails to read the line, and
@@ -51,7 +51,9 @@ export function decodeSchedule(value: string | undefined): ScheduleRow | undefin
  * enqueues a message and advances the schedule.
  */
 export class Scheduler {
-  private readonly mirror: Mirror<{ readonly key: Uint8Array; readonly atMs: number }>;
+  /** Next due time of each schedule, by its key in Latin-1. The times may lag, so `fire` reads the row again. */
+  private readonly dueMs = new Map<string, number>();
+  private backoff: Backoff | undefined;
   private readonly alarm: Alarm;
   private readonly firing = new Set<Promise<void>>();
 
@@ -59,36 +61,74 @@ export class Scheduler {
     private readonly shared: Shared,
     private readonly keys: QueueKeys,
     private readonly signal: AbortSignal,
-    report: (error: unknown) => void,
+    private readonly report: (error: unknown) => void,
   ) {
-    const parse = ({ keyBytes: key, value }: Entry) => ({ key, atMs: decodeSchedule(value)?.nextAtMs ?? Infinity });
-    this.mirror = new Mirror(keys.schedules, { ...shared, signal, parse, changed: () => this.pump(), report });
     this.alarm = new Alarm(shared.clock, shared.ports, () => this.pump());
   }
 
   /** Runs until the signal aborts. Never rejects. */
   async run(): Promise<void> {
-    await this.mirror.run();
+    while (!this.signal.aborted) await this.follow().catch((error: unknown) => this.pauseAfter(error));
     this.alarm.set(Infinity);
     await Promise.all(this.firing);
   }
 
-  private pump(): void {
-    const { mirror, firing, signal } = this;
-    if (signal.aborted) return;
+  /** Lists the schedules, and then applies their changes. A change that is older than the list does no harm, because its successors follow. */
+  private async follow(): Promise<void> {
+    const { keys, signal } = this;
     const { store, clock } = this.shared;
-    mirror.extend();
-    for (const row of mirror.rows.filter(({ atMs }) => atMs <= clock.reachedMs).slice(0, FIRING_MAX - firing.size)) {
-      const fired: Promise<void> = mirror
-        .attend(row, () => store.transaction((tx) => this.fire(tx, row.key), { signal }))
-        .then(() => {
+    const watch = store.kv.watch(keys.schedules, { signal });
+    await watch.ready;
+    this.dueMs.clear();
+    for await (const { keyBytes, value } of store.kv.entries(keys.schedules, { signal })) this.note(keyBytes, value);
+    this.pump();
+    for await (const { changes, timestamp } of watch) {
+      clock.observe(timestamp);
+      for (const { keyBytes, value } of changes) this.note(keyBytes, value);
+      this.pump();
+    }
+  }
+
+  private note(keyBytes: Uint8Array, value: string | undefined): void {
+    const key = Buffer.from(keyBytes).toString('latin1');
+    if (value === undefined) this.dueMs.delete(key);
+    else this.dueMs.set(key, decodeSchedule(value)?.nextAtMs ?? Infinity);
+  }
+
+  private pump(): void {
+    const { firing } = this;
+    if (this.signal.aborted) return;
+    let nextMs = Infinity;
+    for (const [key, atMs] of this.dueMs) {
+      if (atMs <= this.shared.clock.reachedMs && firing.size < FIRING_MAX) {
+        const fired: Promise<void> = this.attend(key, atMs).then(() => {
           firing.delete(fired);
           this.pump();
         });
-      firing.add(fired);
+        firing.add(fired);
+      } else nextMs = Math.min(nextMs, atMs);
     }
-    const nextMs = mirror.rows.reduce((first, { atMs }) => Math.min(first, atMs), Infinity);
     this.alarm.set(firing.size < FIRING_MAX ? nextMs : Infinity);
+  }
+
+  /** Fires a schedule. Either that changes its row, or another process has, so the watch brings the next due time. Never rejects. */
+  private async attend(key: string, atMs: number): Promise<void> {
+    this.dueMs.delete(key);
+    try {
+      await this.shared.store.transaction((tx) => this.fire(tx, Buffer.from(key, 'latin1')), { signal: this.signal });
+      this.backoff = undefined;
+    } catch (error) {
+      await this.pauseAfter(error);
+      if (!this.dueMs.has(key)) this.dueMs.set(key, atMs);
+    }
+  }
+
+  private async pauseAfter(error: unknown): Promise<void> {
+    if (this.signal.aborted) return;
+    // A watch that has fallen behind the retention time only needs a new start.
+    if (!(error instanceof SynodError && error.kind === 'expired')) this.report(error);
+    this.backoff ??= new Backoff(this.shared.ports, PAUSE_US_MIN, PAUSE_US_MAX);
+    await this.backoff.pause({ ...UNLIMITED, signal: this.signal });
   }
 
   private async fire(tx: StoreTransaction, key: Uint8Array): Promise<void> {

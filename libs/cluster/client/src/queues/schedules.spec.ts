@@ -39,3 +39,24 @@ it('a trigger enqueues a run at once, and keeps the next due time', async () => 
   expect(await settle(queues.schedules())).toEqual([schedule]);
   await expect(settle(queues.trigger('other'))).rejects.toMatchObject({ kind: 'not-found' });
 });
+
+it('a worker runs the schedules that it finds and those that come later, beside one that it cannot read', async () => {
+  const { synod, queues, settle, pass, nowMs } = aQueue();
+  const row = { timeZone: 'UTC', missed: 'all', nextAtMs: await nowMs() } as const;
+  const save = (name: string, cron = '@yearly'): Promise<void> =>
+    settle(
+      synod.kv.put(new QueueKeys('mail').schedule(name), encodeSchedule({ ...row, name, cron, data: `"${name}"` })),
+    );
+  // They are more than a scheduler fires at a time.
+  const names = Array.from({ length: 40 }, (_, index) => `s${index}`);
+  await save('broken', 'no cron line');
+  for (const name of names) await save(name);
+  const [ran, errors]: [unknown[], unknown[]] = [[], []];
+  queues.work('mail', { onError: (error) => void errors.push(error) }, ({ data }) => void ran.push(data));
+  await pass(10_000);
+  await save('later');
+  await pass(10_000);
+  expect(ran.sort()).toEqual(['later', ...names].sort());
+  expect(errors.length).toBeGreaterThan(1);
+  expect(errors.length).toBeLessThan(40);
+});

@@ -1,6 +1,6 @@
 import { type Fence, HOLD_MS_MAX, type Offer, TAKE_COUNT_MAX } from '@synod/messages';
 import { decodeRow, type QueueKeys, type Row } from '@synod/queues';
-import { type Call, callWithin, type Cancel, pause, UNLIMITED } from '@synod/runtime';
+import { Backoff, type Call, callWithin, type Cancel, UNLIMITED } from '@synod/runtime';
 import type { Shared } from './shared';
 
 /** A worker asks in advance for as many messages as it has lately finished in this time. With slow handlers, that is none. */
@@ -43,7 +43,7 @@ export class Supply {
   private isFenced = false;
   /** Whether the last take got all that it asked for. Otherwise an early take would only make the dispatcher read in small batches. */
   private hasBacklog = false;
-  private pauseUs = PAUSE_US_MIN;
+  private backoff: Backoff | undefined;
   private wake: (() => void) | undefined;
   private cancelExpiry: Cancel | undefined;
   private readonly call: Call;
@@ -89,7 +89,7 @@ export class Supply {
   /** Notes that a message has left its slot. */
   finished(startedUs: number): void {
     const nowUs = this.shared.ports.clock.monotonicUs();
-    this.pauseUs = PAUSE_US_MIN;
+    this.backoff = undefined;
     if (nowUs - startedUs < PREFETCH_US && this.finishedUs.push(nowUs) > TAKE_COUNT_MAX) this.finishedUs.shift();
   }
 
@@ -97,9 +97,8 @@ export class Supply {
   async pauseAfter(error: unknown): Promise<void> {
     if (this.owner.signal.aborted) return;
     this.owner.report(error);
-    const delayUs = this.pauseUs;
-    this.pauseUs = Math.min(PAUSE_US_MAX, 2 * delayUs);
-    await pause(this.shared.ports, this.call, delayUs);
+    this.backoff ??= new Backoff(this.shared.ports, PAUSE_US_MIN, PAUSE_US_MAX);
+    await this.backoff.pause(this.call);
   }
 
   private wanted(): number {
