@@ -1,5 +1,5 @@
 import { EtcdCoordination, underReplicated } from '@synod/metadata';
-import { DispatchClient } from '@synod/queues';
+import { DispatchClient, Executor } from '@synod/queues';
 import { type ClientPorts, dialCluster, type DialOptions, StoreClient } from '@synod/routing';
 import type { Call, Channels } from '@synod/runtime';
 import type { Synod } from './api/synod';
@@ -9,7 +9,6 @@ import { openCoordination } from './coordination';
 import { checkJob, ClusterJobs } from './jobs/jobs';
 import { Masters } from './jobs/masters';
 import { openQueues } from './queues/queues';
-import { SoleMessages } from './queues/sole-messages';
 import { Suspects } from './queues/suspects';
 import { guard } from './signatures/guard';
 import { COLLECTION, COORDINATION, JOBS, KV, LOCKS, QUEUES, SYNOD } from './signatures/signatures';
@@ -83,7 +82,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const snapshot: Synod['snapshot'] = (work, options) => transactions.snapshot(work, options);
   const dispatch = new DispatchClient(ports, store);
   const queuing = openQueues(
-    { kv, sole: new SoleMessages(store), snapshot, transaction: (work, options) => transactions.run(work, options) },
+    { kv, executor: new Executor(store), snapshot, transaction: (work, options) => transactions.run(work, options) },
     dispatch,
     {
       run: (program, options) => jobs.run(program, options),

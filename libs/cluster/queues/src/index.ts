@@ -4,7 +4,7 @@ export {
   encodeRow,
   groupTag,
   idTag,
-  INLINE_BYTES_MAX,
+  isInline,
   parseRecord,
   QUEUE_BYTES_MAX,
   QueueKeys,
@@ -22,6 +22,13 @@ export {
   type Settings,
 } from './settings';
 export { BARE_COUNTS, findQueues, type FoundQueue, queueOf, readPage } from './pages';
+
+// Transitions of a message, and their commit.
+export * as transitions from './messages/transitions';
+export { dueTime, type Failure, type Lease, leaseOf, type StartTime, type Waiting } from './messages/transitions';
+export { decodePlace, encodePlace, knownPlace, type Place } from './messages/places';
+export type { Steps } from './messages/steps';
+export { Executor, perform, planOf } from './messages/executor';
 
 // Hand-out of messages.
 export { Dispatchers } from './dispatchers';

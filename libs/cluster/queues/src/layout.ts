@@ -7,7 +7,7 @@ export const SCHEDULES_PREFIX = 'synod/schedules/';
 /** With every byte escaped, a queue's name and one id or group still fit into a key. */
 export const QUEUE_BYTES_MAX = 100;
 /** Size up to which data lies in the row of its message. Every lease rewrites that row, and the dispatcher keeps a copy. */
-export const INLINE_BYTES_MAX = 4_096;
+const INLINE_BYTES_MAX = 4_096;
 const DIGITS = 15;
 /**
  * Lease that never ends. A worker that does not know a message's own `attemptsMax`, `backoffMs` and `resultTtlMs` would ignore them. So the
@@ -124,6 +124,10 @@ export function idTag(id: string): string {
 export function timeIn(key: string, prefix: string): number {
   const digits = key.slice(prefix.length, prefix.length + DIGITS);
   return /^\d+$/.test(digits) ? Number(digits) : 0;
+}
+
+export function isInline(data: string): boolean {
+  return data.length * 3 <= INLINE_BYTES_MAX || Buffer.byteLength(data) <= INLINE_BYTES_MAX;
 }
 
 export function encodeRow({ data, ...header }: Row): string {

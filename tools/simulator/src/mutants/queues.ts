@@ -2,6 +2,7 @@ import type { Mutant } from './mutant';
 
 const QUEUES = 'libs/cluster/client/src/queues';
 const DISPATCH = 'libs/cluster/queues/src';
+const TRANSITIONS = `${DISPATCH}/messages/transitions.ts`;
 
 export const QUEUE_MUTANTS: readonly Mutant[] = [
   {
@@ -9,7 +10,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     area: 'queues',
     breaks: "The handler's transaction commits only while the row has its lease.",
     file: `${QUEUES}/attempt.ts`,
-    find: 'if (!(await this.isHeld(tx))) throw this.lose();',
+    find: 'if (!(await perform(tx.buffered, transitions.isHeld(keys, this.lease)))) throw this.lose();',
     replace: '',
     test: {
       file: 'libs/cluster/client/src/queues/attempt.spec.ts',
@@ -21,32 +22,32 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     area: 'queues',
     breaks: 'The effect and the acknowledgement are one commit.',
     file: `${QUEUES}/attempt.ts`,
-    find: '        await this.finish(tx, resultOf(this.row, returned));\n      },\n    });\n    this.isAcknowledged = true;',
+    find: '        await perform(tx.buffered, transitions.acknowledge(keys, this.lease, resultOf(this.lease.row, returned)));\n      },\n    });\n    this.isAcknowledged = true;',
     replace: '      },\n    });',
   },
   {
     name: 'last-failure-drops-message',
     area: 'queues',
     breaks: 'A message whose worker died in the last attempt becomes a dead letter.',
-    file: `${QUEUES}/moves.ts`,
-    find: '  await putRow(tx, keys, keys.deadAt(nowMs, row.name), failed);',
+    file: TRANSITIONS,
+    find: '  yield* putRow(keys, keys.deadAt(yield* readTime(), row.name), row);',
     replace:
-      '  if (row.lapsed === true) await erase(tx, keys, key, row);\n  else await putRow(tx, keys, keys.deadAt(nowMs, row.name), failed);',
+      '  if (row.lapsed === true) yield* remove(keys, { key: Buffer.from(keys.deadAt(0, row.name)), row });\n  else yield* putRow(keys, keys.deadAt(yield* readTime(), row.name), row);',
   },
   {
     name: 'group-does-not-wait',
     area: 'queues',
     breaks: 'Only the first message of a group is due.',
-    file: `${QUEUES}/moves.ts`,
-    find: 'if (turn === 0) await putRow(',
-    replace: 'if (turn >= 0) await putRow(',
+    file: TRANSITIONS,
+    find: 'if (turn === 0) yield* putRow(',
+    replace: 'if (turn >= 0) yield* putRow(',
   },
   {
     name: 'duplicate-is-enqueued',
     area: 'queues',
     breaks: 'A queue drops a message whose id it remembers.',
-    file: `${QUEUES}/producer.ts`,
-    find: 'else if ((await tx.get(keys.id(id))) !== undefined) return false;',
+    file: TRANSITIONS,
+    find: 'if (!id.replace && (yield* readText(keys.id(row.id))) !== undefined) return false;',
     replace: '',
   },
   {
@@ -69,7 +70,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     name: 'purge-leaves-group-stuck',
     area: 'queues',
     breaks: 'The turn of a group passes over purged messages.',
-    file: `${QUEUES}/moves.ts`,
+    file: TRANSITIONS,
     find: 'if (end > turn + 1) {',
     replace: 'if (end < 0) {',
     livenessChecks: ['queue-runs-empty'],
@@ -86,7 +87,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     name: 'giving-back-spends-an-attempt',
     area: 'queues',
     breaks: 'A message that its handler gives back keeps its attempts.',
-    file: `${QUEUES}/moves.ts`,
+    file: TRANSITIONS,
     find: '{ attempts: row.attempts - 1 }',
     replace: '{}',
   },
@@ -102,9 +103,9 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     name: 'replacement-is-a-duplicate',
     area: 'queues',
     breaks: 'A replacement is enqueued even if the earlier message has started.',
-    file: `${QUEUES}/producer.ts`,
-    find: '      else if ((await tx.get(keys.id(id)))',
-    replace: '      if ((await tx.get(keys.id(id)))',
+    file: TRANSITIONS,
+    find: '!id.replace && ',
+    replace: '',
     test: {
       file: 'libs/cluster/client/src/queues/by-id.spec.ts',
       title: 'replacements debounce, and one that meets a running message runs after it',
@@ -122,8 +123,8 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     name: 'lease-ignores-the-fence',
     area: 'queues',
     breaks: 'In a queue with limits, a lease commits only under the settings of its offer.',
-    file: `${QUEUES}/attempt.ts`,
-    find: 'settings?.version !== version || ',
+    file: TRANSITIONS,
+    find: 'settings?.version !== fence.version || ',
     replace: '',
   },
   {
@@ -163,7 +164,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     area: 'queues',
     breaks: "The handler's transaction writes the result.",
     file: `${QUEUES}/attempt.ts`,
-    find: 'this.finish(tx, resultOf(this.row, returned))',
-    replace: 'this.finish(tx)',
+    find: 'this.lease, resultOf(this.lease.row, returned))',
+    replace: 'this.lease)',
   },
 ];

@@ -27,3 +27,20 @@ it('the transaction of a handler writes nothing after another attempt has taken 
   expect(await settle(synod.kv.get('sent'))).toBeUndefined();
   expect(await peek()).toMatchObject([{ data: 1, attempts: 2 }]);
 });
+
+it.each([
+  ['no options', {}, 1, ['put', 'compare-and-set', 'compare-and-set']],
+  ['an id', { id: 'a' }, 1, ['conditional', 'compare-and-set', 'conditional']],
+  ['large data', {}, 'x'.repeat(5_000), ['compare-and-set', 'conditional']],
+  ['a group', { group: 'g' }, 1, ['compare-and-set']],
+])('a message with %s commits each transition as one write where it can', async (_, options, data, kinds) => {
+  const { client, queues, settle, pass, peek } = aQueue();
+  queues.work('mail', () => undefined);
+  await pass();
+  client.requests.length = 0;
+  await settle(queues.enqueue('mail', data, options));
+  await pass();
+  const mutations = client.requests.flatMap((request) => (request?.kind === 'mutate' ? request.mutations : []));
+  expect(mutations.map(({ kind }) => kind)).toEqual(kinds);
+  expect(await peek()).toEqual([]);
+});

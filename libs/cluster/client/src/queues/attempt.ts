@@ -1,17 +1,23 @@
-import type { Fence } from '@synod/messages';
-import { encodeRow, type QueueKeys, type Row } from '@synod/queues';
-import { type Cancel, SynodError, UNLIMITED } from '@synod/runtime';
+import {
+  type Failure,
+  knownPlace,
+  type Lease,
+  leaseOf,
+  perform,
+  type QueueKeys,
+  type Steps,
+  transitions,
+  type Waiting,
+} from '@synod/queues';
+import { type Cancel, SynodError } from '@synod/runtime';
 import type { Handler, Message } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
 import type { Calls } from '../calls';
 import { guard } from '../signatures/guard';
 import { MESSAGE } from '../signatures/signatures';
-import { fail, finish } from './moves';
-import type { QueuePorts, Store, StoreTransaction } from './ports';
+import type { QueuePorts, Store } from './ports';
 import type { Producer } from './producer';
-import { keepResult, resultOf } from './results';
-import type { Failure } from './retries';
-import type { Offered } from './supply';
+import { resultOf } from './results';
 
 /** Number of renewals within the time of a lease. */
 const RENEWALS = 3;
@@ -32,17 +38,11 @@ export interface AttemptParts {
   readonly abandoned: AbortSignal;
 }
 
-/**
- * One attempt at a message, under a lease. Invariant `only-the-holder-acknowledges`: every write compares the row with `value`, which no
- * other attempt has. A renewal writes the same value again, so a lost answer leaves no doubt about it.
- */
+/** One attempt at a message: takes the lease, runs the handler, and renews the lease meanwhile. */
 export class Attempt {
-  /** Row while the attempt holds it. */
-  readonly row: Row;
+  readonly lease: Lease;
   /** Whether the handler's transaction has committed. */
   isAcknowledged = false;
-  private readonly key: Buffer;
-  private readonly value: string;
   /** JSON of the handler's return value, if the message keeps it. */
   private result: string | undefined;
   private readonly aborter = new AbortController();
@@ -50,29 +50,28 @@ export class Attempt {
   private onEnd: ((ending: Ending) => void) | undefined;
   /** Moment before the last successful write of the lease was sent. */
   private heldUs = 0;
-  /** Version of the first write of the lease of a sole message, until a renewal. */
-  private soleVersion: bigint | undefined;
+  /** Version of the last write of the lease, if it is known. */
+  private version: bigint | undefined;
   private cancelRenewal: Cancel | undefined;
   /** Transaction of the handler that is in progress. */
   private committing: Promise<unknown> | undefined;
 
   constructor(
     private readonly parts: AttemptParts,
-    private readonly waiting: Offered & { readonly row: Row },
+    private readonly waiting: Waiting,
     readonly token: string,
   ) {
-    this.key = waiting.key;
-    this.row = { ...waiting.row, attempts: waiting.row.attempts + 1, lease: { token, ms: parts.leaseMs } };
-    this.value = encodeRow(this.row);
+    this.lease = leaseOf(waiting, token, parts.leaseMs);
   }
 
   /** Takes the lease. Returns false if the offer is out of date. */
   async take(): Promise<boolean> {
-    const { abandoned: signal } = this.parts;
+    const { keys, abandoned: signal } = this.parts;
+    const { waiting, lease } = this;
     try {
-      if (!(await this.holdFirst())) return false;
+      if (!(await this.hold(() => transitions.lease(keys, waiting, lease), waiting, { signal }))) return false;
       // After an outage, the answer may come when the lease is nearly over.
-      return this.leftUs() > this.parts.leaseMs * 500 || (await this.hold(this.value, { signal }));
+      return this.leftUs() > this.parts.leaseMs * 500 || (await this.extend({ signal }));
     } catch (error) {
       // The lease may be written, and would then cost an attempt that no handler has seen.
       await this.release().catch(() => undefined);
@@ -108,33 +107,25 @@ export class Attempt {
   }
 
   /** Deletes the message. Returns false if the lease is lost. */
-  async acknowledge(): Promise<boolean> {
-    const { store, keys, abandoned: signal } = this.parts;
-    const { key, row, value } = this;
-    if (row.group === undefined && row.data !== undefined && row.indexed !== true)
-      return store.kv.compareAndSet(key, value, undefined, { signal });
-    if (this.soleVersion !== undefined) {
-      const place = { key: Buffer.from(keys.place(row.id)), version: this.waiting.version };
-      if (await store.sole.finish({ key, version: this.soleVersion }, place, { ...UNLIMITED, signal })) return true;
-    }
-    return this.ifHeld((tx) => this.finish(tx));
+  acknowledge(): Promise<boolean> {
+    return this.leave(() => transitions.acknowledge(this.parts.keys, this.lease, this.result));
   }
 
   /** Records a failure. Returns false if the lease is lost. */
   fail(failure: Failure): Promise<boolean> {
-    return this.ifHeld((tx) => fail(tx, this.parts.keys, this.key, this.row, failure));
+    return this.leave(() => transitions.fail(this.parts.keys, this.lease, failure));
   }
 
   /** Returns the message to the queue as it was. */
   async release(): Promise<void> {
-    await this.parts.store.kv.compareAndSet(this.key, this.value, this.waiting.value, { signal: this.parts.abandoned });
+    await this.leave(() => transitions.release(this.lease, this.waiting));
   }
 
   private async call(handler: Handler): Promise<void> {
     const { store, keys } = this.parts;
-    const { id, name, group, attempts: attempt, enqueuedAtMs } = this.row;
+    const { id, name, group, attempts: attempt, enqueuedAtMs } = this.lease.row;
     const { aborter } = this;
-    const data = this.row.data ?? (await store.kv.get(keys.data(name), { signal: aborter.signal }));
+    const data = this.lease.row.data ?? (await store.kv.get(keys.data(name), { signal: aborter.signal }));
     if (data === undefined) throw new Error(`the data of the message is missing: somebody deleted ${keys.data(name)}`);
     const transaction: Message['transaction'] = (work, options) => this.transaction(work, options);
     const message: Message = {
@@ -149,7 +140,7 @@ export class Attempt {
     const returned = await handler(guard(this.parts.calls, MESSAGE, message));
     // A handler that forgot to await its transaction must not be acknowledged without it.
     await this.committing;
-    if (!this.isAcknowledged) this.result = resultOf(this.row, returned);
+    if (!this.isAcknowledged) this.result = resultOf(this.lease.row, returned);
   }
 
   private transaction<R>(work: (tx: Transaction) => R | Promise<R>, options?: TransactionOptions): Promise<R> {
@@ -162,70 +153,44 @@ export class Attempt {
   }
 
   private async commit<R>(work: (tx: Transaction) => R | Promise<R>, options?: TransactionOptions): Promise<R> {
-    const result = await this.parts.producer.transaction(this.parts.ports.outside.guarded(work), options, {
+    const { producer, ports, keys } = this.parts;
+    const result = await producer.transaction(ports.outside.guarded(work), options, {
       before: async (tx) => {
-        if (!(await this.isHeld(tx))) throw this.lose();
+        if (!(await perform(tx.buffered, transitions.isHeld(keys, this.lease)))) throw this.lose();
       },
       after: async (tx, returned) => {
         if (this.ending !== undefined) throw over();
-        await this.finish(tx, resultOf(this.row, returned));
+        await perform(tx.buffered, transitions.acknowledge(keys, this.lease, resultOf(this.lease.row, returned)));
       },
     });
     this.isAcknowledged = true;
     return result;
   }
 
-  private async finish(tx: StoreTransaction, result = this.result): Promise<void> {
-    await keepResult(tx, this.parts.keys, this.row, result);
-    await finish(tx, this.parts.keys, this.key, this.row);
+  /** Commits a transition that ends the lease. */
+  private async leave(transition: () => Steps<boolean>): Promise<boolean> {
+    const { store, calls, keys, abandoned: signal } = this.parts;
+    const known = [{ ...this.lease, version: this.version }, ...knownPlace(keys, this.waiting)];
+    return (await store.executor.commit(transition, known, calls.begin({ signal }))).isDone;
   }
 
-  private ifHeld(move: (tx: StoreTransaction) => Promise<void>): Promise<boolean> {
-    const work = async (tx: StoreTransaction): Promise<boolean> => {
-      const isHeld = await this.isHeld(tx);
-      if (isHeld) await move(tx);
-      return isHeld;
+  /** Commits a transition that writes the lease. */
+  private async hold(transition: () => Steps<boolean>, from: Lease, options: TransactionOptions): Promise<boolean> {
+    const { store, calls, ports } = this.parts;
+    let sentUs = 0;
+    const timed = (): Steps<boolean> => {
+      sentUs = ports.clock.monotonicUs();
+      return transition();
     };
-    return this.parts.store.transaction(work, { signal: this.parts.abandoned });
+    this.version = undefined;
+    const { isDone, version } = await store.executor.commit(timed, [from], calls.begin(options));
+    if (isDone) this.heldUs = sentUs;
+    this.version = version;
+    return isDone;
   }
 
-  private async isHeld(tx: StoreTransaction): Promise<boolean> {
-    const { indexed, id } = this.row;
-    // The next step needs the place, which thus costs no round trip of its own.
-    const [entry] = await Promise.all([tx.getEntry(this.key), indexed && tx.get(this.parts.keys.place(id))]);
-    return entry?.value === this.value;
-  }
-
-  private async holdFirst(): Promise<boolean> {
-    const { store, ports, abandoned: signal } = this.parts;
-    const { fence, value, row } = this.waiting;
-    if (fence !== undefined) return this.holdUnder(fence);
-    if (row.sole !== true || !store.sole.areSupported) return this.hold(value, { signal });
-    this.heldUs = ports.clock.monotonicUs();
-    this.soleVersion = await store.sole.lease(this.waiting, this.value, { ...UNLIMITED, signal });
-    return this.soleVersion !== undefined;
-  }
-
-  private async hold(expected: string, options: TransactionOptions): Promise<boolean> {
-    const sentUs = this.parts.ports.clock.monotonicUs();
-    this.soleVersion = undefined;
-    const isHeld = await this.parts.store.kv.compareAndSet(this.key, expected, this.value, options);
-    if (isHeld) this.heldUs = sentUs;
-    return isHeld;
-  }
-
-  /** Takes the lease in a queue with limits. The dispatcher counts the offer only while both rows keep their versions. */
-  private holdUnder({ version, rememberMs }: Fence): Promise<boolean> {
-    const { store, keys, ports, abandoned: signal } = this.parts;
-    const work = async (tx: StoreTransaction): Promise<boolean> => {
-      const [settings, message] = await Promise.all([tx.getEntry(keys.settings), tx.getEntry(this.key)]);
-      if (settings?.version !== version || message?.version !== this.waiting.version) return false;
-      this.heldUs = ports.clock.monotonicUs();
-      tx.put(this.key, this.value);
-      if (rememberMs > 0) tx.put(keys.start(this.token, this.row.name), this.row.limitKey ?? '', { ttlMs: rememberMs });
-      return true;
-    };
-    return store.transaction(work, { signal });
+  private extend(options: TransactionOptions): Promise<boolean> {
+    return this.hold(() => transitions.extend(this.lease), this.lease, options);
   }
 
   private leftUs(): number {
@@ -246,7 +211,7 @@ export class Attempt {
     if (await isSettled()) return;
     const timeoutMs = Math.floor(this.leftUs() / 1_000);
     // After an error the lease may still hold, so the next renewal tries again.
-    const mayHold = timeoutMs > 0 && (await this.hold(this.value, { timeoutMs }).catch(() => true));
+    const mayHold = timeoutMs > 0 && (await this.extend({ timeoutMs }).catch(() => true));
     if (await isSettled()) return;
     if (mayHold) this.renewSoon();
     else this.lose();

@@ -1,9 +1,8 @@
-import type { QueueKeys, Row } from '@synod/queues';
+import { decodePlace, type Place, type QueueKeys, type Row } from '@synod/queues';
 import type { CallOptions } from '../api/options';
 import type { Snapshot } from '../api/transactions';
 import { ALL_RANGES, type Found, readAt, remove, scan } from './found';
 import { ID_BYTES_MAX } from './names';
-import { type Place, readPlace } from './places';
 import type { Store, StoreTransaction } from './ports';
 
 /** Shapes of the ids that a producer or a schedule makes up. Their messages have no place, because that would cost a transaction. */
@@ -63,4 +62,8 @@ export async function findOnly(now: Snapshot, keys: QueueKeys, id: string | unde
   const [place, memory] = await Promise.all([readPlace(now, keys, id), now.get(keys.id(id))]);
   if (place?.name === undefined || place.older > 0 || memory === '') return undefined;
   return readAt(now, keys, keys.prefix + (place.key ?? ''), place.name);
+}
+
+export async function readPlace(now: Snapshot, keys: QueueKeys, id: string): Promise<Place | undefined> {
+  return decodePlace(await now.get(keys.place(id)));
 }

@@ -1,9 +1,8 @@
-import { decodeRow, type QueueKeys, type Row, timeIn } from '@synod/queues';
+import { decodeRow, perform, type QueueKeys, type Row, timeIn, transitions } from '@synod/queues';
 import type { Entry } from '../api/key-values';
 import type { MessageState, StoredMessage } from '../api/queues';
 import type { Snapshot } from '../api/transactions';
 import { timeOf } from '../store/time';
-import { erase, finish } from './moves';
 import type { StoreTransaction } from './ports';
 
 const UNREADABLE = 'the row is no message of a format that this release knows; its text is the data';
@@ -13,7 +12,6 @@ export type Range = (typeof ALL_RANGES)[number];
 
 /** Row of a range, with its state at some moment. */
 export interface Found {
-  readonly range: Range;
   readonly entry: Entry;
   /** Message; undefined if the row is none. */
   readonly row: Row | undefined;
@@ -55,10 +53,8 @@ export async function messageOf(now: Snapshot, keys: QueueKeys, found: Found): P
 }
 
 /** Deletes a row that the transaction has read. */
-export async function remove(tx: StoreTransaction, keys: QueueKeys, { range, entry, row }: Found): Promise<void> {
-  if (row === undefined) tx.delete(entry.keyBytes);
-  else if (range === 'due') await finish(tx, keys, entry.keyBytes, row);
-  else await erase(tx, keys, entry.keyBytes, row);
+export function remove(tx: StoreTransaction, keys: QueueKeys, { entry, row }: Found): Promise<void> {
+  return perform(tx.buffered, transitions.remove(keys, { key: Buffer.from(entry.keyBytes), row }));
 }
 
 function foundOf(now: Snapshot, keys: QueueKeys, range: Range, entry: Entry): Found {
@@ -66,7 +62,7 @@ function foundOf(now: Snapshot, keys: QueueKeys, range: Range, entry: Entry): Fo
   const dueAtMs = range === 'held' ? (row?.dueAtMs ?? 0) : timeIn(entry.key, keys[range]);
   const id = row?.id ?? entry.key.slice(keys[range].length);
   const state = range === 'dead' ? 'dead' : stateOf(entry, row, dueAtMs, timeOf(now.timestamp));
-  return { range, entry, row, id, dueAtMs, state };
+  return { entry, row, id, dueAtMs, state };
 }
 
 /** A message whose lease has ended waits for a worker. */

@@ -1,4 +1,4 @@
-import { decodeSettings, idTag, type QueueKeys } from '@synod/queues';
+import { decodeSettings, idTag, perform, type QueueKeys, transitions } from '@synod/queues';
 import { SynodError } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { MessageState, QueueCounts, Selection, StoredMessage } from '../api/queues';
@@ -6,7 +6,6 @@ import type { Snapshot } from '../api/transactions';
 import { timeOf } from '../store/time';
 import { findOnly } from './by-id';
 import { ALL_RANGES, type Found, messageOf, type Range, remove, scan } from './found';
-import { add } from './moves';
 import type { Store, StoreTransaction } from './ports';
 
 /** Number of messages that one transaction retries or purges. */
@@ -69,10 +68,8 @@ export async function retry(
   const move: Move = async (tx, batch) => {
     const letters = batch.flatMap(({ entry, row }) => (row === undefined ? [] : [{ entry, row }]));
     await Promise.all(letters.flatMap(({ row }) => (row.group === undefined ? [] : [tx.get(keys.group(row.group))])));
-    for (const { entry, row } of letters) {
-      tx.delete(entry.keyBytes);
-      await add(tx, keys, { ...row, attempts: 0, lapsed: undefined }, timeOf(tx.timestamp));
-    }
+    for (const { entry, row } of letters)
+      await perform(tx.buffered, transitions.revive(keys, Buffer.from(entry.keyBytes), row));
     return letters.length;
   };
   const choice = { id, state: 'dead' } as const;

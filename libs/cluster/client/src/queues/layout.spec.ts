@@ -1,6 +1,5 @@
 import { escapeName, KEY_BYTES_MAX, unescapeName } from '@synod/messages';
-import { decodeRow, encodeRow, groupTag, QueueKeys } from '@synod/queues';
-import { decodePlace, encodePlace } from './places';
+import { decodePlace, decodeRow, encodePlace, encodeRow, groupTag, QueueKeys } from '@synod/queues';
 import { decodeSchedule, encodeSchedule } from './scheduler';
 
 const decode = (value: string | Buffer) => decodeRow({ value: value.toString(), bytes: Buffer.from(value) });

@@ -1,10 +1,10 @@
+import type { Executor } from '@synod/queues';
 import type { Clock, Random, Timers } from '@synod/runtime';
 import type { KeyValues } from '../api/key-values';
 import type { Synod } from '../api/synod';
 import type { TransactionOptions } from '../api/transactions';
 import type { OutsideWrites } from '../store/outside-writes';
 import type { StoreTransaction } from '../store/transactions';
-import type { SoleMessages } from './sole-messages';
 import type { Suspects } from './suspects';
 
 export type { StoreTransaction };
@@ -12,7 +12,7 @@ export type { StoreTransaction };
 /** Calls with which queues read and write their rows. */
 export interface Store extends Pick<Synod, 'snapshot'> {
   readonly kv: KeyValues;
-  readonly sole: SoleMessages;
+  readonly executor: Executor;
   transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
 }
 

@@ -1,5 +1,18 @@
 import { VALUE_BYTES_MAX } from '@synod/messages';
-import { type DispatchClient, encodeRow, groupTag, idTag, type QueueKeys, type Row } from '@synod/queues';
+import {
+  type DispatchClient,
+  dueTime,
+  groupTag,
+  idTag,
+  isInline,
+  perform,
+  planOf,
+  type QueueKeys,
+  type Row,
+  type StartTime,
+  type Steps,
+  transitions,
+} from '@synod/queues';
 import { SynodError, UNLIMITED } from '@synod/runtime';
 import type { CallOptions, MessageOptions } from '../api/options';
 import type { Enqueued } from '../api/queues';
@@ -14,11 +27,9 @@ import { checkReadsEnded } from '../store/transactions';
 import { toJson } from '../store/values';
 import { ById } from './by-id';
 import type { ClusterClock } from './cluster-clock';
-import { add, isInline, withDataStored } from './moves';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
-import { INDEXED, withPlace } from './places';
 import type { QueuePorts, Store, StoreTransaction } from './ports';
-import { DAY_MS, DELAY_MS_MAX, dueTime, type StartTime, startTimeOf } from './start-time';
+import { DAY_MS, DELAY_MS_MAX, startTimeOf } from './start-time';
 
 /** Number of consecutive messages that share a hash tag. Their enqueues, leases and acknowledgements then share batches. */
 const RUN_LENGTH = 1_024;
@@ -89,12 +100,9 @@ export class Producer {
       const enqueue = (queue: string, data: unknown, given?: MessageOptions): void => {
         if (deferred === undefined) throw ended();
         const request = this.request(queue, data, given);
-        if (hasReads(request)) {
-          deferred.push(request);
-          return;
-        }
-        const row = withDataStored(tx, request.keys, rowOf(request, timeOf(tx.timestamp)));
-        tx.put(request.keys.dueAt(dueTime(request.start, row.enqueuedAtMs), row.name), encodeRow(row));
+        const plan = planOf(enqueueOf(request, timeOf(tx.timestamp)), []);
+        if (plan === undefined) deferred.push(request);
+        else tx.buffered.writeAll(plan.writes);
       };
       const cancel = async (queue: string, id: string): Promise<boolean> => {
         if (deferred === undefined) throw ended();
@@ -132,18 +140,19 @@ export class Producer {
 
   /** Adds a message with one write. Returns false, and writes nothing, if it needs a transaction. */
   private async writeAlone(request: Request, limits: () => CallOptions): Promise<boolean> {
-    const { kv, sole } = this.store;
-    const { keys, start, id, group, replace, policy } = request;
+    const { executor } = this.store;
+    const { start, id, group, replace, policy } = request;
+    // A transaction brings its own time, so a message that needs one must not wait for the clock first.
     if (group !== undefined || !isInline(request.data)) return false;
-    if (id !== undefined && (replace || policy.resultTtlMs !== undefined || !sole.areSupported)) return false;
+    if (id !== undefined && (replace || policy.resultTtlMs !== undefined || !executor.hasConditionalWrites))
+      return false;
     const isDelayed = start.delayMs > 0 || start.runAtMs > 0;
     const nowMs = (isDelayed ? undefined : this.clock.recentMs()) ?? (await this.clock.read(limits()));
     const dueAtMs = isDelayed ? dueTime(start, nowMs) : (this.latestMs = Math.max(this.latestMs, nowMs));
-    const row = rowOf(request, nowMs);
-    if (id !== undefined)
-      return sole.add(keys, row, dueAtMs, idTtlOf(request, dueAtMs - nowMs), this.calls.begin(limits()));
-    await kv.put(keys.dueAt(dueAtMs, row.name), encodeRow(row), limits());
-    return true;
+    // The write assumes that the queue does not know the id.
+    const absent = readsOf(request).map((key) => ({ key: Buffer.from(key), value: undefined, version: 0n }));
+    const steps = enqueueOf(request, nowMs, dueAtMs, { sole: true });
+    return (await executor.tryOneWrite(steps, absent, this.calls.begin(limits())))?.isDone === true;
   }
 
   /** Writes messages in their order, after one round of reads for all of them. Returns the number that were no duplicates. */
@@ -154,25 +163,12 @@ export class Producer {
   ): Promise<number> {
     await Promise.all(requests.flatMap(readsOf).map((key) => tx.get(key)));
     let count = 0;
-    for (const request of requests) if (await this.write(tx, request, limits)) count++;
-    return count;
-  }
-
-  /** Writes a message. Returns false, and writes nothing, if it is a duplicate. */
-  private async write(tx: StoreTransaction, request: Request, limits: () => CallOptions): Promise<boolean> {
-    const { keys, id, replace } = request;
-    const nowMs = timeOf(tx.timestamp);
-    const dueAtMs = dueTime(request.start, nowMs);
-    let row = rowOf(request, nowMs);
-    if (id !== undefined) {
-      if (replace) await new ById(this.store, keys, limits).cancel(tx, id);
-      else if ((await tx.get(keys.id(id))) !== undefined) return false;
-      tx.put(keys.id(id), INDEXED, { ttlMs: idTtlOf(request, dueAtMs - nowMs) });
-      if (row.resultTtlMs !== undefined) tx.delete(keys.result(id));
-      row = await withPlace(tx, keys, row);
+    for (const request of requests) {
+      const { keys, id, replace } = request;
+      if (replace && id !== undefined) await new ById(this.store, keys, limits).cancel(tx, id);
+      if (await perform(tx.buffered, enqueueOf(request, timeOf(tx.timestamp)))) count++;
     }
-    await add(tx, keys, withDataStored(tx, keys, row), dueAtMs);
-    return true;
+    return count;
   }
 
   private next(): Pick<Request, 'uid' | 'tag'> {
@@ -232,16 +228,18 @@ function policyOf({
   return { attemptsMax, backoffMs, priority, limitKey, resultTtlMs };
 }
 
-function idTtlOf({ idTtlMs }: Request, delayMs: number): number {
-  return Math.min(delayMs, DELAY_MS_MAX) + idTtlMs;
-}
-
-function hasReads({ id, group }: Request): boolean {
-  return id !== undefined || group !== undefined;
-}
-
-function rowOf({ uid, tag, id = uid, group, policy, data }: Request, enqueuedAtMs: number): Row {
-  return { id, name: uid + tag, enqueuedAtMs, attempts: 0, group, ...policy, data };
+/** @param marks further fields for the row of a message with an id */
+function enqueueOf(
+  request: Request,
+  nowMs: number,
+  dueAtMs = dueTime(request.start, nowMs),
+  marks?: Pick<Row, 'sole'>,
+): Steps<boolean> {
+  const { keys, uid, tag, id, idTtlMs, replace, group, policy, data } = request;
+  const row = { id: id ?? uid, name: uid + tag, enqueuedAtMs: nowMs, attempts: 0, group, ...policy, data };
+  if (id === undefined) return transitions.enqueue(keys, row, dueAtMs);
+  const ttlMs = Math.min(dueAtMs - nowMs, DELAY_MS_MAX) + idTtlMs;
+  return transitions.enqueue(keys, { ...row, indexed: true, ...marks }, dueAtMs, { ttlMs, replace });
 }
 
 function readsOf({ keys, id, group }: Request): string[] {

@@ -2,10 +2,8 @@ import { VALUE_BYTES_MAX } from '@synod/messages';
 import type { QueueKeys, Row } from '@synod/queues';
 import { type Call, SynodError, waitFor } from '@synod/runtime';
 import type { Snapshot } from '../api/transactions';
-import { ById } from './by-id';
+import { ById, readPlace } from './by-id';
 import { PermanentError } from './handler-errors';
-import { readPlace } from './places';
-import type { StoreTransaction } from './ports';
 import { dataOf } from './producer';
 import type { Shared } from './shared';
 
@@ -19,17 +17,6 @@ export function resultOf({ resultTtlMs }: Row, value: unknown): string | undefin
   } catch (cause) {
     throw new PermanentError("the handler's result cannot be kept", { cause });
   }
-}
-
-/** Writes the result of a message that the transaction is about to finish, unless a later message has taken over its id. */
-export async function keepResult(
-  tx: StoreTransaction,
-  keys: QueueKeys,
-  row: Row,
-  result: string | undefined,
-): Promise<void> {
-  if (result === undefined || (await readPlace(tx, keys, row.id))?.name !== row.name) return;
-  tx.put(keys.result(row.id), result, { ttlMs: row.resultTtlMs });
 }
 
 /** Waits until the latest message with an id is done. Each step of that message changes its place, so a watch of one key suffices. */

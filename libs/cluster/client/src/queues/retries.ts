@@ -1,17 +1,11 @@
-import type { Row } from '@synod/queues';
+import type { Failure, Row, StartTime } from '@synod/queues';
 import type { Random } from '@synod/runtime';
 import { PermanentError, RetryLaterError } from './handler-errors';
-import { type StartTime, startTimeOf } from './start-time';
+import { startTimeOf } from './start-time';
 import { describe } from './warnings';
 import type { WorkSettings } from './work-options';
 
 const BACKOFF_MS_MAX = 3_600_000;
-
-/** Step of a message after an attempt that did not acknowledge it. */
-export type Failure =
-  | { readonly kind: 'retried'; readonly error: string; readonly next: StartTime }
-  | { readonly kind: 'given-back'; readonly next: StartTime }
-  | { readonly kind: 'dead'; readonly error: string };
 
 export function attemptsMaxOf(row: Row, settings: WorkSettings): number {
   return row.attemptsMax ?? settings.attemptsMax;

@@ -1,13 +1,11 @@
-import { parseRecord, type QueueKeys } from '@synod/queues';
+import { parseRecord, perform, type QueueKeys, transitions } from '@synod/queues';
 import { Backoff, FORMATS, SynodError, UNLIMITED } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { Schedule } from '../api/queues';
 import { timeOf } from '../store/time';
-import { ById } from './by-id';
+import { ById, readPlace } from './by-id';
 import { Alarm } from './cluster-clock';
 import { DueTimes } from './due-times';
-import { add, withDataStored } from './moves';
-import { readPlace, withPlace } from './places';
 import type { StoreTransaction } from './ports';
 import type { Shared } from './shared';
 
@@ -178,7 +176,7 @@ export async function enqueueRun(
 ): Promise<string> {
   const id = `${name}@${new Date(dueMs).toISOString()}`;
   const row = { id, name: producer.name(group), enqueuedAtMs: dueMs, attempts: 0, group, data };
-  await add(tx, keys, withDataStored(tx, keys, overlap === 'skip' ? await withPlace(tx, keys, row) : row), dueMs);
+  await perform(tx.buffered, transitions.enqueue(keys, overlap === 'skip' ? { ...row, indexed: true } : row, dueMs));
   return id;
 }
 

@@ -1,4 +1,5 @@
 import { isDate } from 'node:util/types';
+import type { StartTime } from '@synod/queues';
 import type { StartOptions } from '../api/options';
 import { checkInteger, invalid, wrong } from '../arguments';
 
@@ -8,12 +9,6 @@ export const DELAY_MS_MAX = 3_653 * DAY_MS;
 /** Start of the year 10000. Earlier times fit into the digits of a key. */
 const TIME_MS_END = 253_402_300_800_000;
 
-/** Checked `StartOptions`. A field is 0 if it was not given. */
-export interface StartTime {
-  readonly delayMs: number;
-  readonly runAtMs: number;
-}
-
 export function startTimeOf({ delayMs, runAt }: StartOptions): StartTime {
   if (delayMs !== undefined) checkInteger(delayMs, 'delayMs', 0, DELAY_MS_MAX);
   if (runAt === undefined) return { delayMs: delayMs ?? 0, runAtMs: 0 };
@@ -21,9 +16,4 @@ export function startTimeOf({ delayMs, runAt }: StartOptions): StartTime {
   if (!isDate(runAt) || !(runAt.getTime() < TIME_MS_END))
     throw wrong(runAt, 'runAt', 'a valid Date before the year 10000');
   return { delayMs: 0, runAtMs: Math.max(0, runAt.getTime()) };
-}
-
-/** Returns the due time. A time in the past counts as the present, so that it overtakes no other message. */
-export function dueTime({ delayMs, runAtMs }: StartTime, nowMs: number): number {
-  return Math.max(nowMs + delayMs, runAtMs);
 }

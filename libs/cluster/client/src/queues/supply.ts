@@ -1,5 +1,5 @@
-import { type Fence, HOLD_MS_MAX, type Offer, TAKE_COUNT_MAX } from '@synod/messages';
-import { decodeRow, type QueueKeys, type Row } from '@synod/queues';
+import { HOLD_MS_MAX, type Offer, TAKE_COUNT_MAX } from '@synod/messages';
+import { decodeRow, type QueueKeys, type Row, type Waiting } from '@synod/queues';
 import { Backoff, type Call, callWithin, type Cancel, UNLIMITED } from '@synod/runtime';
 import type { Shared } from './shared';
 
@@ -12,13 +12,9 @@ const PAUSE_US_MIN = 100_000;
 const PAUSE_US_MAX = 5_000_000;
 
 /** Row that a dispatcher has offered. It may have changed since, so every write must check it. */
-export interface Offered {
-  readonly key: Buffer;
-  readonly version: bigint;
-  readonly value: string;
+export interface Offered extends Omit<Waiting, 'row'> {
   /** Message; undefined if the row is none. */
   readonly row: Row | undefined;
-  readonly fence: Fence | undefined;
   readonly receivedUs: number;
 }
 
@@ -121,7 +117,7 @@ export class Supply {
     offers.forEach(({ key, version }, index) => {
       const read = rows[index];
       if (read !== undefined)
-        this.stock.push({ key, version, value: read.value, row: decodeRow(read), fence, receivedUs });
+        this.stock.push({ key, version, value: Buffer.from(read.value), row: decodeRow(read), fence, receivedUs });
     });
     this.cancelExpiry ??= this.shared.ports.timers.after(STOCK_US, () => this.expire());
   }

@@ -1,14 +1,10 @@
-import type { QueueKeys, Row } from '@synod/queues';
+import { type Failure, type QueueKeys, type Row, type Steps, transitions, type Waiting } from '@synod/queues';
 import { type Cancel, FORMATS, onAbort } from '@synod/runtime';
-import type { Entry } from '../api/key-values';
 import type { CallOptions } from '../api/options';
 import type { Handler, QueueMetrics, Worker, WorkOptions } from '../api/queues';
 import { checkInteger, checkObject } from '../arguments';
-import { timeOf } from '../store/time';
 import { Attempt, type AttemptParts, type Ending, leaseLost } from './attempt';
-import { erase, fail } from './moves';
-import type { StoreTransaction } from './ports';
-import { attemptsMaxOf, type Failure, failureOf, givesBack } from './retries';
+import { attemptsMaxOf, failureOf, givesBack } from './retries';
 import { Scheduler } from './scheduler';
 import type { Shared } from './shared';
 import { type Offered, Supply } from './supply';
@@ -144,13 +140,13 @@ export class QueueWorker implements Worker {
   private handle(offered: Offered, freeSlot: () => void): Promise<unknown> {
     const { keys } = this;
     const { key, row } = offered;
-    if (this.isDeadLetter(key))
-      return this.ifUnchanged(offered, (tx) => (row === undefined ? tx.delete(key) : erase(tx, keys, key, row)));
-    if (row === undefined) return this.deadLetterForeignRow(offered);
+    if (this.isDeadLetter(key)) return this.commit(() => transitions.removeIfUnchanged(keys, offered));
+    if (row === undefined)
+      return this.commit(() => transitions.deadLetterForeignRow(keys, offered, this.shared.producer.name(undefined)));
     return row.lease === undefined ? this.process({ ...offered, row }, freeSlot) : this.endLease(offered, row);
   }
 
-  private async process(message: Offered & { readonly row: Row }, freeSlot: () => void): Promise<void> {
+  private async process(message: Waiting, freeSlot: () => void): Promise<void> {
     const attempt = new Attempt(this.parts, message, this.origin + (this.taken++).toString(36));
     const startedUs = this.shared.ports.clock.monotonicUs();
     this.attempts.set(attempt.token, attempt);
@@ -170,7 +166,7 @@ export class QueueWorker implements Worker {
   }
 
   private async settle(attempt: Attempt, ending: Ending): Promise<void> {
-    const { row } = attempt;
+    const { row } = attempt.lease;
     if ('error' in ending && (attempt.isAcknowledged || !givesBack(ending.error))) this.report(ending.error, row);
     if (attempt.isAcknowledged) {
       this.counters.acknowledged++;
@@ -204,32 +200,14 @@ export class QueueWorker implements Worker {
     if (this.attempts.has(row.lease?.token ?? '')) return;
     const error = `the worker did not renew its lease within ${row.lease?.ms} ms: its process died, was blocked or was cut off`;
     const failure = failureOf(row, error, this.settings, this.shared.ports.random);
-    if (!(await this.ifUnchanged(offered, (tx) => fail(tx, this.keys, offered.key, { ...row, lapsed: true }, failure))))
-      return;
+    if (!(await this.commit(() => transitions.expire(this.keys, { ...offered, row }, failure)))) return;
     this.report(new Error(error), row);
     this.count(row, failure);
   }
 
-  /** Moves a row that is no message to the dead letters, unchanged. */
-  private deadLetterForeignRow(offered: Offered): Promise<boolean> {
-    return this.ifUnchanged(offered, (tx, { bytes }) => {
-      tx.delete(offered.key);
-      tx.put(this.keys.deadAt(timeOf(tx.timestamp), this.shared.producer.name(undefined)), bytes);
-    });
-  }
-
-  /** Runs a transaction on a row that is still as it was offered. Returns whether it was. */
-  private ifUnchanged(
-    { key, version }: Offered,
-    move: (tx: StoreTransaction, entry: Entry) => unknown,
-  ): Promise<boolean> {
-    const work = async (tx: StoreTransaction): Promise<boolean> => {
-      const entry = await tx.getEntry(key);
-      if (entry?.version !== version) return false;
-      await move(tx, entry);
-      return true;
-    };
-    return this.shared.store.transaction(work, { signal: this.closing.signal });
+  private async commit(transition: () => Steps<boolean>): Promise<boolean> {
+    const { store, calls } = this.shared;
+    return (await store.executor.commit(transition, [], calls.begin({ signal: this.closing.signal }))).isDone;
   }
 
   private count({ id }: Row, failure: Failure): void {

@@ -29,7 +29,7 @@ import { copyOneShot } from './one-shot';
 import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 
 /** Transaction of the store. The queues add `enqueue` and `cancel` to it. */
-export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel'>;
+export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel'> & { readonly buffered: BufferedTransaction };
 
 /** Implements `Synod.transaction`, `Synod.snapshot` and `Synod.execute`. */
 export class Transactions {
