@@ -89,6 +89,12 @@ export function withDeclaration(collection: string, stored: Definition | undefin
   throw collectionError(collection, 'invalid-argument', `it would have over ${INDEXES_MAX} indexes`);
 }
 
+/** Returns the definition with which the build of an index ends; `stored` itself if another process has ended it. */
+export function withReadyIndex(stored: Definition, index: Index): Definition {
+  const at = stored.indexes.findIndex(({ id, state }) => id === index.id && state === 'building');
+  return at < 0 ? stored : { ...stored, indexes: stored.indexes.with(at, { ...index, state: 'ready' }) };
+}
+
 export function checkSameKey(collection: string, stored: Declaration, declared: Declaration): void {
   const [was, is] = [JSON.stringify(stored.key), JSON.stringify(declared.key)];
   if (was === is) return;

@@ -1,7 +1,7 @@
 // Values.
 export { type Fields, isPlain, parseRecord, parseStored, stringifyRecord } from './record-json';
-export { HIGHEST, NULL, packed, unpacked } from './tuple';
-export { describe, FieldError, naming } from './field-error';
+export { HIGHEST, NULL, packed } from './tuple';
+export { describe, FieldError } from './field-error';
 
 // Shape of a collection, and its rows.
 export {
@@ -17,11 +17,11 @@ export {
   encodeDefinition,
   type Index,
   withDeclaration,
+  withReadyIndex,
 } from './definition';
 export {
   decodeEntry,
   DEFINITION,
-  type IndexEntry,
   indexPlace,
   jsonOf,
   Layout,
@@ -33,8 +33,34 @@ export {
 } from './layout';
 
 // Queries.
-export { ALL_RECORDS, type Filter, filterOf, leadingElements, positionIn, select, type Selection } from './selection';
+export {
+  ALL_RECORDS,
+  type Filter,
+  filterOf,
+  leadingElements,
+  positionIn,
+  select,
+  type Selection,
+  uniqueIndexOf,
+} from './selection';
+export {
+  CollectionReader,
+  type Cursors,
+  type FoundPage,
+  type Match,
+  type OpenCollection,
+  PAGE_RECORDS,
+  type PageRequest,
+  readDefinitions,
+  type RowView,
+  type ViewRange,
+} from './collection-reader';
+export { checkCollection } from './check';
 export { readableRecord, recordsPrefix, standInRows } from './job-input';
+
+// Writes.
+export { type Change, changeOf, type Draft, encodeDraft } from './draft';
+export { atRecord, type Edit, mutationOf, planEntries, planWrite, type Replacement } from './write-plan';
 
 // Rows and spans of shards, for people.
 export { type Bound, boundAt, rowText, spanText } from './bounds';

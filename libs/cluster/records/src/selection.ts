@@ -132,3 +132,16 @@ function rangeOf(field: string, range: Fields): [Packed, Packed] {
   const nextType = String.fromCharCode(type.charCodeAt(0) + 1);
   return [gt === undefined ? (gte ?? type) : gt + HIGHEST, lte === undefined ? (lt ?? nextType) : lte + HIGHEST];
 }
+
+/** Returns the name of the unique index that has exactly the given fields, or `key`. */
+export function uniqueIndexOf(layout: Layout, { key, indexes }: Definition, given: readonly string[]): string {
+  const unique = [{ name: 'key', fields: key, state: 'ready' }, ...indexes.filter((index) => index.unique)];
+  const fitting = unique.filter(
+    ({ fields }) => fields.length === given.length && fields.every((field) => given.includes(field)),
+  );
+  const index = fitting.find(({ state }) => state === 'ready') ?? fitting[0];
+  if (index !== undefined) return index.name;
+  const known = unique.map(({ fields }) => `{ ${fields.join(', ')} }`).join(' or ');
+  const problem = `no unique index has exactly the fields ${JSON.stringify(given)}`;
+  throw layout.error('failed-precondition', `${problem}; findOne takes ${known}`);
+}

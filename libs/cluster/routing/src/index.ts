@@ -35,15 +35,7 @@ export {
 } from './key-value/scan-range';
 
 // Reads of collections.
-export {
-  CollectionReader,
-  type FoundPage,
-  type Match,
-  PAGE_RECORDS,
-  type PageRequest,
-  readDefinitions,
-} from './collections/collection-reader';
-export { PresentView, readInParts, type RowView, SnapshotView } from './collections/row-view';
+export { LIST_CURSORS, PresentView, readInParts, SnapshotView } from './collections/row-view';
 
 // Watches.
 export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';

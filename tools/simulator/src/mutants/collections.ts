@@ -1,13 +1,14 @@
 import type { Mutant } from './mutant';
 
 const COLLECTIONS = 'libs/cluster/client/src/collections';
+const WRITE_PLAN = 'libs/cluster/records/src/write-plan.ts';
 
 export const COLLECTION_MUTANTS: readonly Mutant[] = [
   {
     name: 'writer-keeps-only-ready-indexes',
     area: 'collections',
     breaks: 'Every write keeps an index while it is built.',
-    file: `${COLLECTIONS}/writes/write-plan.ts`,
+    file: WRITE_PLAN,
     find: 'draft ? indexes.flatMap(',
     replace: "draft ? indexes.filter(({ state }) => state === 'ready').flatMap(",
   },
@@ -15,7 +16,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: 'writer-keeps-only-its-own-indexes',
     area: 'collections',
     breaks: 'A process with an older declaration keeps the stored indexes.',
-    file: `${COLLECTIONS}/writes/single-write.ts`,
+    file: WRITE_PLAN,
     find: 'planWrite(layout, known.definition,',
     replace: 'planWrite(layout, { ...known.definition, indexes: known.definition.indexes.slice(0, 2) },',
   },
@@ -23,7 +24,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: 'update-ignores-the-version',
     area: 'collections',
     breaks: 'A write commits only over the record that it has read.',
-    file: `${COLLECTIONS}/writes/single-write.ts`,
+    file: WRITE_PLAN,
     find: '{ key, version: row?.version ?? 0n },',
     replace: '...(row ? [] : [{ key, version: 0n }]),',
   },
@@ -31,7 +32,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: 'unique-value-is-not-checked',
     area: 'collections',
     breaks: 'A write takes a unique entry only if it is free.',
-    file: `${COLLECTIONS}/writes/single-write.ts`,
+    file: WRITE_PLAN,
     find: '...taken.map(',
     replace: '...taken.slice(0, 0).map(',
   },
@@ -47,7 +48,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: 'built-entries-outlive-their-record',
     area: 'collections',
     breaks: 'The entries that a build adds expire with their record.',
-    file: `${COLLECTIONS}/upkeep/index-build.ts`,
+    file: WRITE_PLAN,
     find: 'if (deadline === undefined) continue;',
     replace: 'if (deadline !== 0n) continue;',
   },

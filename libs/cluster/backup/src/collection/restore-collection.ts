@@ -5,7 +5,7 @@
 //   4. publish  removes the mark
 // The entries are computed from the records. Copies would include those of expired records and of half-dropped indexes.
 import { isDefinitionKey, type Write } from '@synod/messages';
-import { type Definition, jsonOf, type Layout, parseStored, RECORDS, unpacked } from '@synod/records';
+import { type Definition, jsonOf, type Layout, parseStored, planWrite, RECORDS } from '@synod/records';
 import type { StoreClient } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import type { SavedRow } from '../part';
@@ -118,13 +118,8 @@ function writesOf({ from, to, definition }: Copy, row: SavedRow): Write[] {
   const key = to.keyAt(to.checkSize(place, 'the key', definition.key));
   if (!place.startsWith(RECORDS)) return [{ key, value: row.value }];
   const json = jsonOf(row);
-  const record = parseStored(json);
-  const entries = definition.indexes.flatMap((index) =>
-    index.state === 'ready' ? to.entriesOf(index, place, record) : [],
-  );
-  const dependents = row.deadline === undefined ? [] : entries.map((entry) => entry.place);
-  return [
-    ...entries.map((entry) => ({ key: to.keyAt(entry.place), value: unpacked(entry.value) })),
-    { key, value: to.recordValue(json, dependents), deadline: row.deadline },
-  ];
+  const replacement = { draft: { place, json, record: parseStored(json) }, expiry: { deadline: row.deadline } };
+  const indexes = definition.indexes.filter(({ state }) => state === 'ready');
+  // The record comes last, so that no flush writes it before its entries.
+  return planWrite(to, { ...definition, indexes }, place, undefined, replacement).writes.toReversed();
 }

@@ -4,14 +4,15 @@ import {
   type Fields,
   type Filter,
   filterOf,
+  type FoundPage,
   leadingElements,
   packed,
+  type PageRequest,
   positionIn,
   recordOf,
   RECORDS,
   type Selection,
 } from '@synod/records';
-import type { FoundPage, PageRequest } from '@synod/routing';
 import { type Call, pause } from '@synod/runtime';
 import type { RecordChange, RecordPage, RecordWatch } from '../api/collections';
 import type { CallOptions } from '../api/options';

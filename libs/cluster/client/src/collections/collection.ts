@@ -1,4 +1,4 @@
-import { ALL_RECORDS, checkName, type Definition, type Fields, HIGHEST, NULL } from '@synod/records';
+import { ALL_RECORDS, checkCollection, checkName, type Definition, type Fields, HIGHEST, NULL } from '@synod/records';
 import { pause, UNLIMITED } from '@synod/runtime';
 import type {
   BuildOptions,
@@ -20,7 +20,6 @@ import { ScopedQuery } from './query';
 import { ScopedRecords } from './records';
 import { ownScope, transactionScope } from './scope';
 import { deleteMany, updateMany } from './upkeep/bulk';
-import { checkCollection } from './upkeep/check';
 import { dropCollection, dropIndex } from './upkeep/definitions';
 import { buildIndexes } from './upkeep/index-build';
 import { newestRow } from './writes/single-write';
@@ -73,7 +72,9 @@ export class StoredCollection extends ScopedRecords implements Collection {
   }
 
   async check(options?: CallOptions): Promise<CollectionCheck> {
-    return inSnapshot(this.context, beginSteps(this.context, options), (view) => checkCollection(this.context, view));
+    return inSnapshot(this.context, beginSteps(this.context, options), (view) =>
+      checkCollection(this.context, view, this.context.pageRows),
+    );
   }
 
   async dropIndex(name: string, options?: CallOptions): Promise<boolean> {

@@ -1,5 +1,5 @@
-import type { Declaration, Layout } from '@synod/records';
-import { type CollectionReader, SnapshotView, type StoreClient } from '@synod/routing';
+import type { OpenCollection } from '@synod/records';
+import { SnapshotView, type StoreClient } from '@synod/routing';
 import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
 import type { RecordSchema } from '../api/collections';
 import type { Calls } from '../calls';
@@ -17,10 +17,7 @@ export interface ClientParts {
 }
 
 /** One collection as this process has declared it. */
-export interface Context extends ClientParts {
-  readonly layout: Layout;
-  readonly reader: CollectionReader;
-  readonly declared: Declaration;
+export interface Context extends ClientParts, OpenCollection {
   readonly schema: RecordSchema | undefined;
 }
 

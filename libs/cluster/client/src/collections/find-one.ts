@@ -8,6 +8,7 @@ import {
   recordOf,
   select,
   type Selection,
+  uniqueIndexOf,
 } from '@synod/records';
 import type { Context } from './context';
 import { begin, pageRequestOf } from './options';
@@ -42,17 +43,4 @@ function checkValues(layout: Layout, values: unknown): void {
     const rule = 'findOne takes a text, number, bigint, boolean, Date or bytes';
     throw layout.error('invalid-argument', `the field ${JSON.stringify(field)} is ${describe(value)}: ${rule}`);
   }
-}
-
-/** Returns the name of the unique index that has exactly the given fields, or `key`. */
-function uniqueIndexOf(layout: Layout, { key, indexes }: Definition, given: readonly string[]): string {
-  const unique = [{ name: 'key', fields: key, state: 'ready' }, ...indexes.filter((index) => index.unique)];
-  const fitting = unique.filter(
-    ({ fields }) => fields.length === given.length && fields.every((field) => given.includes(field)),
-  );
-  const index = fitting.find(({ state }) => state === 'ready') ?? fitting[0];
-  if (index !== undefined) return index.name;
-  const known = unique.map(({ fields }) => `{ ${fields.join(', ')} }`).join(' or ');
-  const problem = `no unique index has exactly the fields ${JSON.stringify(given)}`;
-  throw layout.error('failed-precondition', `${problem}; findOne takes ${known}`);
 }

@@ -1,13 +1,20 @@
 // Collections, from the application down:
 //   collection, records, query, changes   the public calls
 //   scope                                 runs a call by itself, or in a transaction
-//   upkeep/                               definitions, index builds, migrations and the check
+//   upkeep/                               definitions, index builds and migrations
 //   writes/                               a record with its index entries
 //   schema/                               the schema's part in an update
-// `CollectionReader` of @synod/routing reads the pages, and @synod/records has the stored formats.
+// @synod/records has the stored formats, reads the pages and plans the writes.
 import { ORDERED_PREFIX } from '@synod/messages';
-import { checkSameKey, decodeDefinition, type Definition, Layout } from '@synod/records';
-import { CollectionReader, readDefinitions } from '@synod/routing';
+import {
+  checkSameKey,
+  CollectionReader,
+  decodeDefinition,
+  type Definition,
+  Layout,
+  readDefinitions,
+} from '@synod/records';
+import { LIST_CURSORS } from '@synod/routing';
 import type { Call } from '@synod/runtime';
 import type { Collection, CollectionOptions, Collections } from '../api/collections';
 import { infoOf, StoredCollection } from './collection';
@@ -81,6 +88,8 @@ function contextOf(
   layout: Layout,
   { declared, schema }: Pick<Context, 'declared' | 'schema'>,
 ): Context {
-  const reader = new CollectionReader(layout, (definition) => checkSameKey(layout.name, definition, declared));
+  const reader = new CollectionReader(layout, LIST_CURSORS, (definition) =>
+    checkSameKey(layout.name, definition, declared),
+  );
   return { ...parts, layout, reader, declared, schema };
 }

@@ -1,4 +1,4 @@
-import { PAGE_RECORDS, type PageRequest } from '@synod/routing';
+import { PAGE_RECORDS, type PageRequest } from '@synod/records';
 import { type Call, UNLIMITED } from '@synod/runtime';
 import { checkFields, checkFunction, checkInteger, checkText, wrong } from '../arguments';
 import type { ClientParts } from './context';

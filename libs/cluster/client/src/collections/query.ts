@@ -6,10 +6,10 @@ import {
   type Filter,
   filterOf,
   recordOf,
+  type RowView,
   select,
   type Selection,
 } from '@synod/records';
-import type { RowView } from '@synod/routing';
 import type { RecordEntry, RecordPage, RecordQuery } from '../api/collections';
 import { checkInteger } from '../arguments';
 import { endable, type Ending } from '../iteration';

@@ -1,5 +1,5 @@
 import { expires, type Expiry, type Row } from '@synod/messages';
-import { type Fields, type Place, recordOf } from '@synod/records';
+import { changeOf, type Fields, type Place, recordOf, type Replacement } from '@synod/records';
 import type {
   IndexDeclarations,
   RecordEntry,
@@ -17,8 +17,7 @@ import { begin, flagOf } from './options';
 import { recordEntryOf, ScopedQuery } from './query';
 import { childOf, isSame } from './schema/paths';
 import type { Scope } from './scope';
-import { changeOf, draftOf, updatedDraft } from './writes/draft';
-import type { Replacement } from './writes/write-plan';
+import { draftOf, updatedDraft } from './writes/draft';
 
 type WriteOptions = ExpiryOptions & VersionOptions;
 

@@ -1,12 +1,12 @@
 import type { Row } from '@synod/messages';
-import { PresentView, type RowView, SnapshotView } from '@synod/routing';
+import type { Edit, Replacement, RowView } from '@synod/records';
+import { PresentView, SnapshotView } from '@synod/routing';
 import { type Call, onAbort, SynodError } from '@synod/runtime';
 import type { ReadOptions } from '../api/transactions';
 import { OpenTransaction } from '../store/transactions';
 import { type Context, hasKind, warnOnce } from './context';
 import { newestRow, writeAlone } from './writes/single-write';
 import { TransactionRows } from './writes/transaction-rows';
-import type { Edit, Replacement } from './writes/write-plan';
 
 /** Place where the calls of a collection run: each by itself, or all in one transaction. */
 export interface Scope {

@@ -1,30 +1,14 @@
 import { BATCH_OPERATIONS_MAX, type Row } from '@synod/messages';
-import { packed } from '@synod/records';
+import { type Cursors, packed, type RowView, type ViewRange } from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import type { ListOrder } from '../key-value/cursor';
+import { cursorAfter, keyOfCursor } from '../key-value/cursor';
 import { grownLimit, isOverdue } from '../key-value/overdue';
 import type { SnapshotReader } from '../transactions/snapshot-reader';
 import type { TransactionPage } from '../transactions/transaction';
 
-export interface ViewRange extends ListOrder {
-  readonly keysOnly: boolean;
-  /** Whether the range can hold only the key `start`. */
-  readonly isUnique?: boolean | undefined;
-  /** Whether the caller will read the definition, and the records that the rows name. */
-  readonly prefetch?: boolean | undefined;
-}
-
-/** Rows of one snapshot, or as one transaction sees them. */
-export interface RowView {
-  read(keys: readonly Buffer[]): Promise<(Row | undefined)[]>;
-  /** Returns about `limit` rows. */
-  scan(range: ViewRange, limit: number): Promise<TransactionPage>;
-  /** Whether rows can change between two reads, by the writes of the reading transaction. */
-  readonly isWritable?: boolean;
-  /** Reports whether a query must leave out a record. */
-  hides?(row: Row): boolean;
-}
+/** A query has the same cursors as a list of keys. */
+export const LIST_CURSORS: Cursors = { cursorAfter, keyOfCursor };
 
 /** Time limit for one request of a call that has none. */
 const TIMEOUT_US = 30_000_000;

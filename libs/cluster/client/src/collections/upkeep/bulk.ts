@@ -1,14 +1,23 @@
 import type { Row } from '@synod/messages';
-import { type Definition, type Fields, jsonOf, positionIn, progressPlace, recordOf } from '@synod/records';
+import {
+  atRecord,
+  changeOf,
+  type Definition,
+  type Edit,
+  type Fields,
+  jsonOf,
+  positionIn,
+  progressPlace,
+  recordOf,
+} from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
 import type { BulkOptions, BulkProgress, UpdateManyOptions } from '../../api/collections';
 import { bytesOf, checkInteger, checkText } from '../../arguments';
-import { type Context, hasKind, warnOnce } from '../context';
+import { type Context, warnOnce } from '../context';
 import { beginSteps } from '../options';
 import { isSame, leavesOf, valueAt } from '../schema/paths';
-import { changeOf, updatedDraft } from '../writes/draft';
+import { updatedDraft } from '../writes/draft';
 import { allEnded } from '../writes/transaction-rows';
-import type { Edit } from '../writes/write-plan';
 import { type Decide, Decisions } from './decisions';
 import { Sweep, type SweepTask } from './sweep';
 
@@ -71,13 +80,6 @@ export function deleteMany(
 ): Promise<BulkProgress> {
   const task: BulkTask = { plan, decide: () => ({ draft: undefined }) };
   return editMany(context, task, beginSteps(context, options, OPTIONS), options);
-}
-
-/** Adds the key of a record to an error about its fields. */
-export function atRecord({ layout, declared }: Context, row: Row, error: unknown): unknown {
-  if (!hasKind(error, 'invalid-argument', 'already-exists')) return error;
-  const key = layout.keyText(declared.key, layout.placeOf(row.key));
-  return new SynodError(error.kind, `${error.message} (at the record ${key})`, error.details);
 }
 
 function strippedField(given: unknown, stored: Fields): string | undefined {

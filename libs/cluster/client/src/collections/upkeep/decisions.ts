@@ -1,9 +1,8 @@
 import type { Row } from '@synod/messages';
-import { packed } from '@synod/records';
+import { packed, type Replacement } from '@synod/records';
 import type { Cancel } from '@synod/runtime';
 import type { Written } from '../../store/outside-writes';
 import type { Context } from '../context';
-import type { Replacement } from '../writes/write-plan';
 
 /** Returns the new state of a record; undefined to leave it. */
 export type Decide = (row: Row) => Promise<Replacement | undefined>;

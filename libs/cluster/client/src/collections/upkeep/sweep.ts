@@ -1,6 +1,6 @@
 import type { Row } from '@synod/messages';
-import type { Definition, Place, Selection } from '@synod/records';
-import { type Match, SnapshotView } from '@synod/routing';
+import type { Definition, Match, Place, Selection } from '@synod/records';
+import { SnapshotView } from '@synod/routing';
 import { type Call, crc32, pause } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BulkProgress } from '../../api/collections';

@@ -1,9 +1,8 @@
-import { checkConditional, type Mutation, type Row } from '@synod/messages';
-import type { Place } from '@synod/records';
+import type { Mutation, Row } from '@synod/messages';
+import { type Edit, mutationOf, type Replacement } from '@synod/records';
 import type { Call } from '@synod/runtime';
 import { type ClientParts, type Context, hasKind } from '../context';
 import { TransactionRows } from './transaction-rows';
-import { type Edit, planWrite, type Replacement } from './write-plan';
 
 /**
  * Writes one record outside a transaction. The first try is one conditional mutation, which costs as much as a put: it assumes that the
@@ -32,31 +31,4 @@ export async function writeAlone(context: Context, edit: Edit, call: Call): Prom
 export async function newestRow({ store }: ClientParts, key: Buffer, call: Call): Promise<Row | undefined> {
   const { value, version, deadline } = await store.direct.get(key, call);
   return value && { key, value, version, deadline };
-}
-
-/** Returns undefined if the write needs a transaction. */
-function mutationOf(
-  { layout, reader: { known } }: Context,
-  place: Place,
-  row: Row | undefined,
-  replacement: Replacement,
-): Mutation | undefined {
-  if (known === undefined) return undefined;
-  try {
-    const { writes, taken, doubtful } = planWrite(layout, known.definition, place, row, replacement);
-    if (doubtful.length > 0) return undefined;
-    const key = layout.keyAt(place);
-    const checks = [
-      { key: layout.prefix, version: known.version },
-      { key, version: row?.version ?? 0n },
-      ...taken.map((entry) => ({ key: layout.keyAt(entry.place), version: 0n })),
-    ];
-    const mutation = { kind: 'conditional', key, checks, writes } as const;
-    checkConditional(mutation, 'the write');
-    return mutation;
-  } catch (error) {
-    // A transaction may be larger, and the index that refuses the record may have been dropped.
-    if (hasKind(error, 'invalid-argument')) return undefined;
-    throw error;
-  }
 }

@@ -1,9 +1,8 @@
 import type { Row, Write } from '@synod/messages';
-import { decodeEntry, packed } from '@synod/records';
-import { type BufferedTransaction, readInParts, type RowView } from '@synod/routing';
+import { decodeEntry, type Edit, packed, planWrite, type Replacement, type RowView } from '@synod/records';
+import { type BufferedTransaction, readInParts } from '@synod/routing';
 import type { ReadOptions } from '../../api/transactions';
 import { type Context, hasKind } from '../context';
-import { type Edit, planWrite, type Replacement } from './write-plan';
 
 /** Number of edits in a transaction, and for each key the number of the last edit that wrote it. */
 interface EditLog {

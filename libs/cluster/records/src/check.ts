@@ -1,45 +1,40 @@
 import type { Row } from '@synod/messages';
-import {
-  ALL_RECORDS,
-  decodeEntry,
-  type Definition,
-  HIGHEST,
-  type Index,
-  indexPlace,
-  NULL,
-  packed,
-  recordOf,
-} from '@synod/records';
-import type { RowView } from '@synod/routing';
-import type { CollectionCheck } from '../../api/collections';
-import type { Context } from '../context';
-import { storedEntries } from '../writes/write-plan';
+import type { OpenCollection, RowView } from './collection-reader';
+import type { Definition, Index } from './definition';
+import { decodeEntry, indexPlace, recordOf } from './layout';
+import { ALL_RECORDS } from './selection';
+import { HIGHEST, NULL, packed } from './tuple';
+import { storedEntries } from './write-plan';
 
 const PROBLEMS_MAX = 100;
 
-/** Compares records and entries in both directions, a batch at a time. An index that is being built may lack entries. */
-export async function checkCollection(context: Context, view: RowView): Promise<CollectionCheck> {
-  const { reader, pageRows: limit } = context;
+/** Compares records and entries in both directions, `limit` rows at a time. An index that is being built may lack entries. */
+export async function checkCollection(
+  collection: OpenCollection,
+  view: RowView,
+  limit: number,
+): Promise<{ records: number; entries: number; problems: string[] }> {
+  const { reader } = collection;
   const definition = await reader.definition(view);
   const found = { records: 0, entries: 0, problems: [] as string[] };
   const note = (problems: string[]): number =>
     found.problems.push(...problems.slice(0, PROBLEMS_MAX - found.problems.length));
   for await (const rows of reader.records(view, ALL_RECORDS, { limit })) {
     found.records += rows.length;
-    note(await missingEntries(context, view, definition, rows));
+    note(await missingEntries(collection, view, definition, rows));
   }
   for (const index of definition.indexes) {
     const plainRows = { index: undefined, start: indexPlace(index.id) + NULL, end: indexPlace(index.id) + HIGHEST };
     for await (const rows of reader.records(view, plainRows, { limit })) {
       found.entries += rows.length;
-      note(await strayEntries(context, view, index, rows));
+      note(await strayEntries(collection, view, index, rows));
     }
   }
   return found;
 }
 
 async function missingEntries(
-  { layout }: Context,
+  { layout }: OpenCollection,
   view: RowView,
   { key, indexes }: Definition,
   records: readonly Row[],
@@ -56,7 +51,7 @@ async function missingEntries(
 }
 
 async function strayEntries(
-  { layout, declared }: Context,
+  { layout, declared }: OpenCollection,
   view: RowView,
   index: Index,
   entries: readonly Row[],

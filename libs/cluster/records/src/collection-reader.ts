@@ -1,18 +1,49 @@
 import { ORDERED_PREFIX, type Row } from '@synod/messages';
-import {
-  checkNotRestoring,
-  decodeDefinition,
-  decodeEntry,
-  type Definition,
-  type Layout,
-  type Place,
-  type Selection,
-} from '@synod/records';
-import { prefixEnd, SynodError } from '@synod/runtime';
+import { prefixEnd, successor, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import { cursorAfter, keyOfCursor, type ListOrder } from '../key-value/cursor';
-import { rangeAfter } from '../key-value/scan-range';
-import type { RowView } from './row-view';
+import { checkNotRestoring, type Declaration, decodeDefinition, type Definition } from './definition';
+import { decodeEntry, type Layout, type Place } from './layout';
+import type { Selection } from './selection';
+
+export interface ViewRange {
+  readonly start: Buffer;
+  readonly end: Buffer;
+  readonly reverse: boolean;
+  readonly keysOnly: boolean;
+  /** Whether the range can hold only the key `start`. */
+  readonly isUnique?: boolean | undefined;
+  /** Whether the caller will read the definition, and the records that the rows name. */
+  readonly prefetch?: boolean | undefined;
+}
+
+/** Rows of one snapshot, or as one transaction sees them. */
+export interface RowView {
+  read(keys: readonly Buffer[]): Promise<(Row | undefined)[]>;
+  /** Returns about `limit` rows, and the key after which to go on if there may be more. */
+  scan(range: ViewRange, limit: number): Promise<{ readonly rows: readonly Row[]; readonly after: Buffer | undefined }>;
+  /** Whether rows can change between two reads, by the writes of the reading transaction. */
+  readonly isWritable?: boolean;
+  /** Reports whether a query must leave out a record. */
+  hides?(row: Row): boolean;
+}
+
+/** Range and direction of a query. `scope` is the range without the query's bounds. */
+type ListOrder = Pick<ViewRange, 'start' | 'end' | 'reverse'> & {
+  readonly scope: Pick<ViewRange, 'start' | 'end'> | undefined;
+};
+
+/** Converts between a position in a query and its text. */
+export interface Cursors {
+  cursorAfter(order: ListOrder, key: Buffer): string;
+  keyOfCursor(order: ListOrder, cursor: string, field: string): Buffer;
+}
+
+/** One collection as a process has opened it. */
+export interface OpenCollection {
+  readonly layout: Layout;
+  readonly reader: CollectionReader;
+  readonly declared: Declaration;
+}
 
 export interface KnownDefinition {
   readonly definition: Definition;
@@ -69,6 +100,7 @@ export class CollectionReader {
   /** @param accept throws if the caller cannot work with a definition */
   constructor(
     readonly layout: Layout,
+    private readonly cursors: Cursors,
     private readonly accept?: (definition: Definition) => void,
   ) {}
 
@@ -97,10 +129,13 @@ export class CollectionReader {
     const keysOnly = options.keysOnly === true && index === undefined;
     let { after, limit } = options;
     do {
-      const rest = after === undefined ? order : rangeAfter(order, after, order);
+      const rest = { start: order.start, end: order.end };
+      // A bound may have moved past the key of a cursor, which must not widen the range.
+      if (after !== undefined && order.reverse && after.compare(rest.end) < 0) rest.end = after;
+      if (after !== undefined && !order.reverse && after.compare(rest.start) >= 0) rest.start = successor(after);
       if (rest.start.compare(rest.end) >= 0) return;
       const page = await view.scan(
-        { start: rest.start, end: rest.end, reverse: order.reverse, keysOnly, prefetch: options.prefetch, isUnique },
+        { ...rest, reverse: order.reverse, keysOnly, prefetch: options.prefetch, isUnique },
         Math.min(limit, SCAN_ROWS),
       );
       const matches: Match[] = [];
@@ -164,7 +199,7 @@ export class CollectionReader {
       let fetched: (Row | undefined)[] = [];
       for (const [at, match] of matches.entries()) {
         if (last !== undefined && (rows.length === limit || bytes >= bytesMax))
-          return { rows, cursor: cursorAfter(order, last.row.key), selection, next: match };
+          return { rows, cursor: this.cursors.cursorAfter(order, last.row.key), selection, next: match };
         if (fetched.length === 0)
           fetched = await this.rowsOf(
             view,
@@ -208,7 +243,7 @@ export class CollectionReader {
 
   private keyOf(order: ListOrder, cursor: string): Buffer {
     try {
-      return keyOfCursor(order, cursor, 'after');
+      return this.cursors.keyOfCursor(order, cursor, 'after');
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       const advice =

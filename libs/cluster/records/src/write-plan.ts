@@ -1,0 +1,169 @@
+import { checkConditional, expires, type Expiry, type Mutation, type Row, type Write } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import type { OpenCollection, RowView } from './collection-reader';
+import type { Definition, Index } from './definition';
+import type { Draft } from './draft';
+import { decodeEntry, type IndexEntry, jsonOf, type Layout, type Place, recordOf } from './layout';
+import type { Fields } from './record-json';
+import { unpacked } from './tuple';
+
+const DUPLICATES_NAMED = 10;
+
+/** New state of a record. */
+export interface Replacement {
+  /** Undefined deletes the record. */
+  readonly draft: Draft | undefined;
+  readonly expiry?: Expiry;
+}
+
+/** Write of one record, as a function of its present row. */
+export interface Edit {
+  readonly place: Place;
+  /** Whether the record probably does not exist, so that the first try need not read it. */
+  readonly isInsert?: boolean;
+  /** Returns undefined to write nothing. May run more than once. */
+  decide(row: Row | undefined): Replacement | undefined | Promise<Replacement | undefined>;
+}
+
+/** Rows that change with one record. */
+export interface WritePlan {
+  /** Write of the record, and then those of its entries. */
+  readonly writes: readonly Write[];
+  /** Unique entries among the writes. No other record may own them. */
+  readonly taken: readonly IndexEntry[];
+  /** Unique entries to delete if the record owns them. While an index is built, they may belong to a duplicate. */
+  readonly doubtful: readonly IndexEntry[];
+}
+
+/** Returns the writes that replace a record, and keep all indexes of a definition (invariant `index-equals-records`). */
+export function planWrite(
+  layout: Layout,
+  { indexes }: Definition,
+  place: Place,
+  row: Row | undefined,
+  { draft, expiry = {} }: Replacement,
+): WritePlan {
+  const before = row && recordOf(row);
+  const stale = new Map<Place, IndexEntry>();
+  for (const index of indexes)
+    for (const entry of before ? storedEntries(layout, index, place, before) : []) stale.set(entry.place, entry);
+  const entries = draft ? indexes.flatMap((index) => layout.entriesOf(index, place, draft.record)) : [];
+  const dependents = expires(expiry) ? entries.map((entry) => entry.place) : [];
+  const writes: Write[] = [
+    { key: layout.keyAt(place), value: draft && layout.recordValue(draft.json, dependents), ...expiry },
+  ];
+  const taken: IndexEntry[] = [];
+  const doubtful: IndexEntry[] = [];
+  for (const entry of entries) {
+    const former = stale.get(entry.place);
+    stale.delete(entry.place);
+    // A build adds the entries that do not change, so an abandoned one does not block the updates of a duplicate. But an expiring record
+    // must own each entry that is deleted with it.
+    if (former?.value === entry.value && !expires(expiry)) continue;
+    // A build may not have reached the record yet.
+    const existing = entry.index.state === 'ready' ? former : undefined;
+    if (existing?.value !== entry.value) writes.push({ key: layout.keyAt(entry.place), value: unpacked(entry.value) });
+    if (entry.isUnique && existing === undefined) taken.push(entry);
+  }
+  for (const entry of stale.values()) {
+    if (entry.isUnique && entry.index.state === 'building') doubtful.push(entry);
+    else writes.push({ key: layout.keyAt(entry.place), value: undefined });
+  }
+  return { writes, taken, doubtful };
+}
+
+/** Returns the entries that a stored record can have. A record that does not fit a new index has none, and can still be mended. */
+export function storedEntries(layout: Layout, index: Index, place: Place, record: Fields): IndexEntry[] {
+  try {
+    return layout.entriesOf(index, place, record);
+  } catch (error) {
+    if (index.state === 'building' && error instanceof SynodError && error.kind === 'invalid-argument') return [];
+    throw error;
+  }
+}
+
+/** Returns the write of a record as one conditional mutation, by the known definition; undefined if it needs a transaction. */
+export function mutationOf(
+  { layout, reader: { known } }: OpenCollection,
+  place: Place,
+  row: Row | undefined,
+  replacement: Replacement,
+): Mutation | undefined {
+  if (known === undefined) return undefined;
+  try {
+    const { writes, taken, doubtful } = planWrite(layout, known.definition, place, row, replacement);
+    if (doubtful.length > 0) return undefined;
+    const key = layout.keyAt(place);
+    const checks = [
+      { key: layout.prefix, version: known.version },
+      { key, version: row?.version ?? 0n },
+      ...taken.map((entry) => ({ key: layout.keyAt(entry.place), version: 0n })),
+    ];
+    const mutation = { kind: 'conditional', key, checks, writes } as const;
+    checkConditional(mutation, 'the write');
+    return mutation;
+  } catch (error) {
+    // A transaction may be larger, and the index that refuses the record may have been dropped.
+    if (error instanceof SynodError && error.kind === 'invalid-argument') return undefined;
+    throw error;
+  }
+}
+
+/** Returns the writes that add stored records to an index that is being built. */
+export async function planEntries(
+  collection: OpenCollection,
+  tx: Pick<RowView, 'read'>,
+  index: Index,
+  rows: readonly Row[],
+): Promise<Write[]> {
+  const { layout } = collection;
+  const writes: Write[] = [];
+  const unique: [IndexEntry, Place][] = [];
+  for (const row of rows) {
+    try {
+      const { key, deadline } = row;
+      const place = layout.placeOf(key);
+      const entries = layout.entriesOf(index, place, recordOf(row));
+      for (const entry of entries) {
+        writes.push({ key: layout.keyAt(entry.place), value: unpacked(entry.value) });
+        if (entry.isUnique) unique.push([entry, place]);
+      }
+      if (deadline === undefined) continue;
+      // The new entries must expire with their record.
+      const dependents = new Set([...layout.dependentsOf(row), ...entries.map((entry) => entry.place)]);
+      writes.push({ key, value: layout.recordValue(jsonOf(row), [...dependents]), deadline });
+    } catch (error) {
+      throw atRecord(collection, row, error);
+    }
+  }
+  await checkUnique(collection, tx, index, unique);
+  return writes;
+}
+
+async function checkUnique(
+  { layout, declared }: OpenCollection,
+  tx: Pick<RowView, 'read'>,
+  index: Index,
+  entries: readonly [IndexEntry, record: Place][],
+): Promise<void> {
+  const stored = await tx.read(entries.map(([{ place }]) => layout.keyAt(place)));
+  const owners = new Map<Place, Place>();
+  const duplicates: string[] = [];
+  for (const [at, [{ place }, record]] of entries.entries()) {
+    const row = stored[at];
+    const owner = row ? decodeEntry(row.value).record : (owners.get(place) ?? record);
+    owners.set(place, owner);
+    if (owner !== record)
+      duplicates.push([owner, record].map((each) => layout.keyText(declared.key, each)).join(' and '));
+  }
+  if (duplicates.length === 0) return;
+  const pairs = duplicates.slice(0, DUPLICATES_NAMED).join(', ');
+  throw layout.error('already-exists', `at least these records have the same ${index.fields.join(', ')}: ${pairs}`);
+}
+
+/** Adds the key of a record to an error about its fields. */
+export function atRecord({ layout, declared }: OpenCollection, row: Row, error: unknown): unknown {
+  if (!(error instanceof SynodError) || !['invalid-argument', 'already-exists'].includes(error.kind)) return error;
+  const key = layout.keyText(declared.key, layout.placeOf(row.key));
+  return new SynodError(error.kind, `${error.message} (at the record ${key})`, error.details);
+}
