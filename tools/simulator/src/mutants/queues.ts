@@ -107,8 +107,8 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     find: '!id.replace && ',
     replace: '',
     test: {
-      file: 'libs/cluster/client/src/queues/by-id.spec.ts',
-      title: 'replacements debounce, and one that meets a running message runs after it',
+      file: 'libs/cluster/queues/src/messages/transitions.spec.ts',
+      title: 'a message keeps no result after a later one has taken over its id',
     },
   },
   {
