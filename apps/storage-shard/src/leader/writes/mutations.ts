@@ -12,6 +12,7 @@ import { LOGICAL_BITS } from '@synod/metadata';
 import { type Probes, SynodError } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
+import { beforeStaleRead } from '../../state/apply/mutate';
 import type { ShardCommand } from '../../state/commands';
 import { keyText } from '../../state/rows/key-text';
 import type { SessionRefusal } from '../../state/rows/sessions';
@@ -54,6 +55,9 @@ export class ShardMutations {
   }
 
   private waitAndRun(request: Mutate): Promise<AnswerTo<'mutate'>> {
+    const mutations = beforeStaleRead(request.mutations);
+    // The answer then has fewer results, and the client sends the other mutations again.
+    if (mutations !== request.mutations) return this.waitAndRun({ ...request, mutations });
     const keys = writesOf(request.mutations).map(({ key }) => keyText(key));
     if (!request.wait) return this.run(request, keys);
     const due = this.dueRecords(request, this.expiry.due.estimate());

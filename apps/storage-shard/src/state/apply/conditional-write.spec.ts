@@ -52,6 +52,21 @@ describe('a conditional write', () => {
     expect(await bench.ask(batch)).toEqual(answer);
   });
 
+  it('is not lost between two increments of its key in one batch', async () => {
+    const key = Buffer.from('1/counter');
+    const increment: Mutation = { kind: 'increment', key, by: 1 };
+    const batch = batchOf(
+      increment,
+      { kind: 'conditional', key, checks: [], writes: [{ key, value: Buffer.from('10') }] },
+      increment,
+    );
+    const answer = await bench.ask(batch);
+    expect(answer).toMatchObject({ results: [{ number: 1 }, { outcome: 'written' }] });
+    await bench.failOver(1);
+    expect(await bench.ask(batch)).toEqual(answer);
+    expect(await bench.ask(batchOf(increment))).toMatchObject({ results: [{ number: 11 }] });
+  });
+
   it('passes a reader of the definition, but not a reader of its own keys', async () => {
     await bench.ask(prepareOf(1, { txn: 't', reads: { [DEFINITION]: 0n, [`${DEFINITION}b`]: 0n } }));
     expect(await bench.ask(batchOf(conditional([put('a')]), conditional([put('c'), put('b')])))).toMatchObject({

@@ -70,6 +70,22 @@ export function mutate(
   return results;
 }
 
+/**
+ * Returns the mutations that a leader may log as one batch. In `mutate`, a key's cached value outlasts a conditional write of that key.
+ * Old logs and the replicas of 0.3.0 must get the same result, so the cache stays, and the batch ends before a read of such a value.
+ */
+export function beforeStaleRead(mutations: readonly Mutation[]): readonly Mutation[] {
+  if (mutations.every(({ kind }) => kind !== 'conditional')) return mutations;
+  const [cached, stale] = [new Set<Key>(), new Set<Key>()];
+  for (const [index, mutation] of mutations.entries()) {
+    if (mutation.kind === 'conditional') {
+      for (const { key } of mutation.writes) if (cached.size > 0 && cached.has(keyText(key))) stale.add(keyText(key));
+    } else if (stale.has(keyText(mutation.key))) return mutations.slice(0, index);
+    else if (mutation.kind !== 'put') cached.add(keyText(mutation.key));
+  }
+  return mutations;
+}
+
 /** Returns the expiry timestamp of the version that a mutation writes at `ts`. */
 function deadlineOf(mutation: KeyMutation, ts: Timestamp, before?: KeyState): Timestamp | undefined {
   const asked = deadlineAt(ts, mutation);
