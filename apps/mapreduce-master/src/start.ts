@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { workerSessionProtocol } from '@synod/messages';
 import { guardedNode, identifyWith, openGuard } from '@synod/access';
 import { filesOf } from '@synod/files';
 import { FORMATS } from '@synod/runtime';
@@ -13,7 +14,6 @@ import { exposeMaster } from './master-metrics';
 import { noStore } from './store/job-store';
 import { withWorkerRelay } from './workers/node-relay';
 import { refusesConnections } from './workers/port-probe';
-import { workerSessionProtocol } from './workers/session-protocol';
 import { acceptCertifiedWorker, masterService } from './worker-service';
 import { WorkerSessions } from './workers/worker-sessions';
 

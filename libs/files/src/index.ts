@@ -3,7 +3,6 @@ export type { Entry, FileInfo, FileState, FileSystem, Path, Sink, Source } from 
 // Local files.
 export { localFiles } from './local-files';
 export { growingFileStamp } from './file-stamp';
-export { syncFolder } from './sync-folder';
 export { isDiskFault, isSystemError, isTransient } from './transient';
 // Object storage.
 export { readS3Access, type S3Access, withoutKeys } from './s3/access';

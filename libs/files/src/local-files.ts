@@ -1,9 +1,9 @@
 import { closeSync, fstatSync, fsyncSync, openSync, readSync, type Stats, writeFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { syncFolder } from '@synod/runtime';
 import { compareWithStamp, fileStamp, growingFileStamp, stampedSize } from './file-stamp';
 import type { FileInfo, FileState, FileSystem, Path, Sink, Source } from './file-system';
-import { syncFolder } from './sync-folder';
 
 /** Codes of the errors for a path that leads to nothing. */
 const ABSENT = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENAMETOOLONG'];

@@ -67,7 +67,7 @@ export {
 export { backgroundTimers, systemClock, systemTimers } from './system-time';
 export { systemRandom } from './system-random';
 export { loadNative } from './native-module';
-export { openDisk } from './system-disk';
+export { openDisk, syncFolder } from './system-disk';
 export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder } from './folder-lock';
 
 // Functions that all implementations of an interface share.

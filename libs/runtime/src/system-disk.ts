@@ -50,7 +50,8 @@ async function namesIn(path: string): Promise<string[]> {
   }
 }
 
-async function syncFolder(path: string): Promise<void> {
+/** Syncs a folder, so that its directory entries are durable. */
+export async function syncFolder(path: string): Promise<void> {
   const handle = await open(path, 'r');
   try {
     await handle.sync();

@@ -1,7 +1,6 @@
 import { appendFile, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { crc32, SynodError, type Timers } from '@synod/runtime';
-import { syncFolder } from '@synod/files';
+import { crc32, syncFolder, SynodError, type Timers } from '@synod/runtime';
 import { GroupCommit } from './group-commit';
 import type { Journal } from './journal';
 

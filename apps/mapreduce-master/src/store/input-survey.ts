@@ -1,5 +1,5 @@
-import { rangeOf, type Routing, scanRoot, type ScanRange, type ShardRouter } from '@synod/routing';
-import { collectionOf, collectionPrefix, type Row, SCAN_ROWS_MAX } from '@synod/messages';
+import { rangeOf, type Routing, scanRoot, type ShardRouter } from '@synod/routing';
+import { collectionOf, collectionPrefix, type Row, SCAN_ROWS_MAX, type ScanRange } from '@synod/messages';
 import { checkNotRestoring, decodeDefinition } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { SizedSplit } from '../job';

@@ -1,5 +1,6 @@
+import { workerSessionProtocol } from '@synod/messages';
 import type { Cancel, Log, Random, Timers, Transport } from '@synod/runtime';
-import { type MasterMessage, PROTOCOL_VERSION, type WorkerMessage, workerSessionProtocol } from './session-protocol';
+import { type MasterMessage, PROTOCOL_VERSION, type WorkerMessage } from './session-protocol';
 
 /** Addresses of all running masters. */
 export interface MasterDirectory {
@@ -78,7 +79,7 @@ export class MasterLinks {
       close();
       this.dialLater(master, delayUs);
     };
-    const connection = transport.connect(workerSessionProtocol(), master, {
+    const connection = transport.connect<WorkerMessage, MasterMessage>(workerSessionProtocol(), master, {
       receive: (message) => {
         if (!message.refusal) return this.receive(session, message);
         log.error('a master refuses this worker', { master, reason: message.refusal.reason });

@@ -1,4 +1,4 @@
-import type { AnswerTo, StorageRequest } from '@synod/messages';
+import type { ShardRouter as Router } from '@synod/routing';
 import type { Timestamp } from '@synod/two-phase-commit';
 
 /** Interface from a shard's leader to the timestamp oracle. */
@@ -11,10 +11,4 @@ export interface TimestampSource {
 }
 
 /** Interface for requests from one shard leader to another. The receiver may be on the same node. */
-export interface ShardRouter {
-  /**
-   * Sends a request to the leader of a shard.
-   * @throws {SynodError} the error of the shard's leader; `unavailable` or `outcome-unknown` if no leader answered in time
-   */
-  send<const R extends StorageRequest>(request: R): Promise<AnswerTo<R>>;
-}
+export type ShardRouter = Pick<Router, 'send'>;

@@ -1,5 +1,5 @@
+import type { ScanRange } from '@synod/messages';
 import type { NodeId } from '@synod/groups';
-import type { ScanRange } from '@synod/routing';
 import { type Clock, type Log, type Probes, SynodError, type Timers, type Tracer } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { Gate } from './gate/gate';

@@ -11,7 +11,7 @@ import {
   type RowView,
   select,
 } from '@synod/records';
-import { LIST_CURSORS, OrderedSpan, PresentView, rangeOf, SnapshotReader } from '@synod/routing';
+import { OrderedSpan, PresentView, rangeOf, SnapshotReader } from '@synod/routing';
 import type { ServiceHandlers } from '@synod/rpc';
 import { callWithin, SynodError, systemClock } from '@synod/runtime';
 import type { ServedNode } from './service';
@@ -73,7 +73,7 @@ export function collectionsService(
       admits: ['store-user'],
       handle: async ({ collection, key }, { remainingMs }, permit) => {
         const [layout, view] = await open(collection, remainingMs, permit);
-        const definition = await new CollectionReader(layout, LIST_CURSORS).definition(view);
+        const definition = await new CollectionReader(layout).definition(view);
         const [row] = await view.read([layout.keyAt(layout.recordPlace(definition.key, parseRecord(key, 'key')))]);
         return row === undefined ? {} : { record: recordToWire(row) };
       },
@@ -91,7 +91,7 @@ export function collectionsService(
           cursor: cursor || undefined,
           bytesMax: PAGE_BYTES_MAX,
         };
-        const page = await new CollectionReader(layout, LIST_CURSORS).page(
+        const page = await new CollectionReader(layout).page(
           view,
           (definition) => select(layout, definition, index || 'key', filter),
           request,

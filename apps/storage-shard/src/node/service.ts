@@ -1,13 +1,9 @@
 import { type Guard, guardedService } from '@synod/access';
 import {
-  ALL_KEYS,
   coversAllKeys,
-  cursorAfter,
   deleteKeys,
   type DirectClient,
-  keyOfCursor,
   type Mutated,
-  rangeAfter,
   rangeOf,
   type RangeOptions,
   readTimestamp,
@@ -19,12 +15,16 @@ import {
   type StoreWatches,
 } from '@synod/routing';
 import {
+  ALL_KEYS,
   type Change,
   checkedKeysOf,
   checkKey,
   checkMutations,
   checkWatchedKeys,
+  cursorAfter,
+  keyOfCursor,
   mutationFromWire,
+  rangeAfter,
   rowToWire,
   SCAN_ROWS_MAX,
   type storageV1,

@@ -1,14 +1,11 @@
-import { ORDERED_PREFIX, type Row } from '@synod/messages';
-import { prefixEnd, successor, SynodError } from '@synod/runtime';
+import { cursorAfter, keyOfCursor, type ListOrder, ORDERED_PREFIX, rangeAfter, type Row } from '@synod/messages';
+import { prefixEnd, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { checkNotRestoring, type Declaration, decodeDefinition, type Definition } from './definition';
 import { decodeEntry, type Layout, type Place } from './layout';
 import type { Selection } from './selection';
 
-export interface ViewRange {
-  readonly start: Buffer;
-  readonly end: Buffer;
-  readonly reverse: boolean;
+export interface ViewRange extends ListOrder {
   readonly keysOnly: boolean;
   /** Whether the range can hold only the key `start`. */
   readonly isUnique?: boolean | undefined;
@@ -25,17 +22,6 @@ export interface RowView {
   readonly isWritable?: boolean;
   /** Reports whether a query must leave out a record. */
   hides?(row: Row): boolean;
-}
-
-/** Range and direction of a query. `scope` is the range without the query's bounds. */
-type ListOrder = Pick<ViewRange, 'start' | 'end' | 'reverse'> & {
-  readonly scope: Pick<ViewRange, 'start' | 'end'> | undefined;
-};
-
-/** Converts between a position in a query and its text. */
-export interface Cursors {
-  cursorAfter(order: ListOrder, key: Buffer): string;
-  keyOfCursor(order: ListOrder, cursor: string, field: string): Buffer;
 }
 
 /** One collection as a process has opened it. */
@@ -100,7 +86,6 @@ export class CollectionReader {
   /** @param accept throws if the caller cannot work with a definition */
   constructor(
     readonly layout: Layout,
-    private readonly cursors: Cursors,
     private readonly accept?: (definition: Definition) => void,
   ) {}
 
@@ -129,13 +114,10 @@ export class CollectionReader {
     const keysOnly = options.keysOnly === true && index === undefined;
     let { after, limit } = options;
     do {
-      const rest = { start: order.start, end: order.end };
-      // A bound may have moved past the key of a cursor, which must not widen the range.
-      if (after !== undefined && order.reverse && after.compare(rest.end) < 0) rest.end = after;
-      if (after !== undefined && !order.reverse && after.compare(rest.start) >= 0) rest.start = successor(after);
+      const rest = after === undefined ? order : rangeAfter(order, after, order);
       if (rest.start.compare(rest.end) >= 0) return;
       const page = await view.scan(
-        { ...rest, reverse: order.reverse, keysOnly, prefetch: options.prefetch, isUnique },
+        { start: rest.start, end: rest.end, reverse: order.reverse, keysOnly, prefetch: options.prefetch, isUnique },
         Math.min(limit, SCAN_ROWS),
       );
       const matches: Match[] = [];
@@ -199,7 +181,7 @@ export class CollectionReader {
       let fetched: (Row | undefined)[] = [];
       for (const [at, match] of matches.entries()) {
         if (last !== undefined && (rows.length === limit || bytes >= bytesMax))
-          return { rows, cursor: this.cursors.cursorAfter(order, last.row.key), selection, next: match };
+          return { rows, cursor: cursorAfter(order, last.row.key), selection, next: match };
         if (fetched.length === 0)
           fetched = await this.rowsOf(
             view,
@@ -243,7 +225,7 @@ export class CollectionReader {
 
   private keyOf(order: ListOrder, cursor: string): Buffer {
     try {
-      return this.cursors.keyOfCursor(order, cursor, 'after');
+      return keyOfCursor(order, cursor, 'after');
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       const advice =

@@ -45,7 +45,6 @@ export {
 } from './selection';
 export {
   CollectionReader,
-  type Cursors,
   type FoundPage,
   type Match,
   type OpenCollection,

@@ -8,11 +8,9 @@ export type { ClientPorts } from './ports';
 export { Routing } from './routing/routing';
 export { writeConditionally } from './transactions/conditional';
 export { divide } from './pipeline/divide/footprint-parts';
-export { scanRoot } from './key-value/scan';
-export { ShardMap } from './routing/shard-map';
 export { OrderedSpan } from './routing/ordered-span';
 export { FailoverClient } from './pipeline/send/failover-client';
-export { ShardRouter, type ShardRequestOptions } from './pipeline/shard-router';
+export { ShardRouter } from './pipeline/shard-router';
 export { TimestampClient } from './timestamp-client';
 export { readTimestamp } from './read-timestamp';
 export { type SnapshotHold, SnapshotHolds } from './snapshot-holds';
@@ -22,20 +20,12 @@ export { noSpace } from './no-space';
 export type { Bytes } from './limits';
 export { DirectClient, type Mutated } from './key-value/direct-client';
 export { RecentReader } from './key-value/recent-reader';
-export { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder } from './key-value/cursor';
 export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
-export { scanShards } from './key-value/scan';
-export {
-  checkScanBounds,
-  limitOf,
-  rangeAfter,
-  rangeOf,
-  type RangeOptions,
-  type ScanRange,
-} from './key-value/scan-range';
+export { scanRoot, scanShards } from './key-value/scan';
+export { checkScanBounds, limitOf, rangeOf, type RangeOptions } from './key-value/scan-range';
 
 // Reads of collections.
-export { LIST_CURSORS, PresentView, readInParts, SnapshotView } from './collections/row-view';
+export { PresentView, readInParts, SnapshotView } from './collections/row-view';
 
 // Watches.
 export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';

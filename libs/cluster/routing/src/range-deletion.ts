@@ -1,9 +1,9 @@
+import { rangeAfter, type ScanRange } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { type Call, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { StoreClient } from './store-client';
 import type { DirectClient } from './key-value/direct-client';
-import { rangeAfter, type ScanRange } from './key-value/scan-range';
 
 export interface RangeDeletion {
   /** Number of keys to list and delete at a time. */

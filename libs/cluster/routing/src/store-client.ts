@@ -1,4 +1,4 @@
-import type { Row } from '@synod/messages';
+import type { Row, ScanRange } from '@synod/messages';
 import {
   type ClusterRecord,
   type Coordination,
@@ -15,7 +15,6 @@ import type { ClientPorts } from './ports';
 import { type CacheOptions, RecentReader } from './key-value/recent-reader';
 import { grownLimit, isOverdue } from './key-value/overdue';
 import { MergedScan } from './key-value/scan';
-import type { ScanRange } from './key-value/scan-range';
 import { readTimestamp } from './read-timestamp';
 import { Routing } from './routing/routing';
 import { ShardRouter } from './pipeline/shard-router';

@@ -127,3 +127,6 @@ export { WireReader } from './wire-reader';
 export { WireWriter } from './wire-writer';
 export type { DisputedRow, DisputePage, RowHolder, RowVariant, Ruling, StoredRows } from './dispute';
 export { confirms, type Lead, type ShardLead, type Attestation } from './attestation';
+export { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder } from './ranges/cursor';
+export { bounded, contains, rangeAfter, type ScanRange } from './ranges/scan-range';
+export { workerSessionProtocol } from './worker-session';

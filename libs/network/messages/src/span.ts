@@ -1,5 +1,6 @@
 // Every key has a place on one line, and a shard owns a span of that line. The place of an ordered key is the key itself. The place of a
 // hashed key is `#` and the five digits of its slot, which sorts after all ordered keys. One mechanism therefore splits both kinds of shards.
+import type { ScanRange } from './ranges/scan-range';
 import { hashTag, SLOT_COUNT, slotOf } from '@synod/consistent-hashing';
 import { prefixEnd } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
@@ -67,7 +68,7 @@ export function spanOfCollection(key: Buffer): Span | undefined {
  * Reports whether a range lies within one hash tag: all its keys share a prefix with a complete tag, such as `cart/{ada}`. Such a range is
  * stored in a single shard.
  */
-export function isWithinOneTag({ start, end }: { readonly start: Buffer; readonly end: Buffer }): boolean {
+export function isWithinOneTag({ start, end }: ScanRange): boolean {
   if (hashTag(start).length === start.length || end.length === 0) return false;
   const tagEnd = prefixEnd(start.subarray(0, start.indexOf('}', start.indexOf('{')) + 1));
   return tagEnd !== undefined && end.compare(tagEnd) <= 0;

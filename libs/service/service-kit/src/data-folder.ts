@@ -4,7 +4,7 @@ import { lstat, mkdir, open, readdir, readFile, readlink, rename, rm, stat, syml
 import path from 'node:path';
 import { invariant } from '@synod/invariant';
 import * as z from 'zod';
-import { type FolderLock, lockFolder, lockHolder, type LockHolder, SynodError } from '@synod/runtime';
+import { type FolderLock, lockFolder, lockHolder, type LockHolder, syncFolder, SynodError } from '@synod/runtime';
 
 /** Contents of the `VERSION` file, which records the format and the owner of a data folder. */
 export interface Version {
@@ -346,15 +346,6 @@ export async function createFolder(folder: string): Promise<void> {
     throw new SynodError('failed-precondition', `${folder} cannot be a data folder: ${(cause as Error).message}`, {
       cause,
     });
-  }
-}
-
-async function syncFolder(folder: string): Promise<void> {
-  const directory = await open(folder, 'r');
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
   }
 }
 

@@ -1,5 +1,5 @@
-import { checkKey, SCAN_ROWS_MAX } from '@synod/messages';
-import { checkScanBounds, type ScanRange } from '@synod/routing';
+import { checkKey, SCAN_ROWS_MAX, type ScanRange } from '@synod/messages';
+import { checkScanBounds } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
 import type { RequestHost } from '../../leader/shard-host';

@@ -14,7 +14,6 @@ import {
   Layout,
   readDefinitions,
 } from '@synod/records';
-import { LIST_CURSORS } from '@synod/routing';
 import type { Call } from '@synod/runtime';
 import type { Collection, CollectionOptions, Collections } from '../api/collections';
 import { infoOf, StoredCollection } from './collection';
@@ -88,8 +87,6 @@ function contextOf(
   layout: Layout,
   { declared, schema }: Pick<Context, 'declared' | 'schema'>,
 ): Context {
-  const reader = new CollectionReader(layout, LIST_CURSORS, (definition) =>
-    checkSameKey(layout.name, definition, declared),
-  );
+  const reader = new CollectionReader(layout, (definition) => checkSameKey(layout.name, definition, declared));
   return { ...parts, layout, reader, declared, schema };
 }

@@ -1,13 +1,13 @@
-import type { Row } from '@synod/messages';
 import {
   ALL_KEYS,
-  coversAllKeys,
   cursorAfter,
   keyOfCursor,
   type ListOrder,
   rangeAfter,
+  type Row,
   type ScanRange,
-} from '@synod/routing';
+} from '@synod/messages';
+import { coversAllKeys } from '@synod/routing';
 import type { Entries, Entry, Key, KeyRange, ListOptions } from '../api/key-values';
 import { checkInteger, checkObject, isOrdinary, wrong } from '../arguments';
 import type { Calls } from '../calls';

@@ -1,5 +1,6 @@
 import { isUint8Array } from 'node:util/types';
-import { coversAllKeys, rangeOf, type ScanRange } from '@synod/routing';
+import type { ScanRange } from '@synod/messages';
+import { coversAllKeys, rangeOf } from '@synod/routing';
 import type { KeyRange } from '../api/key-values';
 import type { CallOptions } from '../api/options';
 import { bytesOf, checkFields, checkObject, invalid, isOrdinary, wrong } from '../arguments';

@@ -1,8 +1,8 @@
+import type { ScanRange } from '@synod/messages';
 import {
   type BufferedTransaction,
   oneShot,
   type RangeOptions,
-  type ScanRange,
   type StoreClient,
   type TransactionRow,
 } from '@synod/routing';

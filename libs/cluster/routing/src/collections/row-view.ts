@@ -1,14 +1,10 @@
 import { BATCH_OPERATIONS_MAX, type Row } from '@synod/messages';
-import { type Cursors, packed, type RowView, type ViewRange } from '@synod/records';
+import { packed, type RowView, type ViewRange } from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import { cursorAfter, keyOfCursor } from '../key-value/cursor';
 import { grownLimit, isOverdue } from '../key-value/overdue';
 import type { SnapshotReader } from '../transactions/snapshot-reader';
 import type { TransactionPage } from '../transactions/transaction';
-
-/** A query has the same cursors as a list of keys. */
-export const LIST_CURSORS: Cursors = { cursorAfter, keyOfCursor };
 
 /** Time limit for one request of a call that has none. */
 const TIMEOUT_US = 30_000_000;

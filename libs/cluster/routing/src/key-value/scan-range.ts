@@ -1,5 +1,5 @@
-import { KEY_BYTES_MAX, SCAN_ROWS_MAX } from '@synod/messages';
-import { prefixEnd, successor, SynodError } from '@synod/runtime';
+import { KEY_BYTES_MAX, rangeAfter, SCAN_ROWS_MAX, type ScanRange } from '@synod/messages';
+import { prefixEnd, SynodError } from '@synod/runtime';
 import type { Bytes } from '../limits';
 
 /** Options that select the rows for one page of a scan. */
@@ -20,13 +20,6 @@ export interface RangeOptions {
   readonly limit?: number;
 }
 
-/** Range of keys in byte order. */
-export interface ScanRange {
-  readonly start: Buffer;
-  /** End of the range, excluded. An empty buffer means no upper limit. */
-  readonly end: Buffer;
-}
-
 const LIMIT_DEFAULT = 1_000;
 
 /**
@@ -43,16 +36,6 @@ export function rangeOf({ prefix, start, end, after, reverse = false }: RangeOpt
   const range = after === undefined ? whole : rangeAfter(whole, Buffer.from(after), { reverse });
   checkScanBounds(range);
   return range;
-}
-
-/** Returns the part of a range that follows a key in the direction of the read. */
-export function rangeAfter(
-  { start, end }: ScanRange,
-  key: Buffer,
-  { reverse }: { readonly reverse: boolean },
-): ScanRange {
-  if (reverse) return { start, end: end.length === 0 || key.compare(end) < 0 ? key : end };
-  return { start: key.compare(start) >= 0 ? successor(key) : start, end };
 }
 
 /**
@@ -75,16 +58,4 @@ export function checkScanBounds({ start, end }: ScanRange): void {
 export function limitOf({ limit = LIMIT_DEFAULT }: RangeOptions): number {
   if (Number.isInteger(limit) && limit >= 1 && limit <= SCAN_ROWS_MAX) return limit;
   throw new SynodError('invalid-argument', `the limit is ${limit}: 1 to ${SCAN_ROWS_MAX}`);
-}
-
-export function contains({ start, end }: ScanRange, key: Buffer): boolean {
-  return key.compare(start) >= 0 && (end.length === 0 || key.compare(end) < 0);
-}
-
-const FIRST_KEY = Buffer.of(0);
-const AFTER_LAST_KEY = Buffer.alloc(KEY_BYTES_MAX + 1, 0xff);
-
-/** Returns a range with the same keys and no open end. Locks and claims need both bounds. */
-export function bounded({ start, end }: ScanRange): ScanRange {
-  return { start: start.length === 0 ? FIRST_KEY : start, end: end.length === 0 ? AFTER_LAST_KEY : end };
 }

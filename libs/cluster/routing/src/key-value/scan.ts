@@ -1,9 +1,15 @@
-import { type AnswerTo, type ListResult, type RequestOf, type Row, STORAGE_REQUESTS } from '@synod/messages';
+import {
+  type AnswerTo,
+  type ListResult,
+  type RequestOf,
+  type Row,
+  type ScanRange,
+  STORAGE_REQUESTS,
+} from '@synod/messages';
 import { type Call, compareBytes, successor, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { Addressees, Part } from '../pipeline/divide/divider';
 import type { ShardRequestOptions, ShardRouter } from '../pipeline/shard-router';
-import type { ScanRange } from './scan-range';
 
 /** Number of rows up to which every node is asked for a whole page. Such a page never needs a second request. */
 const WHOLE_PAGE_ROWS = 64;

@@ -1,14 +1,16 @@
 import { shardOf } from '@synod/consistent-hashing';
-import { isOrderedKey, isWithinOneTag, placeOfKey, type Span, spanHolds, spanOwns } from '@synod/messages';
+import {
+  isOrderedKey,
+  isWithinOneTag,
+  placeOfKey,
+  type ScanRange,
+  type Span,
+  spanHolds,
+  spanOwns,
+} from '@synod/messages';
 import { presentSpans, type SpanPlacement } from '@synod/metadata';
 import { partitionPoint } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-
-/** Range of keys, without `end`. An empty `end` sets no upper limit. */
-interface Bounds {
-  readonly start: Buffer;
-  readonly end: Buffer;
-}
 
 /** Shard with its present span. */
 interface Owner extends Span {
@@ -91,17 +93,17 @@ export class ShardMap {
   }
 
   /** Returns the roots of the keys of a range. A range that starts outside the ordered span leaves that span out. */
-  rootsOf(range: Bounds): readonly ShardId[] {
+  rootsOf(range: ScanRange): readonly ShardId[] {
     return isOrderedKey(range.start) || isWithinOneTag(range) ? [this.rootOf(range.start)] : this.hashed;
   }
 
   /** Returns the shards that may own a key of a range, among the heirs of `roots`. */
-  shardsOf(range: Bounds, roots = this.rootsOf(range)): readonly ShardId[] {
+  shardsOf(range: ScanRange, roots = this.rootsOf(range)): readonly ShardId[] {
     return this.heirs.size === 0 ? roots : roots.flatMap((root) => this.heirsOf(root, range));
   }
 
   /** Returns the heirs of a root in the order of their spans: all, or those that may own a key of a range. */
-  heirsOf(root: ShardId, range?: Bounds): readonly ShardId[] {
+  heirsOf(root: ShardId, range?: ScanRange): readonly ShardId[] {
     let owners = this.heirs.get(root);
     if (owners === undefined) return [root];
     if (range !== undefined && root === this.hashedCount) {

@@ -1,5 +1,4 @@
-import type { Footprint } from '@synod/messages';
-import { contains } from '../key-value/scan-range';
+import { contains, type Footprint } from '@synod/messages';
 
 const RUNS_MAX_DEFAULT = 100;
 

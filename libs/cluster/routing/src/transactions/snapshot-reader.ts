@@ -1,7 +1,6 @@
-import type { Row } from '@synod/messages';
+import type { Row, ScanRange } from '@synod/messages';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { type ScanLimits, scanShards } from '../key-value/scan';
-import type { ScanRange } from '../key-value/scan-range';
 import type { ShardRequestOptions, ShardRouter } from '../pipeline/shard-router';
 import type { VersionedValue } from '../key-value/versioned-value';
 

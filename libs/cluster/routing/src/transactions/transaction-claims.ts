@@ -1,7 +1,14 @@
-import { BATCH_OPERATIONS_MAX, type Claim, CLAIM_LEASE_MS_MAX, type Footprint, isDefinitionKey } from '@synod/messages';
+import {
+  BATCH_OPERATIONS_MAX,
+  type Claim,
+  CLAIM_LEASE_MS_MAX,
+  contains,
+  type Footprint,
+  isDefinitionKey,
+  type ScanRange,
+} from '@synod/messages';
 import { type Call, type Cancel, type Clock, compareBytes, pipelineDepth, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
-import { contains, type ScanRange } from '../key-value/scan-range';
 import type { Routing } from '../routing/routing';
 import type { ShardRouter } from '../pipeline/shard-router';
 import type { LocalTurns } from './local-turns';

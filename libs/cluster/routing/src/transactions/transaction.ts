@@ -1,8 +1,10 @@
 import {
   addToCounter,
+  bounded,
   checkExpiry,
   checkInteger,
   checkTtl,
+  contains,
   counterError,
   expires,
   type Expiry,
@@ -12,6 +14,7 @@ import {
   type ReadRange,
   type ReadVersion,
   type Row,
+  type ScanRange,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
   TTL_MS_MAX,
@@ -21,7 +24,7 @@ import { deadlineAt, LOGICAL_BITS } from '@synod/metadata';
 import { type Call, compareBytes, successor, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { keyBytes, valueBytes, type Bytes } from '../limits';
-import { bounded, contains, limitOf, rangeOf, type RangeOptions, type ScanRange } from '../key-value/scan-range';
+import { limitOf, rangeOf, type RangeOptions } from '../key-value/scan-range';
 import type { ShardRequestOptions } from '../pipeline/shard-router';
 import type { VersionedValue } from '../key-value/versioned-value';
 import type { SnapshotReader } from './snapshot-reader';

@@ -1,8 +1,7 @@
-import { type Change, watchedRange, type WatchedKeys } from '@synod/messages';
+import { type Change, rangeAfter, type WatchedKeys, watchedRange } from '@synod/messages';
 import { Backoff, type Call, callWithin, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { MergedScan } from '../key-value/scan';
-import { rangeAfter } from '../key-value/scan-range';
 import type { ClientPorts } from '../ports';
 import { readTimestamp } from '../read-timestamp';
 import type { ShardRouter } from '../pipeline/shard-router';

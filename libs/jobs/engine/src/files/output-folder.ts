@@ -1,8 +1,8 @@
 import { lstat, mkdir, mkdtemp, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
-import { isSystemError, syncFolder } from '@synod/files';
+import { isSystemError } from '@synod/files';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
-import { SynodError } from '@synod/runtime';
+import { syncFolder, SynodError } from '@synod/runtime';
 import type { JobOutput } from './output';
 
 /** Maximum number of characters that the staging folder's name copies from the output's name. Keeps the name within 255 bytes. */

@@ -1,3 +1,4 @@
+import type { ScanRange } from '../ranges/scan-range';
 import { type Effect, type RequestProtocol, type StoreFeature, SynodError } from '@synod/runtime';
 import type { Mutation } from '../mutation';
 import type { Write } from '../transaction';
@@ -16,7 +17,7 @@ export interface Need {
 /** Users' data that a request touches. */
 export interface TouchedKeys<R> {
   readonly reads?: (request: R) => readonly Buffer[];
-  readonly scans?: (request: R) => readonly { readonly start: Buffer; readonly end: Buffer }[];
+  readonly scans?: (request: R) => readonly ScanRange[];
   readonly writes?: (request: R) => readonly (Mutation | Write)[];
 }
 

@@ -1,3 +1,4 @@
+import type { ScanRange } from '../ranges/scan-range';
 import type { CoordinatorRequest, CoordinatorResponse } from '../coordinator';
 import type { QueueRequest, QueueResponse } from '../dispatch';
 import { checkedKeysOf, mutationBytes, writesOf } from '../mutation';
@@ -12,7 +13,7 @@ import { COLLECTION, needOfFootprint, needOfMutations } from './needs';
 type WithKeys = { readonly keys: object };
 
 const BY_KEYS: TouchedKeys<{ readonly keys: readonly Buffer[] }> = { reads: ({ keys }) => keys };
-const BY_RANGE: TouchedKeys<{ readonly start: Buffer; readonly end: Buffer }> = { scans: (range) => [range] };
+const BY_RANGE: TouchedKeys<ScanRange> = { scans: (range) => [range] };
 const BY_WATCHED_KEYS: TouchedKeys<{ readonly keys: WatchedKeys }> = {
   reads: ({ keys }) => (keys.isPrefix ? [] : [keys.key]),
   scans: ({ keys }) => (keys.isPrefix ? [watchedRange(keys)] : []),

@@ -1,13 +1,4 @@
-import {
-  fastPeerMessage,
-  messageCodec,
-  type peerV1,
-  required,
-  WireReader,
-  WireWriter,
-  WireError,
-} from '@synod/messages';
-import { unreachable } from '@synod/invariant';
+import { fastPeerMessage, fromWireByMember, messageCodec, type peerV1, WireReader, WireWriter } from '@synod/messages';
 import { type Message, type ReleasedLeases, type Value, valueWithin } from '@synod/paxos';
 import type { Codec } from '@synod/runtime';
 import { ballotFromWire, ballotToWire } from '../ballot-codec';
@@ -89,46 +80,32 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
   }
 }
 
-function fromWire(message: peerV1.PeerMessage__Output): PeerMessage {
-  switch (message.body) {
-    case 'hello': {
-      const { clusterId, nodeId, incarnation, address, speaks, understands } = required(message.hello, 'hello');
-      return {
-        kind: 'hello',
-        clusterId,
-        nodeId,
-        incarnation,
-        speaks,
-        understands,
-        ...(address === '' ? {} : { address }),
-      };
-    }
-    case 'heartbeat': {
-      const { ledVersion, sentUs, echoUs } = required(message.heartbeat, 'heartbeat');
-      const echo = { sentUs: Number(sentUs) || undefined, echoUs: Number(echoUs) || undefined };
-      return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo };
-    }
-    case 'ledGroups': {
-      const { version, groups } = required(message.ledGroups, 'led_groups');
-      return { kind: 'led-groups', version: Number(version), groups: groups.map(ledGroupFromWire) };
-    }
-    case 'ledGroupsRequest':
-      return { kind: 'led-groups-request' };
-    case 'removed': {
-      const { group, replicaId } = required(message.removed, 'removed');
-      return { kind: 'removed', group, replicaId };
-    }
-    case 'groupMessage': {
-      const body = required(message.groupMessage, 'group_message');
-      const { group, fromReplicaId: from, toReplicaId: to } = body;
-      return { kind: 'group', group, from, to, message: groupBodyFromWire(body) };
-    }
-    case undefined:
-      throw new WireError('the peer message has no body that this release knows');
-    default:
-      return unreachable(message.body);
-  }
-}
+const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the peer message', {
+  hello: ({ clusterId, nodeId, incarnation, address, speaks, understands }) => ({
+    kind: 'hello',
+    clusterId,
+    nodeId,
+    incarnation,
+    speaks,
+    understands,
+    ...(address === '' ? {} : { address }),
+  }),
+  heartbeat: ({ ledVersion, sentUs, echoUs }) => {
+    const echo = { sentUs: Number(sentUs) || undefined, echoUs: Number(echoUs) || undefined };
+    return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo };
+  },
+  ledGroups: ({ version, groups }) => ({
+    kind: 'led-groups',
+    version: Number(version),
+    groups: groups.map(ledGroupFromWire),
+  }),
+  ledGroupsRequest: () => ({ kind: 'led-groups-request' }),
+  removed: ({ group, replicaId }) => ({ kind: 'removed', group, replicaId }),
+  groupMessage: (body) => {
+    const { group, fromReplicaId: from, toReplicaId: to } = body;
+    return { kind: 'group', group, from, to, message: groupBodyFromWire(body) };
+  },
+});
 
 function ledGroupToWire({ group, ballot, chosenThrough }: LedGroup): peerV1.LedGroup {
   return { group, ballot: ballotToWire(ballot), chosenThrough };
@@ -227,114 +204,85 @@ function groupBodyToWire(message: Message): peerV1.GroupMessage {
   }
 }
 
-function groupBodyFromWire(message: peerV1.GroupMessage__Output): Message {
-  switch (message.body) {
-    case 'probe':
-      return { kind: 'pre-vote', ballot: ballotFromWire(message.probe?.ballot) };
-    case 'probeReply': {
-      const { ballot, granted, promised, chosenThrough } = required(message.probeReply, 'probe_reply');
-      return {
-        kind: 'pre-vote-reply',
-        ballot: ballotFromWire(ballot),
-        granted,
-        promised: ballotFromWire(promised),
-        chosenThrough: Number(chosenThrough),
-      };
-    }
-    case 'prepare': {
-      const { ballot, firstInstance, released } = required(message.prepare, 'prepare');
-      return {
-        kind: 'prepare',
-        ballot: ballotFromWire(ballot),
-        firstInstance: Number(firstInstance),
-        ...(released === null ? {} : { released: releasedFromWire(released) }),
-      };
-    }
-    case 'promise': {
-      const { ballot, firstInstance, page, last, votes, chosenThrough } = required(message.promise, 'promise');
-      return {
-        kind: 'promise',
-        ballot: ballotFromWire(ballot),
-        firstInstance: Number(firstInstance),
-        page,
-        last,
-        votes: votes.map((vote) => ({
-          instance: Number(vote.instance),
-          ballot: ballotFromWire(vote.ballot),
-          value: owned(vote.commands),
-        })),
-        chosenThrough: Number(chosenThrough),
-      };
-    }
-    case 'nack': {
-      const { ballot, promised } = required(message.nack, 'nack');
-      return { kind: 'nack', ballot: ballotFromWire(ballot), promised: ballotFromWire(promised) };
-    }
-    case 'accept': {
-      const { ballot, instance, commands, chosenThrough } = required(message.accept, 'accept');
-      return {
-        kind: 'accept',
-        ballot: ballotFromWire(ballot),
-        instance: Number(instance),
-        value: owned(commands),
-        chosenThrough: Number(chosenThrough),
-      };
-    }
-    case 'accepted': {
-      const { ballot, instance, chosenThrough } = required(message.accepted, 'accepted');
-      return {
-        kind: 'accepted',
-        ballot: ballotFromWire(ballot),
-        instance: Number(instance),
-        chosenThrough: Number(chosenThrough),
-      };
-    }
-    case 'chosen': {
-      const { ballot, chosenThrough } = required(message.chosen, 'chosen');
-      return { kind: 'chosen', ballot: ballotFromWire(ballot), chosenThrough: Number(chosenThrough) };
-    }
-    case 'chosenReply': {
-      const { ballot, chosenThrough } = required(message.chosenReply, 'chosen_reply');
-      return { kind: 'chosen-reply', ballot: ballotFromWire(ballot), chosenThrough: Number(chosenThrough) };
-    }
-    case 'confirm': {
-      const { ballot, round, holdUs } = required(message.confirm, 'confirm');
-      const asks = Number(holdUs) === 0 ? {} : { holdUs: Number(holdUs) };
-      return { kind: 'confirm', ballot: ballotFromWire(ballot), round: Number(round), ...asks };
-    }
-    case 'confirmed': {
-      const { ballot, round, held } = required(message.confirmed, 'confirmed');
-      return {
-        kind: 'confirmed',
-        ballot: ballotFromWire(ballot),
-        round: Number(round),
-        ...(held ? { leaseGranted: true } : {}),
-      };
-    }
-    case 'takeOver': {
-      const { ballot, leasing, round } = required(message.takeOver, 'take_over');
-      return { kind: 'take-over', ballot: ballotFromWire(ballot), ...(leasing ? { round: Number(round) } : {}) };
-    }
-    case 'catchUp':
-      return { kind: 'catch-up', firstInstance: Number(required(message.catchUp, 'catch_up').firstInstance) };
-    case 'catchUpReply': {
-      const { entries, chosenThrough } = required(message.catchUpReply, 'catch_up_reply');
-      return {
-        kind: 'catch-up-reply',
-        entries: entries.map(({ instance, commands }) => ({ instance: Number(instance), value: owned(commands) })),
-        chosenThrough: Number(chosenThrough),
-      };
-    }
-    case 'needsSnapshot': {
-      const { truncatedThrough } = required(message.needsSnapshot, 'needs_snapshot');
-      return { kind: 'needs-snapshot', truncatedThrough: Number(truncatedThrough) };
-    }
-    case undefined:
-      throw new WireError('the group message has no body that this release knows');
-    default:
-      return unreachable(message.body);
-  }
-}
+const groupBodyFromWire = fromWireByMember<peerV1.GroupMessage__Output, Message>('the group message', {
+  probe: ({ ballot }) => ({ kind: 'pre-vote', ballot: ballotFromWire(ballot) }),
+  probeReply: ({ ballot, granted, promised, chosenThrough }) => ({
+    kind: 'pre-vote-reply',
+    ballot: ballotFromWire(ballot),
+    granted,
+    promised: ballotFromWire(promised),
+    chosenThrough: Number(chosenThrough),
+  }),
+  prepare: ({ ballot, firstInstance, released }) => ({
+    kind: 'prepare',
+    ballot: ballotFromWire(ballot),
+    firstInstance: Number(firstInstance),
+    ...(released === null ? {} : { released: releasedFromWire(released) }),
+  }),
+  promise: ({ ballot, firstInstance, page, last, votes, chosenThrough }) => ({
+    kind: 'promise',
+    ballot: ballotFromWire(ballot),
+    firstInstance: Number(firstInstance),
+    page,
+    last,
+    votes: votes.map((vote) => ({
+      instance: Number(vote.instance),
+      ballot: ballotFromWire(vote.ballot),
+      value: owned(vote.commands),
+    })),
+    chosenThrough: Number(chosenThrough),
+  }),
+  nack: ({ ballot, promised }) => ({
+    kind: 'nack',
+    ballot: ballotFromWire(ballot),
+    promised: ballotFromWire(promised),
+  }),
+  accept: ({ ballot, instance, commands, chosenThrough }) => ({
+    kind: 'accept',
+    ballot: ballotFromWire(ballot),
+    instance: Number(instance),
+    value: owned(commands),
+    chosenThrough: Number(chosenThrough),
+  }),
+  accepted: ({ ballot, instance, chosenThrough }) => ({
+    kind: 'accepted',
+    ballot: ballotFromWire(ballot),
+    instance: Number(instance),
+    chosenThrough: Number(chosenThrough),
+  }),
+  chosen: ({ ballot, chosenThrough }) => ({
+    kind: 'chosen',
+    ballot: ballotFromWire(ballot),
+    chosenThrough: Number(chosenThrough),
+  }),
+  chosenReply: ({ ballot, chosenThrough }) => ({
+    kind: 'chosen-reply',
+    ballot: ballotFromWire(ballot),
+    chosenThrough: Number(chosenThrough),
+  }),
+  confirm: ({ ballot, round, holdUs }) => {
+    const asks = Number(holdUs) === 0 ? {} : { holdUs: Number(holdUs) };
+    return { kind: 'confirm', ballot: ballotFromWire(ballot), round: Number(round), ...asks };
+  },
+  confirmed: ({ ballot, round, held }) => ({
+    kind: 'confirmed',
+    ballot: ballotFromWire(ballot),
+    round: Number(round),
+    ...(held ? { leaseGranted: true } : {}),
+  }),
+  takeOver: ({ ballot, leasing, round }) => ({
+    kind: 'take-over',
+    ballot: ballotFromWire(ballot),
+    ...(leasing ? { round: Number(round) } : {}),
+  }),
+  catchUp: ({ firstInstance }) => ({ kind: 'catch-up', firstInstance: Number(firstInstance) }),
+  catchUpReply: ({ entries, chosenThrough }) => ({
+    kind: 'catch-up-reply',
+    entries: entries.map(({ instance, commands }) => ({ instance: Number(instance), value: owned(commands) })),
+    chosenThrough: Number(chosenThrough),
+  }),
+  needsSnapshot: ({ truncatedThrough }) => ({ kind: 'needs-snapshot', truncatedThrough: Number(truncatedThrough) }),
+});
 
 /**
  * Copies commands out of the network buffer. Commands stay in memory for a long time. Without a copy, each command would keep the much

@@ -1,7 +1,7 @@
-import type { Mutation, Row } from '@synod/messages';
+import type { Row } from '@synod/messages';
 import { type Edit, mutationOf, type Replacement } from '@synod/records';
 import type { Call } from '@synod/runtime';
-import { type ClientParts, type Context, hasKind } from '../context';
+import type { ClientParts, Context } from '../context';
 import { TransactionRows } from './transaction-rows';
 
 /**

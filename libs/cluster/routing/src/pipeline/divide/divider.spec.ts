@@ -1,9 +1,9 @@
-import { ORDERED_SPAN, placeOfKey, type RequestOf } from '@synod/messages';
+import { contains, ORDERED_SPAN, placeOfKey, type RequestOf } from '@synod/messages';
 import { ManualTime } from '@synod/metadata/testing';
 import { callWithin, SynodError, UNLIMITED } from '@synod/runtime';
 import fc from 'fast-check';
 import { MergedScan } from '../../key-value/scan';
-import { contains, rangeOf } from '../../key-value/scan-range';
+import { rangeOf } from '../../key-value/scan-range';
 import { ShardMap } from '../../routing/shard-map';
 import { orderedKey, routerOver } from '../../testing/split-map';
 import { SnapshotReader } from '../../transactions/snapshot-reader';

@@ -1,7 +1,6 @@
-import { type Epochs, isDefinitionKey, ORDERED_SPAN, type TouchedKeys } from '@synod/messages';
+import { type Epochs, isDefinitionKey, ORDERED_SPAN, type ScanRange, type TouchedKeys } from '@synod/messages';
 import { type Call, pause, SynodError, UNLIMITED, waitFor, type WaitPorts } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ScanRange } from '../../key-value/scan-range';
 import type { Routing } from '../../routing/routing';
 import type { ShardMap } from '../../routing/shard-map';
 import type { ShardRequestOptions } from '../shard-router';
