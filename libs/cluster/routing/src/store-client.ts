@@ -17,7 +17,7 @@ import { grownLimit, isOverdue } from './key-value/overdue';
 import { MergedScan } from './key-value/scan';
 import { readTimestamp } from './read-timestamp';
 import { Routing } from './routing/routing';
-import { ShardRouter } from './pipeline/shard-router';
+import { emptyRead, ShardRouter } from './pipeline/shard-router';
 import { SnapshotHolds } from './snapshot-holds';
 import { SnapshotReader } from './transactions/snapshot-reader';
 import { TimestampClient } from './timestamp-client';
@@ -187,13 +187,12 @@ export class StoreClient<C extends Coordination = Coordination> {
   /** Returns the node id of a shard's leader; undefined if the leader was not found. */
   private async leaderOf(shard: ShardId, call: Call): Promise<string | undefined> {
     try {
-      const nothing = { kind: 'read', shard, keys: [], readTs: 0n } as const;
-      await this.router.send(nothing, { call });
+      await this.router.send(emptyRead(shard), { call });
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       return undefined;
     }
-    const address = this.router.leaderOf(shard);
+    const address = this.routing.shard(shard).leader;
     return this.routing.nodes('storage-shard').find((node) => node.address === address)?.nodeId;
   }
 }

@@ -39,35 +39,13 @@ export interface ListResult {
 }
 
 export function listToWire(request: ListRequest): storageV1.ListRequest {
-  const { shard, otherShards, start, end, limit, readTs, reverse, keysOnly } = request;
-  return {
-    shard,
-    otherShards: [...otherShards],
-    start,
-    end,
-    limit,
-    readTs: wireInt64(readTs),
-    reverse,
-    keysOnly,
-    withLinked: request.withLinked === true,
-    attested: request.attested === true,
-  };
+  const { otherShards, readTs, withLinked = false, attested = false } = request;
+  return { ...request, otherShards: [...otherShards], readTs: wireInt64(readTs), withLinked, attested };
 }
 
 export function listFromWire(message: storageV1.ListRequest__Output): ListRequest {
-  const { shard, otherShards, start, end, limit, readTs, reverse, keysOnly } = message;
-  return {
-    shard,
-    otherShards,
-    start,
-    end,
-    limit,
-    readTs: BigInt(readTs),
-    reverse,
-    keysOnly,
-    withLinked: message.withLinked || undefined,
-    attested: message.attested || undefined,
-  };
+  const { readTs, withLinked, attested } = message;
+  return { ...message, readTs: BigInt(readTs), withLinked: withLinked || undefined, attested: attested || undefined };
 }
 
 export function listedToWire({ rows, resume, skippedShards, leads, linked }: ListResult): storageV1.ListResult {

@@ -146,11 +146,6 @@ export class ShardRouter {
     return this.failover.closed;
   }
 
-  /** Returns the address of a shard's probable leader; undefined if it is unknown. */
-  leaderOf(shard: ShardId): string | undefined {
-    return this.routing.shard(shard).leader;
-  }
-
   /**
    * Asks each voter of a shard once. Returns true if a voter says that it knows no leader, and the voters that run and do not say so are
    * no majority. Silence proves nothing.
@@ -185,6 +180,6 @@ export class ShardRouter {
 }
 
 /** Returns a request without an effect that every release answers. */
-function emptyRead(shard: ShardId): StorageRequest {
+export function emptyRead(shard: ShardId): StorageRequest {
   return { kind: 'read', shard, keys: [], readTs: 0n };
 }

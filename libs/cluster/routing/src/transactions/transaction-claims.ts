@@ -172,12 +172,7 @@ export class TransactionClaims {
   private async takeLocalTurn(call: Call): Promise<void> {
     const keys = [...this.wanted].flatMap(([name, { shared }]) => (shared ? [] : name));
     if (keys.length < 2) return;
-    try {
-      this.endTurn = await this.parts.turns?.take(keys, this.priority, this.leaseMs * 1_000, call);
-    } catch (error) {
-      // The attempt can do without its turn. If the call has ended, its next request reports that.
-      if (!(error instanceof SynodError)) throw error;
-    }
+    this.endTurn = await this.parts.turns?.take(keys, this.priority, this.leaseMs * 1_000, call).catch(unlessBug);
   }
 
   private want(claim: Claim): void {
@@ -193,15 +188,9 @@ export class TransactionClaims {
   private async takeTogether(claims: readonly Claim[], call: Call): Promise<boolean> {
     this.hasTriedTogether = true;
     const placed = this.place(claims);
-    const asked = [...new Set(placed.map(({ shard }) => shard))].map((shard) =>
-      this.ask(
-        shard,
-        placed.filter((claim) => claim.shard === shard),
-        false,
-        this.attempt,
-        call,
-      ).catch(unlessBug),
-    );
+    const claimsAt = (shard: ShardId): Placed[] => placed.filter((claim) => claim.shard === shard);
+    const shards = [...new Set(placed.map(({ shard }) => shard))];
+    const asked = shards.map((shard) => this.ask(shard, claimsAt(shard), false, this.attempt, call));
     const [readTs, grants] = await Promise.all([
       this.parts.timestamps.nextFor(call).catch(unlessBug),
       Promise.all(asked),
@@ -240,10 +229,6 @@ export class TransactionClaims {
         for (const claim of batch) if (!claim.shared) this.held.add(nameOf(claim));
       }
       return true;
-    } catch (error) {
-      // The attempt can do without its claims. If the failure lasts, its next request reports it.
-      if (error instanceof SynodError) return false;
-      throw error;
     } finally {
       this.waitedUs += clock.monotonicUs() - startUs;
     }
@@ -262,14 +247,15 @@ export class TransactionClaims {
       this.asked.add(shard);
       // A refused request may have taken some of its claims.
       for (const claim of claims) if (this.last === undefined || inClaimOrder(this.last, claim) < 0) this.last = claim;
-      const answer = await this.parts.router.send(request, { call });
+      const answer = await this.parts.router.send(request, { call }).catch(unlessBug);
+      if (answer === undefined) return false;
       if (answer.granted || !wait) return answer.granted && attempt === this.attempt;
     }
     return false;
   }
 }
 
-/** Ignores the failure of a request. If the failure lasts, the attempt's next request reports it. */
+/** Ignores a failure, because an attempt can do without turns and claims. If the failure lasts, its next request reports it. */
 function unlessBug(error: unknown): undefined {
   if (!(error instanceof SynodError)) throw error;
 }
