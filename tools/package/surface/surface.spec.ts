@@ -3,8 +3,11 @@ import { commandsInHelp, commandsOf, presentProgram, presentServiceFlags } from 
 import { CHECKOUT_TO_FREEZE, freeze, frozen, RELEASES } from './frozen';
 import { TypeSurface } from './type-surface';
 
+/** Former methods of `client.router`, which docs/compatibility.md excludes. The sample of 0.3.0 reaches them through a parameter. */
+const FORMER_INTERNALS = /^@synod\/client disputedRows \(0\) \.(request|followSplit) /;
+
 const brokenTypes = (surface: TypeSurface, release: string): string[] =>
-  frozen(release, 'types').filter((fact) => !surface.holds(fact));
+  frozen(release, 'types').filter((fact) => !FORMER_INTERNALS.test(fact) && !surface.holds(fact));
 
 function brokenCommands(release: string, program = presentProgram()): string[] {
   const present = new Set([...commandsOf(program), ...presentServiceFlags()]);

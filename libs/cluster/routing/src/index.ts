@@ -8,7 +8,7 @@ export type { ClientPorts } from './ports';
 export { Routing } from './routing/routing';
 export { writeConditionally } from './transactions/conditional';
 export { divide } from './pipeline/divide/footprint-parts';
-export { OrderedSpan } from './routing/ordered-span';
+export { OrderedSpan } from './ordered-span';
 export { FailoverClient } from './pipeline/send/failover-client';
 export { ShardRouter } from './pipeline/shard-router';
 export { TimestampClient } from './timestamp-client';
@@ -38,7 +38,8 @@ export { BufferedTransaction, type Transaction, type TransactionRow } from './tr
 export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
 export { TransactionClaims } from './transactions/transaction-claims';
 export { anchorKeyOf } from './transactions/attempts';
-export { type Committed, TransactionClient, type TransactionOptions } from './transactions/transaction-client';
+export type { Committed, TransactionOptions } from './transactions/parts';
+export { TransactionClient } from './transactions/transaction-client';
 export type { AttemptOutcome } from './transactions/committer';
 export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/outcome-unknown-error';
 export { definitionsAt } from './collections/span-definitions';

@@ -23,7 +23,7 @@ import { SnapshotReader } from './transactions/snapshot-reader';
 import { TimestampClient } from './timestamp-client';
 import { TransactionClient } from './transactions/transaction-client';
 import { StoreWatches } from './watches/store-watches';
-import { OrderedSpan } from './routing/ordered-span';
+import { OrderedSpan } from './ordered-span';
 
 /** Replicas and leader of one shard. */
 export interface ShardStatus {
@@ -192,7 +192,7 @@ export class StoreClient<C extends Coordination = Coordination> {
       if (!(error instanceof SynodError)) throw error;
       return undefined;
     }
-    const address = this.routing.shard(shard).leader;
+    const address = this.router.leaderOf(shard);
     return this.routing.nodes('storage-shard').find((node) => node.address === address)?.nodeId;
   }
 }

@@ -1,8 +1,8 @@
+import { dispatchProtocol } from './dispatch-codec';
 import { fuzz, JSON_TOKENS, ofKind } from '@synod/harness';
 import { ByteWriter, type Codec } from '@synod/runtime';
 import protobuf from 'protobufjs';
 import { coordinatorProtocol, generalCoordinatorProtocol } from './coordinator-codec';
-import { dispatchProtocol } from './dispatch';
 import * as fastRequests from './gen/fast/storage-requests';
 import * as fastResponses from './gen/fast/storage-responses';
 import type { MessageTypes } from './gen/types';

@@ -1,6 +1,6 @@
 import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import type { ListResult, StorageRequest } from '@synod/messages';
-import { type Committed, ShardRouter, type Transaction } from '@synod/routing';
+import { type Committed, FailoverClient, type Transaction } from '@synod/routing';
 import { calmBut, World } from '@synod/simulation';
 import { SimulatedCluster } from '../simulated-cluster';
 import { type ClientHost, sleep } from '../workload/workload';
@@ -58,11 +58,11 @@ async function add(transaction: Transaction, key: string, by: number, lock = fal
 
 /** Records the requests that clients and coordinators send to shards from now on. */
 function requests(): { readonly of: (kind: StorageRequest['kind']) => Promise<unknown>[] } {
-  const { mock } = jest.spyOn(ShardRouter.prototype, 'send');
+  const { mock } = jest.spyOn(FailoverClient.prototype, 'ask');
   return {
     of: (kind) =>
-      mock.calls.flatMap(([request], at) =>
-        request.kind === kind ? (mock.results[at]?.value as Promise<unknown>) : [],
+      mock.calls.flatMap(([, request], at) =>
+        (request as StorageRequest).kind === kind ? (mock.results[at]?.value as Promise<unknown>) : [],
       ),
   };
 }

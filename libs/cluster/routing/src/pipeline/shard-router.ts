@@ -19,11 +19,9 @@ import type { ClusterRecord } from '@synod/metadata';
 import {
   type Call,
   type Delivery,
-  orWithin,
   type StoreFeature,
   SynodError,
   Turnstile,
-  UNLIMITED,
   waitFor,
   type WaitPorts,
 } from '@synod/runtime';
@@ -31,19 +29,15 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
 import type { ShardMap } from '../routing/shard-map';
+import { callOf, type Limits } from './admit/limits';
 import { Divider } from './divide/divider';
 import { AttestedReads, wantsAttester } from './send/attested-reads';
 import { FailoverClient } from './send/failover-client';
 
-export interface ShardRequestOptions {
-  /** Call on whose behalf the request is sent. */
-  readonly call?: Call | undefined;
-  /** Time limit for the whole request, including the search for the leader. A limit of `call` replaces it. */
-  readonly timeoutUs?: number;
+export interface ShardRequestOptions extends Limits {
   readonly delivery?: Delivery;
 }
 
-const DEFAULT_TIMEOUT_US = 5_000_000;
 /** Time limit for the answer of one node. After this time, the client tries another node, unless the first still works on the request. */
 const TRY_TIMEOUT_US = 2_000_000;
 /** Time added to a write's timeout for each byte. Large writes take longer on a slow disk, and an early retry would only add load. */
@@ -72,7 +66,7 @@ export class ShardRouter {
     this.failover = new FailoverClient(ports, storageProtocol(), () => routing.cluster?.clusterId, emptyRead(0));
     this.waits = { clock: ports.clock, timers: ports.timers, random: ports.random, closed: this.closed };
     this.pages = new Turnstile(this.waits, PAGES_MAX);
-    this.divider = new Divider(this.waits, routing, (options) => this.callOf(options));
+    this.divider = new Divider(this.waits, routing);
     this.attested = new AttestedReads(ports, routing, (address, request, timeoutUs) =>
       this.failover.askAt(address, request, timeoutUs),
     );
@@ -90,7 +84,7 @@ export class ShardRouter {
     const { routing, ports, failover, attested } = this;
     const { kind, shard } = request;
     const { needs, writtenBytes } = declarationOf(request);
-    const call = this.callOf(options);
+    const call = callOf(options, this.ports.clock);
     const admitted = this.admit(needs?.(request), call);
     if (admitted !== undefined) return admitted.then(() => this.send(request, { ...options, call }));
     const target =
@@ -125,25 +119,34 @@ export class ShardRouter {
     if (this.knows(feature)) return true;
     await this.ready(options);
     const read = this.routing.store.readSupports(feature);
-    if (await waitFor(this.waits, this.callOf(options), read, 'the version of the store')) this.confirmed.add(feature);
+    if (await waitFor(this.waits, callOf(options, this.ports.clock), read, 'the version of the store'))
+      this.confirmed.add(feature);
     return this.knows(feature);
   }
 
   /** Waits until the shards of the cluster are known. Unlike `Routing.ready`, the wait ends with its call and with `close`. */
   async ready(options: ShardRequestOptions): Promise<ClusterRecord> {
     const { routing } = this;
-    return routing.cluster ?? waitFor(this.waits, this.callOf(options), routing.ready(), 'the start of the cluster');
+    return (
+      routing.cluster ??
+      waitFor(this.waits, callOf(options, this.ports.clock), routing.ready(), 'the start of the cluster')
+    );
   }
 
   /** Reads the shard map as `Routing.readMap` does. The wait ends with its call and with `close`. */
   async readMap(options: ShardRequestOptions = {}): Promise<ShardMap> {
     await this.ready(options);
-    return waitFor(this.waits, this.callOf(options), this.routing.readMap(), 'the map of the shards');
+    return waitFor(this.waits, callOf(options, this.ports.clock), this.routing.readMap(), 'the map of the shards');
   }
 
   /** Signal that aborts in `close`. */
   get closed(): AbortSignal {
     return this.failover.closed;
+  }
+
+  /** Returns the address of a shard's probable leader; undefined if it is unknown. */
+  leaderOf(shard: ShardId): string | undefined {
+    return this.routing.shard(shard).leader;
   }
 
   /**
@@ -172,10 +175,6 @@ export class ShardRouter {
 
   private knows(feature: StoreFeature): boolean {
     return this.routing.store.supports(feature) || this.confirmed.has(feature);
-  }
-
-  private callOf({ call = UNLIMITED, timeoutUs = DEFAULT_TIMEOUT_US }: ShardRequestOptions): Call {
-    return orWithin(call, this.ports.clock, timeoutUs);
   }
 }
 

@@ -1,6 +1,6 @@
 import { ORDERED_PREFIX, ORDERED_SPAN } from '@synod/messages';
 import { ManualTime } from '@synod/metadata/testing';
-import { orWithin, Turnstile, UNLIMITED } from '@synod/runtime';
+import { Turnstile } from '@synod/runtime';
 import { Divider } from '../pipeline/divide/divider';
 import type { ShardRouter } from '../pipeline/shard-router';
 import type { Routing } from '../routing/routing';
@@ -31,6 +31,6 @@ export function routerOver(
 ): ShardRouter {
   const ports = { clock: time, timers: time };
   Object.assign(routing, { store: { supports: () => true }, mapReplaced: new AbortController().signal });
-  const divider = new Divider(ports, routing as Routing, ({ call = UNLIMITED }) => orWithin(call, time, 5_000_000));
+  const divider = new Divider(ports, routing as Routing);
   return { routing, send, divider, pages: new Turnstile(ports, 1), ready: () => undefined } as unknown as ShardRouter;
 }

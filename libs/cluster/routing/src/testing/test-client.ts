@@ -3,7 +3,7 @@ import { rangeOf, type RangeOptions } from '../key-value/scan-range';
 import { type Bytes, keyBytes, valueBytes } from '../limits';
 import { StoreClient } from '../store-client';
 import type { Transaction } from '../transactions/transaction';
-import type { TransactionOptions } from '../transactions/transaction-client';
+import type { TransactionOptions } from '../transactions/parts';
 
 type Work<T> = (transaction: Transaction) => Promise<T>;
 

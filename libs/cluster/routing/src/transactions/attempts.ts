@@ -24,7 +24,7 @@ import type { TimeUse } from './time-use';
 import type { Pace } from './traffic';
 import { BufferedTransaction } from './transaction';
 import { TransactionClaims } from './transaction-claims';
-import type { Committed, SharedParts, TransactionOptions } from './transaction-client';
+import type { Committed, SharedParts, TransactionOptions } from './parts';
 
 /** Default time limit for asking for an outcome. */
 export const SETTLE_US = 30_000_000;

@@ -1,66 +1,14 @@
-import type { Claim } from '@synod/messages';
-import { type Call, callWithin, orWithin, SynodError, UNLIMITED } from '@synod/runtime';
+import { callWithin, orWithin, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Timestamp, TxnHandle } from '@synod/two-phase-commit';
-import type { DirectClient } from '../key-value/direct-client';
-import type { ShardRouter } from '../pipeline/shard-router';
 import type { ClientPorts } from '../ports';
 import { readTimestamp } from '../read-timestamp';
-import type { Routing } from '../routing/routing';
-import type { SnapshotHolds } from '../snapshot-holds';
-import type { TimestampClient } from '../timestamp-client';
 import { Attempts, callFunction, SETTLE_US } from './attempts';
-import type { AttemptOutcome, Committer } from './committer';
+import type { AttemptOutcome } from './committer';
+import type { Committed, Parts, SharedParts, TransactionOptions } from './parts';
 import type { SnapshotReader } from './snapshot-reader';
 import { TimeUse } from './time-use';
 import { Traffic } from './traffic';
 import { BufferedTransaction } from './transaction';
-
-export interface TransactionOptions {
-  /** Maximum number of runs of the function; 100 by default. */
-  readonly maxAttempts?: number | undefined;
-  /** Call that runs the transaction. Its time limit replaces `timeoutUs` and `settleUs`, and also ends the wait for the function. */
-  readonly call?: Call;
-  /** Time limit for all attempts, up to the last commit request; 30 s by default. */
-  readonly timeoutUs?: number;
-  /** Timeout for querying a transaction's outcome after a lost commit response; 30 s by default. */
-  readonly settleUs?: number;
-  /** User for whom a coordinator runs the transaction. By default, the transaction belongs to the client's own user. */
-  readonly owner?: string | undefined;
-  /** Reports whether `owner` has the right to a claim. */
-  readonly mayClaim?: (claim: Claim) => boolean;
-}
-
-/** Result of a committed transaction. */
-export interface Committed<T> {
-  /** Return value of the caller's transaction function. */
-  readonly value: T;
-  /** Timestamp at which the transaction took effect. A transaction without writes takes effect at its read timestamp. */
-  readonly ts: Timestamp;
-  readonly attempts: number;
-  /** Number of commits whose answer was lost. */
-  readonly settled: number;
-  /** Handle of the transaction; absent if nothing was written. */
-  readonly txn?: TxnHandle;
-}
-
-interface Parts {
-  readonly routing: Routing;
-  readonly router: ShardRouter;
-  readonly reader: SnapshotReader;
-  readonly holds: SnapshotHolds;
-  readonly timestamps: TimestampClient;
-  readonly committer: Pick<Committer, 'commit' | 'outcome'>;
-  /** Absent if the transactions must see expired keys, in order to delete them. */
-  readonly direct?: Pick<DirectClient, 'get'>;
-}
-
-/** Parts that all transactions of one client use. */
-export interface SharedParts extends Parts {
-  readonly ports: ClientPorts;
-  readonly traffic: Traffic;
-  /** Name of the client's user in a secure cluster. The first commit fetches it from a storage node. */
-  user?: string | undefined;
-}
 
 const TIMEOUT_US = 30_000_000;
 

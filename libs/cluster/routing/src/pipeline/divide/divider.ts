@@ -3,7 +3,7 @@ import { type Call, pause, SynodError, UNLIMITED, waitFor, type WaitPorts } from
 import type { ShardId } from '@synod/two-phase-commit';
 import type { Routing } from '../../routing/routing';
 import type { ShardMap } from '../../routing/shard-map';
-import type { ShardRequestOptions } from '../shard-router';
+import { callOf, type Limits } from '../admit/limits';
 
 /** Fields by which a request for a range names its shards. */
 export interface Addressees extends Epochs {
@@ -40,13 +40,12 @@ export class Divider {
   constructor(
     private readonly ports: WaitPorts,
     private readonly routing: Routing,
-    private readonly callOf: (options: ShardRequestOptions) => Call,
   ) {}
 
   /** Asks each shard for its keys, and returns the results in the order of `keys`. */
   async byKeys<T>(
     keys: readonly Buffer[],
-    options: ShardRequestOptions,
+    options: Limits,
     ask: (shard: ShardId, keys: readonly Buffer[]) => Promise<{ readonly values: readonly T[] }>,
   ): Promise<{ readonly values: T[] }> {
     const { map } = this.routing;
@@ -78,7 +77,7 @@ export class Divider {
    */
   async byNodes<Answer extends { readonly skippedShards: readonly ShardId[] }>(
     parts: readonly Part[],
-    options: ShardRequestOptions,
+    options: Limits,
     ask: (to: Addressees) => Promise<Answer>,
   ): Promise<Covered<Answer>[]> {
     const { routing } = this;
@@ -103,7 +102,7 @@ export class Divider {
   /** Asks the shard with the first keys of an ordered range, or the last in reverse. Also returns the range beyond that shard, if any. */
   inOrder<Answer>(
     range: ScanRange & { readonly reverse: boolean },
-    options: ShardRequestOptions,
+    options: Limits,
     ask: (to: Addressees) => Promise<Answer>,
   ): Promise<{ readonly answer: Answer; readonly beyond: ScanRange | undefined }> {
     const { map } = this.routing;
@@ -143,14 +142,10 @@ export class Divider {
   }
 
   /** Returns the handler for the failure of a request that was divided by `map`. */
-  private afterSplit<T>(
-    map: ShardMap,
-    options: ShardRequestOptions,
-    again: () => Promise<T>,
-  ): (error: unknown) => Promise<T> {
+  private afterSplit<T>(map: ShardMap, options: Limits, again: () => Promise<T>): (error: unknown) => Promise<T> {
     return async (error) => {
       if (!isWrongShard(error)) throw error;
-      await this.awaitNewer(map, this.callOf(options));
+      await this.awaitNewer(map, callOf(options, this.ports.clock));
       return again();
     };
   }

@@ -1,5 +1,5 @@
 import { type Call, SynodError, UNLIMITED } from '@synod/runtime';
-import type { ShardRouter } from '../pipeline/shard-router';
+import type { ShardRouter } from './pipeline/shard-router';
 
 /** Time limit of each step, for a call that has none. */
 const TIMEOUT_US = 30_000_000;
