@@ -16,7 +16,7 @@ import { StateSnapshot } from './state-snapshot';
 export interface FolderSnapshotOptions {
   /** Data folder of a stopped member. */
   readonly folder: string;
-  /** Output path of the snapshot; must be an existing empty file. Its folder also holds a temporary copy of an LMDB store. */
+  /** Output path of the snapshot; must be an existing empty file. Its folder needs room for two temporary copies of an LMDB store. */
   readonly file: string;
   /** Whether to build the snapshot from the store alone, without replaying the log. */
   readonly withoutLog: boolean;

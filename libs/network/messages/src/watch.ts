@@ -78,17 +78,9 @@ export function checkWatchedKeys({ key, isPrefix }: WatchedKeys): void {
 }
 
 export function changesToWire(request: ChangesRequest): storageV1.ChangesRequest {
-  const { shard, otherShards, keys, afterTs, throughTs, keysOnly } = request;
+  const { shard, otherShards, keys, afterTs, throughTs, keysOnly, attested = false } = request;
   const span = { afterTs: wireInt64(afterTs), throughTs: wireInt64(throughTs) };
-  return {
-    shard,
-    otherShards: [...otherShards],
-    key: keys.key,
-    isPrefix: keys.isPrefix,
-    ...span,
-    keysOnly,
-    attested: request.attested === true,
-  };
+  return { shard, otherShards: [...otherShards], key: keys.key, isPrefix: keys.isPrefix, ...span, keysOnly, attested };
 }
 
 export function changesFromWire(message: storageV1.ChangesRequest__Output): ChangesRequest {

@@ -87,7 +87,7 @@ export const TOPICS = {
   demoted: [`${SHARD}/maintenance/moves/next-action.ts`, 'nextAction'],
   removed: [`${GROUPS}/replica-host.ts`, 'destroy'],
   'split-begun': [SPLITTER, 'begin'],
-  'split-rows': [SPLITTER, 'split'],
+  'split-rows': [SPLITTER, 'copy'],
   'split-committed': [SPLITTER, 'commit'],
   'split-published': [SPLITTER, 'split'],
 

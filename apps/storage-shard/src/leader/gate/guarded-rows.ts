@@ -40,7 +40,7 @@ export class GuardedRows {
   read<T>(footprint: Footprint, read: (state: { readonly rows: ShardRowsReader }) => T): T {
     this.check(footprint);
     const result = read(this.state);
-    return result instanceof Promise ? (result.finally(() => this.check(footprint)) as T) : result;
+    return result instanceof Promise ? (this.checkAfter(result, footprint) as T) : result;
   }
 
   /** Returns the two halves of `read` for a page, whose range is known only at its end. `readPage` calls both. */
@@ -71,6 +71,14 @@ export class GuardedRows {
   /** Records that the shard has removed this replica. The node erases the replica's rows after this call. */
   retire(): void {
     this.retired = true;
+  }
+
+  private async checkAfter(reading: Promise<unknown>, footprint: Footprint): Promise<unknown> {
+    try {
+      return await reading;
+    } finally {
+      this.check(footprint);
+    }
   }
 
   /** Enforces the invariants `no-read-after-removal`, `one-owner-per-key` and `disputed-rows-are-not-served`. */

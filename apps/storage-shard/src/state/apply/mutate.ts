@@ -73,6 +73,7 @@ export function mutate(
 /**
  * Returns the mutations that a leader may log as one batch. In `mutate`, a key's cached value outlasts a conditional write of that key.
  * Old logs and the replicas of 0.3.0 must get the same result, so the cache stays, and the batch ends before a read of such a value.
+ * If a leader of 0.3.0 gets another copy of such a batch, the shard refuses the later copy, and the outcome is unknown.
  */
 export function beforeStaleRead(mutations: readonly Mutation[]): readonly Mutation[] {
   if (mutations.every(({ kind }) => kind !== 'conditional')) return mutations;
@@ -80,8 +81,9 @@ export function beforeStaleRead(mutations: readonly Mutation[]): readonly Mutati
   for (const [index, mutation] of mutations.entries()) {
     if (mutation.kind === 'conditional') {
       for (const { key } of mutation.writes) if (cached.size > 0 && cached.has(keyText(key))) stale.add(keyText(key));
-    } else if (stale.has(keyText(mutation.key))) return mutations.slice(0, index);
-    else if (mutation.kind !== 'put') cached.add(keyText(mutation.key));
+    } else if (mutation.kind === 'put') for (const keys of [cached, stale]) keys.delete(keyText(mutation.key));
+    else if (stale.has(keyText(mutation.key))) return mutations.slice(0, index);
+    else cached.add(keyText(mutation.key));
   }
   return mutations;
 }

@@ -157,7 +157,7 @@ export class ShardBatcher<Op, Result> {
   private nextBatch(queue: Entry<Op, Result>[], nowUs: number): Entry<Op, Result>[] {
     for (;;) {
       const taken = takeBatch(queue, this.window.size);
-      if (taken.length === 0 || !taken.every(({ call }) => this.window.refuses(call, queue.length, nowUs)))
+      if (queue.length === 0 || !taken.every(({ call }) => this.window.refuses(call, queue.length, nowUs)))
         return taken;
       for (const entry of taken) this.pending.fail(entry, waitedTooLong(entry.call));
     }
@@ -196,7 +196,7 @@ export class ShardBatcher<Op, Result> {
     let failure: unknown;
     try {
       const results = await (ports.tracer?.shared(entries, () => this.kind.send(batch)) ?? this.kind.send(batch));
-      results.forEach((result, index) => this.settle(entries[index] as Entry<Op, Result>, result));
+      for (const [index, result] of results.entries()) this.settle(entries[index] as Entry<Op, Result>, result);
       return entries.slice(results.length);
     } catch (error) {
       failure = error;
@@ -247,9 +247,8 @@ export class ShardBatcher<Op, Result> {
 }
 
 function takeBatch<T extends { readonly bytes: number }>(queue: T[], bytesMax: number): T[] {
-  let bytes = 0;
-  const last = queue.findIndex(
-    (call, index) => (bytes += call.bytes) >= bytesMax || index + 1 === BATCH_OPERATIONS_MAX,
-  );
-  return queue.splice(0, last < 0 ? queue.length : last + 1);
+  const countMax = Math.min(queue.length, BATCH_OPERATIONS_MAX);
+  let count = 0;
+  for (let bytes = 0; count < countMax && bytes < bytesMax; count++) bytes += (queue[count] as T).bytes;
+  return queue.splice(0, count);
 }
