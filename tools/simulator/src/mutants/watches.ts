@@ -77,7 +77,7 @@ export const WATCHES_MUTANTS: readonly Mutant[] = [
     breaks: 'A client subscribes again after its stream to a node has broken.',
     file: `${CLIENT}/notices.ts`,
     find: 'if (this.broken.has(address)) return undefined;',
-    replace: 'if (this.broken.has(address) || (known === undefined && this.reconnect.delayUs > 0)) return undefined;',
+    replace: 'if (this.broken.has(address) || (known === undefined && this.reconnect !== undefined)) return undefined;',
     livenessChecks: ['watches-catch-up'],
   },
 ];
