@@ -39,9 +39,7 @@ export type {
   CollectionInfo,
   CollectionOptions,
   Collections,
-  FieldPath,
   FieldRange,
-  FieldValue,
   IndexDeclaration,
   IndexDeclarations,
   IndexFields,
@@ -57,12 +55,34 @@ export type {
   RecordWatch,
   RecordWrites,
   SchemaResult,
-  Sortable,
   UniqueValues,
   UpdateManyOptions,
   VersionOptions,
   Where,
 } from './api/collections';
+export {
+  allOf,
+  anyOf,
+  between,
+  contains,
+  equals,
+  gt,
+  gte,
+  lt,
+  lte,
+  not,
+  oneOf,
+  startsWith,
+} from './collections/operators';
+export type {
+  CaseOptions,
+  FieldCondition,
+  FieldPath,
+  FieldValue,
+  Operator,
+  RecordCondition,
+  Sortable,
+} from './api/conditions';
 export { recordType } from './collections/record-type';
 export { sortableId } from './collections/sortable-id';
 export { timeOf } from './store/time';

@@ -1,4 +1,6 @@
 import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
+import { type Condition, EVERYTHING } from './conditions/condition';
+import { parseCondition } from './conditions/condition-json';
 import { collectionError } from './field-error';
 
 /** Index as an application declares it. */
@@ -6,6 +8,10 @@ export interface DeclaredIndex {
   readonly name: string;
   readonly fields: readonly string[];
   readonly unique: boolean;
+  /** Text of the condition that the records of a partial index match. */
+  readonly where?: string;
+  /** Fields whose texts the index holds in lower case. */
+  readonly ignoreCase?: readonly string[];
 }
 
 export interface Declaration {
@@ -35,6 +41,15 @@ export interface Definition extends Declaration {
 
 const INDEXES_MAX = 64;
 const NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u;
+
+const conditions = new WeakMap<DeclaredIndex, Condition>();
+
+/** Returns the condition that a record must match to have entries in an index. */
+export function whereOf(index: DeclaredIndex | undefined): Condition {
+  if (index?.where === undefined) return EVERYTHING;
+  if (!conditions.has(index)) conditions.set(index, parseCondition(index.where));
+  return conditions.get(index) as Condition;
+}
 
 /** Checks the name of a collection or an index. */
 export function checkName(name: unknown, what: string): asserts name is string {

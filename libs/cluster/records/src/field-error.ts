@@ -7,6 +7,13 @@ export class FieldError extends SynodError {
   }
 }
 
+/** Mistake in a condition, or in the options of a query. `naming` adds the collection. */
+export class QueryError extends SynodError {
+  constructor(problem: string) {
+    super('invalid-argument', problem);
+  }
+}
+
 /** Returns an error whose message begins with the name of a collection. */
 export function collectionError(
   collection: string,
@@ -17,12 +24,14 @@ export function collectionError(
   return new SynodError(kind, `collection ${collection}: ${problem}`, details);
 }
 
-/** Runs `work`, and adds the name of a collection to a `FieldError`. */
+/** Runs `work`, and adds the name of a collection to a `FieldError` or a `QueryError`. */
 export function naming<T>(collection: string, work: () => T): T {
   try {
     return work();
   } catch (error) {
-    throw error instanceof FieldError ? collectionError(collection, error.kind, error.message) : error;
+    throw error instanceof FieldError || error instanceof QueryError
+      ? collectionError(collection, error.kind, error.message)
+      : error;
   }
 }
 

@@ -1,7 +1,7 @@
 // Values.
 export { type Fields, isPlain, parseRecord, parseStored, stringifyRecord } from './record-json';
 export { HIGHEST, NULL, packed } from './tuple';
-export { describe, FieldError } from './field-error';
+export { describe, FieldError, naming } from './field-error';
 
 // Shape of a collection, and its rows.
 export {
@@ -31,6 +31,13 @@ export {
   recordOf,
   RECORDS,
 } from './layout';
+
+// Conditions.
+export { type Condition, conditionText, EVERYTHING, matches } from './conditions/condition';
+export { CONDITION_MAX, conditionOf, isOperator, Operator, type OperatorName } from './conditions/operators';
+export { parseCondition, parseOperators } from './conditions/condition-json';
+export { type ComparedField, elementsAt } from './conditions/field-values';
+export { restrictionOf } from './conditions/implication';
 
 // Queries.
 export {

@@ -17,7 +17,9 @@ import {
   VALUE_BYTES_MAX,
 } from '@synod/messages';
 import type { ErrorKind, SynodError } from '@synod/runtime';
-import { checkName, type Index } from './definition';
+import { matches } from './conditions/condition';
+import { foldElement } from './conditions/letter-case';
+import { checkName, type Index, whereOf } from './definition';
 import { collectionError, describe, FieldError, naming } from './field-error';
 import { type Fields, isPlain, parseStored, stringifyRecord } from './record-json';
 import { decodeTuple, encodeElement, NULL, type Packed, packed, unpacked } from './tuple';
@@ -118,8 +120,9 @@ export class Layout {
     return stringifyRecord(this.keyFields(key, place));
   }
 
-  /** Returns the entries of the record at `place` in one index, in their order. There is at least one. */
+  /** Returns the entries of the record at `place` in one index, in their order. Only a partial index may have none. */
   entriesOf(index: Index, place: Place, record: Fields): IndexEntry[] {
+    if (index.where !== undefined && !matches(whereOf(index), record)) return [];
     const pointer = String.fromCharCode(place.length >> 8, place.length & 0xff) + place;
     const entries: IndexEntry[] = [];
     for (const tuple of naming(this.name, () => tuplesOf(index, record))) {
@@ -162,9 +165,10 @@ export class Layout {
 }
 
 /** Returns the encoded fields of each entry, sorted and without duplicates. */
-function tuplesOf({ name, fields }: Index, record: Fields): Packed[][] {
+function tuplesOf({ name, fields, ignoreCase }: Index, record: Fields): Packed[][] {
+  const encode = ignoreCase === undefined ? encodeElement : foldingEncoder(ignoreCase);
   const values = fields.map((field) => valueAt(record, field));
-  const tuple = fields.map((field, at) => (Array.isArray(values[at]) ? NULL : encodeElement(values[at], field)));
+  const tuple = fields.map((field, at) => (Array.isArray(values[at]) ? NULL : encode(values[at], field)));
   const at = values.findIndex(Array.isArray);
   if (at < 0) return [tuple];
   const [field, array] = [fields[at] as string, values[at] as unknown[]];
@@ -173,7 +177,12 @@ function tuplesOf({ name, fields }: Index, record: Fields): Packed[][] {
   if (array.length > ELEMENTS_MAX)
     throw new FieldError(field, `has ${array.length} elements: the index ${name} allows ${ELEMENTS_MAX}`);
   if (array.length === 0) return [tuple];
-  return [...new Set(array.map((item) => encodeElement(item, field)))].sort().map((element) => tuple.with(at, element));
+  return [...new Set(array.map((item) => encode(item, field)))].sort().map((element) => tuple.with(at, element));
+}
+
+function foldingEncoder(folded: readonly string[]): typeof encodeElement {
+  return (value, field) =>
+    folded.includes(field) ? foldElement(encodeElement(value, field)) : encodeElement(value, field);
 }
 
 function valueAt(record: Fields, path: string): unknown {

@@ -29,6 +29,10 @@ export function stringifyValue(value: unknown): string {
   return stringify(value, []);
 }
 
+export function stringifyName(name: string): string {
+  return JSON.stringify(isTag(name) ? `$${name}` : name);
+}
+
 /**
  * Converts the text of `stringifyRecord` back. For text from outside, use `parseRecord`.
  * @throws {SynodError} `corrupt`
@@ -78,7 +82,7 @@ function stringify(value: unknown, path: (string | number)[]): string {
     for (const name of Object.keys(value)) {
       const item = value[name];
       if (item === undefined) continue;
-      text += `${text && ','}${JSON.stringify(isTag(name) ? `$${name}` : name)}:${stringifyAt(item, path, name)}`;
+      text += `${text && ','}${stringifyName(name)}:${stringifyAt(item, path, name)}`;
     }
     return `{${text}}`;
   }

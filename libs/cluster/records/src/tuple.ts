@@ -12,6 +12,8 @@ const TYPE = { null: '\x01', boolean: 'B', number: 'D', bigint: 'I', date: 'M', 
 export const NULL: Packed = TYPE.null;
 /** Byte above the first byte of every element, and above every byte of a text. */
 export const HIGHEST: Packed = '\xff';
+/** Element for a value that no index takes, such as an object. It sorts last, and is never stored. */
+export const UNSORTABLE: Packed = 'z';
 
 const BIGINT_BYTES_MAX = 127;
 const PLAIN_ASCII = /^[\x02-\x7f]*$/;
@@ -45,7 +47,41 @@ export function encodeElement(value: unknown, field: string): Packed {
   return TYPE.date + encodeDouble(value.getTime());
 }
 
-/** Returns the elements of a tuple. */
+export function isText(element: Packed): boolean {
+  return element.startsWith(TYPE.string);
+}
+
+/** Returns the end of the element that begins at `at`. Accepts any bytes. */
+export function elementEnd(tuple: Packed, at: number): number {
+  switch (tuple.charAt(at)) {
+    case TYPE.boolean:
+      return at + 2;
+    case TYPE.number:
+    case TYPE.date:
+      return at + 9;
+    case TYPE.string:
+    case TYPE.bytes:
+      return tuple.indexOf('\0', at) + 1 || tuple.length;
+    case TYPE.bigint:
+      return at + 2 + (Math.abs(tuple.charCodeAt(at + 1) - 0x80) || 0);
+    default:
+      return at + 1;
+  }
+}
+
+/** Returns the encoded elements of a tuple that begins at `start`. */
+export function splitTuple(tuple: Packed, start = 0): Packed[] {
+  const elements: Packed[] = [];
+  for (let at = start; at < tuple.length;) elements.push(tuple.slice(at, (at = elementEnd(tuple, at))));
+  return elements;
+}
+
+/** Inverts every bit. Elements then sort in the opposite order, and a second call restores them. */
+export function inverted(text: Packed): Packed {
+  return packed(invert(unpacked(text)));
+}
+
+/** Returns the values of a tuple. */
 export function decodeTuple(tuple: Packed): unknown[] {
   let at = 0;
   const take = (count: number): Packed => {
@@ -133,6 +169,6 @@ function encodeBigint(value: bigint, field: string): Packed {
 }
 
 function invert(bytes: Buffer): Buffer {
-  for (const [at, byte] of bytes.entries()) bytes[at] = ~byte;
+  for (let at = 0; at < bytes.length; at++) bytes[at] = ~(bytes[at] as number);
   return bytes;
 }

@@ -1,12 +1,10 @@
+import type { FieldPath, FieldValue } from './conditions';
 import type { CallOptions } from './options';
 import type { ExpiryOptions, ReadOptions, Snapshot, Transaction } from './transactions';
 import type { KeyWatchOptions } from './watches';
 
 /** Record of a collection without a schema. Values are JSON, `Date`, `bigint` and bytes. */
 export type AnyRecord = Record<string, unknown>;
-
-/** Value that a key or an index can sort. */
-export type Sortable = string | number | bigint | boolean | Date | Uint8Array;
 
 /** Validator that implements Standard Schema, as those of zod, Valibot and ArkType do. */
 export interface RecordSchema<Input = unknown, Output = Input> {
@@ -26,34 +24,6 @@ export interface SchemaResult {
       }[]
     | undefined;
 }
-
-/** Name of a field that an index can sort. Dots lead into nested objects, as in `address.city`. */
-export type FieldPath<T, Depth extends unknown[] = []> = Depth['length'] extends 4
-  ? never
-  : {
-      [F in keyof T & string]: unknown extends T[F]
-        ? F | `${F}.${string}`
-        : NonNullable<T[F]> extends Sortable | readonly (Sortable | null)[]
-          ? F
-          : NonNullable<T[F]> extends readonly unknown[]
-            ? never
-            : `${F}.${FieldPath<NonNullable<T[F]>, [...Depth, F]>}`;
-    }[keyof T & string];
-
-/** Value by which a query finds a field: an element if the field is an array, and null if it is missing or empty. */
-export type FieldValue<T, Path> = unknown extends T
-  ? Sortable | null
-  : T extends null | undefined
-    ? null
-    : Path extends ''
-      ? T extends readonly (infer Element)[]
-        ? Element | null
-        : T
-      : Path extends keyof T
-        ? FieldValue<T[Path], ''>
-        : Path extends `${infer Head extends keyof T & string}.${infer Rest}`
-          ? FieldValue<T[Head], Rest>
-          : null;
 
 /** Fields of an index, in the order in which they sort. */
 export type IndexDeclaration<Field = string> =

@@ -1,0 +1,54 @@
+// Conditions as JSON, for people and between processes: {"status":{"$oneOf":["new","open"]},"$anyOf":[{"n":{"$gt":1}},{"owner":null}]}.
+// A query of the SDK never reads this form, because a request's body could then widen it.
+import { FieldError, QueryError } from '../field-error';
+import { isPlain, parseRecord } from '../record-json';
+import type { Condition } from './condition';
+import { checkLimit, conditionOf, Operator, OPERATOR_NAMES } from './operators';
+
+/**
+ * Reads the text of `conditionText`, or one that a person has written.
+ * @throws {SynodError} `invalid-argument`
+ */
+export function parseCondition(text: string): Condition {
+  return conditionOf(parseOperators(text));
+}
+
+/** Converts the text of a condition into the argument that `find` takes. */
+export function parseOperators(text: string): unknown {
+  checkLimit('bytes', Buffer.byteLength(text));
+  return operatorsOf(parseRecord(text, 'the condition'), undefined);
+}
+
+function operatorsOf(json: unknown, field: string | undefined): unknown {
+  if (!isPlain(json)) return json;
+  const { $ignoreCase: ignoreCase, ...members } = json;
+  const entries = Object.entries(field === undefined ? json : members);
+  if (field !== undefined && entries.length === 0) throw new FieldError(field, 'has neither a value nor an operator');
+  const parts = entries.map(([name, operand]) => {
+    if (field !== undefined || /^\$(?!\$)/.test(name)) return operatorOf(name, operand, field, ignoreCase);
+    const unescaped = name.replace(/^\$/, '');
+    return { [unescaped]: operatorsOf(operand, unescaped) };
+  });
+  return parts.length === 1 ? parts[0] : new Operator('allOf', parts);
+}
+
+function operatorOf(written: string, operand: unknown, field: string | undefined, ignoreCase: unknown): Operator {
+  const name = OPERATOR_NAMES.find((each) => `$${each}` === written);
+  if (name === undefined) {
+    const known = OPERATOR_NAMES.map((each) => `$${each}`).join(', ');
+    throw new QueryError(`${JSON.stringify(written)} is no operator: use ${known}, and name a nested field as "a.b"`);
+  }
+  if (name === 'not' || name === 'anyOf' || name === 'allOf') {
+    const parts = name === 'not' ? [operand] : operand;
+    if (ignoreCase !== undefined)
+      throw new QueryError(`$ignoreCase belongs beside a comparison, not beside ${written}`);
+    if (!Array.isArray(parts)) throw new QueryError(`${written} takes an array`);
+    return new Operator(
+      name,
+      parts.map((part) => operatorsOf(part, field)),
+    );
+  }
+  if (name !== 'between') return new Operator(name, [operand, { ignoreCase }]);
+  if (!Array.isArray(operand) || operand.length !== 2) throw new QueryError('$between takes an array of two values');
+  return new Operator(name, [...(operand as unknown[]), { ignoreCase }]);
+}

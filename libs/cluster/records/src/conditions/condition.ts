@@ -1,0 +1,167 @@
+// A condition is a tree whose leaves each test one field. The functions here build it in a normal form, so that the same question has
+// the same text, however it was written. That text travels to the nodes, and stands in the definition of a partial index.
+import { describe, FieldError } from '../field-error';
+import { type Fields, stringifyName, stringifyValue } from '../record-json';
+import { encodeElement, HIGHEST, NULL, type Packed } from '../tuple';
+import { type ComparedField, elementsAt, valuesAt } from './field-values';
+import { foldElement, foldText } from './letter-case';
+import { compareText, pointAt, type Range, rangeWith } from './ranges';
+
+export type Condition = Test | { readonly kind: 'not'; readonly part: Condition } | Junction<'all'> | Junction<'any'>;
+
+export interface Junction<Kind> {
+  readonly kind: Kind;
+  readonly parts: readonly Condition[];
+}
+
+/** Test that one value of a field must pass. `json` is its text, without the field. */
+export type Test = ComparedField & { readonly json: string } & (
+    | { readonly kind: 'values' | 'prefix'; readonly ranges: readonly Range[] }
+    | { readonly kind: 'bounds'; readonly ranges: readonly Range[]; readonly lower: Limit; readonly upper: Limit }
+    | { readonly kind: 'contains'; readonly text: string }
+  );
+
+/** One end of a range. Without `json`, it is the end of all values of a type. */
+interface Limit {
+  readonly at: Packed;
+  readonly type: Packed;
+  readonly json?: string;
+}
+
+export type BoundName = 'gt' | 'gte' | 'lt' | 'lte';
+
+export const EVERYTHING: Condition = { kind: 'all', parts: [] };
+export const NOTHING: Condition = { kind: 'any', parts: [] };
+
+export function matches(condition: Condition, record: Fields): boolean {
+  switch (condition.kind) {
+    case 'all':
+      return condition.parts.every((part) => matches(part, record));
+    case 'any':
+      return condition.parts.some((part) => matches(part, record));
+    case 'not':
+      return !matches(condition.part, record);
+    case 'contains': {
+      const { field, ignoreCase, text } = condition;
+      return valuesAt(record, field).some(
+        (value) => typeof value === 'string' && (ignoreCase ? foldText(value) : value).includes(text),
+      );
+    }
+    case 'values':
+    case 'prefix':
+    case 'bounds':
+      return elementsAt(record, condition).some((element) => rangeWith(condition.ranges, element) !== undefined);
+  }
+}
+
+export function valuesTest(compared: ComparedField, values: readonly unknown[]): Condition {
+  if (values.length === 0) return NOTHING;
+  const { field, ignoreCase } = compared;
+  const byElement = new Map(values.map((value) => [elementOf(compared, value), value]));
+  const elements = [...byElement.keys()].sort();
+  const list = elements.map((element) => stringifyValue(byElement.get(element))).join(',');
+  const operator = elements.length === 1 ? `"$equals":${list}` : `"$oneOf":[${list}]`;
+  const json = elements.length === 1 && !ignoreCase ? list : operatorJson(compared, operator);
+  return { kind: 'values', field, ignoreCase, json, ranges: elements.map(pointAt) };
+}
+
+export function textTest(compared: ComparedField, name: 'startsWith' | 'contains', text: unknown): Test {
+  const { field, ignoreCase } = compared;
+  if (typeof text !== 'string') throw new FieldError(field, `needs a text in ${name}, and got ${describe(text)}`);
+  const start = elementOf(compared, text).slice(0, -1);
+  const json = operatorJson(compared, `"$${name}":${JSON.stringify(text)}`);
+  if (name === 'contains') return { kind: name, field, ignoreCase, json, text: ignoreCase ? foldText(text) : text };
+  return { kind: 'prefix', field, ignoreCase, json, ranges: [{ start, end: start + HIGHEST, isPoint: false }] };
+}
+
+export function boundTest(compared: ComparedField, name: BoundName, value: unknown): Test {
+  const element = elementOf(compared, value);
+  const type = element.charAt(0);
+  const at = name === 'gt' || name === 'lte' ? element + HIGHEST : element;
+  const limit = { at, type, json: `"$${name}":${stringifyValue(value)}` };
+  if (name === 'lt' || name === 'lte') return boundsTest(compared, [{ at: type, type }], [limit]);
+  return boundsTest(compared, [limit], [{ at: String.fromCharCode(type.charCodeAt(0) + 1), type }]);
+}
+
+/** Returns the condition that all parts hold. The bounds of a field become one range, because an index can read only that. */
+export function conjunction(given: readonly Condition[]): Condition {
+  const parts: Condition[] = [];
+  for (const part of given.flatMap(conjunctsOf)) {
+    const at =
+      part.kind === 'bounds' ? parts.findIndex((other) => other.kind === 'bounds' && isSameField(other, part)) : -1;
+    const other = at < 0 ? undefined : parts[at];
+    if (part.kind !== 'bounds' || other?.kind !== 'bounds') parts.push(part);
+    else parts[at] = boundsTest(part, [other.lower, part.lower], [other.upper, part.upper]);
+  }
+  if (parts.includes(NOTHING)) return NOTHING;
+  if (parts.length <= 1) return parts[0] ?? EVERYTHING;
+  return { kind: 'all', parts: parts.sort((a, b) => compareText(nameOf(a), nameOf(b))) };
+}
+
+export function disjunction(given: readonly Condition[]): Condition {
+  const parts = given.flatMap((part) => (part.kind === 'any' ? part.parts : [part]));
+  if (parts.includes(EVERYTHING)) return EVERYTHING;
+  return parts.length <= 1 ? (parts[0] ?? NOTHING) : { kind: 'any', parts };
+}
+
+export function negation(part: Condition): Condition {
+  if (part === EVERYTHING) return NOTHING;
+  return part === NOTHING ? EVERYTHING : { kind: 'not', part };
+}
+
+/** Returns the conditions that must all hold. */
+export function conjunctsOf(condition: Condition): readonly Condition[] {
+  return condition.kind === 'all' ? condition.parts : [condition];
+}
+
+export function testsOf(condition: Condition): readonly Test[] {
+  if (condition.kind === 'not') return testsOf(condition.part);
+  return 'parts' in condition ? condition.parts.flatMap(testsOf) : [condition];
+}
+
+function isSameField(a: ComparedField, b: ComparedField): boolean {
+  return a.field === b.field && a.ignoreCase === b.ignoreCase;
+}
+
+/** Returns the JSON that `parseCondition` reads. */
+export function conditionText(condition: Condition): string {
+  const parts = conjunctsOf(condition);
+  if (new Set(parts.map(nameOf)).size < parts.length) return `{"$allOf":${bodyOf(condition)}}`;
+  return `{${parts.map((part) => `${stringifyName(nameOf(part))}:${bodyOf(part)}`).join(',')}}`;
+}
+
+/** Returns the name under which a condition stands in its JSON object. A field that begins with a dollar sign gets another. */
+function nameOf(condition: Condition): string {
+  if ('field' in condition) return condition.field.startsWith('$') ? `$${condition.field}` : condition.field;
+  if (condition.kind === 'not') return 'field' in condition.part ? nameOf(condition.part) : '$not';
+  return `$${condition.kind}Of`;
+}
+
+function bodyOf(condition: Condition): string {
+  if ('field' in condition) return condition.json;
+  if (condition.kind !== 'not') return `[${condition.parts.map(conditionText).join(',')}]`;
+  return 'field' in condition.part ? `{"$not":${condition.part.json}}` : conditionText(condition.part);
+}
+
+function boundsTest(compared: ComparedField, lowers: readonly Limit[], uppers: readonly Limit[]): Test {
+  const { field, ignoreCase } = compared;
+  const lower = lowers.reduce((a, b) => (a.at < b.at ? b : a));
+  const upper = uppers.reduce((a, b) => (a.at > b.at ? b : a));
+  if (lower.type === NULL || lowers.some(({ type }) => type !== lower.type))
+    throw new FieldError(field, 'needs bounds of one type, which is not null');
+  const json = operatorJson(compared, [lower.json, upper.json].filter(Boolean).join(','));
+  const ranges = lower.at < upper.at ? [{ start: lower.at, end: upper.at, isPoint: false }] : [];
+  return { kind: 'bounds', field, ignoreCase, json, ranges, lower, upper };
+}
+
+function operatorJson({ ignoreCase }: ComparedField, operators: string): string {
+  return `{${operators}${ignoreCase ? ',"$ignoreCase":true' : ''}}`;
+}
+
+function elementOf({ field, ignoreCase }: ComparedField, value: unknown): Packed {
+  // If this meant "any", a missing tenant would select the records of all tenants.
+  if (value === undefined)
+    throw new FieldError(field, 'is undefined: leave it out, or pass null to find missing values');
+  const element = encodeElement(value, field);
+  return ignoreCase ? foldElement(element) : element;
+}

@@ -1,0 +1,45 @@
+import { FieldError } from '../field-error';
+import { type Fields, isPlain } from '../record-json';
+import { encodeElement, type Packed, UNSORTABLE } from '../tuple';
+import { foldElement } from './letter-case';
+
+/** Field as a condition, an index or an order compares it. */
+export interface ComparedField {
+  readonly field: string;
+  readonly ignoreCase: boolean;
+}
+
+/**
+ * Returns the values of a field: its elements if it is an array, and null if it is missing or empty. These are the rules of an index, but
+ * no record is refused: a path that leads through an array gives the values of all its elements.
+ */
+export function valuesAt(record: Fields, path: string): readonly unknown[] {
+  if (Object.hasOwn(record, path)) return spread(record[path]);
+  let values: readonly unknown[] = [record];
+  for (const step of path.split('.'))
+    values = values.flatMap((value) => spread(isPlain(value) && Object.hasOwn(value, step) ? value[step] : null));
+  return values;
+}
+
+/** Returns the encoded values of a field. There is at least one. */
+export function elementsAt(record: Fields, { field, ignoreCase }: ComparedField): Packed[] {
+  const elements = valuesAt(record, field).map(storedElement);
+  return ignoreCase ? elements.map(foldElement) : elements;
+}
+
+/** Encodes any value that a record can hold. */
+export function storedElement(value: unknown): Packed {
+  if (isPlain(value) || Array.isArray(value)) return UNSORTABLE;
+  try {
+    return encodeElement(value, '');
+  } catch (error) {
+    if (!(error instanceof FieldError)) throw error;
+    // A text that was cut in the middle of an emoji still has its beginning.
+    return typeof value === 'string' ? encodeElement(Buffer.from(value).toString(), '') : UNSORTABLE;
+  }
+}
+
+function spread(value: unknown): readonly unknown[] {
+  if (!Array.isArray(value)) return [value];
+  return value.length === 0 ? [null] : value;
+}
