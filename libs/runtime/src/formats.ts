@@ -34,6 +34,8 @@ export const FORMATS = {
   collectionRows: 2,
   /** Cursor of a list or a query, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
   listCursor: 2,
+  /** Cursor of a query with a condition. A query that names its index has the cursors of a list. */
+  queryCursor: 1,
   /** Export of a collection that begins with its declaration. An export without that line carries no number. */
   collectionExport: 1,
   /** Segment of a write-ahead log. */

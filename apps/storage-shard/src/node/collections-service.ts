@@ -2,14 +2,14 @@ import { type Guard, guardedService, type Permit } from '@synod/access';
 import { ORDERED_PREFIX, type Row } from '@synod/messages';
 import {
   CollectionReader,
-  filterOf,
+  namedQueryOf,
   jsonOf,
   Layout,
   PAGE_RECORDS,
   parseRecord,
   readDefinitions,
   type RowView,
-  select,
+  readPage,
 } from '@synod/records';
 import { OrderedSpan, PresentView, rangeOf, SnapshotReader } from '@synod/routing';
 import type { ServiceHandlers } from '@synod/rpc';
@@ -84,17 +84,15 @@ export function collectionsService(
         const [layout, view] = await open(collection, remainingMs, permit);
         if (limit > PAGE_RECORDS.max)
           throw new SynodError('invalid-argument', `limit is ${limit}: at most ${PAGE_RECORDS.max}`);
-        const filter = filterOf(layout, parseRecord(where || '{}', 'where'));
+        const query = namedQueryOf(layout, index || 'key', parseRecord(where || '{}', 'where'));
         const request = {
           limit: limit || PAGE_RECORDS.default,
           reverse,
-          cursor: cursor || undefined,
+          after: cursor || undefined,
           bytesMax: PAGE_BYTES_MAX,
         };
-        const page = await new CollectionReader(layout).page(
-          view,
-          (definition) => select(layout, definition, index || 'key', filter),
-          request,
+        const page = await new CollectionReader(layout).run(view, query, (scope, plan) =>
+          readPage(scope, plan, request),
         );
         return { records: page.rows.map(recordToWire), cursor: page.cursor ?? '' };
       },

@@ -1,6 +1,7 @@
 import type { Audience, Permit, User } from '@synod/access';
 import type { Group } from '@synod/groups';
 import type { AnswerTo, RequestOf, StorageRequest, StorageResponse } from '@synod/messages';
+import type { ShardRouter } from '@synod/routing';
 import type { Caller, Demand, Work } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { RequestHost } from '../leader/shard-host';
@@ -63,6 +64,7 @@ export type Declaration<K extends Kind> = ShardRequest<K> | NodeRequest<K>;
 export interface RequestNode {
   readonly replicas: { readonly hosts: ReadonlyMap<ShardId, RequestHost> };
   readonly groups: ReadonlyMap<ShardId, Pick<Group<unknown>, 'status'>>;
+  readonly router: Pick<ShardRouter, 'send' | 'divider' | 'waits'>;
   readonly watches: NodeWatches;
   readonly dispatch: { checkWatch(request: RequestOf<'changes'>): Promise<void> | undefined };
   readonly admission: { readonly pong: AnswerTo<'ping'> };

@@ -22,7 +22,7 @@ export function demandOf(request: StorageRequest): Demand | undefined {
 
 /** Adds a refused request to the load of its shard. In an overload, the node that copes best would otherwise look like the busiest. */
 export function countRefused(hosts: ReadonlyMap<number, ShardHost>, request: StorageRequest): void {
-  if (request.kind === 'list' || declarationOf(request).countsAs !== undefined)
+  if (request.kind === 'list' || request.kind === 'query' || declarationOf(request).countsAs !== undefined)
     hosts.get(request.shard)?.load.recordRefused(request);
 }
 

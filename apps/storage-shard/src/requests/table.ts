@@ -7,6 +7,7 @@ import { list, scan, survey } from './kinds/list';
 import { mutate } from './kinds/mutate';
 import { decide, resolve, status } from './kinds/outcome';
 import { commitOnePhase, prepare } from './kinds/prepare';
+import { query } from './kinds/query';
 import {
   digest,
   expel,
@@ -30,6 +31,7 @@ const REQUESTS: { readonly [K in Kind]: Declaration<K> } = {
   scan,
   survey,
   list,
+  query,
   changes,
   mutate,
   claim,

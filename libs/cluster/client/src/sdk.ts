@@ -83,6 +83,7 @@ export type {
   RecordCondition,
   Sortable,
 } from './api/conditions';
+export type { AggregateOptions, FindOptions, GroupTotals, QueryPlan } from './api/queries';
 export { recordType } from './collections/record-type';
 export { sortableId } from './collections/sortable-id';
 export { timeOf } from './store/time';

@@ -8,7 +8,7 @@ import { relay } from './iteration';
 type Method = (...args: unknown[]) => Promise<unknown>;
 
 const RECORD_CALLS = ['get', 'getEntry', 'findOne', 'insert', 'put', 'update', 'delete'];
-const QUERY_CALLS = ['page', 'first', 'count', 'toArray'];
+const QUERY_CALLS = ['page', 'first', 'count', 'aggregate', 'explain', 'toArray'];
 
 /**
  * Returns the tracer for a connection. Returns undefined if tracing is off. Tracing needs either the application's tracer provider or an
@@ -60,7 +60,7 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
     const withSpans = <T extends object>(owner: T, names: string[]): T =>
       Object.assign(Object.create(owner) as T, methods('collection.', owner, names));
     const plain = (await synod.collection(...args)) as Collection;
-    const find: Collection['find'] = (...query) => withSpans(plain.find(...query), QUERY_CALLS);
+    const find = (...query: Parameters<Collection['find']>): object => withSpans(plain.find(...query), QUERY_CALLS);
     return Object.assign(withSpans(plain, RECORD_CALLS), { find });
   }
 

@@ -1,12 +1,15 @@
 import type { Row } from '@synod/messages';
-import type { OpenCollection, RowView } from './collection-reader';
+import { successor } from '@synod/runtime';
+import type { OpenCollection } from './collection-reader';
+import type { RowView } from './row-view';
 import type { Definition, Index } from './definition';
-import { decodeEntry, indexPlace, recordOf } from './layout';
-import { ALL_RECORDS } from './selection';
+import { decodeEntry, indexPlace, type Layout, type Place, recordOf, RECORDS } from './layout';
 import { HIGHEST, NULL, packed } from './tuple';
 import { storedEntries } from './write-plan';
 
 const PROBLEMS_MAX = 100;
+/** Number of rows whose counterparts are read together. */
+const BATCH_ROWS = 128;
 
 /** Compares records and entries in both directions, `limit` rows at a time. An index that is being built may lack entries. */
 export async function checkCollection(
@@ -14,23 +17,36 @@ export async function checkCollection(
   view: RowView,
   limit: number,
 ): Promise<{ records: number; entries: number; problems: string[] }> {
-  const { reader } = collection;
+  const { reader, layout } = collection;
   const definition = await reader.definition(view);
   const found = { records: 0, entries: 0, problems: [] as string[] };
   const note = (problems: string[]): number =>
     found.problems.push(...problems.slice(0, PROBLEMS_MAX - found.problems.length));
-  for await (const rows of reader.records(view, ALL_RECORDS, { limit })) {
+  for await (const rows of rowsUnder(view, layout, RECORDS, limit)) {
     found.records += rows.length;
     note(await missingEntries(collection, view, definition, rows));
   }
   for (const index of definition.indexes) {
-    const plainRows = { index: undefined, start: indexPlace(index.id) + NULL, end: indexPlace(index.id) + HIGHEST };
-    for await (const rows of reader.records(view, plainRows, { limit })) {
+    for await (const rows of rowsUnder(view, layout, indexPlace(index.id), limit)) {
       found.entries += rows.length;
       note(await strayEntries(collection, view, index, rows));
     }
   }
   return found;
+}
+
+async function* rowsUnder(
+  view: RowView,
+  layout: Layout,
+  head: Place,
+  limit: number,
+): AsyncGenerator<readonly Row[], void> {
+  const end = layout.keyAt(head + HIGHEST);
+  for (let start: Buffer | undefined = layout.keyAt(head + NULL); start !== undefined;) {
+    const { rows, after } = await view.scan({ start, end, reverse: false, keysOnly: false }, limit);
+    for (let at = 0; at < rows.length; at += BATCH_ROWS) yield rows.slice(at, at + BATCH_ROWS);
+    start = after && successor(after);
+  }
 }
 
 async function missingEntries(

@@ -33,34 +33,27 @@ export {
 } from './layout';
 
 // Conditions.
-export { type Condition, conditionText, EVERYTHING, matches } from './conditions/condition';
+export { type Condition, conditionText, EVERYTHING, matches, testsOf } from './conditions/condition';
 export { CONDITION_MAX, conditionOf, isOperator, Operator, type OperatorName } from './conditions/operators';
 export { parseCondition, parseOperators } from './conditions/condition-json';
 export { type ComparedField, elementsAt } from './conditions/field-values';
 export { restrictionOf } from './conditions/implication';
 
-// Queries.
-export {
-  ALL_RECORDS,
-  type Filter,
-  filterOf,
-  leadingElements,
-  positionIn,
-  select,
-  type Selection,
-  uniqueIndexOf,
-} from './selection';
-export {
-  CollectionReader,
-  type FoundPage,
-  type Match,
-  type OpenCollection,
-  PAGE_RECORDS,
-  type PageRequest,
-  readDefinitions,
-  type RowView,
-  type ViewRange,
-} from './collection-reader';
+// Plans.
+export { ALL_RECORDS, type Query, queryOf } from './plans/query';
+export { namedQueryOf } from './plans/named-query';
+export { type Choice, chosenPlan, hasFilter, keepsPositions, type Plan, planOf } from './plans/planner';
+export { type Position, positionIn } from './plans/positions';
+export { explain, type Explanation } from './plans/explain';
+
+// Reads.
+export type { RowView, ViewPage, ViewRange } from './row-view';
+export { CollectionReader, type OpenCollection, readDefinitions } from './collection-reader';
+export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
+export { countMatches, Execution, type QueryScope, totalsOf } from './queries/execution';
+export { aggregationOf } from './queries/totals';
+export type { Match } from './queries/step';
+export { decodeStep, runStep } from './queries/remote-step';
 export { checkCollection } from './check';
 export { readableRecord, recordsPrefix, standInRows } from './job-input';
 

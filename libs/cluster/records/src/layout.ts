@@ -57,6 +57,10 @@ export function decodeEntry(value: Buffer): { readonly record: Place; readonly p
   return { record: value.toString('latin1', 2, end), previous: packed(value, end) };
 }
 
+export function isFirstEntry(value: Buffer): boolean {
+  return value.length === 2 + value.readUInt16BE();
+}
+
 /** Returns the key of the record that a row lists; undefined if the row is no index entry. Accepts any bytes. */
 export function linkedKey(
   prefix: Buffer,

@@ -1,6 +1,7 @@
 import { checkConditional, expires, type Expiry, type Mutation, type Row, type Write } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { OpenCollection, RowView } from './collection-reader';
+import type { OpenCollection } from './collection-reader';
+import type { RowView } from './row-view';
 import type { Definition, Index } from './definition';
 import type { Draft } from './draft';
 import { decodeEntry, type IndexEntry, jsonOf, type Layout, type Place, recordOf } from './layout';

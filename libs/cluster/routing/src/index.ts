@@ -43,3 +43,4 @@ export { TransactionClient } from './transactions/transaction-client';
 export type { AttemptOutcome } from './transactions/committer';
 export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/outcome-unknown-error';
 export { definitionsAt } from './collections/span-definitions';
+export { isOverdue } from './key-value/overdue';

@@ -7,6 +7,7 @@ import type { Numbered } from '@synod/runtime';
 import { claimFromWire, claimToWire } from './claim';
 import { disputeFromWire, disputeToWire, listingFromWire, listingToWire } from './dispute';
 import { listedFromWire, listedToWire, listFromWire, listToWire } from './list';
+import { queriedFromWire, queriedToWire, queryFromWire, queryToWire } from './query';
 import { changedFromWire, changedToWire, changesFromWire, changesToWire } from './watch';
 import { withFastPath } from './fast-path';
 import * as fastRequests from './gen/fast/storage-requests';
@@ -94,6 +95,7 @@ const requestToWire = toWireByKind<StorageRequest, storageV1.Request>({
     scan: { shard, start, end, limit, readTs: readTs.toString(), packed },
   }),
   survey: ({ shard, start, end, limit, pieceBytes }) => ({ survey: { shard, start, end, limit, pieceBytes } }),
+  query: (body) => ({ query: queryToWire(body) }),
   list: (body) => ({ list: listToWire(body) }),
   changes: (body) => ({ changes: changesToWire(body) }),
   claim: (body) => ({ claim: claimToWire(body) }),
@@ -164,6 +166,7 @@ const requestFromWire = fromWireByMember<storageV1.Request__Output, StorageReque
     ...(packed && { packed }),
   }),
   survey: (survey) => ({ kind: 'survey', ...survey, pieceBytes: Number(survey.pieceBytes) }),
+  query: (fields) => ({ kind: 'query', ...queryFromWire(fields) }),
   list: (fields) => ({ kind: 'list', ...listFromWire(fields) }),
   changes: (fields) => ({ kind: 'changes', ...changesFromWire(fields) }),
   claim: (fields) => ({ kind: 'claim', ...claimFromWire(fields) }),
@@ -244,6 +247,7 @@ const responseToWire = toWireByKind<StorageResponse, storageV1.Response>({
   scan: ({ rows, more }) => ({ scan: { rows: rows.map(rowToWire), more } }),
   packed: ({ rows, resume }) => ({ packed: { rows, ...(resume && { resume }) } }),
   surveyed: ({ pieces }) => ({ surveyed: { pieces: [...pieces] } }),
+  queried: (body) => ({ queried: queriedToWire(body) }),
   listed: (body) => ({ listed: listedToWire(body) }),
   changes: (body) => ({ changes: changedToWire(body) }),
   claimed: ({ granted }) => ({ claimed: { granted } }),
@@ -296,6 +300,7 @@ const responseFromWire = fromWireByMember<storageV1.Response__Output, StorageRes
     kind: 'surveyed',
     pieces: pieces.map(({ start, bytes }) => ({ start, bytes: Number(bytes) })),
   }),
+  queried: (fields) => ({ kind: 'queried', ...queriedFromWire(fields) }),
   listed: (fields) => ({ kind: 'listed', ...listedFromWire(fields) }),
   changes: (fields) => ({ kind: 'changes', ...changedFromWire(fields) }),
   claimed: ({ granted }) => ({ kind: 'claimed', granted }),

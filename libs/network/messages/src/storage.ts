@@ -4,6 +4,7 @@ import type { Claimant, ClaimRequest } from './claim';
 import type { DisputePage, Ruling, StoredRows } from './dispute';
 import type { ListRequest, ListResult } from './list';
 import type { BatchResult, MutationBatch } from './mutation';
+import type { QueryRequest, QueryResult } from './query';
 import type { Row } from './row';
 import type { Epochs } from './span';
 import type { Footprint } from './transaction';
@@ -144,6 +145,7 @@ export type StorageRequest =
       readonly pieceBytes: number;
     }
   | ({ readonly kind: 'list' } & ListRequest)
+  | ({ readonly kind: 'query' } & QueryRequest)
   | ({ readonly kind: 'changes' } & ChangesRequest)
   /** Queues a transaction for contended keys. */
   | ({ readonly kind: 'claim' } & ClaimRequest)
@@ -219,6 +221,7 @@ export type StorageResponse =
     }
   | { readonly kind: 'scan'; readonly rows: readonly Row[]; readonly more: boolean }
   | ({ readonly kind: 'listed' } & ListResult)
+  | ({ readonly kind: 'queried' } & QueryResult)
   | ({ readonly kind: 'changes' } & ChangesResult)
   /** Answer to a `claim`. If `granted` is false, another transaction still holds one of the keys. */
   | { readonly kind: 'claimed'; readonly granted: boolean }

@@ -41,7 +41,7 @@ export const list: NodeRequest<'list'> = {
  * rows of the page. Each shard takes the same steps as for a scan.
  * @throws {SynodError} `not-leader` if this node does not lead `request.shard`; the other errors of a scan
  */
-async function listAtNode(
+export async function listAtNode(
   hosts: ReadonlyMap<ShardId, RequestHost>,
   request: ListRequest,
   work: Work,

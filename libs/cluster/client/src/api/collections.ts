@@ -1,4 +1,5 @@
-import type { FieldPath, FieldValue } from './conditions';
+import type { FieldPath, FieldValue, RecordCondition } from './conditions';
+import type { AggregateOptions, FindOptions, GroupTotals, QueryPlan } from './queries';
 import type { CallOptions } from './options';
 import type { ExpiryOptions, ReadOptions, Snapshot, Transaction } from './transactions';
 import type { KeyWatchOptions } from './watches';
@@ -128,6 +129,8 @@ export interface RecordPageOptions {
   readonly reverse?: boolean | undefined;
   /** `cursor` of the previous page of the same query and direction; undefined, null or empty for the first page. */
   readonly after?: string | null | undefined;
+  /** `previous` of the following page, in place of `after`. */
+  readonly before?: string | null | undefined;
 }
 
 /** Records of one page, from one snapshot. */
@@ -135,14 +138,27 @@ export interface RecordPage<T> {
   readonly records: T[];
   /** Value of `after` for the next page; undefined after the last. It is safe in a URL, and contains the indexed fields, unencrypted. */
   readonly cursor: string | undefined;
+  /** Value of `before` for the page before this one; absent on the first. */
+  readonly previous?: string | undefined;
 }
 
-/** Records in a range of an index, each once, in the order of the index and then of the key. A loop reads them from one snapshot. */
+/** Records that match a condition, each once. A loop reads them from one snapshot. */
 export interface RecordQuery<T, Options = unknown> extends AsyncIterable<T> {
   page(options?: RecordPageOptions & Options): Promise<RecordPage<T>>;
   first(options?: Pick<RecordPageOptions, 'reverse'> & Options): Promise<T | undefined>;
-  /** Counts the entries of the index, so the time grows with the result. Stops at `limit`. */
+  /** Counts at the storage nodes. The time grows with the result. Stops at `limit`. */
   count(options?: { readonly limit?: number | undefined } & Options): Promise<number>;
+  /** Returns the count, sums, minima and maxima of each group, in the order of the groups' values. */
+  aggregate<
+    By extends FieldPath<T> = never,
+    Sum extends FieldPath<T> = never,
+    Min extends FieldPath<T> = never,
+    Max extends FieldPath<T> = never,
+  >(
+    options?: AggregateOptions<By, Sum, Min, Max> & Options,
+  ): Promise<GroupTotals<T, By, Sum, Min, Max>[]>;
+  /** Returns the plan of the query, and reads no record. */
+  explain(options?: Options): Promise<QueryPlan>;
   /** Yields the records with their versions and deadlines. */
   entries(options?: Pick<RecordPageOptions, 'reverse'> & Options): AsyncIterable<RecordEntry<T>>;
   toArray(options?: Pick<RecordPageOptions, 'reverse'> & Options): Promise<T[]>;
@@ -197,7 +213,13 @@ export interface RecordReads<T, K extends readonly string[], I, Options = unknow
    * console.log(await sessions.findOne({ token: 'secret' }));
    * ```
    */
-  findOne(values: UniqueValues<T, K, I>, options?: Omit<Options, 'lock'>): Promise<T | undefined>;
+  findOne(values: UniqueValues<T, K, I> | RecordCondition<T>, options?: Omit<Options, 'lock'>): Promise<T | undefined>;
+  /** Returns a query of the records that match a condition. Nothing is read yet. */
+  find(condition: RecordCondition<T>, options?: FindOptions<T, I, never>): RecordQuery<T>;
+  find<Selected extends keyof T & string>(
+    condition: RecordCondition<T>,
+    options: FindOptions<T, I, Selected>,
+  ): RecordQuery<Pick<T, Selected>>;
   /** Returns a query of an index, or of `key`. Nothing is read yet. */
   find<Name extends (keyof I & string) | 'key'>(index: Name, where?: Where<T, IndexFields<K, I, Name>>): RecordQuery<T>;
 }
@@ -260,6 +282,12 @@ export interface Collection<
 >
   extends RecordReads<T, K, I, CallOptions>, RecordWrites<T, K, Input, CallOptions> {
   readonly name: string;
+  /** Returns a query of the records that match a condition. Nothing is read yet. */
+  find(condition: RecordCondition<T>, options?: FindOptions<T, I, never>): Query<T, Input>;
+  find<Selected extends keyof T & string>(
+    condition: RecordCondition<T>,
+    options: FindOptions<T, I, Selected>,
+  ): Query<Pick<T, Selected>, Input>;
   /** Returns a query of an index, or of `key`. Nothing is read yet. */
   find<Name extends (keyof I & string) | 'key'>(
     index: Name,

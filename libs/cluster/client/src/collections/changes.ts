@@ -1,17 +1,17 @@
 import type { Change } from '@synod/messages';
 import {
-  type Definition,
+  type Condition,
   type Fields,
-  type Filter,
-  filterOf,
   type FoundPage,
-  leadingElements,
+  namedQueryOf,
   packed,
   type PageRequest,
   positionIn,
+  type Query,
+  readPage,
   recordOf,
   RECORDS,
-  type Selection,
+  restrictionOf,
 } from '@synod/records';
 import { type Call, pause } from '@synod/runtime';
 import type { RecordChange, RecordPage, RecordWatch } from '../api/collections';
@@ -22,8 +22,7 @@ import { endable, type Ending, relay } from '../iteration';
 import { watchOf } from '../store/watch';
 import { type Context, hasKind, inSnapshot } from './context';
 import { beginSteps, PAGE_OPTIONS, pageRequestOf } from './options';
-
-type Plan = (definition: Definition) => Selection;
+import { recordPageOf, runQuery } from './query';
 
 /** Page that a live query shows. */
 interface Shown extends FoundPage {
@@ -38,13 +37,13 @@ const RETRY_US = 250_000;
 export function watchRecords(context: Context, key: unknown, options: unknown = {}): RecordWatch<Fields, string[]> {
   const { store, calls, pageRows, layout, declared } = context;
   checkFields(options, 'options', ['after', 'snapshot', 'progress', 'signal', 'timeoutMs']);
-  const filter = filterOf(layout, key);
-  if (filter.ranges.size > 0 || leadingElements(declared.key, filter).length < filter.equal.size)
+  const { condition, named } = namedQueryOf(layout, 'key', key);
+  if (leadingValues(context, condition).length < named.fields.size)
     throw layout.error(
       'invalid-argument',
       `a watch takes values for leading fields of the key (${declared.key.join(', ')}), and then its options`,
     );
-  const watch = watchOf(store.watches, calls, pageRows, prefixOf(context, filter), options);
+  const watch = watchOf(store.watches, calls, pageRows, prefixOf(context, condition), options);
   const changeOf = ({ keyBytes, bytes, version }: KeyChange): RecordChange<Fields, string[]> => {
     const change = { key: layout.keyFields(declared.key, layout.placeOf(keyBytes as Buffer)), version };
     if (bytes === undefined) return { type: 'delete', ...change, record: undefined };
@@ -62,17 +61,15 @@ export function watchRecords(context: Context, key: unknown, options: unknown = 
 /** Implements `Query.live`: watches the records, and reads the page again after each change that can affect it. */
 export function livePages(
   context: Context,
-  filter: Filter,
-  plan: Plan,
+  query: Query,
   options: CallOptions = {},
 ): AsyncIterable<RecordPage<Fields>> {
-  return endable((ending) => followPage(context, filter, plan, options, ending));
+  return endable((ending) => followPage(context, query, options, ending));
 }
 
 async function* followPage(
   context: Context,
-  filter: Filter,
-  plan: Plan,
+  query: Query,
   options: CallOptions,
   ending: Ending,
 ): AsyncGenerator<RecordPage<Fields>, void> {
@@ -85,7 +82,7 @@ async function* followPage(
   const { signal } = nextCall();
   const request = pageRequestOf(options);
   const timeoutUs = options.timeoutMs === undefined ? undefined : nextCall().timeoutUs;
-  const keys = { key: prefixOf(context, filter), isPrefix: true };
+  const keys = { key: prefixOf(context, query.condition), isPrefix: true };
   let shown: Shown | undefined;
   while (!hasEnded()) {
     try {
@@ -93,11 +90,10 @@ async function* followPage(
       let isFirst = true;
       for await (const { changes } of store.watches.open(keys, { signal, timeoutUs, progress: true }).batches) {
         const before = shown;
-        if (!isFirst && before && !changes.some((change) => affects(context, change, before, request))) continue;
+        if (!isFirst && before && !changes.some((change) => affects(context, change, before))) continue;
         isFirst = false;
-        shown = await readPage(context, plan, request, nextCall);
-        if (before === undefined || differ(before, shown))
-          yield { records: shown.rows.map(recordOf), cursor: shown.cursor };
+        shown = await readShown(context, query, request, nextCall);
+        if (before === undefined || differ(before, shown)) yield recordPageOf(shown);
       }
     } catch (error) {
       if (hasEnded()) return;
@@ -108,35 +104,37 @@ async function* followPage(
   }
 }
 
-/** Returns the prefix of all records that can match a filter. */
-function prefixOf({ layout, declared }: Context, filter: Filter): Buffer {
-  return layout.keyAt(
-    layout.checkSize(RECORDS + leadingElements(declared.key, filter).join(''), 'the key', declared.key),
-  );
+/** Returns the prefix of all records that can match a condition. */
+function prefixOf(context: Context, condition: Condition): Buffer {
+  const { layout, declared } = context;
+  return layout.keyAt(layout.checkSize(RECORDS + leadingValues(context, condition).join(''), 'the key', declared.key));
 }
 
-function readPage(context: Context, plan: Plan, request: PageRequest, nextCall: () => Call): Promise<Shown> {
+function leadingValues({ declared }: Context, condition: Condition): string[] {
+  const values: string[] = [];
+  for (const field of declared.key) {
+    const [range, other] = restrictionOf(condition, { field, ignoreCase: false })?.ranges ?? [];
+    if (range?.isPoint !== true || other !== undefined) break;
+    values.push(range.start);
+  }
+  return values;
+}
+
+function readShown(context: Context, query: Query, request: PageRequest, nextCall: () => Call): Promise<Shown> {
   return inSnapshot(context, nextCall, async (view) => {
-    const page = await context.reader.page(view, plan, request);
+    const page = await runQuery(context, view, query, (scope, plan) => readPage(scope, plan, request));
     const keys = new Set(page.rows.map(({ key }) => packed(key)));
-    if (page.next) keys.add(packed(context.layout.keyAt(page.next.record)));
+    if (page.beyond) keys.add(packed(page.beyond.row.key));
     return { ...page, readTs: view.readTs, keys };
   });
 }
 
-function affects(
-  { layout }: Context,
-  { key, value, version }: Change,
-  shown: Shown,
-  { reverse }: PageRequest,
-): boolean {
+function affects({ layout }: Context, { key, value, version }: Change, shown: Shown): boolean {
   if (version <= shown.readTs) return false;
   if (shown.keys.has(packed(key))) return true;
-  const position = value && positionIn(layout, shown.selection, layout.placeOf(key), recordOf({ key, value }));
-  if (position === undefined) return false;
-  if (shown.next === undefined) return true;
-  const end = layout.placeOf(shown.next.row.key);
-  return reverse ? position > end : position < end;
+  const position = value && positionIn(shown.plan, layout.placeOf(key), recordOf({ key, value }));
+  const [low, high] = shown.window;
+  return position !== undefined && (low === undefined || position > low) && (high === undefined || position < high);
 }
 
 function differ(a: FoundPage, b: FoundPage): boolean {

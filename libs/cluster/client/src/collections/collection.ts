@@ -1,4 +1,4 @@
-import { ALL_RECORDS, checkCollection, checkName, type Definition, type Fields, HIGHEST, NULL } from '@synod/records';
+import { ALL_RECORDS, checkCollection, checkName, type Definition, EVERYTHING, type Fields } from '@synod/records';
 import { pause, UNLIMITED } from '@synod/runtime';
 import type {
   BuildOptions,
@@ -37,8 +37,8 @@ export class StoredCollection extends ScopedRecords implements Collection {
     this.name = context.layout.name;
   }
 
-  override find(index: string, where?: unknown): Query<Fields> {
-    return new StoredQuery(this.context, this.scope, index, where);
+  override find(first: unknown, second?: unknown): Query<Fields> {
+    return new StoredQuery(this.context, this.scope, first, second);
   }
 
   in(tx: unknown): ScopedRecords {
@@ -51,7 +51,7 @@ export class StoredCollection extends ScopedRecords implements Collection {
 
   async migrate(change: unknown, options?: BulkOptions): Promise<BulkProgress> {
     checkFunction(change, 'the change');
-    return updateMany(this.context, () => ALL_RECORDS, change, options);
+    return updateMany(this.context, ALL_RECORDS, change, options);
   }
 
   async ready(options?: BuildOptions): Promise<void> {
@@ -108,30 +108,28 @@ export class StoredCollection extends ScopedRecords implements Collection {
 
 class StoredQuery extends ScopedQuery implements Query<Fields> {
   live(options?: CallOptions): AsyncIterable<RecordPage<Fields>> {
-    return livePages(this.context, this.filter, this.plan, options);
+    return livePages(this.context, this.query, options);
   }
 
   async updateMany(change: unknown, options?: BulkOptions): Promise<BulkProgress> {
     this.refuseEmpty();
     this.warnIfOpen();
-    return updateMany(this.context, this.plan, change, options);
+    return updateMany(this.context, this.unsorted, change, options);
   }
 
   async deleteMany(options?: BulkOptions): Promise<BulkProgress> {
     this.refuseEmpty();
-    const { equal, ranges } = this.filter;
-    const selectsAll = equal.size === 0 && [...ranges.values()].every(([from, to]) => from === NULL && to === HIGHEST);
-    if (selectsAll && !flagOf(options, 'all'))
+    if (this.query.condition === EVERYTHING && !flagOf(options, 'all'))
       throw this.context.layout.error(
         'invalid-argument',
         'the query selects all records; pass all: true to delete them',
       );
     this.warnIfOpen();
-    return deleteMany(this.context, this.plan, options);
+    return deleteMany(this.context, this.unsorted, options);
   }
 
   private warnIfOpen(): void {
-    const { openField } = this.filter;
+    const openField = this.query.named?.openField;
     if (openField === undefined) return;
     const effect = 'so a bulk change has no limit on that side; leave the bound out if you mean that';
     warnOnce(this.context, `a bound of the field ${JSON.stringify(openField)} is undefined, ${effect}`);

@@ -1,4 +1,4 @@
-import type { OpenCollection } from '@synod/records';
+import { checkSameIndex, type OpenCollection, type Plan } from '@synod/records';
 import { SnapshotView, type StoreClient } from '@synod/routing';
 import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
 import type { RecordSchema } from '../api/collections';
@@ -29,6 +29,14 @@ export async function inSnapshot<T>(
 ): Promise<T> {
   const readTs = await store.timestamps.nextFor(nextCall());
   return store.holds.during(readTs, () => read(new SnapshotView(store.reader, readTs, nextCall)));
+}
+
+/** Checks the index of a query by name. Another process may have dropped it, and given its name to a different one. */
+export function asDeclared({ layout, declared }: Context, plan: Plan): Plan {
+  const index = plan.query.named && plan.sources[0]?.index;
+  const expected = index && declared.indexes.find(({ name }) => name === index.name);
+  if (index && expected) checkSameIndex(layout.name, index, expected);
+  return plan;
 }
 
 /** Warns once about a use that keeps its meaning, but is probably a mistake. */

@@ -1,46 +1,62 @@
 import {
-  type Definition,
-  describe,
+  type Condition,
+  EVERYTHING,
   type Fields,
-  filterOf,
-  isPlain,
+  isOperator,
   type Layout,
+  NULL,
+  type Plan,
+  queryOf,
+  readFirst,
   recordOf,
-  select,
-  type Selection,
-  uniqueIndexOf,
 } from '@synod/records';
 import type { Context } from './context';
-import { begin, pageRequestOf } from './options';
+import { begin } from './options';
 import type { Scope } from './scope';
 
-/** Implements `findOne`. Its argument may come straight from a request, so no value can stand for more than one record. */
-export function findOne(
-  context: Context,
-  scope: Scope,
-  values: unknown,
-  options?: object,
-): Promise<Fields | undefined> {
+/** Implements `findOne`. Its values may come straight from a request, so none of them can turn a look-up into a search. */
+export function findOne(context: Context, scope: Scope, given: unknown, options?: object): Promise<Fields | undefined> {
   const { layout, reader } = context;
   return scope.run(async () => {
     const call = begin(context, options);
-    checkValues(layout, values);
-    const filter = filterOf(layout, values);
-    const plan = (definition: Definition): Selection =>
-      select(layout, definition, uniqueIndexOf(layout, definition, [...filter.equal.keys()]), filter);
+    const query = queryOf(layout, given);
+    // Without an operator, the whole object may be a request's body.
+    const isFromProgram = query.condition !== EVERYTHING && [given, ...Object.values(given as Fields)].some(isOperator);
     const { view, close } = await scope.open(() => call);
-    const [row] = (await reader.page(view, plan, pageRequestOf({ limit: 1 })).finally(close)).rows;
+    const found = reader.run(view, query, (queryScope, plan) => {
+      for (const { isUnique, condition } of plan.sources) {
+        if (isUnique) continue;
+        refuseNull(layout, condition);
+        if (!isFromProgram) throw notUnique(layout, plan, Object.keys(given as Fields));
+      }
+      return readFirst(queryScope, plan, { reverse: false });
+    });
+    const row = await found.finally(close);
     return row && recordOf(row);
   });
 }
 
-function checkValues(layout: Layout, values: unknown): void {
-  if (!isPlain(values))
-    throw layout.error('invalid-argument', `findOne got ${describe(values)}: pass an object, such as { email }`);
-  for (const [field, value] of Object.entries(values)) {
-    // Many records may have null in a unique index.
-    if (value != null && !isPlain(value) && !Array.isArray(value)) continue;
-    const rule = 'findOne takes a text, number, bigint, boolean, Date or bytes';
-    throw layout.error('invalid-argument', `the field ${JSON.stringify(field)} is ${describe(value)}: ${rule}`);
-  }
+/** Many records may have null, even in a unique index. */
+function refuseNull(layout: Layout, condition: Condition): void {
+  if ('parts' in condition) for (const part of condition.parts) refuseNull(layout, part);
+  if (condition.kind !== 'values' || condition.ranges[0]?.start !== NULL) return;
+  const rule = 'findOne takes null only beside the values of a unique index; otherwise use find(…).first()';
+  throw layout.error('invalid-argument', `the field ${JSON.stringify(condition.field)} is null: ${rule}`);
+}
+
+function notUnique(layout: Layout, { definition: { key, indexes } }: Plan, given: readonly string[]): Error {
+  const unique = indexes.filter((index) => index.unique);
+  const unready = unique.find(
+    ({ state, fields }) => state === 'building' && fields.every((field) => given.includes(field)),
+  );
+  if (unready !== undefined)
+    return layout.error('failed-precondition', `the index ${unready.name} is being built; await ready() first`);
+  const known = [{ fields: key, where: undefined }, ...unique].map(
+    ({ fields, where }) => `{ ${fields.join(', ')} }${where === undefined ? '' : ` with ${where}`}`,
+  );
+  const problem = `no unique index has the fields ${JSON.stringify(given)}`;
+  return layout.error(
+    'failed-precondition',
+    `${problem}; findOne takes ${known.join(' or ')}, and find(…).first() any condition`,
+  );
 }

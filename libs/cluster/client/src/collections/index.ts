@@ -87,6 +87,10 @@ function contextOf(
   layout: Layout,
   { declared, schema }: Pick<Context, 'declared' | 'schema'>,
 ): Context {
-  const reader = new CollectionReader(layout, (definition) => checkSameKey(layout.name, definition, declared));
+  const reader = new CollectionReader(
+    layout,
+    (definition) => checkSameKey(layout.name, definition, declared),
+    (problem) => parts.calls.warnOnce(`collection ${layout.name}: ${problem}`),
+  );
   return { ...parts, layout, reader, declared, schema };
 }

@@ -1,11 +1,11 @@
 import { PAGE_RECORDS, type PageRequest } from '@synod/records';
 import { type Call, UNLIMITED } from '@synod/runtime';
-import { checkFields, checkFunction, checkInteger, checkText, wrong } from '../arguments';
+import { checkFields, checkFunction, checkInteger, checkText, invalid, wrong } from '../arguments';
 import type { ClientParts } from './context';
 
 export type Options = Readonly<Record<string, unknown>>;
 
-export const PAGE_OPTIONS = ['limit', 'reverse', 'after'];
+export const PAGE_OPTIONS = ['limit', 'reverse', 'after', 'before'];
 const PAGE_BYTES_MAX = 16 << 20;
 
 /**
@@ -34,14 +34,21 @@ export function flagOf(options: object | undefined, name: string): boolean {
 }
 
 export function pageRequestOf(options: object = {}): PageRequest {
-  const { limit = PAGE_RECORDS.default, after } = options as Options;
-  const cursor = after ?? '';
+  const { limit = PAGE_RECORDS.default } = options as Options;
   checkInteger(limit, 'limit', 1, PAGE_RECORDS.max);
-  checkText(cursor, 'after');
+  const [after, before] = [cursorIn(options, 'after'), cursorIn(options, 'before')];
+  if (after !== undefined && before !== undefined) throw invalid('a page takes after or before, not both');
   return {
     limit: limit as number,
     reverse: flagOf(options, 'reverse'),
-    cursor: cursor === '' ? undefined : cursor,
+    after,
+    before,
     bytesMax: PAGE_BYTES_MAX,
   };
+}
+
+function cursorIn(options: object, name: string): string | undefined {
+  const cursor = (options as Options)[name] ?? '';
+  checkText(cursor, name);
+  return cursor === '' ? undefined : cursor;
 }

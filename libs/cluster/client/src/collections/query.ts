@@ -1,61 +1,92 @@
 import type { Row } from '@synod/messages';
 import {
-  checkSameIndex,
-  type Definition,
+  aggregationOf,
+  countMatches,
+  Execution,
+  explain,
   type Fields,
-  type Filter,
-  filterOf,
+  type FoundPage,
+  type Match,
+  namedQueryOf,
+  naming,
+  type Plan,
+  planOf,
+  type Query,
+  queryOf,
+  type QueryScope,
+  readFirst,
+  readPage,
   recordOf,
   type RowView,
-  select,
-  type Selection,
+  totalsOf,
 } from '@synod/records';
+import type { QueryPlan } from '../api/queries';
 import type { RecordEntry, RecordPage, RecordQuery } from '../api/collections';
 import { checkInteger } from '../arguments';
 import { endable, type Ending } from '../iteration';
 import { expiresAtOf } from '../store/values';
-import { type Context, warnOnce } from './context';
+import { asDeclared, type Context, warnOnce } from './context';
 import { begin, beginSteps, PAGE_OPTIONS, flagOf, pageRequestOf } from './options';
 import type { Scope } from './scope';
 
+/** Number of records that a loop in a writing transaction reads ahead. Each is a possible conflict. */
+const TRANSACTION_BATCH = 128;
+
 /** Implements the reads of a query. */
 export class ScopedQuery implements RecordQuery<Fields> {
-  protected readonly filter: Filter;
+  protected readonly query: Query;
 
+  /** Takes the arguments of `find` in either form. */
   constructor(
     protected readonly context: Context,
     private readonly scope: Scope,
-    private readonly index: string,
-    where: unknown,
+    first: unknown,
+    second: unknown,
   ) {
-    if (typeof index !== 'string')
-      throw context.layout.error(
-        'invalid-argument',
-        'find takes the name of an index, or "key", and then the condition',
-      );
-    this.filter = filterOf(context.layout, where);
+    const { layout } = context;
+    this.query = typeof first === 'string' ? namedQueryOf(layout, first, second) : queryOf(layout, first, second);
   }
 
   page(options?: object): Promise<RecordPage<Fields>> {
     return this.read(options, PAGE_OPTIONS, async (view) => {
-      const { rows, cursor } = await this.context.reader.page(view, this.plan, pageRequestOf(options));
-      return { records: rows.map(recordOf), cursor };
+      const request = pageRequestOf(options);
+      return recordPageOf(
+        await runQuery(this.context, view, this.query, (scope, plan) => readPage(scope, plan, request)),
+      );
     });
   }
 
-  async first(options?: object): Promise<Fields | undefined> {
-    begin(this.context, options, ['reverse']);
-    this.refuseEmpty();
-    return (await this.page({ ...options, limit: 1 })).records[0];
+  first(options?: object): Promise<Fields | undefined> {
+    return this.read(options, ['reverse'], async (view) => {
+      this.refuseEmpty();
+      const reverse = flagOf(options, 'reverse');
+      const row = await runQuery(this.context, view, this.query, (scope, plan) => readFirst(scope, plan, { reverse }));
+      return row && recordOf(row);
+    });
   }
 
   count(options?: { readonly limit?: number | undefined }): Promise<number> {
-    const { reader } = this.context;
     return this.read(options, ['limit'], async (view) => {
       const limit = options?.limit ?? Infinity;
       if (limit !== Infinity) checkInteger(limit, 'limit', 1);
-      return reader.count(view, this.plan(await reader.definition(view)), limit);
+      return runQuery(this.context, view, this.unsorted, (scope, plan) => countMatches(scope, plan, limit));
     });
+  }
+
+  aggregate(options: object = {}): Promise<never[]> {
+    return this.read(options, ['by', 'sum', 'min', 'max'], async (view) => {
+      const aggregation = naming(this.context.layout.name, () => aggregationOf({ ...options }));
+      return runQuery(this.context, view, this.unsorted, (scope, plan) =>
+        totalsOf(scope, plan, aggregation),
+      ) as Promise<never[]>;
+    });
+  }
+
+  explain(options?: object): Promise<QueryPlan> {
+    const { layout, reader } = this.context;
+    return this.read(options, [], async (view) =>
+      explain(layout, planOf(layout, await reader.definition(view), this.query)),
+    );
   }
 
   entries(options?: object): AsyncIterable<RecordEntry<Fields>> {
@@ -74,20 +105,14 @@ export class ScopedQuery implements RecordQuery<Fields> {
     });
   }
 
-  /** Returns the rows of the query under a definition. */
-  protected readonly plan = (definition: Definition): Selection => {
-    const { layout, declared } = this.context;
-    const selection = select(layout, definition, this.index, this.filter);
-    if (this.filter.emptyField !== undefined) warnOnce(this.context, emptyText(this.filter.emptyField));
-    // Another process may have dropped the index, and given its name to a different one.
-    const expected = declared.indexes.find(({ name }) => name === this.index);
-    if (selection.index && expected) checkSameIndex(layout.name, selection.index, expected);
-    return selection;
-  };
+  /** Query for the calls whose result has no order. */
+  protected get unsorted(): Query {
+    return { ...this.query, sort: [] };
+  }
 
   /** Refuses the condition `{}`, which mostly comes from the body of a request. */
   protected refuseEmpty(): void {
-    const { emptyField } = this.filter;
+    const emptyField = this.query.named?.emptyField;
     if (emptyField !== undefined) throw this.context.layout.error('invalid-argument', emptyText(emptyField));
   }
 
@@ -109,21 +134,40 @@ export class ScopedQuery implements RecordQuery<Fields> {
     ending: Ending,
   ): AsyncGenerator<T, void> {
     const { context, scope } = this;
-    const { reader, pageRows: limit } = context;
     const nextCall = beginSteps(context, options, ['reverse']);
     const { view, close } = await scope.run(() => scope.open(() => ending.join(nextCall())));
     try {
-      const selection = await scope.run(async () => this.plan(await ending.race(reader.definition(view))));
-      const batches = reader.records(view, selection, { limit, reverse: flagOf(options, 'reverse') });
-      for (;;) {
-        const batch = await scope.run(() => ending.race(batches.next()));
-        if (batch.done === true) return;
-        for (const row of batch.value) yield convert(row);
-      }
+      const goal = { output: 'records', reverse: flagOf(options, 'reverse') } as const;
+      const wanted = view.isWritable === true ? Math.min(TRANSACTION_BATCH, context.pageRows) : context.pageRows;
+      const start = async (queryScope: QueryScope, plan: Plan): Promise<[Execution, Match[]]> => {
+        const execution = new Execution(queryScope, plan, goal);
+        return [execution, await execution.next(wanted)];
+      };
+      const [execution, first] = await scope.run(() => ending.race(runQuery(context, view, this.query, start)));
+      for (const { row } of first) yield convert(row);
+      while (execution.goesOn())
+        for (const { row } of await scope.run(() => ending.race(execution.next(wanted)))) yield convert(row);
     } finally {
       close?.();
     }
   }
+}
+
+/** Plans a query, and calls `work` as `CollectionReader.run` does. */
+export function runQuery<T>(
+  context: Context,
+  view: RowView,
+  query: Query,
+  work: (scope: QueryScope, plan: Plan) => Promise<T>,
+): Promise<T> {
+  const emptyField = query.named?.emptyField;
+  if (emptyField !== undefined) warnOnce(context, emptyText(emptyField));
+  return context.reader.run(view, query, (scope, plan) => work(scope, asDeclared(context, plan)));
+}
+
+export function recordPageOf({ rows, cursor, previous }: FoundPage): RecordPage<Fields> {
+  const records = rows.map(recordOf);
+  return previous === undefined ? { records, cursor } : { records, cursor, previous };
 }
 
 function emptyText(field: string): string {

@@ -45,8 +45,8 @@ export class ScopedRecords
     return findOne(this.context, this.scope, values, options);
   }
 
-  find(index: string, where?: unknown): RecordQuery<Fields> {
-    return new ScopedQuery(this.context, this.scope, index, where);
+  find(first: unknown, second?: unknown): RecordQuery<Fields> {
+    return new ScopedQuery(this.context, this.scope, first, second);
   }
 
   insert(record: unknown, options?: ExpiryOptions): Promise<Fields> {

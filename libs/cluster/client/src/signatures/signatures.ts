@@ -237,6 +237,8 @@ const queryReads = {
   page: lenient('options'),
   first: lenient('options'),
   count: lenient('options'),
+  aggregate: strict('options'),
+  explain: lenient('options'),
   entries: sync(lenient('options')),
   toArray: lenient('options'),
 };

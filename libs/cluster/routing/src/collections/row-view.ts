@@ -1,8 +1,8 @@
-import { BATCH_OPERATIONS_MAX, type Row } from '@synod/messages';
-import { packed, type RowView, type ViewRange } from '@synod/records';
+import { BATCH_OPERATIONS_MAX, collectionOf, type Row } from '@synod/messages';
+import type { RowView, ViewRange } from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import { grownLimit, isOverdue } from '../key-value/overdue';
+import { isOverdue } from '../key-value/overdue';
 import type { SnapshotReader } from '../transactions/snapshot-reader';
 import type { TransactionPage } from '../transactions/transaction';
 
@@ -11,8 +11,7 @@ const TIMEOUT_US = 30_000_000;
 
 /** Rows at one timestamp. Unlike a transaction it remembers no keys, so it can read any number. */
 export class SnapshotView implements RowView {
-  /** Rows that the shard has sent along with the last scan, by key. */
-  private readonly linked = new Map<string, Row>();
+  protected readonly hidesOverdue: boolean = false;
 
   constructor(
     private readonly reader: SnapshotReader,
@@ -21,8 +20,6 @@ export class SnapshotView implements RowView {
   ) {}
 
   read(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
-    const known = this.linked.size === 0 ? undefined : keys.map((key) => this.linked.get(packed(key)));
-    if (known?.includes(undefined) === false) return Promise.resolve(known);
     return readInParts(keys, async (part) => {
       const values = await this.reader.read(part, this.readTs, { call: this.nextCall(), timeoutUs: TIMEOUT_US });
       return values.map(
@@ -31,28 +28,26 @@ export class SnapshotView implements RowView {
     });
   }
 
-  async scan({ start, end, reverse, keysOnly, prefetch }: ViewRange, limit: number): Promise<TransactionPage> {
-    this.linked.clear();
-    const onLinked = prefetch === true ? (row: Row): unknown => this.linked.set(packed(row.key), row) : undefined;
-    const options = { reverse, keysOnly, onLinked, call: this.nextCall(), timeoutUs: TIMEOUT_US };
+  async scan({ start, end, reverse, keysOnly }: ViewRange, limit: number): Promise<TransactionPage> {
+    const options = { reverse, keysOnly, call: this.nextCall(), timeoutUs: TIMEOUT_US };
     const { rows, more } = await this.reader.scan({ start, end }, limit, this.readTs, options);
     return { rows, after: more ? rows.at(-1)?.key : undefined };
+  }
+
+  hides(row: Row): boolean {
+    return this.hidesOverdue && isOverdue(row, this.readTs);
+  }
+
+  delegate(key: Buffer, step: string): Promise<Buffer | undefined> {
+    const { readTs, hidesOverdue } = this;
+    const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
+    return this.reader.query(key, { collection: collectionOf(key) as string, readTs, step, hidesOverdue }, options);
   }
 }
 
 /** Rows for a query outside any snapshot or transaction. Such a query leaves out overdue records. */
 export class PresentView extends SnapshotView {
-  private hiddenCount = 0;
-
-  hides(row: Row): boolean {
-    if (!isOverdue(row, this.readTs)) return false;
-    this.hiddenCount++;
-    return true;
-  }
-
-  override scan(range: ViewRange, limit: number): Promise<TransactionPage> {
-    return super.scan(range, grownLimit(limit, this.hiddenCount));
-  }
+  protected override readonly hidesOverdue = true;
 }
 
 /** Reads keys together. A shard refuses a read whose answer is too large, so such a read is repeated in halves. */

@@ -133,7 +133,8 @@ export class MemoryCluster {
       if (request.kind === 'found-span') return this.foundSpan();
       const leader = this.leaders.get(request.shard);
       const shard = this.shards[request.shard];
-      if (leader === node && shard !== undefined) return shard.handle(request);
+      if (leader === node && shard !== undefined)
+        return request.kind === 'query' ? shard.query(request) : shard.handle(request);
       if (leader === undefined)
         throw new SynodError('not-leader', `shard ${request.shard} has no leader`, { reason: 'no-leader' });
       throw new SynodError('not-leader', `shard ${request.shard} is led by ${leader}`, {

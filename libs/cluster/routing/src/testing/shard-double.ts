@@ -8,6 +8,7 @@ import type {
   StorageResponse,
   WatchedKeys,
 } from '@synod/messages';
+import { decodeStep, Layout, type RowView, runStep } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import {
   isFinal,
@@ -49,6 +50,23 @@ export class ShardDouble {
     return response;
   }
 
+  /** Runs a step of a query on the rows of this shard alone. */
+  async query({ shard, collection, step, readTs }: Asked<'query'>): Promise<StorageResponse> {
+    const rowAt = (key: Buffer): Row | undefined => {
+      const { value, version } = this.at(key.toString('latin1'), readTs);
+      return value && { key, value, version };
+    };
+    const view: RowView = {
+      read: (keys) => Promise.resolve(keys.map(rowAt)),
+      scan: (range, limit) => {
+        const { rows, resume } = this.list({ kind: 'list', shard, otherShards: [], readTs, limit, ...range });
+        return Promise.resolve({ rows, after: resume && rows.at(-1)?.key });
+      },
+    };
+    const layout = new Layout(collection);
+    return { kind: 'queried', result: await runStep(view, layout, decodeStep(layout, step)) };
+  }
+
   private run(request: StorageRequest): StorageResponse {
     const { state } = this;
     switch (request.kind) {
@@ -68,6 +86,8 @@ export class ShardDouble {
       case 'hold':
       case 'raise-floor':
         throw new SynodError('unimplemented', 'the double forgets nothing');
+      case 'query':
+        throw new SynodError('unimplemented', 'the answer is asynchronous; call query');
       case 'list':
         return this.list(request);
       case 'changes': {
@@ -121,7 +141,7 @@ export class ShardDouble {
     return changes.sort((a, b) => Number(a.version - b.version));
   }
 
-  private list(request: Asked<'list'>): StorageResponse {
+  private list(request: Asked<'list'>): StorageResponse & { kind: 'listed' } {
     const { rows } = this.scan({ ...request, kind: 'scan', limit: Infinity });
     const { limit, reverse, otherShards } = request;
     const ordered = reverse ? rows.toReversed() : rows;

@@ -1,4 +1,5 @@
-import type { Row, ScanRange } from '@synod/messages';
+import type { RequestOf, Row, ScanRange } from '@synod/messages';
+import { UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { type ScanLimits, scanShards } from '../key-value/scan';
 import type { ShardRequestOptions, ShardRouter } from '../pipeline/shard-router';
@@ -20,6 +21,22 @@ export class SnapshotReader {
       router.send({ kind: 'read', shard, keys: own, readTs }, options),
     );
     return values;
+  }
+
+  /** Has the node that holds `key` run a step of a query. Returns undefined until the upgrade to such nodes is finalized. */
+  async query(
+    key: Buffer,
+    step: Omit<RequestOf<'query'>, 'kind' | 'shard'>,
+    options: ShardRequestOptions,
+  ): Promise<Buffer | undefined> {
+    const { router } = this;
+    await router.ready(options);
+    if (!router.routing.store.supports('queries')) return undefined;
+    // The node follows splits itself, so an outdated map costs only time.
+    const answer = await router.pages.run(options.call ?? UNLIMITED, () =>
+      router.send({ kind: 'query', shard: router.routing.shardOf(key), ...step }, options),
+    );
+    return answer.result;
   }
 
   /** Reads the first `limit` rows of a range, or fewer if the rows are large. */

@@ -1,3 +1,5 @@
+import { prefixEnd } from '@synod/runtime';
+import { collectionPrefix } from '../ordered-keys';
 import type { ScanRange } from '../ranges/scan-range';
 import type { CoordinatorRequest, CoordinatorResponse } from '../coordinator';
 import type { QueueRequest, QueueResponse } from '../dispatch';
@@ -14,6 +16,12 @@ type WithKeys = { readonly keys: object };
 
 const BY_KEYS: TouchedKeys<{ readonly keys: readonly Buffer[] }> = { reads: ({ keys }) => keys };
 const BY_RANGE: TouchedKeys<ScanRange> = { scans: (range) => [range] };
+const BY_COLLECTION: TouchedKeys<{ readonly collection: string }> = {
+  scans({ collection }) {
+    const start = collectionPrefix(collection);
+    return [{ start, end: prefixEnd(start) as Buffer }];
+  },
+};
 const BY_WATCHED_KEYS: TouchedKeys<{ readonly keys: WatchedKeys }> = {
   reads: ({ keys }) => (keys.isPrefix ? [] : [keys.key]),
   scans: ({ keys }) => (keys.isPrefix ? [watchedRange(keys)] : []),
@@ -51,6 +59,12 @@ export const STORAGE_REQUESTS = {
     // Before the upgrade, a sender reads forwards with `scan`.
     needs: ({ reverse }) => (reverse ? { feature: 'lists', name: 'a list in reverse' } : undefined),
     keys: BY_RANGE,
+  },
+  query: {
+    effect: 'read',
+    answers: ['queried'],
+    needs: () => ({ feature: 'queries', name: 'a query at a node' }),
+    keys: BY_COLLECTION,
   },
   survey: { effect: 'read', answers: ['surveyed'], keys: BY_RANGE },
   changes: {

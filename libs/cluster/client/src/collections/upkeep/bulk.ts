@@ -2,11 +2,10 @@ import type { Row } from '@synod/messages';
 import {
   atRecord,
   changeOf,
-  type Definition,
   type Edit,
   type Fields,
   jsonOf,
-  positionIn,
+  type Query,
   progressPlace,
   recordOf,
 } from '@synod/records';
@@ -21,7 +20,7 @@ import { allEnded } from '../writes/transaction-rows';
 import { type Decide, Decisions } from './decisions';
 import { Sweep, type SweepTask } from './sweep';
 
-interface BulkTask extends Pick<SweepTask, 'plan' | 'visitsOnce' | 'prepare' | 'isMistaken'> {
+interface BulkTask extends Pick<SweepTask, 'query' | 'visitsOnce' | 'prepare' | 'isMistaken'> {
   readonly decide: (row: Row) => ReturnType<Edit['decide']>;
 }
 
@@ -32,7 +31,7 @@ const BATCH_US = 500_000;
 
 export async function updateMany(
   context: Context,
-  plan: SweepTask['plan'],
+  query: Query,
   given: unknown,
   options: UpdateManyOptions = {},
 ): Promise<BulkProgress> {
@@ -57,11 +56,10 @@ export async function updateMany(
   };
   const decisions = new Decisions(context, decide, concurrency);
   const task: BulkTask = {
-    plan,
+    query,
     visitsOnce: true,
-    async prepare(rows, definition) {
-      const matching = stillMatching(context, plan, definition, rows);
-      return matching[await decisions.prepare(matching, Math.min(BATCH_US, Math.ceil(nextCall().timeoutUs / 4)))];
+    async prepare(rows) {
+      return rows[await decisions.prepare(rows, Math.min(BATCH_US, Math.ceil(nextCall().timeoutUs / 4)))];
     },
     decide: (row) => decisions.resultOf(row),
     isMistaken: () => mistake !== undefined,
@@ -73,12 +71,8 @@ export async function updateMany(
   return progress;
 }
 
-export function deleteMany(
-  context: Context,
-  plan: SweepTask['plan'],
-  options: BulkOptions = {},
-): Promise<BulkProgress> {
-  const task: BulkTask = { plan, decide: () => ({ draft: undefined }) };
+export function deleteMany(context: Context, query: Query, options: BulkOptions = {}): Promise<BulkProgress> {
+  const task: BulkTask = { query, decide: () => ({ draft: undefined }) };
   return editMany(context, task, beginSteps(context, options, OPTIONS), options);
 }
 
@@ -91,17 +85,6 @@ function strippedField(given: unknown, stored: Fields): string | undefined {
   return path && `the schema has no field ${JSON.stringify(path.join('.'))}`;
 }
 
-function stillMatching(
-  { layout }: Context,
-  plan: SweepTask['plan'],
-  definition: Definition,
-  rows: readonly Row[],
-): readonly Row[] {
-  const selection = plan(definition);
-  if (selection.index === undefined) return rows;
-  return rows.filter((row) => positionIn(layout, selection, layout.placeOf(row.key), recordOf(row)) !== undefined);
-}
-
 async function editMany(
   context: Context,
   task: BulkTask,
@@ -112,8 +95,8 @@ async function editMany(
     checkText(id, 'id');
     bytesOf(id, 'id', ID_BYTES_MAX);
   }
-  const visit: SweepTask['visit'] = async (tx, rows, definition) => {
-    const edits = stillMatching(context, task.plan, definition, rows).map(async (row) => {
+  const visit: SweepTask['visit'] = async (tx, rows) => {
+    const edits = rows.map(async (row) => {
       try {
         return await tx.edit({ place: context.layout.placeOf(row.key), decide: () => task.decide(row) });
       } catch (error) {

@@ -49,7 +49,7 @@ async function build(
       throw vanished(context, index.name);
   }
   const task: SweepTask = {
-    plan: () => ALL_RECORDS,
+    query: ALL_RECORDS,
     progressAt: indexPlace(index.id),
     onProgress: ({ visited }) => onProgress?.({ index: index.name, visited }),
     async visit(tx, rows, definition) {

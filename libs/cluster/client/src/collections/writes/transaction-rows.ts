@@ -38,11 +38,7 @@ export class TransactionRows {
     return {
       isWritable: true,
       read: (keys) => this.read(keys),
-      scan: async (range, limit) => {
-        if (range.isUnique !== true) return this.tx.scan({ ...range, limit }, own);
-        // A transaction may read far more keys than ranges. The commit checks a missing key too.
-        return { rows: (await this.read([range.start])).filter((row) => row !== undefined), after: undefined };
-      },
+      scan: (range, limit) => this.tx.scan({ ...range, limit }, own),
     };
   }
 

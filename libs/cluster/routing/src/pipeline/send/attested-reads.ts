@@ -5,7 +5,7 @@ import type { ClientPorts } from '../../ports';
 import { Attesters } from './attesters';
 import type { Routing } from '../../routing/routing';
 
-export type ReadRequest = RequestOf<'get' | 'read' | 'list' | 'changes'>;
+export type ReadRequest = RequestOf<'get' | 'read' | 'list' | 'query' | 'changes'>;
 type Answer = AnswerTo<ReadRequest>;
 type Attested = AnswerTo<'attest'>;
 
@@ -31,7 +31,7 @@ const MEASURE_PAUSE = { usMax: 1_000_000, roundTrips: 8 } as const;
 export function wantsAttester(request: StorageRequest): request is ReadRequest {
   // The watch of one shard asks only for a change that the shard has announced, which needs no confirmation at all.
   if (request.kind === 'changes') return request.otherShards.length > 0 && request.throughTs > 0n;
-  return request.kind === 'get' || request.kind === 'read' || request.kind === 'list';
+  return request.kind === 'get' || request.kind === 'read' || request.kind === 'list' || request.kind === 'query';
 }
 
 /**
@@ -154,8 +154,9 @@ export class AttestedReads {
       answer = await this.send(read, read.request);
       break;
     }
-    // The answer to a watch may have needed no quorum.
-    if (request.kind !== 'changes') this.attesters.roundTrip.record(sentUs, this.ports.clock.monotonicUs());
+    // The answer to a watch may have needed no quorum, and that to a query much work.
+    if (request.kind === 'query') this.measure(request.shard);
+    else if (request.kind !== 'changes') this.attesters.roundTrip.record(sentUs, this.ports.clock.monotonicUs());
     return answer;
   }
 
@@ -174,6 +175,6 @@ function withAttester(request: ReadRequest): ReadRequest {
 }
 
 function leadsIn(answer: Answer): readonly (Lead & { readonly shard?: ShardId })[] {
-  if (answer.kind === 'listed' || answer.kind === 'changes') return answer.leads ?? [];
+  if (answer.kind === 'listed' || answer.kind === 'queried' || answer.kind === 'changes') return answer.leads ?? [];
   return answer.lead === undefined ? [] : [answer.lead];
 }

@@ -1,0 +1,179 @@
+// The planner is a pure function of a query and the indexes. It keeps no statistics, so a test with ten records gets the plan of
+// production. Invariant `indexes-never-change-results`: every plan of a query has the same records, and with `sort` the same order.
+// Source: the rule-based planner in Chrysafis et al., "FoundationDB Record Layer", SIGMOD 2019.
+import { type Condition, conjunctsOf, testsOf } from '../conditions/condition';
+import { implies, restrictionOf } from '../conditions/implication';
+import { type Definition, type Index, whereOf } from '../definition';
+import type { Layout } from '../layout';
+import { type NamedRange, resolveNamed } from './named-query';
+import type { Query } from './query';
+import { hasPoints, onlyValueOf, type OrderColumn, type Source, type SourceNeeds, sourceOf } from './source';
+
+export interface Plan {
+  readonly definition: Definition;
+  readonly query: Query;
+  readonly choice: Choice;
+  /** One source, or one for each branch of an `anyOf`. A record counts for the first source whose condition it matches. */
+  readonly sources: readonly Source[];
+  /** Fields of `sort`, and then the other fields of the key. If it is empty, the records come as the sources list them. */
+  readonly order: readonly OrderColumn[];
+  /** Number of leading fields of `order` that all sources follow. Records that are equal in these form a group, which is sorted in memory. */
+  readonly presortedCount: number;
+  readonly namedRange?: NamedRange;
+}
+
+/**
+ * Decisions of the planner, from which the rest of a plan follows. The first number counts from 1 to the `anyOf` that is split, or is 0.
+ * The others are the ids of the sources' indexes, with 0 for the key.
+ */
+export type Choice = readonly number[];
+
+/**
+ * Returns the best plan of a query.
+ * @throws {SynodError} if the query names an index: `not-found` without it; `failed-precondition` while it is built; `invalid-argument` if
+ * it cannot answer
+ */
+export function planOf(layout: Layout, definition: Definition, query: Query): Plan {
+  if (query.index !== undefined) return planWithIndex(layout, definition, query, query.index);
+  const indexes = [undefined, ...definition.indexes.filter(({ state }) => state === 'ready')];
+  const order = orderOf(definition, query);
+  const plans = splitsOf(query.condition).map((branches, split) => {
+    const needs = { key: definition.key, order, sourceCount: branches.length };
+    return assemble(
+      definition,
+      query,
+      order,
+      split,
+      branches.map((branch) => bestSource(indexes, branch, needs)),
+    );
+  });
+  // A union is as good as its worst branch.
+  return bestOf(plans, ({ sources }) => sources.map(rankOf).reduce((a, b) => (isBetter(a, b) ? b : a)));
+}
+
+/** Returns the plan for a choice that another process or an earlier call has made; undefined if it does not fit the query or the indexes. */
+export function chosenPlan(definition: Definition, query: Query, [split = 0, ...ids]: Choice): Plan | undefined {
+  const branches = splitsOf(query.condition)[split];
+  if (branches?.length !== ids.length) return undefined;
+  const needs = { key: definition.key, order: orderOf(definition, query), sourceCount: ids.length };
+  const sources = branches.flatMap((branch, at) => {
+    const index = definition.indexes.find(({ id, state }) => id === ids[at] && state === 'ready');
+    return (index?.id ?? 0) === ids[at] && implies(branch, whereOf(index)) ? sourceOf(index, branch, needs) : [];
+  });
+  return sources.length < ids.length ? undefined : assemble(definition, query, needs.order, split, sources);
+}
+
+export function hasFilter({ filter }: Source): boolean {
+  return conjunctsOf(filter).length > 0;
+}
+
+export function sortsInMemory({ order, presortedCount }: Plan): boolean {
+  return presortedCount < order.length;
+}
+
+/** Reports whether a plan without `sort` lists its records by their keys, so that no update can move one. */
+export function keepsPositions({ sources }: Plan): boolean {
+  const isFixed = ({ index, columns }: Source): boolean =>
+    columns.slice(0, index?.fields.length ?? 0).every((column) => onlyValueOf(column) !== undefined);
+  return sources.length === 1 && sources.every(isFixed);
+}
+
+/** Returns the merits of a source, the most important first. docs/queries.md lists them. */
+function rankOf(source: Source): number[] {
+  const used = source.columns.slice(0, source.depth);
+  const last = used.at(-1)?.restriction?.kind;
+  const pinned = [...used.filter(hasPoints), ...testsOf(whereOf(source.index))];
+  return [
+    Number(source.isUnique),
+    new Set(used.filter(hasPoints).map(({ field }) => field)).size,
+    Number(last === 'ranges'),
+    source.presorted.length,
+    new Set(pinned.map(({ field }) => field)).size + Number(last === 'exclusion'),
+    Number(!hasFilter(source)),
+    -source.rangeCount,
+  ];
+}
+
+function bestSource(indexes: readonly (Index | undefined)[], condition: Condition, needs: SourceNeeds): Source {
+  const usable = indexes.filter((index) => implies(condition, whereOf(index)));
+  return bestOf(
+    usable.map((index) => sourceOf(index, condition, needs)),
+    rankOf,
+  );
+}
+
+/** Returns the first of the candidates with the highest rank. */
+function bestOf<T>(candidates: readonly T[], rank: (candidate: T) => number[]): T {
+  if (candidates.length === 1) return candidates[0] as T;
+  const ranked = candidates.map((candidate) => ({ candidate, merits: rank(candidate) }));
+  return ranked.reduce((best, next) => (isBetter(next.merits, best.merits) ? next : best)).candidate;
+}
+
+function isBetter(a: readonly number[], b: readonly number[]): boolean {
+  const at = a.findIndex((merit, index) => merit !== b[index]);
+  return at >= 0 && (a[at] as number) > (b[at] as number);
+}
+
+/** Returns the ways to divide a condition among sources: as a whole, and by the branches of each `anyOf` at its top. */
+function splitsOf(condition: Condition): (readonly Condition[])[] {
+  const parts = conjunctsOf(condition);
+  const splits = [[condition]];
+  for (const split of parts) {
+    if (split.kind !== 'any' || split.parts.length === 0) continue;
+    const others = parts.filter((part) => part !== split);
+    splits.push(split.parts.map((branch) => ({ kind: 'all', parts: [...others, ...conjunctsOf(branch)] })));
+  }
+  return splits;
+}
+
+function orderOf({ key }: Definition, { condition, sort }: Query): OrderColumn[] {
+  const isDescending = sort.at(-1)?.isDescending;
+  if (isDescending === undefined) return [];
+  const fields = [
+    ...sort,
+    ...key.filter((name) => !sort.some(({ field }) => field === name)).map((field) => ({ field, isDescending })),
+  ];
+  // No two records are equal in all fields of the key, so later fields never count.
+  return fields
+    .slice(0, fields.findLastIndex(({ field }) => key.includes(field)) + 1)
+    .map(({ field, isDescending }) => {
+      return {
+        field,
+        isDescending,
+        ignoreCase: false,
+        restriction: restrictionOf(condition, { field, ignoreCase: false }),
+      };
+    });
+}
+
+function assemble(
+  definition: Definition,
+  query: Query,
+  order: readonly OrderColumn[],
+  split: number,
+  sources: readonly Source[],
+): Plan {
+  const choice = [split, ...sources.map(({ index }) => index?.id ?? 0)];
+  const presortedCount = Math.min(...sources.map(({ presorted }) => presorted.length));
+  return { definition, query, choice, sources, order, presortedCount };
+}
+
+function planWithIndex(layout: Layout, definition: Definition, query: Query, name: string): Plan {
+  const index = name === 'key' ? undefined : readyIndex(layout, definition, name);
+  const named = query.named && resolveNamed(layout, definition, index, query.named);
+  const plan = chosenPlan(definition, named ? { ...query, condition: named.condition } : query, [0, index?.id ?? 0]);
+  if (plan !== undefined) return named ? { ...plan, namedRange: named.range } : plan;
+  throw layout.error(
+    'invalid-argument',
+    `the index ${name} has only the records that match ${index?.where}: add that to the condition`,
+  );
+}
+
+function readyIndex(layout: Layout, { indexes }: Definition, name: string): Index {
+  const index = indexes.find((each) => each.name === name);
+  if (index?.state === 'ready') return index;
+  if (index !== undefined)
+    throw layout.error('failed-precondition', `the index ${name} is being built; await ready() first`);
+  const names = ['key', ...indexes.map((each) => each.name)].join(', ');
+  throw layout.error('not-found', `there is no index ${JSON.stringify(name)}; its indexes are ${names}`);
+}

@@ -1,0 +1,91 @@
+import { type Condition, EVERYTHING } from '../conditions/condition';
+import { checkFieldName, conditionOf } from '../conditions/operators';
+import { describe, naming, QueryError } from '../field-error';
+import type { Layout } from '../layout';
+import { isPlain } from '../record-json';
+
+/** Checked arguments of `find`. */
+export interface Query {
+  readonly condition: Condition;
+  /** Empty if any order will do. */
+  readonly sort: readonly SortField[];
+  /** Fields to return; undefined for all. */
+  readonly select?: readonly string[] | undefined;
+  /** Whether the query may examine and sort any number of records. */
+  readonly scan: boolean;
+  /** Name of the index to read, or `key`; undefined to let the planner choose. */
+  readonly index?: string | undefined;
+  /** Present for the form `find(index, values)`. */
+  readonly named?: NamedForm;
+}
+
+export interface SortField {
+  readonly field: string;
+  readonly isDescending: boolean;
+}
+
+export interface NamedForm {
+  /** Condition of each given field. A range without bounds has `EVERYTHING`. */
+  readonly fields: ReadonlyMap<string, Condition>;
+  /** Field whose condition is `{}`, if there is one. */
+  readonly emptyField?: string | undefined;
+  /** Field with a bound that is undefined, if there is one. */
+  readonly openField?: string | undefined;
+}
+
+/** Query for all records, in the order of their keys. */
+export const ALL_RECORDS: Query = {
+  condition: EVERYTHING,
+  sort: [],
+  scan: true,
+  index: 'key',
+  named: { fields: new Map() },
+};
+
+const SORT_FIELDS_MAX = 16;
+const LISTED_FIELDS_MAX = 256;
+
+/** Checks and encodes the arguments of `find(condition, options)`. */
+export function queryOf(layout: Layout, where: unknown, options: unknown = {}): Query {
+  return naming(layout.name, () => {
+    const condition = conditionOf(where);
+    if (!isPlain(options)) throw new QueryError(`the options of find are ${describe(options)}: pass an object`);
+    const { sort = {}, select, scan = false, index, ...others } = options;
+    const [other] = Object.keys(others);
+    if (other !== undefined) {
+      const advice =
+        'it takes sort, select, scan and index; pass a limit or a cursor to the next call, as in page({ limit })';
+      throw new QueryError(`find has no option ${JSON.stringify(other)}: ${advice}`);
+    }
+    if (typeof scan !== 'boolean') throw new QueryError(`scan is ${describe(scan)}: pass true or false`);
+    if (index !== undefined && typeof index !== 'string')
+      throw new QueryError(`index is ${describe(index)}: pass a name`);
+    return { condition, sort: sortOf(sort), select: select === undefined ? undefined : selectOf(select), scan, index };
+  });
+}
+
+/** Checks an option that lists fields, and returns a copy. */
+export function fieldsOf(given: unknown, option: string): string[] {
+  if (!Array.isArray(given) || given.length > LISTED_FIELDS_MAX)
+    throw new QueryError(`${option} takes an array of up to ${LISTED_FIELDS_MAX} field names`);
+  for (const field of given) checkFieldName(field, option);
+  return [...new Set(given as string[])];
+}
+
+function sortOf(given: unknown): SortField[] {
+  const example = "as in { createdAt: 'desc' }";
+  if (!isPlain(given) || Object.keys(given).length > SORT_FIELDS_MAX)
+    throw new QueryError(`sort takes an object with up to ${SORT_FIELDS_MAX} fields, ${example}`);
+  return Object.entries(given).map(([field, direction]) => {
+    checkFieldName(field, 'sort');
+    if (direction === 'asc' || direction === 'desc') return { field, isDescending: direction === 'desc' };
+    throw new QueryError(`sort needs 'asc' or 'desc' for the field ${JSON.stringify(field)}, ${example}`);
+  });
+}
+
+function selectOf(given: unknown): string[] {
+  const fields = fieldsOf(given, 'select');
+  const nested = fields.find((field) => field.includes('.'));
+  if (nested === undefined) return fields;
+  throw new QueryError(`select names ${JSON.stringify(nested)}: it takes only fields at the top of a record`);
+}

@@ -1,0 +1,122 @@
+// A run is a list of ranges whose rows come in the order of their groups. A plan is read by merging its runs: by group, and within a
+// group one run after the other.
+import { KEY_BYTES_MAX } from '@synod/messages';
+import { EVERY_VALUE, type Range } from '../conditions/ranges';
+import type { Layout, Place } from '../layout';
+import { HIGHEST, NULL, type Packed } from '../tuple';
+import { type Plan, sortsInMemory } from './planner';
+import { groupElements, headOf, type Position } from './positions';
+import { type Column, firstLike, rangesOf, RUNS_MAX, type Source } from './source';
+
+export interface Run {
+  readonly number: number;
+  readonly source: Source;
+  readonly sourceNumber: number;
+  /** Whether the run is read from its last row. */
+  readonly reverse: boolean;
+  /** Places to read, in the order of reading. */
+  readonly ranges: readonly Range[];
+}
+
+/** Row after which a merge goes on. A `run` below or above all numbers stands for an end of the group. */
+export interface Mark {
+  readonly group: Position;
+  readonly run: number;
+  readonly place: Place;
+}
+
+export interface Course {
+  readonly reverse: boolean;
+  readonly after: Mark | undefined;
+}
+
+/** Returns the runs that have ranges left after a mark. A run in a unique index may still begin with one row that is not after it. */
+export function runsOf(layout: Layout, plan: Plan, course: Course): Run[] {
+  const runs: Run[] = [];
+  const group = course.after && groupElements(plan, course.after.group);
+  const lengthMax = KEY_BYTES_MAX - layout.prefix.length;
+  // No key lies between a bound that is too long and this short form.
+  const shortened = (bound: Place): Place => (bound.length > lengthMax ? `${bound.slice(0, lengthMax)}\0` : bound);
+  for (const [sourceNumber, source] of plan.sources.entries()) {
+    for (const lead of combinationsOf(source.columns.slice(0, source.splitDepth))) {
+      const ranges: Range[] = [];
+      const run = {
+        number: runs.length,
+        source,
+        sourceNumber,
+        reverse: source.isDescending !== course.reverse,
+        ranges,
+      };
+      const bound = group && resumeAt(plan, run, lead, group, course);
+      for (const range of placesOf(source, lead)) {
+        const start = bound !== undefined && !run.reverse && bound > range.start ? bound : range.start;
+        const end = bound !== undefined && run.reverse && bound < range.end ? bound : range.end;
+        const rest = { start: shortened(start), end: shortened(end), isPoint: range.isPoint };
+        if (rest.start < rest.end && (!range.isPoint || start === range.start)) ranges.push(rest);
+      }
+      if (run.reverse) ranges.reverse();
+      runs.push(run);
+    }
+  }
+  return runs.filter(({ ranges }) => ranges.length > 0);
+}
+
+/** Returns the mark from which a plan finds all records after a position. A group that is sorted in memory is read again. */
+export function markAt(plan: Plan, position: Position, { reverse }: Pick<Course, 'reverse'>): Mark {
+  if (plan.order.length > 0) {
+    const group = position.slice(0, groupElements(plan, position).join('').length);
+    return { group, run: sortsInMemory(plan) === reverse ? RUNS_MAX : -1, place: '' };
+  }
+  if (plan.sources.length === 1) return { group: '', run: 0, place: position };
+  return { group: '', run: position.charCodeAt(0), place: position.slice(1) };
+}
+
+/**
+ * Returns the ranges of places that a source reads.
+ * @param lead values to which its first columns are confined
+ */
+export function placesOf(source: Source, lead: readonly Range[] = []): Range[] {
+  const { index, columns, depth } = source;
+  const isWhole = index === undefined ? depth === columns.length : index.unique && depth === index.fields.length;
+  return combinationsOf(columns.slice(lead.length, depth), lead).map((parts) => {
+    const base = parts.slice(0, -1).reduce((place, { start }) => place + start, headOf(source));
+    const { start, end, isPoint } = parts.at(-1) ?? EVERY_VALUE;
+    return {
+      start: base + start,
+      end: base + end,
+      isPoint: isWhole && isPoint && parts.every((part) => part.start !== NULL),
+    };
+  });
+}
+
+function combinationsOf(columns: readonly Column[], lead: readonly Range[] = []): (readonly Range[])[] {
+  let combinations = [lead];
+  for (const column of columns)
+    combinations = combinations.flatMap((parts) => rangesOf(column).map((range) => [...parts, range]));
+  return combinations;
+}
+
+/** Returns the place at which the rest of a run starts, or at which it ends if the run is read in reverse. */
+function resumeAt(plan: Plan, run: Run, lead: readonly Range[], group: readonly Packed[], course: Course): Place {
+  const { index, columns, presorted } = run.source;
+  const after = course.after as Mark;
+  if (run.number === after.run) return run.reverse ? after.place : `${after.place}\0`;
+  /** Values of the columns in the rows that are level with the mark. */
+  const values = lead.map(({ start }) => start);
+  let includesLevel = run.number > after.run !== course.reverse;
+  for (const [at, element] of group.entries()) {
+    const origin = presorted[at] as number | Packed;
+    const own = typeof origin === 'number' ? (values[origin] ??= element) : origin;
+    if (own === element) continue;
+    includesLevel = own > element === (plan.order[at]?.isDescending === course.reverse);
+    break;
+  }
+  const prefix = Array.from(values, (_, at) => values[firstLike(columns, columns[at] as Column)]);
+  if (
+    index?.unique === true &&
+    prefix.length > index.fields.length &&
+    !prefix.slice(0, index.fields.length).includes(NULL)
+  )
+    [prefix.length, includesLevel] = [index.fields.length, true];
+  return headOf(run.source) + prefix.join('') + (includesLevel === run.reverse ? HIGHEST : '');
+}

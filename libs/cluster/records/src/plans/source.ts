@@ -1,0 +1,148 @@
+import { type Condition, conjunctsOf } from '../conditions/condition';
+import type { ComparedField } from '../conditions/field-values';
+import { implies, type Restriction, restrictionOf } from '../conditions/implication';
+import { liesWithin, type Range } from '../conditions/ranges';
+import { type Index, whereOf } from '../definition';
+import { NULL, type Packed } from '../tuple';
+import type { SortField } from './query';
+
+/** Field by which rows or results sort. If it is an array, its lowest element within the restriction stands for the record. */
+export interface Column extends ComparedField {
+  readonly restriction: Restriction | undefined;
+}
+
+export type OrderColumn = Column & SortField;
+
+/** Way to read the records that match a condition from one index. */
+export interface Source extends Presorting {
+  /** Undefined if the rows are the records themselves. */
+  readonly index: Index | undefined;
+  readonly condition: Condition;
+  /** Fields of the index, and then those of the key. */
+  readonly columns: readonly Column[];
+  /** Number of leading columns that narrow the ranges. All but the last have only points. */
+  readonly depth: number;
+  readonly rangeCount: number;
+  /** Whether each range holds at most one row. */
+  readonly isUnique: boolean;
+  /** Part of the condition that the ranges leave open. */
+  readonly filter: Condition;
+}
+
+/** Share of a query's order that an index provides. */
+interface Presorting {
+  /** Number of leading columns for each of whose values the index is read as a run of its own. The runs are merged. */
+  readonly splitDepth: number;
+  /** For each leading field of the order that a run follows: the number of its column, or its only possible value. */
+  readonly presorted: readonly (number | Packed)[];
+  /** Whether the order needs the index from its end. */
+  readonly isDescending: boolean;
+}
+
+export interface SourceNeeds {
+  readonly key: readonly string[];
+  readonly order: readonly OrderColumn[];
+  /** Number of sources that share the limits of a plan. */
+  readonly sourceCount: number;
+}
+
+/** Number of ranges of a plan above which a further field is filtered instead. */
+const RANGES_MAX = 10_000;
+/** Number of runs that a plan merges. Each costs a read for every page. */
+export const RUNS_MAX = 1_000;
+
+/** The caller must have checked that the condition implies the index's own. */
+export function sourceOf(index: Index | undefined, condition: Condition, needs: SourceNeeds): Source {
+  const ownCount = index?.fields.length ?? 0;
+  const columns = [...(index?.fields ?? []), ...needs.key].map((field, at) => {
+    const ignoreCase = at < ownCount && index?.ignoreCase?.includes(field) === true;
+    return { field, ignoreCase, restriction: restrictionOf(condition, { field, ignoreCase }) };
+  });
+  // The entries of a unique index lack the key.
+  const placed = index?.unique === true ? columns.slice(0, ownCount) : columns;
+  const used = narrowingColumns(placed, RANGES_MAX / needs.sourceCount);
+  const isOpen = (part: Condition): boolean =>
+    !used.some(({ restriction }) => restriction?.settles === part) &&
+    (index?.where === undefined || !implies(whereOf(index), part));
+  const points = used.filter(hasPoints);
+  return {
+    index,
+    condition,
+    columns,
+    depth: used.length,
+    rangeCount: used.reduce((count, column) => count * rangesOf(column).length, 1),
+    isUnique:
+      index?.unique !== false &&
+      points.length === placed.length &&
+      points.every((column) => rangesOf(column)[0]?.start !== NULL),
+    filter: { kind: 'all', parts: conjunctsOf(condition).filter(isOpen) },
+    ...bestPresorting(columns, points, needs),
+  };
+}
+
+export function hasPoints({ restriction }: Column): boolean {
+  return restriction?.kind === 'points';
+}
+
+export function rangesOf({ restriction }: Column): readonly Range[] {
+  return restriction?.ranges ?? [];
+}
+
+/** Returns the value of a column that can have only one. */
+export function onlyValueOf(column: Column): Packed | undefined {
+  return hasPoints(column) && rangesOf(column).length === 1 ? rangesOf(column)[0]?.start : undefined;
+}
+
+/** Returns the number of the first column that has the same values as a given one. An index often repeats a field of the key. */
+export function firstLike(columns: readonly Column[], { field, ignoreCase }: ComparedField): number {
+  return columns.findIndex((other) => other.field === field && other.ignoreCase === ignoreCase);
+}
+
+function narrowingColumns(columns: readonly Column[], rangesMax: number): Column[] {
+  const used: Column[] = [];
+  let count = 1;
+  for (const column of columns) {
+    count *= rangesOf(column).length;
+    const isRepeated = firstLike(used, column) >= 0 && onlyValueOf(column) === undefined;
+    if (column.restriction === undefined || count > rangesMax || isRepeated) break;
+    used.push(column);
+    if (!hasPoints(column)) break;
+  }
+  return used;
+}
+
+function bestPresorting(columns: readonly Column[], points: readonly Column[], needs: SourceNeeds): Presorting {
+  let best = presortingOf(columns, 0, needs);
+  let runCount = needs.sourceCount;
+  for (const [at, column] of points.entries()) {
+    runCount *= rangesOf(column).length;
+    if (runCount > RUNS_MAX || best.presorted.length === needs.order.length) break;
+    const next = presortingOf(columns, at + 1, needs);
+    if (next.presorted.length > best.presorted.length) best = next;
+  }
+  return best;
+}
+
+function presortingOf(columns: readonly Column[], splitDepth: number, { key, order }: SourceNeeds): Presorting {
+  const presorted: (number | Packed)[] = [];
+  let isDescending: boolean | undefined;
+  let next = splitDepth;
+  for (const wanted of order) {
+    while (next < columns.length && firstLike(columns, columns[next] as Column) < next) next++;
+    const at = firstLike(columns, wanted);
+    const fits = at >= 0 && (key.includes(wanted.field) || picksSameElement(columns[at] as Column, wanted));
+    const only = onlyValueOf(wanted);
+    if (fits && at < splitDepth) presorted.push(at);
+    else if (fits && at === next && (isDescending ??= wanted.isDescending) === wanted.isDescending)
+      presorted.push(next++);
+    else if (only !== undefined) presorted.push(only);
+    else break;
+  }
+  return { splitDepth, presorted, isDescending: isDescending ?? false };
+}
+
+/** A branch of `anyOf` may restrict a field further than the whole condition does. It would list an array at another element. */
+function picksSameElement({ restriction: a }: Column, { restriction: b }: Column): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  return liesWithin(a.ranges, b.ranges) && liesWithin(b.ranges, a.ranges);
+}

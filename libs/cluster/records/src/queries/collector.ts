@@ -1,0 +1,97 @@
+import type { Row } from '@synod/messages';
+import { FieldError, QueryError } from '../field-error';
+import { type Layout, recordOf } from '../layout';
+import { type Plan, sortsInMemory } from '../plans/planner';
+import { sortedPosition, unsortedPosition } from '../plans/positions';
+import { type Fields, stringifyRecord } from '../record-json';
+import type { Entry } from './merged-entries';
+import { type Goal, type Match, sizeOf, sortMatches } from './step';
+import { Totals } from './totals';
+
+/** Size of the results at which a step ends. */
+const RESULT_BYTES = 2 << 20;
+const EMPTY = Buffer.alloc(0);
+
+/** Turns the matching records of one step into its results. */
+export class Collector {
+  readonly matches: Match[] = [];
+  readonly totals: Totals | undefined;
+  count = 0;
+  /** Numbers of records in the latest and in the largest group that is sorted in memory. */
+  readonly sorted = { latest: 0, largest: 0 };
+  private group = '';
+  private bytes = 0;
+
+  constructor(
+    private readonly layout: Layout,
+    private readonly plan: Plan,
+    private readonly goal: Goal,
+  ) {
+    this.totals = typeof goal.output === 'object' ? new Totals(goal.output, 3 * RESULT_BYTES) : undefined;
+  }
+
+  get isFull(): boolean {
+    return (this.totals?.bytes ?? this.bytes) >= RESULT_BYTES;
+  }
+
+  /** @param parsed the record, if the caller has parsed it already */
+  add(entry: Entry, row: Row, parsed: Fields | undefined): void {
+    const { layout, plan, goal } = this;
+    if (sortsInMemory(plan)) return this.addUnsorted(entry, row, parsed ?? recordOf(row));
+    this.count++;
+    if (this.totals !== undefined) return this.addToTotals(this.totals, row, parsed ?? recordOf(row));
+    if (goal.output === 'count') return;
+    const position =
+      plan.order.length > 0
+        ? entry.group
+        : unsortedPosition(plan, entry.run.sourceNumber, layout.placeOf(entry.row.key));
+    this.push({ position, row: this.resultRow(row, parsed) });
+  }
+
+  /** Keeps only the matches that the call can use. */
+  trim(): void {
+    if (this.matches.length <= (this.goal.keep ?? Infinity)) return;
+    sortMatches(this.matches, this.goal);
+    this.bytes = this.matches.reduce((sum, match) => sum + sizeOf(match), 0);
+  }
+
+  private addUnsorted({ group }: Entry, row: Row, record: Fields): void {
+    const { sorted } = this;
+    const { after, reverse, keep = Infinity } = this.goal;
+    sorted.latest = group === this.group ? sorted.latest + 1 : 1;
+    sorted.largest = Math.max(sorted.largest, sorted.latest);
+    this.group = group;
+    const position = sortedPosition(this.plan, record);
+    if (after !== undefined && (reverse ? position >= after : position <= after)) return;
+    this.count++;
+    this.push({ position, row: this.resultRow(row, record) });
+    if (this.matches.length > 2 * keep) this.trim();
+  }
+
+  private addToTotals(totals: Totals, row: Row, record: Fields): void {
+    const { layout, plan } = this;
+    try {
+      totals.add(record);
+    } catch (error) {
+      if (!(error instanceof FieldError || error instanceof QueryError)) throw error;
+      throw layout.error(
+        error.kind,
+        `${error.message} (at the record ${layout.keyText(plan.definition.key, layout.placeOf(row.key))})`,
+      );
+    }
+  }
+
+  private push(match: Match): void {
+    this.matches.push(match);
+    this.bytes += sizeOf(match);
+  }
+
+  private resultRow(row: Row, parsed: Fields | undefined): Row {
+    const { select } = this.plan.query;
+    if (this.goal.output === 'keys') return { key: row.key, value: EMPTY, version: 0n };
+    if (select === undefined) return row;
+    const record = parsed ?? recordOf(row);
+    const chosen = select.filter((field) => Object.hasOwn(record, field)).map((field) => [field, record[field]]);
+    return { ...row, value: this.layout.recordValue(stringifyRecord(Object.fromEntries(chosen)), []) };
+  }
+}

@@ -1,0 +1,170 @@
+import { type Row, SCAN_ROWS_MAX } from '@synod/messages';
+import { partitionPoint } from '@synod/runtime';
+import { compareText, type Range } from '../conditions/ranges';
+import { decodeEntry, type Layout } from '../layout';
+import type { Plan } from '../plans/planner';
+import { groupOf, type Position } from '../plans/positions';
+import { type Course, type Run, runsOf } from '../plans/runs';
+import type { RowView } from '../row-view';
+
+/** Row that lists a record: an entry of an index, or the record's own row. */
+export interface Entry {
+  readonly run: Run;
+  readonly group: Position;
+  readonly row: Row;
+  /** Knowledge about the record: `row` is it; it exists; or nobody has looked for it yet. */
+  readonly record: 'loaded' | 'listed' | 'unknown';
+}
+
+/** Progress in one run. */
+interface Reading {
+  readonly run: Run;
+  /** Unread ranges, and entries that were read ahead. The next stands last. */
+  readonly ahead: (Range | Entry[])[];
+  entries: Entry[];
+  taken: number;
+  /** Number of fetches so far. Each asks for more than the one before. */
+  fetches: number;
+}
+
+const EMPTY = Buffer.alloc(0);
+/** Number of ranges that are read at a time. */
+const SCANS_MAX = 64;
+/** Number of rows in one read by keys, and in one scan of a transaction. */
+const READ_ROWS_MAX = 1_000;
+
+/** Lists the entries of a plan by group. It merges the runs before any record is read, so a filter examines only what the page passes. */
+export class MergedEntries {
+  /** Readings with entries. The one with the next entry stands last. */
+  private readonly heads: Reading[] = [];
+  private readonly empty: Reading[];
+  private readonly runCount: number;
+  private readonly direction: number;
+
+  /** @param needs `records` if the caller will read each record that is listed */
+  constructor(
+    private readonly view: RowView,
+    private readonly layout: Layout,
+    private readonly plan: Plan,
+    private readonly course: Course,
+    private readonly needs: 'records' | 'keys',
+  ) {
+    this.empty = runsOf(layout, plan, course).map((run) => ({
+      run,
+      ahead: run.ranges.toReversed(),
+      entries: [],
+      taken: 0,
+      fetches: 0,
+    }));
+    this.runCount = this.empty.length;
+    this.direction = course.reverse ? -1 : 1;
+  }
+
+  /** Whether it is known that no entry follows. */
+  get hasEnded(): boolean {
+    return this.heads.length + this.empty.length === 0;
+  }
+
+  /** Returns up to `count` entries; none only at the end. */
+  async take(count: number): Promise<Entry[]> {
+    const { heads, empty } = this;
+    while (empty.length > 0) await Promise.all(empty.splice(0, SCANS_MAX).map((reading) => this.fetch(reading, count)));
+    const entries: Entry[] = [];
+    while (entries.length < count && empty.length === 0 && heads.length > 0) {
+      const reading = heads.pop() as Reading;
+      do entries.push(reading.entries[reading.taken++] as Entry);
+      while (heads.length === 0 && entries.length < count && reading.taken < reading.entries.length);
+      this.enqueue(reading);
+    }
+    return entries;
+  }
+
+  private enqueue(reading: Reading): void {
+    const { heads } = this;
+    const next = reading.entries[reading.taken];
+    if (next === undefined) {
+      if (reading.ahead.length > 0) this.empty.push(reading);
+      return;
+    }
+    const follows = ({ entries, taken }: Reading): boolean =>
+      this.compare(entries[taken] as Entry, next.group, next.run.number) > 0;
+    heads.splice(
+      partitionPoint(heads.length, (at) => follows(heads[at] as Reading)),
+      0,
+      reading,
+    );
+  }
+
+  private compare(entry: Entry, group: Position, run: number): number {
+    return this.direction * (compareText(entry.group, group) || entry.run.number - run);
+  }
+
+  private async fetch(reading: Reading, count: number): Promise<void> {
+    const { ahead } = reading;
+    if (!Array.isArray(ahead.at(-1))) ahead.push(...(await this.readAhead(reading, count)).reverse());
+    [reading.entries, reading.taken] = [ahead.pop() as Entry[], 0];
+    while (Array.isArray(ahead.at(-1))) reading.entries.push(...(ahead.pop() as Entry[]));
+    const [{ after }, [first]] = [this.course, reading.entries];
+    if (after !== undefined && first !== undefined && this.compare(first, after.group, after.run) < 0) reading.taken++;
+    this.enqueue(reading);
+  }
+
+  /** Takes the next ranges of a run, and returns their entries and their rests in order. Short ranges must not cost a round trip each. */
+  private async readAhead(reading: Reading, count: number): Promise<(Range | Entry[])[]> {
+    const { run, ahead } = reading;
+    const { isPoint } = ahead.at(-1) as Range;
+    const rowsMax = isPoint || this.view.isWritable === true ? READ_ROWS_MAX : SCAN_ROWS_MAX;
+    const share = Math.min(count, Math.ceil((2 * count) / this.runCount) + 1);
+    const rowCount = Math.min(rowsMax, Math.max(share, Math.min(READ_ROWS_MAX, 2 ** reading.fetches++)));
+    const width = isPoint ? rowCount : Math.min(rowCount, Math.ceil(SCANS_MAX / this.runCount), 4 ** reading.fetches);
+    const ranges: Range[] = [];
+    while (ranges.length < width && (ahead.at(-1) as Range | undefined)?.isPoint === isPoint)
+      ranges.push(ahead.pop() as Range);
+    if (isPoint) return [await this.lookUp(run, ranges)];
+    // Large records are read later, and only in amounts that the caller bounds.
+    const loads = this.needs === 'records' && run.source.index === undefined && this.runCount === 1;
+    const scans = ranges.map((range, at) =>
+      this.scan(
+        run,
+        range,
+        at === 0 ? rowCount : Math.ceil(rowCount / ranges.length),
+        loads && at === 0 ? 'loaded' : 'listed',
+      ),
+    );
+    return (await Promise.all(scans)).flat();
+  }
+
+  private async lookUp(run: Run, ranges: readonly Range[]): Promise<Entry[]> {
+    const keys = ranges.map(({ start }) => this.layout.keyAt(start));
+    if (run.source.index === undefined)
+      return keys.map((key) => this.entryOf(run, { key, value: EMPTY, version: 0n }, 'unknown'));
+    // A transaction may read far more keys than ranges. Its commit checks a missing key too.
+    return (await this.view.read(keys)).flatMap((row) => (row === undefined ? [] : this.entryOf(run, row, 'listed')));
+  }
+
+  private async scan(run: Run, range: Range, limit: number, record: Entry['record']): Promise<(Range | Entry[])[]> {
+    const { layout } = this;
+    const { reverse, source } = run;
+    const keysOnly = source.index === undefined && record === 'listed';
+    const page = await this.view.scan(
+      { start: layout.keyAt(range.start), end: layout.keyAt(range.end), reverse, keysOnly },
+      limit,
+    );
+    const entries = page.rows.map((row) => this.entryOf(run, row, record));
+    if (page.after === undefined) return [entries];
+    const last = layout.placeOf(page.after);
+    const rest = { start: reverse ? range.start : `${last}\0`, end: reverse ? last : range.end, isPoint: false };
+    return rest.start < rest.end ? [entries, rest] : [entries];
+  }
+
+  private entryOf(run: Run, row: Row, record: Entry['record']): Entry {
+    const { plan, layout } = this;
+    if (plan.presortedCount === 0) return { run, group: '', row, record };
+    return {
+      run,
+      group: groupOf(plan, run.source, layout.placeOf(row.key), () => decodeEntry(row.value).record),
+      row,
+      record,
+    };
+  }
+}

@@ -1,0 +1,74 @@
+import type { Row } from '@synod/messages';
+import type { Plan } from '../plans/planner';
+import type { Position } from '../plans/positions';
+import { cursorAt, readCursor } from './cursor';
+import { Execution, type QueryScope } from './execution';
+import type { Match } from './step';
+
+export interface PageRequest {
+  readonly limit: number;
+  readonly reverse: boolean;
+  /** Cursor after which the page begins, or before which it ends. At most one is given. */
+  readonly after?: string | undefined;
+  readonly before?: string | undefined;
+  /** Size of records at which the page ends early. */
+  readonly bytesMax: number;
+}
+
+export interface FoundPage {
+  /** Rows of the records. */
+  readonly rows: Row[];
+  readonly cursor: string | undefined;
+  readonly previous: string | undefined;
+  readonly plan: Plan;
+  /** Match that was read beyond the page, to learn that the page is not the last. */
+  readonly beyond: Match | undefined;
+  /** Positions between which a new match would change the page. Undefined stands for no limit. */
+  readonly window: readonly [low: Position | undefined, high: Position | undefined];
+}
+
+export const PAGE_RECORDS = { default: 100, max: 10_000 } as const;
+
+export async function readPage(scope: QueryScope, best: Plan, request: PageRequest): Promise<FoundPage> {
+  const { layout } = scope;
+  const { limit, bytesMax } = request;
+  const side = request.before === undefined ? 'after' : 'before';
+  const given = request[side];
+  const { plan, position: after } =
+    given === undefined ? { plan: best, position: undefined } : readCursor(layout, best, request, given, side);
+  const reverse = request.reverse !== (side === 'before');
+  const execution = new Execution(scope, plan, { output: 'records', reverse, after, keep: limit + 1 });
+  const matches: Match[] = [];
+  let beyond: Match | undefined;
+  let bytes = 0;
+  const isFull = (): boolean => matches.length === limit || bytes >= bytesMax;
+  // A full page does not fail for its search after one more match. It has a cursor then, and the next page searches on.
+  const givesUp = (): boolean => isFull() && execution.hasRejectedTooMany;
+  while (beyond === undefined && !givesUp() && execution.goesOn()) {
+    for (const match of await execution.next(isFull() ? 1 : limit + 1 - matches.length)) {
+      if (isFull()) beyond ??= match;
+      else matches.push(match);
+      bytes += match.row.value.length;
+    }
+  }
+  const cursorOf = (match: Match | undefined): string => cursorAt(layout, plan, request, match?.position ?? '');
+  const onward = beyond !== undefined || givesUp() ? cursorOf(matches.at(-1)) : undefined;
+  const back = after === undefined ? undefined : cursorOf(matches[0]);
+  const rows = matches.map(({ row }) => row);
+  const window = reverse ? ([beyond?.position, after] as const) : ([after, beyond?.position] as const);
+  if (side === 'after') return { rows, cursor: onward, previous: back, plan, beyond, window };
+  return { rows: rows.reverse(), cursor: back, previous: onward, plan, beyond, window };
+}
+
+export async function readFirst(
+  scope: QueryScope,
+  plan: Plan,
+  { reverse }: Pick<PageRequest, 'reverse'>,
+): Promise<Row | undefined> {
+  const execution = new Execution(scope, plan, { output: 'records', reverse, keep: 1 });
+  while (execution.goesOn()) {
+    const [match] = await execution.next(1);
+    if (match !== undefined) return match.row;
+  }
+  return undefined;
+}

@@ -1,0 +1,130 @@
+// A step that a node runs for a client. The request is JSON. It names the planner's choice, so a node never plans differently from its
+// client. Both encodings belong to the store feature `queries`.
+import { ByteReader, ByteWriter } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
+import { conditionText } from '../conditions/condition';
+import { parseOperators } from '../conditions/condition-json';
+import { CONDITION_MAX } from '../conditions/operators';
+import { decodeDefinition } from '../definition';
+import { QueryError } from '../field-error';
+import type { Layout } from '../layout';
+import { type Choice, chosenPlan, type Plan } from '../plans/planner';
+import { type Query, queryOf } from '../plans/query';
+import type { Mark } from '../plans/runs';
+import { type Fields, isPlain, parseStored, stringifyRecord } from '../record-json';
+import type { RowView } from '../row-view';
+import { packed, unpacked } from '../tuple';
+import type { Goal, Match, StepLimits, StepResult } from './step';
+import { aggregationOf } from './totals';
+import { Walk } from './walk';
+
+export interface RemoteStep {
+  readonly query: Query;
+  readonly choice: Choice;
+  /** Version of the definition that the client has guessed; undefined if it has read the definition in this snapshot. */
+  readonly version: string | undefined;
+  readonly goal: Goal;
+  readonly limits: StepLimits;
+  readonly mark: Mark | undefined;
+}
+
+const STEP_LENGTH_MAX = 4 * CONDITION_MAX.bytes;
+const LATIN_1 = /^[\0-\xff]*$/;
+
+export function encodeStep(
+  { query, choice }: Plan,
+  guess: Timestamp | undefined,
+  step: Pick<RemoteStep, 'goal' | 'limits' | 'mark'>,
+): string {
+  const sort = Object.fromEntries(query.sort.map(({ field, isDescending }) => [field, isDescending ? 'desc' : 'asc']));
+  return JSON.stringify({
+    where: conditionText(query.condition),
+    sort,
+    select: query.select,
+    choice,
+    version: guess?.toString(),
+    ...step,
+  });
+}
+
+/** @throws {SynodError} `invalid-argument` for a malformed step, or a condition beyond the limits */
+export function decodeStep(layout: Layout, text: string): RemoteStep {
+  const { where, sort, select, choice, version, goal, limits, mark } = objectIn(text);
+  check(typeof where === 'string' && isPlain(goal) && isPlain(limits));
+  check(Array.isArray(choice) && choice.every(isCount) && (version === undefined || typeof version === 'string'));
+  const [{ output, reverse, after, keep }, { wanted, rejectedMax }] = [goal, limits];
+  check(
+    typeof reverse === 'boolean' && (after === undefined || isPacked(after)) && (keep === undefined || isCount(keep)),
+  );
+  check(isCount(wanted) && isCount(rejectedMax) && (mark === undefined || isMark(mark)));
+  check(output === 'records' || output === 'keys' || output === 'count' || isPlain(output));
+  const query = queryOf(layout, parseOperators(where), { sort, select });
+  check(output === 'records' || query.sort.length === 0);
+  return {
+    query,
+    choice,
+    version,
+    goal: { output: isPlain(output) ? aggregationOf(output) : output, reverse, after, keep },
+    limits: { wanted, rejectedMax },
+    mark,
+  };
+}
+
+/** Runs a step, and returns its encoded result. That is empty if the snapshot has another definition than the client has guessed. */
+export async function runStep(
+  view: RowView,
+  layout: Layout,
+  { query, choice, version, goal, limits, mark }: RemoteStep,
+): Promise<Buffer> {
+  const [row] = await view.read([layout.prefix]);
+  if (row === undefined || (version !== undefined && version !== String(row.version))) return Buffer.alloc(0);
+  const plan = chosenPlan(decodeDefinition(layout.name, row.value), query, choice);
+  check(plan !== undefined);
+  const { matches, ...summary } = await new Walk(view, layout, plan, goal, mark).step(limits);
+  const to = new ByteWriter().blob(Buffer.from(stringifyRecord(summary)));
+  for (const {
+    position,
+    row: { key, value, version, deadline = 0n },
+  } of matches)
+    to.blob(unpacked(position)).blob(key).blob(value).int64(version).int64(deadline);
+  return to.finish();
+}
+
+export function decodeResult(bytes: Buffer): StepResult {
+  const from = new ByteReader(bytes, 'result of a query');
+  const summary = parseStored(from.blob().toString()) as Omit<StepResult, 'matches'>;
+  const matches: Match[] = [];
+  while (!from.isAtEnd) {
+    const position = packed(from.blob());
+    matches.push({
+      position,
+      row: { key: from.blob(), value: from.blob(), version: from.int64(), deadline: from.int64() || undefined },
+    });
+  }
+  return { ...summary, matches };
+}
+
+function objectIn(text: string): Fields {
+  check(text.length <= STEP_LENGTH_MAX);
+  try {
+    return { ...(JSON.parse(text) as Fields) };
+  } catch {
+    throw new QueryError('the step of the query is not JSON');
+  }
+}
+
+function check(holds: boolean): asserts holds {
+  if (!holds) throw new QueryError('the step of the query is malformed or too large');
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+function isPacked(value: unknown): value is string {
+  return typeof value === 'string' && LATIN_1.test(value);
+}
+
+function isMark(value: unknown): value is Mark {
+  return isPlain(value) && isPacked(value['group']) && isPacked(value['place']) && Number.isInteger(value['run']);
+}

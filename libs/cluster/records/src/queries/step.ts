@@ -1,0 +1,54 @@
+// A query runs in steps. A step does a bounded amount of work, and names the mark at which the next one goes on. So a node keeps no
+// state between requests, and any node can take over.
+import type { Row } from '@synod/messages';
+import { compareText } from '../conditions/ranges';
+import type { Position } from '../plans/positions';
+import type { Mark } from '../plans/runs';
+import type { Aggregation, Subtotal } from './totals';
+
+/** Purpose of all steps of one call. */
+export interface Goal {
+  /** Result for each match: its record, only its key, nothing but its count, or its share of totals. */
+  readonly output: 'records' | 'keys' | 'count' | Aggregation;
+  readonly reverse: boolean;
+  /** Position after which the results begin. */
+  readonly after?: Position | undefined;
+  /** Number of results that the call will use; undefined for all. A sort in memory drops the others. */
+  readonly keep?: number | undefined;
+}
+
+export interface StepLimits {
+  /** Number of matches at which the step ends, once their group is complete. */
+  readonly wanted: number;
+  /** Number of rejected records above which the step ends. */
+  readonly rejectedMax: number;
+}
+
+export interface Match {
+  readonly position: Position;
+  readonly row: Row;
+}
+
+export interface StepResult {
+  readonly matches: Match[];
+  readonly subtotals: readonly Subtotal[];
+  readonly count: number;
+  /** Number of examined records that do not match. */
+  readonly rejected: number;
+  /** Number of matches in the largest group that is sorted in memory; in the last group if `isGroupOpen`. */
+  readonly sorted: number;
+  /** Whether the step has ended within a group, so that later matches may sort before these. */
+  readonly isGroupOpen: boolean;
+  /** Undefined after the last step. */
+  readonly resume: Mark | undefined;
+}
+
+/** Sorts matches, and drops those beyond `keep`. */
+export function sortMatches(matches: Match[], { reverse, keep = Infinity }: Goal): void {
+  matches.sort((a, b) => (reverse ? compareText(b.position, a.position) : compareText(a.position, b.position)));
+  matches.length = Math.min(matches.length, keep);
+}
+
+export function sizeOf({ position, row }: Match): number {
+  return position.length + row.key.length + row.value.length;
+}

@@ -1,0 +1,140 @@
+import { storedElement, valuesAt } from '../conditions/field-values';
+import { compareText } from '../conditions/ranges';
+import { describe, FieldError, QueryError } from '../field-error';
+import { fieldsOf } from '../plans/query';
+import type { Fields } from '../record-json';
+import { type Packed, UNSORTABLE } from '../tuple';
+
+/** Fields of `aggregate`. */
+export type Aggregation = Readonly<Record<'by' | Measure, readonly string[]>>;
+
+/** Totals of one group so far. Each array follows the fields of the aggregation; null stands for no value. */
+export interface Subtotal extends Record<'by' | Measure, unknown[]> {
+  count: number;
+}
+
+export type Total = { readonly group: Fields; readonly count: number } & Partial<Record<Measure, Fields>>;
+
+const MEASURES = ['sum', 'min', 'max'] as const;
+type Measure = (typeof MEASURES)[number];
+
+/** Number of groups in which one record may count, through the elements of its arrays. */
+const RECORD_GROUPS_MAX = 1_000;
+
+export function aggregationOf({ by = [], sum = [], min = [], max = [] }: Fields): Aggregation {
+  return { by: fieldsOf(by, 'by'), sum: fieldsOf(sum, 'sum'), min: fieldsOf(min, 'min'), max: fieldsOf(max, 'max') };
+}
+
+/** Adds up records at a node, and the subtotals of the nodes at the client. */
+export class Totals {
+  /** Approximate size of the subtotals. */
+  bytes = 0;
+  private readonly groups = new Map<Packed, Subtotal>();
+
+  constructor(
+    private readonly fields: Aggregation,
+    private readonly bytesMax = Infinity,
+  ) {}
+
+  get size(): number {
+    return this.groups.size;
+  }
+
+  /** @throws {FieldError} for a value that cannot be added or compared */
+  add(record: Fields): void {
+    const { fields } = this;
+    for (const by of this.groupsOf(record)) {
+      const subtotal = this.subtotalOf(by);
+      subtotal.count++;
+      for (const measure of MEASURES)
+        for (const [at, field] of fields[measure].entries())
+          for (const value of valuesAt(record, field)) this.include(subtotal, measure, at, value);
+    }
+  }
+
+  merge(other: Subtotal): void {
+    const subtotal = this.subtotalOf(other.by);
+    subtotal.count += other.count;
+    for (const measure of MEASURES)
+      for (const [at, value] of other[measure].entries()) this.include(subtotal, measure, at, value);
+  }
+
+  subtotals(): Subtotal[] {
+    return [...this.groups.values()];
+  }
+
+  /** Returns the groups in the order of their values. Without `by`, there is one even if no record matches. */
+  result(): Total[] {
+    const { fields } = this;
+    if (fields.by.length === 0) this.subtotalOf([]);
+    const asked = MEASURES.filter((measure) => fields[measure].length > 0);
+    const named = (subtotal: Subtotal, part: keyof Aggregation): Fields =>
+      Object.fromEntries(fields[part].map((field, at) => [field, subtotal[part][at] ?? (part === 'sum' ? 0 : null)]));
+    return [...this.groups]
+      .sort(([a], [b]) => compareText(a, b))
+      .map(([, subtotal]) => ({
+        group: named(subtotal, 'by'),
+        count: subtotal.count,
+        ...Object.fromEntries(asked.map((measure) => [measure, named(subtotal, measure)])),
+      }));
+  }
+
+  private groupsOf(record: Fields): unknown[][] {
+    let groups: unknown[][] = [[]];
+    for (const field of this.fields.by) {
+      const values = [...new Map(valuesAt(record, field).map((value) => [comparable(field, value), value])).values()];
+      if (groups.length * values.length > RECORD_GROUPS_MAX)
+        throw new QueryError(`a record would count in over ${RECORD_GROUPS_MAX} groups`);
+      groups = groups.flatMap((group) => values.map((value) => [...group, value]));
+    }
+    return groups;
+  }
+
+  private subtotalOf(by: unknown[]): Subtotal {
+    const name = by.length === 0 ? '' : by.map(storedElement).join('');
+    const known = this.groups.get(name);
+    if (known !== undefined) return known;
+    const none = (measure: Measure): unknown[] => this.fields[measure].map(() => null);
+    const subtotal = { by, count: 0, sum: none('sum'), min: none('min'), max: none('max') };
+    this.groups.set(name, subtotal);
+    this.grow(name.length + 64 + 32 * (subtotal.sum.length + subtotal.min.length + subtotal.max.length));
+    return subtotal;
+  }
+
+  private include(subtotal: Subtotal, measure: Measure, at: number, value: unknown): void {
+    if (value === null) return;
+    const field = this.fields[measure][at] as string;
+    const known = subtotal[measure][at];
+    if (measure === 'sum') {
+      subtotal.sum[at] = sumOf(field, known, value);
+      return;
+    }
+    const [element, best] = [comparable(field, value), storedElement(known)];
+    if (known !== null && (measure === 'min' ? element >= best : element <= best)) return;
+    subtotal[measure][at] = value;
+    this.grow(element.length - best.length);
+  }
+
+  private grow(bytes: number): void {
+    if ((this.bytes += bytes) > this.bytesMax)
+      throw new QueryError('the values of the groups are too large; aggregate shorter fields');
+  }
+}
+
+function comparable(field: string, value: unknown): Packed {
+  const element = storedElement(value);
+  if (element === UNSORTABLE) throw new FieldError(field, `is ${describe(value)}, which aggregate cannot compare`);
+  return element;
+}
+
+function sumOf(field: string, sum: unknown, value: unknown): unknown {
+  if (typeof value !== 'number' && typeof value !== 'bigint')
+    throw new FieldError(field, `is ${describe(value)}: sum takes numbers, or bigints`);
+  if (sum === null) return value;
+  if (typeof sum !== typeof value)
+    throw new FieldError(field, 'has both numbers and bigints, which sum cannot add exactly');
+  const total = (sum as number) + (value as number);
+  if (total === Infinity || total === -Infinity)
+    throw new FieldError(field, 'has a sum that is too large for a number');
+  return total;
+}

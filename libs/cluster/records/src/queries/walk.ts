@@ -1,0 +1,176 @@
+import type { Row } from '@synod/messages';
+import { matches, testsOf } from '../conditions/condition';
+import { valuesAt } from '../conditions/field-values';
+import { type Range, rangeWith } from '../conditions/ranges';
+import { decodeEntry, isFirstEntry, type Layout, linkedKey, recordOf } from '../layout';
+import { hasFilter, type Plan, sortsInMemory } from '../plans/planner';
+import { listingPlace } from '../plans/positions';
+import { type Mark, placesOf } from '../plans/runs';
+import type { Source } from '../plans/source';
+import type { Fields } from '../record-json';
+import type { RowView } from '../row-view';
+import { Collector } from './collector';
+import { type Entry, MergedEntries } from './merged-entries';
+import type { Goal, StepLimits, StepResult } from './step';
+
+/** What an entry tells without its record: the record matches here; it counts at another entry; or only the record can tell. */
+type Verdict = 'matches' | 'repeats' | 'unsure';
+
+/** Units of work: an entry has a fixed cost, and a record costs its bytes for the parser and for each test. */
+const WORK = { entry: 256, record: 1_024, slice: 1 << 20, step: 32 << 20 } as const;
+/** Number of entries that a step takes at a time, if it needs no record. */
+const ENTRIES_MAX = 10_000;
+/** Number of records in the first read, and limits of the later ones, which know the records' size. */
+const READ = { firstRows: 128, rowsMax: 2_000, bytes: 1 << 20 } as const;
+
+/** Runs the steps of a plan over the rows of a view. Nodes and writing transactions use the same class. */
+export class Walk {
+  private readonly entries: MergedEntries;
+  private readonly needsRecords: boolean;
+  private readonly readsRecords: boolean;
+  private readonly workPerByte: number;
+  /** For each source: whether a record that it lists needs no test. */
+  private readonly isExact: readonly boolean[];
+  private readonly places: (readonly Range[] | undefined)[] = [];
+  /** Entries that were taken, and the number of the next one to examine. */
+  private batch: Entry[] = [];
+  private next = 0;
+  private readRows: number = READ.firstRows;
+
+  constructor(
+    private readonly view: RowView,
+    private readonly layout: Layout,
+    private readonly plan: Plan,
+    private readonly goal: Goal,
+    private mark: Mark | undefined,
+  ) {
+    const { output, reverse } = goal;
+    this.isExact = plan.sources.map((source, at) => at === 0 && !hasFilter(source) && !restrictsBeyondRanges(source));
+    this.needsRecords = output !== 'count' && output !== 'keys';
+    this.readsRecords = this.needsRecords || this.isExact.includes(false);
+    this.workPerByte = 1 + testsOf(plan.query.condition).length / 4;
+    this.entries = new MergedEntries(
+      view,
+      layout,
+      plan,
+      { reverse, after: mark },
+      this.readsRecords ? 'records' : 'keys',
+    );
+  }
+
+  async step({ wanted, rejectedMax }: StepLimits): Promise<StepResult> {
+    const { view, layout, plan } = this;
+    const collector = new Collector(layout, plan, this.goal);
+    const hasGroups = sortsInMemory(plan);
+    let [work, pausedAt, rejected, examined] = [0, 0, 0, 0];
+    let last: Entry | undefined;
+    const isGroupOpen = (): boolean =>
+      hasGroups && this.next < this.batch.length && this.batch[this.next]?.group === (last ?? this.mark)?.group;
+    const isDone = (): boolean =>
+      work >= WORK.step || rejected > rejectedMax || collector.isFull || (collector.count >= wanted && !isGroupOpen());
+    for (;;) {
+      const count = this.batchSize(wanted - collector.count, collector.count, examined);
+      // Only the next entry shows whether a group is complete.
+      if (this.next === this.batch.length && (hasGroups || !isDone()))
+        [this.batch, this.next] = [await this.entries.take(count), 0];
+      if (this.next === this.batch.length || isDone()) break;
+      for (const row of await this.rowsOf(this.batch.slice(this.next, this.next + count))) {
+        last = this.batch[this.next++] as Entry;
+        examined++;
+        work +=
+          row === undefined || !this.readsRecords ? WORK.entry : WORK.record + row.value.length * this.workPerByte;
+        if (row !== undefined && view.hides?.(row) !== true && this.examine(last, row, collector) === 'rejected')
+          rejected++;
+        if (isDone()) break;
+        if (work - pausedAt < WORK.slice) continue;
+        pausedAt = work;
+        await view.pause?.();
+      }
+    }
+    collector.trim();
+    if (last !== undefined)
+      this.mark = { group: last.group, run: last.run.number, place: layout.placeOf(last.row.key) };
+    return {
+      matches: collector.matches,
+      subtotals: collector.totals?.subtotals() ?? [],
+      count: collector.count,
+      rejected,
+      sorted: isGroupOpen() ? collector.sorted.latest : collector.sorted.largest,
+      isGroupOpen: isGroupOpen(),
+      resume: this.next === this.batch.length && this.entries.hasEnded ? undefined : this.mark,
+    };
+  }
+
+  /** Estimates the number of entries that give the missing matches, from the share that has matched so far. */
+  private batchSize(missing: number, matched: number, examined: number): number {
+    const estimate = missing > 0 ? Math.ceil((missing * (examined + 1)) / (matched + 1)) : examined + 1;
+    return Math.min(estimate, this.readsRecords ? this.readRows : ENTRIES_MAX);
+  }
+
+  /** Returns a row for each of the first entries: that of its record if it is needed, and undefined if the entry is to be skipped. */
+  private async rowsOf(entries: readonly Entry[]): Promise<(Row | undefined)[]> {
+    const { view, layout } = this;
+    const missing: number[] = [];
+    const rows = entries.map((entry, at): Row | undefined => {
+      const verdict = this.verdictOf(entry);
+      if (verdict === 'repeats') return undefined;
+      const needsRow =
+        entry.record !== 'loaded' && (this.needsRecords || verdict === 'unsure' || entry.record === 'unknown');
+      if (needsRow) missing.push(at);
+      return this.goal.output === 'keys' ? { ...entry.row, key: this.recordKey(entry) } : entry.row;
+    });
+    if (missing.length === 0) {
+      if (entries[0]?.record === 'loaded') this.readRows = READ.rowsMax;
+      return rows;
+    }
+    const keys = missing.slice(0, this.readRows).map((at) => this.recordKey(entries[at] as Entry));
+    const found = await (view.readSome?.(keys) ?? view.read(keys));
+    let bytes = 1;
+    found.forEach((row, number) => {
+      const at = missing[number] as number;
+      const { index } = (entries[at] as Entry).run.source;
+      // A transaction may have deleted the record since its scan.
+      if (row === undefined && index !== undefined && view.isWritable !== true)
+        throw layout.error('corrupt', `the index ${index.name} lists a missing record; run "synod collection check"`);
+      rows[at] = row;
+      bytes += row?.value.length ?? 0;
+    });
+    this.readRows = Math.min(READ.rowsMax, Math.ceil((READ.bytes * found.length) / bytes));
+    return rows.slice(0, missing[found.length]);
+  }
+
+  private recordKey({ run, row }: Entry): Buffer {
+    return run.source.index === undefined ? row.key : (linkedKey(this.layout.prefix, row) as Buffer);
+  }
+
+  /** Each entry names its record's previous one, so an array mostly counts once without a read of the record. */
+  private verdictOf({ run: { source, sourceNumber }, row }: Entry): Verdict {
+    const first = this.isExact[sourceNumber] === true ? 'matches' : 'unsure';
+    if (source.index === undefined || isFirstEntry(row.value) || restrictsBeyondRanges(source)) return first;
+    const places = (this.places[sourceNumber] ??= placesOf(source));
+    const { previous } = decodeEntry(row.value);
+    if (previous < (places[0] as Range).start) return first;
+    return rangeWith(places, previous) === undefined ? 'unsure' : 'repeats';
+  }
+
+  private examine(entry: Entry, row: Row, collector: Collector): 'rejected' | void {
+    if (this.verdictOf(entry) === 'matches') return collector.add(entry, row, undefined);
+    const record = recordOf(row);
+    if (!matches(entry.run.source.filter, record)) return 'rejected';
+    if (this.countsAt(entry, row, record)) collector.add(entry, row, record);
+  }
+
+  /** Enforces the invariant `each-record-once`: of all entries that list a matching record, exactly one passes. */
+  private countsAt({ run: { source, sourceNumber }, row: listing }: Entry, row: Row, record: Fields): boolean {
+    const { layout, plan } = this;
+    if (sourceNumber > 0 && plan.sources.slice(0, sourceNumber).some(({ condition }) => matches(condition, record)))
+      return false;
+    const hasSeveral = source.index?.fields.some((field) => valuesAt(record, field).length > 1) === true;
+    return !hasSeveral || listingPlace(source, layout.placeOf(row.key), record) === layout.placeOf(listing.key);
+  }
+}
+
+/** Reports whether the entry at which a record counts may differ from its first entry in the ranges. */
+function restrictsBeyondRanges({ index, columns, depth }: Source): boolean {
+  return columns.slice(depth, index?.fields.length ?? 0).some(({ restriction }) => restriction !== undefined);
+}

@@ -1,0 +1,31 @@
+import type { ListOrder, Row } from '@synod/messages';
+
+export interface ViewRange extends ListOrder {
+  readonly keysOnly: boolean;
+}
+
+export interface ViewPage {
+  readonly rows: readonly Row[];
+  /** Key after which to go on; undefined if the range has no more rows. */
+  readonly after: Buffer | undefined;
+}
+
+/** Rows of one snapshot, or as one transaction sees them. */
+export interface RowView {
+  read(keys: readonly Buffer[]): Promise<(Row | undefined)[]>;
+  /** Returns about `limit` rows. */
+  scan(range: ViewRange, limit: number): Promise<ViewPage>;
+  /** Reads the first keys, as many as fit into one answer. */
+  readSome?(keys: readonly Buffer[]): Promise<(Row | undefined)[]>;
+  /** Whether rows can change between two reads, by the writes of the reading transaction. */
+  readonly isWritable?: boolean;
+  /** Reports whether a query must leave out a record. */
+  hides?(row: Row): boolean;
+  /** Lets other work run. */
+  pause?(): Promise<void> | undefined;
+  /**
+   * Has the node that holds `key` run a step of a query, and returns the encoded result; undefined if the nodes cannot do that yet. Absent
+   * if the view must see each row itself.
+   */
+  delegate?(key: Buffer, step: string): Promise<Buffer | undefined>;
+}
