@@ -29,15 +29,18 @@ export const FORMATS = {
   queueRows: 1,
   /**
    * Keys and values of a collection, which clients write. Its definition carries the number for all its rows.
-   * 2: its restore is unfinished. Every other collection keeps format 1.
+   * 2: its restore is unfinished. 3: an index has `where` or `ignoreCase`. Every other collection keeps format 1.
    */
-  collectionRows: 2,
+  collectionRows: 3,
   /** Cursor of a list or a query, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
   listCursor: 2,
   /** Cursor of a query with a condition. A query that names its index has the cursors of a list. */
   queryCursor: 1,
-  /** Export of a collection that begins with its declaration. An export without that line carries no number. */
-  collectionExport: 1,
+  /**
+   * Export of a collection that begins with its declaration. An export without that line carries no number.
+   * 2: an index has `where` or `ignoreCase`. Every other export keeps format 1.
+   */
+  collectionExport: 2,
   /** Segment of a write-ahead log. */
   logSegment: 1,
   /** Snapshot file of release 0.1, which is only read. Later snapshots have etcd's format, and carry etcd's numbers. */
@@ -63,6 +66,7 @@ export const OLDEST_FORMATS = {
   consensusPeers: 1,
   backup: 1,
   collectionRows: 1,
+  collectionExport: 1,
   listCursor: 1,
 } as const;
 

@@ -1,5 +1,5 @@
 import { type MomentOptions, openSaved, restoreCollection, type RowSource } from '@synod/backup';
-import { type Index, Layout } from '@synod/records';
+import { asDeclared, type DeclaredIndex, Layout } from '@synod/records';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { Synod } from '@synod/sdk';
 import { print, timeText, warn, withBar } from './folder';
@@ -37,7 +37,7 @@ export async function restoreOneCollection(place: string, options: CollectionOpt
     );
     if (expired > 0) print(`Left out ${countText(expired, 'expired record')}.`);
     for (const index of definition.indexes)
-      if (index.state === 'building') await buildIndex(synod, to.name, definition.key, index);
+      if (index.state === 'building') await buildIndex(synod, to.name, definition.key, asDeclared(index));
   });
 }
 
@@ -55,13 +55,13 @@ async function buildIndex(
   synod: Pick<Synod, 'collection'>,
   collection: string,
   key: readonly string[],
-  { name, fields, unique }: Index,
+  { name, ...declared }: DeclaredIndex,
 ): Promise<void> {
   try {
     await withProgress(`building the index ${name}`, (update) =>
       synod.collection(
         collection,
-        { key, indexes: { [name]: { fields, unique } } },
+        { key, indexes: { [name]: declared } },
         { onProgress: ({ visited }) => update(0, `building the index ${name}: ${countText(visited, 'record')}`) },
       ),
     );

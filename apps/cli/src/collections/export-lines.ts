@@ -6,14 +6,17 @@
 //   {"$collection":{"format":1,"key":["id"],"indexes":[{"name":"byMail","fields":["mail"],"unique":true}]}}
 import { isDate } from 'node:util/types';
 import {
+  asDeclared,
   type Declaration,
   type DeclaredIndex,
   type Fields,
   isPlain,
+  isPlainIndex,
   parseRecord,
   stringifyRecord,
+  withIndexOptions,
 } from '@synod/records';
-import { FORMATS, SynodError } from '@synod/runtime';
+import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
 
 export interface RecordLine {
   readonly record: Fields;
@@ -21,6 +24,7 @@ export interface RecordLine {
 }
 
 const RESERVED = /^\$+expiresAt$/;
+const INDEX_PARTS: readonly string[] = ['name', 'fields', 'unique', 'where', 'ignoreCase'];
 
 export function formatRecordLine({ record, expiresAt }: RecordLine): string {
   return `${stringifyRecord({ ...renamed(record, (name) => `$${name}`), $expiresAt: expiresAt })}\n`;
@@ -33,8 +37,9 @@ export function recordLineOf({ $expiresAt: expiresAt, ...fields }: Fields): Reco
 }
 
 export function formatDeclaration({ key, indexes: stored }: Declaration): string {
-  const indexes = stored.map(({ name, fields, unique }) => ({ name, fields, unique }));
-  return `${JSON.stringify({ $collection: { format: FORMATS.collectionExport, key, indexes } })}\n`;
+  const indexes = stored.map(asDeclared);
+  const format = (indexes.every(isPlainIndex) ? OLDEST_FORMATS : FORMATS).collectionExport;
+  return `${JSON.stringify({ $collection: { format, key, indexes } })}\n`;
 }
 
 /** Returns the declaration in a line; undefined if the line is a record. */
@@ -46,14 +51,15 @@ export function declarationIn(line: string): Declaration | undefined {
   const known = FORMATS.collectionExport;
   if (typeof format === 'number' && format > known)
     throw invalid(`the export has format ${format}, and this release reads ${known}; upgrade the package synod`);
-  const isKnown = format === known && Object.keys(unknown).length === 0;
-  if (isKnown && isNames(key) && Array.isArray(indexes) && indexes.every(isIndex)) return { key, indexes };
+  const isKnown = (format === known || format === OLDEST_FORMATS.collectionExport) && Object.keys(unknown).length === 0;
+  if (isKnown && isNames(key) && Array.isArray(indexes) && indexes.every(isIndex))
+    return { key, indexes: indexes.map((index) => withIndexOptions(index, index)) };
   const example = { key: ['id'], indexes: [{ name: 'byMail', fields: ['mail'], unique: true }] };
   throw invalid(`write the declaration as in ${formatDeclaration(example)}`);
 }
 
 function isIndex(given: unknown): given is DeclaredIndex {
-  if (!isPlain(given) || Object.keys(given).length !== 3) return false;
+  if (!isPlain(given) || !Object.keys(given).every((part) => INDEX_PARTS.includes(part))) return false;
   return typeof given['name'] === 'string' && isNames(given['fields']) && typeof given['unique'] === 'boolean';
 }
 

@@ -1,6 +1,8 @@
+import type { Need } from '@synod/messages';
 import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
 import { type Condition, EVERYTHING } from './conditions/condition';
 import { parseCondition } from './conditions/condition-json';
+import { implies } from './conditions/implication';
 import { collectionError } from './field-error';
 
 /** Index as an application declares it. */
@@ -10,7 +12,7 @@ export interface DeclaredIndex {
   readonly unique: boolean;
   /** Text of the condition that the records of a partial index match. */
   readonly where?: string;
-  /** Fields whose texts the index holds in lower case. */
+  /** Fields whose texts the index holds in lower case, in the order of `fields`. */
   readonly ignoreCase?: readonly string[];
 }
 
@@ -40,6 +42,7 @@ export interface Definition extends Declaration {
 }
 
 const INDEXES_MAX = 64;
+const RESTORING_FORMAT = 2;
 const NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u;
 
 const conditions = new WeakMap<DeclaredIndex, Condition>();
@@ -51,6 +54,28 @@ export function whereOf(index: DeclaredIndex | undefined): Condition {
   return conditions.get(index) as Condition;
 }
 
+/** Returns a copy of the declared parts of an index. */
+export function asDeclared({ name, fields, unique, where, ignoreCase }: DeclaredIndex): DeclaredIndex {
+  return {
+    name,
+    fields: [...fields],
+    unique,
+    ...(where !== undefined && { where }),
+    ...(ignoreCase !== undefined && { ignoreCase: [...ignoreCase] }),
+  };
+}
+
+/** Reports whether an index holds every record, with its values unchanged. Release 0.3.0 knows only such indexes. */
+export function isPlainIndex({ where, ignoreCase }: DeclaredIndex): boolean {
+  return where === undefined && ignoreCase === undefined;
+}
+
+/** Returns the feature that a cluster needs to store these indexes. Nodes read definitions too. */
+export function needOfIndexes({ indexes }: Declaration): Need | undefined {
+  if (indexes.every(isPlainIndex)) return undefined;
+  return { feature: 'partial-indexes', name: 'an index with where or ignoreCase' };
+}
+
 /** Checks the name of a collection or an index. */
 export function checkName(name: unknown, what: string): asserts name is string {
   if (typeof name === 'string' && NAME.test(name)) return;
@@ -59,9 +84,16 @@ export function checkName(name: unknown, what: string): asserts name is string {
 }
 
 export function encodeDefinition(definition: Definition): Buffer {
-  // Release 0.3.0 would ignore the mark, and take a half-restored collection for whole.
-  const format = definition.restoring ? FORMATS.collectionRows : OLDEST_FORMATS.collectionRows;
-  return Buffer.from(JSON.stringify({ format, ...definition }));
+  return Buffer.from(JSON.stringify({ format: formatOf(definition), ...definition }));
+}
+
+/**
+ * Returns the oldest format that holds a definition. Release 0.3.0 ignores unknown fields, so it would write wrong index entries, or take a
+ * half-restored collection for whole.
+ */
+function formatOf({ indexes, restoring }: Definition): number {
+  if (!indexes.every(isPlainIndex)) return FORMATS.collectionRows;
+  return restoring ? RESTORING_FORMAT : OLDEST_FORMATS.collectionRows;
 }
 
 /** @throws {SynodError} `failed-precondition` if a later release has written the collection */
@@ -118,8 +150,18 @@ export function checkSameKey(collection: string, stored: Declaration, declared: 
 }
 
 export function checkSameIndex(collection: string, stored: DeclaredIndex, declared: DeclaredIndex): void {
-  const [was, is] = [stored, declared].map(({ fields, unique }) => (unique ? 'unique ' : '') + JSON.stringify(fields));
-  if (was === is) return;
+  if (shapeText(stored) === shapeText(declared) && hasSameRecords(stored, declared)) return;
+  const [was, is] = [stored, declared].map((index) => shapeText(index) + (index.where ? ` where ${index.where}` : ''));
   const problem = `its index ${stored.name} is ${was}, but ${is} is declared; give the new index another name`;
   throw collectionError(collection, 'failed-precondition', problem);
+}
+
+function shapeText({ fields, unique, ignoreCase }: DeclaredIndex): string {
+  const folded = ignoreCase ? ` ignoring the case of ${JSON.stringify(ignoreCase)}` : '';
+  return (unique ? 'unique ' : '') + JSON.stringify(fields) + folded;
+}
+
+/** Compares the conditions of two indexes by meaning, so that a program may reorder the parts of an `anyOf`. */
+function hasSameRecords(a: DeclaredIndex, b: DeclaredIndex): boolean {
+  return a.where === b.where || (implies(whereOf(a), whereOf(b)) && implies(whereOf(b), whereOf(a)));
 }

@@ -5,6 +5,7 @@ export { describe, FieldError, naming } from './field-error';
 
 // Shape of a collection, and its rows.
 export {
+  asDeclared,
   asDropping,
   checkName,
   checkNotRestoring,
@@ -16,9 +17,12 @@ export {
   type Definition,
   encodeDefinition,
   type Index,
+  isPlainIndex,
+  needOfIndexes,
   withDeclaration,
   withReadyIndex,
 } from './definition';
+export { withIndexOptions } from './index-options';
 export {
   decodeEntry,
   DEFINITION,

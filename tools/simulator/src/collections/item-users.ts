@@ -169,7 +169,7 @@ export class ItemUsers implements Workload<Application> {
         .toArray();
       this.answers.push({ ts: snapshot.timestamp, items: found });
     });
-    await items.dropIndex(app.random.below(2) === 0 ? 'byTag' : 'byCode');
+    await items.dropIndex(['byTag', 'byCode', 'byMailbox'][app.random.below(3)] as string);
   }
 
   private async migrate(app: Application, options = {}): Promise<void> {
@@ -205,7 +205,7 @@ export class ItemUsers implements Workload<Application> {
 function drawFields({ random }: Application): Omit<Item, 'id' | 'log'> {
   return {
     group: random.below(GROUPS),
-    email: random.below(2) === 0 ? null : `${random.below(2 * IDS)}@example.com`,
+    email: random.below(2) === 0 ? null : `${random.below(IDS)}@${'eE'.charAt(random.below(2))}xample.com`,
     code: random.below(8 * IDS),
     tags: Array.from({ length: random.below(4) }, () => 'abcd'.charAt(random.below(4))),
   };

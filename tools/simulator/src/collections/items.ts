@@ -1,4 +1,4 @@
-import { recordType } from '@synod/sdk';
+import { not, recordType } from '@synod/sdk';
 
 /** Record of the simulated applications. */
 export interface Item {
@@ -22,8 +22,13 @@ export const OLD_RELEASE = {
   indexes: { byGroup: ['group'], byEmail: { fields: ['email'], unique: true } },
 } as const;
 
-/** Codes are sometimes equal, so some builds of `byCode` fail. */
+/** Codes are sometimes equal, and addresses may differ only in case. So some builds of `byCode` and `byMailbox` fail. */
 export const NEW_RELEASE = {
   ...OLD_RELEASE,
-  indexes: { ...OLD_RELEASE.indexes, byTag: ['tags', 'group'], byCode: { fields: ['code'], unique: true } },
+  indexes: {
+    ...OLD_RELEASE.indexes,
+    byTag: ['tags', 'group'],
+    byCode: { fields: ['code'], unique: true },
+    byMailbox: { fields: ['email'], unique: true, where: { group: not(0) }, ignoreCase: true },
+  },
 } as const;

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { type Client, createClient } from '@synod/client';
 import type { Coordination } from '@synod/metadata';
+import { STORE_VERSION } from '@synod/runtime';
 import { World } from '@synod/simulation';
 import { drawLogLimits } from '../log-limits';
 import { simulatedChannels } from '../simulated-calls';
@@ -23,10 +24,21 @@ export interface TestProcess {
 const LIMIT_US = 600_000_000;
 
 /** Returns a test that runs on a small simulated cluster without faults. */
-export function onCluster(test: (process: TestProcess) => Promise<void>): () => Promise<void> {
+export function onCluster(
+  test: (process: TestProcess) => Promise<void>,
+  { initialStoreVersion = STORE_VERSION } = {},
+): () => Promise<void> {
   return async () => {
     const world = new World({ seed: 1 });
-    const shape = { consensus: 1, storage: 1, coordinators: 1, clients: 0, shards: 2, undisturbed: true };
+    const shape = {
+      consensus: 1,
+      storage: 1,
+      coordinators: 1,
+      clients: 0,
+      shards: 2,
+      undisturbed: true,
+      initialStoreVersion,
+    };
     const cluster = new SimulatedCluster(world, { ...shape, logLimits: drawLogLimits(1), sessionRetentionMs: 600_000 });
     let ended: Promise<void> | undefined;
     const machine = world.addNode('app', (ports) => {

@@ -1,6 +1,7 @@
 import {
   decodeDefinition,
   DEFINITION,
+  type Index,
   indexPlace,
   Layout,
   packed,
@@ -55,6 +56,17 @@ export class Replay {
     }
   }
 
+  /** Returns the entries that an item must have. The options of `byMailbox` are written out, so that the product does not judge itself. */
+  private entriesOf(
+    { name, fields, unique, id, state }: Index,
+    place: Place,
+    item: Item,
+  ): ReturnType<Layout['entriesOf']> {
+    const plain = { name, fields, unique, id, state };
+    if (name !== 'byMailbox') return this.layout.entriesOf(plain, place, { ...item });
+    return item.group === 0 ? [] : this.layout.entriesOf(plain, place, { email: item.email?.toLowerCase() });
+  }
+
   private check(ts: bigint): void {
     const items = [...this.items.values()];
     this.states.push({ ts, items });
@@ -66,7 +78,7 @@ export class Replay {
       const broken = (problem: string): Broken =>
         new Broken('invariant', 'index-equals-records', `at ${ts}, ${index.name} (${index.state}) ${problem}`);
       for (const [place, item] of this.items) {
-        for (const entry of this.layout.entriesOf(index, place, { ...item })) {
+        for (const entry of this.entriesOf(index, place, item)) {
           const value = stray.get(entry.place);
           if (value !== undefined && packed(value) === entry.value) stray.delete(entry.place);
           else if (index.state === 'ready') throw broken(`lacks an entry of ${JSON.stringify(item)}`);

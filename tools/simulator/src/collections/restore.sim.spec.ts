@@ -86,6 +86,35 @@ function restore({ store }: Client, saved: Saved, options: RestoreOptions = {}):
 
 describe('a restored collection', () => {
   it(
+    'keeps where and ignoreCase',
+    onCluster(async ({ synod }) => {
+      await filled(synod, [...USERS, { id: 20, mail: 'M1' }, { id: 21, mail: 'Z', tags: ['t1'] }]);
+      const some = { fields: ['mail'], unique: true, where: { tags: 't1' }, ignoreCase: true };
+      await synod.collection('users', { key: ['id'], indexes: { some } });
+      await restore(synod, await save(synod));
+      const copy = await synod.collection('copy');
+      expect(await copy.check()).toEqual({ records: 22, entries: 72, problems: [] });
+      await expect(copy.insert({ id: 22, mail: 'z', tags: ['t1'] })).rejects.toThrow('unique index some');
+    }),
+  );
+
+  it(
+    'with a partial index needs a finished upgrade',
+    onCluster(
+      async ({ synod }) => {
+        await filled(synod);
+        const saved = withDefinition(await save(synod), (definition) => ({
+          ...definition,
+          indexes: definition.indexes.map((index) => ({ ...index, where: '{"id":1}' })),
+        }));
+        await expect(restore(synod, saved)).rejects.toThrow('synod upgrade finalize');
+        expect(await rowsOf(synod, 'copy')).toEqual([]);
+      },
+      { initialStoreVersion: 5 },
+    ),
+  );
+
+  it(
     'has the rows of its original, and none of a collection with a similar name',
     onCluster(async ({ synod }) => {
       const users = await filled(synod);

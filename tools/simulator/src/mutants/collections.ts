@@ -21,6 +21,23 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     replace: 'planWrite(layout, { ...known.definition, indexes: known.definition.indexes.slice(0, 2) },',
   },
   {
+    name: 'record-stays-in-a-partial-index',
+    area: 'collections',
+    breaks: 'A record that stops matching the condition of an index loses its entries.',
+    file: WRITE_PLAN,
+    find: 'for (const entry of stale.values()) {',
+    replace:
+      'for (const entry of stale.values()) { if (draft && !entries.some(({ index }) => index === entry.index)) continue;',
+  },
+  {
+    name: 'index-keeps-letter-case',
+    area: 'collections',
+    breaks: 'Texts that differ only in case compete for one entry of a unique index with ignoreCase.',
+    file: 'libs/cluster/records/src/layout.ts',
+    find: 'folded.includes(field) ?',
+    replace: '!folded.includes(field) ?',
+  },
+  {
     name: 'update-ignores-the-version',
     area: 'collections',
     breaks: 'A write commits only over the record that it has read.',

@@ -77,7 +77,7 @@ function store(
   return withProgress('importing', async (update) => {
     const collection = await synod.collection(
       layout.name,
-      { key, indexes: Object.fromEntries(indexes.map(({ name, fields, unique }) => [name, { fields, unique }])) },
+      { key, indexes: Object.fromEntries(indexes.map(({ name, ...declared }) => [name, declared])) },
       { onProgress: ({ index, visited }) => update(0, `building the index ${index}: ${countText(visited, 'record')}`) },
     );
     const counts = await writeRecords(collection, checked.lines(), {

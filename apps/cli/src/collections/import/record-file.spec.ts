@@ -57,8 +57,17 @@ it('the sample of format 1 is read, and written again as it is', async () => {
   expect(warnings).toEqual([]);
 });
 
+it('the sample of format 2 keeps the options of its index, which are checked before any write', async () => {
+  const sample = readFileSync(path.join(__dirname, '../../../testdata/collection-export-2.jsonl'), 'utf8');
+  const { declaration, lines } = await readFile(sample);
+  expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(sample);
+  await expect(read(sample.replace('null', '[]'))).rejects.toThrow('line 1: in indexes.byMail.where');
+  await expect(read(sample.replace('["mail"]}', '["mial"]}'))).rejects.toThrow('line 1: indexes.byMail.ignoreCase');
+  await expect(read(sample.replace('where', 'were'))).rejects.toThrow('line 1: write the declaration');
+});
+
 it('a declaration of a later format, or with a typing error, is refused', async () => {
-  await expect(read(SAMPLE.replace('"format":1', '"format":2'))).rejects.toThrow('upgrade the package');
+  await expect(read(SAMPLE.replace('"format":1', '"format":3'))).rejects.toThrow('upgrade the package');
   await expect(read(SAMPLE.replace('unique', 'uniqe'))).rejects.toThrow('line 1: write the declaration');
 });
 

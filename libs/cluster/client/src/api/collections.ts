@@ -28,7 +28,15 @@ export interface SchemaResult {
 
 /** Fields of an index, in the order in which they sort. */
 export type IndexDeclaration<Field = string> =
-  readonly Field[] | { readonly fields: readonly Field[]; readonly unique?: boolean };
+  | readonly Field[]
+  | {
+      readonly fields: readonly Field[];
+      readonly unique?: boolean;
+      /** Condition that a record must match to be in the index, or its JSON from `describe`. `unique` then holds among those records. */
+      readonly where?: RecordCondition<AnyRecord> | string | undefined;
+      /** Fields in which upper and lower case count as equal; true for all fields. */
+      readonly ignoreCase?: boolean | readonly Field[] | undefined;
+    };
 
 /** Indexes of a collection, by name. */
 export type IndexDeclarations<Field = string> = Readonly<Record<string, IndexDeclaration<Field>>>;
@@ -62,6 +70,10 @@ export interface CollectionInfo {
     readonly name: string;
     readonly fields: readonly string[];
     readonly unique: boolean;
+    /** Condition of a partial index, as JSON. */
+    readonly where?: string;
+    /** Fields whose letter case the index ignores, if there are any. */
+    readonly ignoreCase?: readonly string[];
     readonly state: 'building' | 'ready';
   }[];
   /** Present until `synod backup restore --collection` has finished. The collection cannot be opened until then. */

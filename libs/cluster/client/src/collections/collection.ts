@@ -1,4 +1,12 @@
-import { ALL_RECORDS, checkCollection, checkName, type Definition, EVERYTHING, type Fields } from '@synod/records';
+import {
+  ALL_RECORDS,
+  asDeclared,
+  checkCollection,
+  checkName,
+  type Definition,
+  EVERYTHING,
+  type Fields,
+} from '@synod/records';
 import { pause, UNLIMITED } from '@synod/runtime';
 import type {
   BuildOptions,
@@ -140,7 +148,7 @@ export function infoOf(name: string, { key, indexes, restoring }: Definition): C
   return {
     name,
     key: [...key],
-    indexes: indexes.map(({ name, fields, unique, state }) => ({ name, fields: [...fields], unique, state })),
+    indexes: indexes.map((index) => ({ ...asDeclared(index), state: index.state })),
     ...(restoring && { restoring }),
   };
 }

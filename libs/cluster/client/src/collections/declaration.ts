@@ -1,4 +1,4 @@
-import { checkName, type Declaration, type DeclaredIndex, type Layout } from '@synod/records';
+import { checkName, type Declaration, type DeclaredIndex, type Layout, withIndexOptions } from '@synod/records';
 import type { RecordSchema } from '../api/collections';
 import { checkFields, checkObject, invalid, wrong } from '../arguments';
 import { hasKind } from './context';
@@ -34,10 +34,10 @@ function indexOf([name, given]: [string, unknown]): DeclaredIndex {
   checkName(name, 'an index');
   if (name === 'key') throw invalid('the index key is always there; choose another name');
   if (Array.isArray(given)) return { name, fields: fieldsOf(given, `indexes.${name}`), unique: false };
-  checkFields(given, `indexes.${name}`, ['fields', 'unique']);
-  const { fields, unique = false } = given as { fields?: unknown; unique?: unknown };
+  checkFields(given, `indexes.${name}`, ['fields', 'unique', 'where', 'ignoreCase']);
+  const { fields, unique = false, where, ignoreCase } = given as Record<string, unknown>;
   if (typeof unique !== 'boolean') throw wrong(unique, `indexes.${name}.unique`, 'true or false');
-  return { name, fields: fieldsOf(fields, `indexes.${name}.fields`), unique };
+  return withIndexOptions({ name, fields: fieldsOf(fields, `indexes.${name}.fields`), unique }, { where, ignoreCase });
 }
 
 function fieldsOf(given: unknown, name: string): string[] {

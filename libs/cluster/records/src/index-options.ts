@@ -1,0 +1,47 @@
+import { SynodError } from '@synod/runtime';
+import { conditionText, EVERYTHING, NOTHING } from './conditions/condition';
+import { parseCondition } from './conditions/condition-json';
+import { conditionOf } from './conditions/operators';
+import type { DeclaredIndex } from './definition';
+
+/** Largest JSON of a `where`. The conditions of all indexes must fit into the definition's row, which every transaction reads. */
+const WHERE_BYTES_MAX = 4 << 10;
+
+/**
+ * Checks the options `where` and `ignoreCase`, and returns the index with their stored form. An option without an effect is left out.
+ * @throws {SynodError} `invalid-argument`
+ */
+export function withIndexOptions(
+  { name, fields, unique }: Pick<DeclaredIndex, 'name' | 'fields' | 'unique'>,
+  given: { readonly where?: unknown; readonly ignoreCase?: unknown },
+): DeclaredIndex {
+  const where = given.where === undefined ? undefined : whereText(given.where, `indexes.${name}.where`);
+  const ignoreCase = foldedFields(fields, `indexes.${name}.ignoreCase`, given.ignoreCase);
+  return { name, fields, unique, ...(where !== undefined && { where }), ...(ignoreCase.length > 0 && { ignoreCase }) };
+}
+
+/** @param given a condition, or its JSON as `describe` returns it */
+function whereText(given: unknown, option: string): string | undefined {
+  try {
+    // Every writer parses the stored text, so a text that cannot be parsed must fail here.
+    const condition = parseCondition(typeof given === 'string' ? given : conditionText(conditionOf(given)));
+    if (condition === EVERYTHING) return undefined;
+    if (condition === NOTHING) throw invalid('the condition matches no record');
+    const text = conditionText(condition);
+    if (Buffer.byteLength(text) <= WHERE_BYTES_MAX) return text;
+    throw invalid(`the condition has ${Buffer.byteLength(text)} bytes as JSON: at most ${WHERE_BYTES_MAX}`);
+  } catch (error) {
+    throw error instanceof SynodError ? invalid(`in ${option}, ${error.message}`) : error;
+  }
+}
+
+function foldedFields(fields: readonly string[], option: string, given: unknown = false): readonly string[] {
+  if (typeof given === 'boolean') return given ? fields : [];
+  if (Array.isArray(given) && given.every((field) => fields.includes(field as string)))
+    return fields.filter((field) => given.includes(field));
+  throw invalid(`${option} must be true, false, or an array with some of the fields ${JSON.stringify(fields)}`);
+}
+
+function invalid(message: string): SynodError {
+  return new SynodError('invalid-argument', message);
+}
