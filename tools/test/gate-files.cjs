@@ -12,7 +12,7 @@ const SUBJECTS = {
     'apps/storage-shard': ['data-format'],
     'apps/mapreduce-master': ['data-format'],
   },
-  'released SDKs': { 'apps/cli': ['released-clients', 'released-queues'] },
+  'released SDKs': { 'apps/cli': ['released-clients', 'released-collections', 'released-queues'] },
   'rolling upgrades': { 'apps/cli': ['rolling'], 'apps/consensus': ['upgrade'] },
   'the package and its public surface': { 'tools/package': ['package', 'surface'], 'apps/cli': ['usage'] },
   "the manual's examples": { 'tools/package': ['manual'] },

@@ -8,9 +8,10 @@ export const FORMATS = {
   /**
    * Data folder of a storage node. A node converts the store of an older folder at its first start.
    * 1: LMDB. 2: LevelDB. 3: may hold the commands and rows of store version 2. 4: likewise for store version 3. 5: checksummed tables.
-   * 6: may hold the commands and rows of store version 5. A folder keeps format 5 until its cluster has that version.
+   * 6: may hold the commands and rows of store version 5. 7: likewise for store version 6. A folder gets format 6 or 7 only when its
+   * cluster has that version.
    */
-  storageFolder: 6,
+  storageFolder: 7,
   /** Data folder of a consensus member, which converts an older one at its first start. 1: LMDB. 2: checksummed tables. */
   consensusFolder: 2,
   coordinatorFolder: 1,

@@ -22,7 +22,12 @@ import { clientTlsFiles } from '@synod/rpc';
 import { SteadyLoad } from './steady-load';
 
 /** Folder of each earlier release's programs, below `testdata`. */
-const KEPT_RELEASES = { 'version-2': '', 'version-3': 'store-version-3', 'version-4': 'store-version-4' } as const;
+const KEPT_RELEASES = {
+  'version-2': '',
+  'version-3': 'store-version-3',
+  'version-4': 'store-version-4',
+  'version-5': 'store-version-5',
+} as const;
 
 export type Release = keyof typeof KEPT_RELEASES | 'present';
 

@@ -122,14 +122,20 @@ it('the remains of the LMDB store are ignored after the commit of a migration', 
   await expectMigrated();
 });
 
-it('the release of store version 4 opens a folder until the cluster has version 5', async () => {
-  const stepBackAt = async (storeVersion: number): Promise<void> => {
-    const storage = await NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log: silentLog });
-    await storage.recordStoreVersion(storeVersion);
-    await storage.data.release();
-    await (await DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 5 })).release();
-  };
-  await expectMigrated();
-  await stepBackAt(4);
-  await expect(stepBackAt(5)).rejects.toThrow('has format 6');
-});
+it.each([
+  { version: 4, format: 5 },
+  { version: 5, format: 6 },
+])(
+  'the release of store version $version opens a folder until the cluster has the next version',
+  async ({ version, format }) => {
+    const stepBackAt = async (storeVersion: number): Promise<void> => {
+      const storage = await NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log: silentLog });
+      await storage.recordStoreVersion(storeVersion);
+      await storage.data.release();
+      await (await DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format })).release();
+    };
+    await expectMigrated();
+    await stepBackAt(version);
+    await expect(stepBackAt(version + 1)).rejects.toThrow(`has format ${format + 1}`);
+  },
+);

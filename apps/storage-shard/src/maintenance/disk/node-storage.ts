@@ -1,7 +1,7 @@
 import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
-import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, storeSupports, SynodError } from '@synod/runtime';
+import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, SynodError } from '@synod/runtime';
 import { createFolder, DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { checkLog } from './disk-recovery';
@@ -16,6 +16,12 @@ export const DATA_FOLDER = {
   oldestFormat: OLDEST_FORMATS.storageFolder,
   initialFormat: TABLES_FORMAT,
 } as const;
+
+/** Format that a folder gets when its cluster reaches a store version. Until then, the node can step back to the release before. */
+const FENCES = [
+  { storeVersion: 5, format: 6 },
+  { storeVersion: 6, format: 7 },
+] as const;
 
 export interface NodeStorageOptions {
   /** Number of bytes to keep free on the file system. */
@@ -65,8 +71,8 @@ export class NodeStorage implements WatchedFolder {
   /** Records the store version of the cluster. Releases that lack the version refuse the folder from then on. */
   async recordStoreVersion(storeVersion: number): Promise<void> {
     const { data } = this;
-    if (storeSupports(storeVersion, 'ordered-span') && data.version.format < FORMATS.storageFolder)
-      await data.recordFormat(FORMATS.storageFolder);
+    const fence = FENCES.findLast((each) => each.storeVersion <= storeVersion);
+    if (fence !== undefined && data.version.format < fence.format) await data.recordFormat(fence.format);
     await data.recordStoreVersion(storeVersion);
   }
 

@@ -1,0 +1,74 @@
+import { connect, type Synod } from '@synod/sdk';
+import { releasedSdk } from './released-sdk';
+import { Place, type Up } from './test-cluster';
+
+const PLAIN = { key: ['id'], indexes: { byCity: ['city'] } } as const;
+const REFUSAL = 'it has format 3, and this release reads 1; upgrade the package synod';
+
+let place: Place;
+let up: Up;
+let synod: Synod;
+/** Connection of release 0.3.0. */
+let released: Synod;
+
+beforeAll(async () => {
+  place = await Place.find();
+  up = place.up(['--single']);
+  await up.ready();
+  const options = { endpoints: [place.endpoint] };
+  synod = await connect(options);
+  released = await releasedSdk(place.folder, 5).connect(options);
+});
+
+afterAll(async () => {
+  await Promise.all([synod.close(), released.close()]);
+  up.kill('SIGTERM');
+  await up.ended();
+  await place.remove();
+});
+
+it('release 0.3.0 shares a collection and its cursors with the present SDK', async () => {
+  const [old, present] = [await released.collection('shared', PLAIN), await synod.collection('shared', PLAIN)];
+  const records = [0, 1, 2, 3].map((id) => ({ id, city: 'Oslo' }));
+  for (const record of records) await (record.id % 2 ? old : present).insert(record);
+  let after: string | undefined;
+  for (const record of records) {
+    const page = await (record.id % 2 ? old : present).find('byCity', { city: 'Oslo' }).page({ limit: 1, after });
+    expect(page.records).toEqual([record]);
+    after = page.cursor;
+  }
+  expect(await old.find('byCity').count()).toBe(4);
+});
+
+it.each([
+  ['where', { where: { city: 'Oslo' } }],
+  ['ignoreCase', { ignoreCase: true }],
+])('a running process of release 0.3.0 writes nothing while an index has %s', async (name, option) => {
+  const old = await released.collection(name, PLAIN);
+  const record = { id: 1, city: 'Oslo', mail: 'A' };
+  await old.insert(record);
+  const indexes = { byMail: { fields: ['mail'], unique: true, ...option } };
+  for (const call of [
+    // The index arrives between the write of this transaction and its commit.
+    () =>
+      released.transaction(async (tx) => {
+        await old.in(tx).insert({ id: 2, mail: 'B' });
+        await synod.collection(name, { key: ['id'], indexes });
+      }),
+    () => old.insert({ ...record, id: 2 }),
+    () => old.put({ id: 1 }),
+    () => old.update(record, { mail: 'B' }),
+    () => old.delete(record),
+    () => old.migrate(({ id }) => ({ id })),
+    () => old.find('byCity').toArray(),
+    () => released.collection(name, PLAIN),
+  ])
+    await expect(call()).rejects.toThrow(REFUSAL);
+
+  const present = await synod.collection(name);
+  expect(await present.find('key').toArray()).toEqual([record]);
+  expect(await present.check()).toEqual({ records: 1, entries: 2, problems: [] });
+  await present.dropIndex('byMail');
+  await old.insert({ ...record, id: 2 });
+  expect(await old.check()).toEqual({ records: 2, entries: 2, problems: [] });
+});
