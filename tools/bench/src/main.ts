@@ -1,6 +1,7 @@
 import { cpus } from 'node:os';
 import { backupArea } from './backup/area';
 import { collectionsArea } from './collections/area';
+import { queryRows } from './collections/queries';
 import { consensusArea } from './consensus/area';
 import { jobsArea } from './jobs/area';
 import { overloadArea } from './overload/area';
@@ -36,7 +37,11 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
   txn: (say, rows) => txnArea(say, new RegExp(rows), keyCount()),
   queue: (say, rows) => queueArea(say, new RegExp(rows), keyCount()),
-  collections: (say, rows) => collectionsArea(say, new RegExp(rows), keyCount()),
+  collections: async (say, rows) => {
+    const only = new RegExp(rows);
+    const others = /^query[^|]*$/.test(rows) ? '' : await collectionsArea(say, only, keyCount());
+    return [others, await queryRows(say, only)].filter(Boolean).join('\n\n');
+  },
   backup: (say, rows) => backupArea(say, new RegExp(rows)),
   watch: watchArea,
   elastic: (say, argument) => {
