@@ -32,7 +32,7 @@ export async function inSnapshot<T>(
 }
 
 /** Checks the index of a query by name. Another process may have dropped it, and given its name to a different one. */
-export function asDeclared({ layout, declared }: Context, plan: Plan): Plan {
+export function checkedPlan({ layout, declared }: Context, plan: Plan): Plan {
   const index = plan.query.named && plan.sources[0]?.index;
   const expected = index && declared.indexes.find(({ name }) => name === index.name);
   if (index && expected) checkSameIndex(layout.name, index, expected);

@@ -25,7 +25,7 @@ import type { RecordEntry, RecordPage, RecordQuery } from '../api/collections';
 import { checkInteger } from '../arguments';
 import { endable, type Ending } from '../iteration';
 import { expiresAtOf } from '../store/values';
-import { asDeclared, type Context, warnOnce } from './context';
+import { checkedPlan, type Context, warnOnce } from './context';
 import { begin, beginSteps, PAGE_OPTIONS, flagOf, pageRequestOf } from './options';
 import type { Scope } from './scope';
 
@@ -162,7 +162,7 @@ export function runQuery<T>(
 ): Promise<T> {
   const emptyField = query.named?.emptyField;
   if (emptyField !== undefined) warnOnce(context, emptyText(emptyField));
-  return context.reader.run(view, query, (scope, plan) => work(scope, asDeclared(context, plan)));
+  return context.reader.run(view, query, (scope, plan) => work(scope, checkedPlan(context, plan)));
 }
 
 export function recordPageOf({ rows, cursor, previous }: FoundPage): RecordPage<Fields> {

@@ -22,7 +22,7 @@ import { SnapshotView } from '@synod/routing';
 import { type Call, crc32, pause } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BulkProgress } from '../../api/collections';
-import { asDeclared, type Context, hasKind, warnOnce } from '../context';
+import { checkedPlan, type Context, hasKind, warnOnce } from '../context';
 import { newestRow } from '../writes/single-write';
 import { TransactionRows } from '../writes/transaction-rows';
 
@@ -96,7 +96,7 @@ export class Sweep {
     const { store, reader, layout } = this.context;
     const nowTs = await store.timestamps.nextFor(this.nextCall());
     const now = new SnapshotView(store.reader, nowTs, this.nextCall);
-    const best = asDeclared(this.context, planOf(layout, await reader.definition(now), this.task.query));
+    const best = checkedPlan(this.context, planOf(layout, await reader.definition(now), this.task.query));
     const { namedRange, choice } = best;
     const identity = namedRange ? [namedRange.start, namedRange.end] : [conditionText(best.query.condition)];
     const query = crc32(Buffer.from(JSON.stringify([...identity, this.task.visitsOnce === true])));
