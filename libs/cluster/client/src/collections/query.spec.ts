@@ -16,7 +16,7 @@ it(
   inMemory(async (client) => {
     const things = await client.things(UNIQUE_N, [...numbered(1), { id: 1 }]);
     for (const n of [{}, { gte: 0 }, Object.create(null) as object, [], [0], null, undefined, /./])
-      await expect(things.findOne({ n } as never)).rejects.toThrow('the field "n"');
+      await expect(things.findOne({ n })).rejects.toThrow('the field "n"');
     for (const values of [{}, { owner: 'ada' }])
       await expect(things.findOne(values)).rejects.toThrow('findOne takes { id } or { n }');
     await expect(things.findOne(undefined as never)).rejects.toThrow('a condition is undefined');

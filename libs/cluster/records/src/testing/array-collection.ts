@@ -1,0 +1,78 @@
+import type { Row } from '@synod/messages';
+import { partitionPoint } from '@synod/runtime';
+import { parseOperators } from '../conditions/condition-json';
+import { type DeclaredIndex, type Definition, encodeDefinition, withDeclaration } from '../definition';
+import { Layout } from '../layout';
+import { type Plan, planOf } from '../plans/planner';
+import { queryOf } from '../plans/query';
+import type { QueryScope } from '../queries/execution';
+import { decodeStep, runStep } from '../queries/remote-step';
+import { type Fields, stringifyRecord } from '../record-json';
+import type { RowView } from '../row-view';
+import { packed, unpacked } from '../tuple';
+
+export type Indexes = Readonly<Record<string, string[] | (Pick<DeclaredIndex, 'fields'> & Partial<DeclaredIndex>)>>;
+
+/** Collection with the key `id` whose rows lie in an array. Its steps pass through the encodings of a node. */
+export class ArrayCollection implements QueryScope {
+  readonly layout = new Layout('things');
+  readonly definition: Definition;
+  readonly view: RowView;
+  readonly warnings: string[] = [];
+  /** Work so far: steps, pauses, rows that were read, and the size of all answers. */
+  readonly work = { steps: 0, pauses: 0, rows: 0, answerBytes: 0 };
+
+  constructor(indexes: Indexes, records: readonly Fields[] = []) {
+    const { layout, work } = this;
+    const declared = Object.entries(indexes).map(([name, index]) => ({
+      name,
+      unique: false,
+      ...(Array.isArray(index) ? { fields: index } : index),
+    }));
+    this.definition = withDeclaration(layout.name, undefined, { key: ['id'], indexes: declared });
+    const rows = this.rowsOf(records);
+    const keys = [...rows.keys()].sort();
+    const numberOf = (bound: string): number => partitionPoint(keys.length, (at) => (keys[at] as string) < bound);
+    const atNode: RowView = {
+      read(wanted) {
+        work.rows += wanted.length;
+        return Promise.resolve(wanted.map((key) => rows.get(packed(key))));
+      },
+      scan({ start, end, reverse }, limit) {
+        const range = keys.slice(numberOf(packed(start)), numberOf(packed(end)));
+        const page = (reverse ? range.reverse() : range).slice(0, limit).map((key) => rows.get(key) as Row);
+        work.rows += page.length;
+        return Promise.resolve({ rows: page, after: range.length > limit ? page.at(-1)?.key : undefined });
+      },
+      pause: () => void work.pauses++,
+    };
+    const delegate = async (_key: Buffer, step: string): Promise<Buffer> => {
+      const answer = await runStep(atNode, layout, decodeStep(layout, step));
+      work.steps++;
+      work.answerBytes += answer.length;
+      return answer;
+    };
+    this.view = { ...atNode, delegate };
+  }
+
+  readonly warn = (problem: string): void => void this.warnings.push(problem);
+
+  /** @param where condition in its JSON form */
+  plan(where: Fields, options?: object): Plan {
+    return planOf(this.layout, this.definition, queryOf(this.layout, parseOperators(stringifyRecord(where)), options));
+  }
+
+  private rowsOf(records: readonly Fields[]): Map<string, Row> {
+    const { layout, definition } = this;
+    const rows = new Map<string, Row>();
+    const put = (key: Buffer, value: Buffer): unknown => rows.set(packed(key), { key, value, version: 1n });
+    put(layout.prefix, encodeDefinition(definition));
+    for (const record of records) {
+      const place = layout.recordPlace(definition.key, record);
+      put(layout.keyAt(place), layout.recordValue(stringifyRecord(record), []));
+      for (const entry of definition.indexes.flatMap((index) => layout.entriesOf(index, place, record)))
+        put(layout.keyAt(entry.place), unpacked(entry.value));
+    }
+    return rows;
+  }
+}
