@@ -1,6 +1,7 @@
 import { drawFaultPlan, Nemesis, type SimNode, World } from '@synod/simulation';
 import { DATAGRAM_PROTOCOLS } from '../cluster-area';
 import { drawLogLimits } from '../log-limits';
+import { FilterUsers } from '../queries/filter-users';
 import { Application } from '../sdk/application';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { runSeed, SeedRun, type SeedOptions } from '../seed-run';
@@ -16,6 +17,7 @@ const PAGE_ROWS = 6;
 
 export const COLLECTION_STATES = [
   'build-met-duplicates',
+  'filter-compared',
   'index-built',
   'index-half-built',
   'old-release-kept-new-index',
@@ -59,7 +61,7 @@ class CollectionsArea {
       world,
       nemesis: this.nemesis,
       tally,
-      workloads: [this.users, ...splitsOf(this.cluster, options.splits)],
+      workloads: [this.users, new FilterUsers(world, () => this.apps()), ...splitsOf(this.cluster, options.splits)],
       thinkUsMax: 250_000,
       patienceUs: 90_000_000,
       acknowledgedMin: 120,

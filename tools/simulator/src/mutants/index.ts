@@ -2,6 +2,7 @@ import type { AreaName } from '../areas';
 import { BACKUP_MUTANTS } from './backup';
 import { CLUSTER_MUTANTS } from './cluster';
 import { COLLECTION_MUTANTS } from './collections';
+import { QUERY_MUTANTS } from './queries';
 import { CONSENSUS_MUTANTS } from './consensus';
 import { CONTENTION_MUTANTS } from './contention';
 import { ELASTIC_MUTANTS } from './elastic';
@@ -45,6 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...QUEUE_MUTANTS,
   ...SDK_MUTANTS,
   ...COLLECTION_MUTANTS,
+  ...QUERY_MUTANTS,
 ];
 
 /** Mutant of each area that many seeds catch. The gate plants these, to show that the area's checks are alive. */

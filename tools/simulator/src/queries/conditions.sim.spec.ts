@@ -44,7 +44,7 @@ async function compare(
 ) {
   for (let at = 0; at < QUERIES; at++) {
     const { condition, holds, text, sort } = random.query();
-    const query = things.find(condition as Record<string, never>, { sort });
+    const query = things.find(condition, { sort });
     const matching = sorted(records.filter(holds), sort);
     const found = await query.toArray();
     const label = `${text} ${JSON.stringify([sort, await query.explain()])}`;
@@ -52,10 +52,7 @@ async function compare(
     same(names(found).sort(), names(matching).sort());
     // The element at which an array sorts depends on the condition, but on no index.
     if ('tags' in sort && text.includes('tags'))
-      same(
-        names(found),
-        names(await things.find(condition as Record<string, never>, { sort, index: 'key' }).toArray()),
-      );
+      same(names(found), names(await things.find(condition, { sort, index: 'key' }).toArray()));
     else if (Object.keys(sort).length > 0) same(names(found), names(matching));
     const limit = 1 + (found.length >> 3) + draws.below(4);
     same(names(await paged(query, { limit, reverse: draws.chance(1, 2) })), names(found));

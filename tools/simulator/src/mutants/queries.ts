@@ -1,0 +1,39 @@
+import type { Mutant } from './mutant';
+
+const RECORDS = 'libs/cluster/records/src';
+
+export const QUERY_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'commit-forgets-rejected-records',
+    area: 'collections',
+    breaks: 'A record that a filter has rejected, and that then changes, is a conflict.',
+    file: 'libs/cluster/routing/src/transactions/transaction.ts',
+    find: 'reads: [...this.versions.values()],',
+    replace:
+      "reads: [...this.versions.values()].filter(({ key }) => !key.includes('/seats/r') || this.buffered.has(name(key))),",
+  },
+  {
+    name: 'step-trusts-the-guessed-indexes',
+    area: 'collections',
+    breaks: 'A query reads only the indexes of its snapshot.',
+    file: `${RECORDS}/queries/remote-step.ts`,
+    find: 'version !== String(row.version)',
+    replace: "version === ''",
+  },
+  {
+    name: 'step-begins-at-its-mark',
+    area: 'collections',
+    breaks: 'A step goes on after the last entry of the step before.',
+    file: `${RECORDS}/plans/runs.ts`,
+    find: 'run.reverse ? after.place :',
+    replace: 'run.reverse ? after.place + HIGHEST :',
+  },
+  {
+    name: 'union-repeats-a-record',
+    area: 'collections',
+    breaks: 'A record that matches several branches counts for the first.',
+    file: `${RECORDS}/queries/walk.ts`,
+    find: 'plan.sources.slice(0, sourceNumber)',
+    replace: 'plan.sources.slice(0, 0)',
+  },
+];
