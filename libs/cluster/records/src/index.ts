@@ -19,6 +19,7 @@ export {
   type Index,
   isPlainIndex,
   needOfIndexes,
+  whereOf,
   withDeclaration,
   withReadyIndex,
 } from './definition';

@@ -80,6 +80,7 @@ it(
     expect(await users.findOne(anyOf({ mail: 'b' }, { phone: '7' }))).toMatchObject({ id: 2 });
     expect(await users.findOne({ mail: 'a', gone: null })).toMatchObject({ id: 2 });
     await expect(users.findOne(anyOf({ mail: 'b' }, { phone: null }))).rejects.toThrow('the field "phone" is null');
+    await expect(users.findOne({ id: 2, token: null })).rejects.toThrow('the field "token" is null');
     await expect(users.findOne({ mail: 'a' })).rejects.toThrow('{ mail } with {"gone":null}');
   }),
 );
@@ -103,4 +104,20 @@ it(
     await visit({});
     expect(await things.find({ visits: 1 }).count()).toBe(9);
   }, 3),
+);
+
+it(
+  'a loop in a transaction meets a record once, although it moves the record to another branch',
+  inMemory(async (client) => {
+    const things = await client.things(
+      { indexes: { a: ['a'], b: ['b'] } },
+      numbered(6).map(({ id }) => ({ id, a: 1, b: 1 })),
+    );
+    const met: unknown[] = [];
+    await client.synod.transaction(async (tx) => {
+      for await (const thing of things.in(tx).find(anyOf({ a: 1 }, { b: 1 })))
+        met.push((await things.in(tx).update(thing, { a: 2 }))['id']);
+    });
+    expect(met).toEqual([0, 1, 2, 3, 4, 5]);
+  }, 2),
 );

@@ -2,6 +2,7 @@ import {
   type Condition,
   EVERYTHING,
   type Fields,
+  type Index,
   isOperator,
   type Layout,
   NULL,
@@ -9,6 +10,7 @@ import {
   queryOf,
   readFirst,
   recordOf,
+  whereOf,
 } from '@synod/records';
 import type { Context } from './context';
 import { begin } from './options';
@@ -24,10 +26,9 @@ export function findOne(context: Context, scope: Scope, given: unknown, options?
     const isFromProgram = query.condition !== EVERYTHING && [given, ...Object.values(given as Fields)].some(isOperator);
     const { view, close } = await scope.open(() => call);
     const found = reader.run(view, query, (queryScope, plan) => {
-      for (const { isUnique, condition } of plan.sources) {
-        if (isUnique) continue;
-        refuseNull(layout, condition);
-        if (!isFromProgram) throw notUnique(layout, plan, Object.keys(given as Fields));
+      for (const { isUnique, condition, index } of plan.sources) {
+        refuseNull(layout, condition, index);
+        if (!isUnique && !isFromProgram) throw notUnique(layout, plan, Object.keys(given as Fields));
       }
       return readFirst(queryScope, plan, { reverse: false });
     });
@@ -36,12 +37,17 @@ export function findOne(context: Context, scope: Scope, given: unknown, options?
   });
 }
 
-/** Many records may have null, even in a unique index. */
-function refuseNull(layout: Layout, condition: Condition): void {
-  if ('parts' in condition) for (const part of condition.parts) refuseNull(layout, part);
-  if (condition.kind !== 'values' || condition.ranges[0]?.start !== NULL) return;
-  const rule = 'findOne takes null only beside the values of a unique index; otherwise use find(…).first()';
-  throw layout.error('invalid-argument', `the field ${JSON.stringify(condition.field)} is null: ${rule}`);
+/** A null in place of a token would match whoever has none. Only the `where` of the index shows that the program means it. */
+function refuseNull(layout: Layout, condition: Condition, index: Index | undefined): void {
+  const field = nullFields(condition).find((each) => !nullFields(whereOf(index)).includes(each));
+  if (field === undefined) return;
+  const rule = 'findOne takes null only for the where of a partial index; otherwise use find(…).first()';
+  throw layout.error('invalid-argument', `the field ${JSON.stringify(field)} is null: ${rule}`);
+}
+
+function nullFields(condition: Condition): string[] {
+  if ('parts' in condition) return condition.parts.flatMap(nullFields);
+  return condition.kind === 'values' && condition.ranges[0]?.start === NULL ? [condition.field] : [];
 }
 
 function notUnique(layout: Layout, { definition: { key, indexes } }: Plan, given: readonly string[]): Error {

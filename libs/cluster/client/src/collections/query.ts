@@ -9,6 +9,7 @@ import {
   type Match,
   namedQueryOf,
   naming,
+  packed,
   type Plan,
   planOf,
   type Query,
@@ -138,15 +139,22 @@ export class ScopedQuery implements RecordQuery<Fields> {
     const { view, close } = await scope.run(() => scope.open(() => ending.join(nextCall())));
     try {
       const goal = { output: 'records', reverse: flagOf(options, 'reverse') } as const;
-      const wanted = view.isWritable === true ? Math.min(TRANSACTION_BATCH, context.pageRows) : context.pageRows;
-      const start = async (queryScope: QueryScope, plan: Plan): Promise<[Execution, Match[]]> => {
+      const start = async (queryScope: QueryScope, plan: Plan): Promise<[Execution, number, Match[]]> => {
+        const readsByKey = view.isWritable === true && plan.sources.some(({ index }) => index !== undefined);
+        const wanted = Math.min(readsByKey ? TRANSACTION_BATCH : Infinity, context.pageRows);
         const execution = new Execution(queryScope, plan, goal);
-        return [execution, await execution.next(wanted)];
+        return [execution, wanted, await execution.next(wanted)];
       };
-      const [execution, first] = await scope.run(() => ending.race(runQuery(context, view, this.query, start)));
-      for (const { row } of first) yield convert(row);
-      while (execution.goesOn())
-        for (const { row } of await scope.run(() => ending.race(execution.next(wanted)))) yield convert(row);
+      const [execution, wanted, first] = await scope.run(() => ending.race(runQuery(context, view, this.query, start)));
+      // The body of the loop may move a record to another branch or unique value, which the loop has yet to read.
+      const met = view.isWritable === true ? new Set<string>() : undefined;
+      for (let batch = first; ; batch = await scope.run(() => ending.race(execution.next(wanted)))) {
+        for (const { row } of batch) {
+          if (met?.has(packed(row.key)) !== true) yield convert(row);
+          met?.add(packed(row.key));
+        }
+        if (!execution.goesOn()) return;
+      }
     } finally {
       close?.();
     }

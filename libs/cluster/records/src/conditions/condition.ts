@@ -3,7 +3,7 @@
 import { describe, FieldError } from '../field-error';
 import { type Fields, stringifyName, stringifyValue } from '../record-json';
 import { encodeElement, HIGHEST, NULL, type Packed } from '../tuple';
-import { type ComparedField, elementsAt, valuesAt } from './field-values';
+import { type ComparedField, elementsAt, textsAt } from './field-values';
 import { foldElement, foldText } from './letter-case';
 import { compareText, pointAt, type Range, rangeWith } from './ranges';
 
@@ -34,24 +34,38 @@ export const EVERYTHING: Condition = { kind: 'all', parts: [] };
 export const NOTHING: Condition = { kind: 'any', parts: [] };
 
 export function matches(condition: Condition, record: Fields): boolean {
-  switch (condition.kind) {
-    case 'all':
-      return condition.parts.every((part) => matches(part, record));
-    case 'any':
-      return condition.parts.some((part) => matches(part, record));
-    case 'not':
-      return !matches(condition.part, record);
-    case 'contains': {
-      const { field, ignoreCase, text } = condition;
-      return valuesAt(record, field).some(
-        (value) => typeof value === 'string' && (ignoreCase ? foldText(value) : value).includes(text),
-      );
-    }
-    case 'values':
-    case 'prefix':
-    case 'bounds':
-      return elementsAt(record, condition).some((element) => rangeWith(condition.ranges, element) !== undefined);
-  }
+  return holds(condition, { record });
+}
+
+/** Record under test. Many tests of one large field convert it only once. */
+interface Subject {
+  readonly record: Fields;
+  converted?: Map<string, string[]>;
+}
+
+/** Number of elements or characters from which a field counts as large. */
+const LARGE = 64;
+
+function holds(condition: Condition, subject: Subject): boolean {
+  if (condition.kind === 'all') return condition.parts.every((part) => holds(part, subject));
+  if (condition.kind === 'any') return condition.parts.some((part) => holds(part, subject));
+  if (condition.kind === 'not') return !holds(condition.part, subject);
+  const values = convertedFor(condition, subject);
+  if (condition.kind === 'contains') return values.some((text) => text.includes(condition.text));
+  return values.some((element) => rangeWith(condition.ranges, element) !== undefined);
+}
+
+function convertedFor(test: Test, subject: Subject): string[] {
+  const known = subject.converted?.get(conversionName(test));
+  if (known !== undefined) return known;
+  const values = (test.kind === 'contains' ? textsAt : elementsAt)(subject.record, test);
+  if (values.length >= LARGE || values.some(({ length }) => length >= LARGE))
+    (subject.converted ??= new Map()).set(conversionName(test), values);
+  return values;
+}
+
+function conversionName({ kind, ignoreCase, field }: Test): string {
+  return `${kind === 'contains'} ${ignoreCase} ${field}`;
 }
 
 export function valuesTest(compared: ComparedField, values: readonly unknown[]): Condition {

@@ -1,7 +1,7 @@
 import { FieldError } from '../field-error';
 import { type Fields, isPlain } from '../record-json';
 import { encodeElement, type Packed, UNSORTABLE } from '../tuple';
-import { foldElement } from './letter-case';
+import { foldElement, foldText } from './letter-case';
 
 /** Field as a condition, an index or an order compares it. */
 export interface ComparedField {
@@ -15,9 +15,15 @@ export interface ComparedField {
  */
 export function valuesAt(record: Fields, path: string): readonly unknown[] {
   if (Object.hasOwn(record, path)) return spread(record[path]);
+  if (!path.includes('.')) return [null];
   let values: readonly unknown[] = [record];
-  for (const step of path.split('.'))
+  for (let at = 0; at <= path.length;) {
+    if (!values.some(isPlain)) return [null];
+    const dot = path.indexOf('.', at);
+    const step = path.slice(at, dot < 0 ? undefined : dot);
     values = values.flatMap((value) => spread(isPlain(value) && Object.hasOwn(value, step) ? value[step] : null));
+    at += step.length + 1;
+  }
   return values;
 }
 
@@ -25,6 +31,11 @@ export function valuesAt(record: Fields, path: string): readonly unknown[] {
 export function elementsAt(record: Fields, { field, ignoreCase }: ComparedField): Packed[] {
   const elements = valuesAt(record, field).map(storedElement);
   return ignoreCase ? elements.map(foldElement) : elements;
+}
+
+export function textsAt(record: Fields, { field, ignoreCase }: ComparedField): string[] {
+  const texts = valuesAt(record, field).filter((value) => typeof value === 'string');
+  return ignoreCase ? texts.map(foldText) : texts;
 }
 
 /** Encodes any value that a record can hold. */

@@ -1,7 +1,7 @@
 // Facts that follow from a condition. Any field may be an array, so two tests of one field can hold for different elements. Their ranges
 // are therefore never intersected.
 import { HIGHEST, isText } from '../tuple';
-import { type Condition, conditionText } from './condition';
+import { type Condition, conditionText, negation } from './condition';
 import type { ComparedField } from './field-values';
 import { foldElement } from './letter-case';
 import { complementOf, liesWithin, type Range, unionOf } from './ranges';
@@ -67,7 +67,8 @@ function narrowestOf(parts: readonly Condition[], compared: ComparedField): Rest
 function derive(condition: Condition, compared: ComparedField): Restriction | undefined {
   if (condition.kind === 'not') {
     const excluded = restrictionOf(condition.part, compared);
-    if (excluded?.settles !== condition.part) return undefined;
+    if (excluded?.settles !== condition.part)
+      return condition.part.kind === 'any' ? narrowestOf(condition.part.parts.map(negation), compared) : undefined;
     return { ranges: complementOf(excluded.ranges), kind: 'exclusion', settles: undefined };
   }
   if (condition.kind === 'any') {

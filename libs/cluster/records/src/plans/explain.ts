@@ -64,7 +64,8 @@ export function adviceFor(layout: Layout, plan: Plan, cost: 'filter' | 'sort'): 
     });
     if (steps.length > 0 && merit(planOf(layout, trial, query)) > merit(plan)) return steps.join(' and ');
     const index = wanted[0]?.name ?? 'key';
-    if (wanted.length === 1 && merit(planOf(layout, trial, { ...query, index })) > merit(plan))
+    const isOverruled = planOf(layout, definition, { ...query, index: undefined }).sources[0]?.index === wanted[0];
+    if (wanted.length === 1 && !isOverruled && merit(planOf(layout, trial, { ...query, index })) > merit(plan))
       return [...steps, `pass { index: '${index}' } to find`].join(' and ');
   }
   return undefined;

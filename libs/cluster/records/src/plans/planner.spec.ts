@@ -1,6 +1,7 @@
 import type { Fields } from '../record-json';
 import { ArrayCollection, type Indexes } from '../testing/array-collection';
 import { explain } from './explain';
+import { placesOf } from './runs';
 
 function explained(indexes: Indexes, where: Fields, options?: object) {
   const things = new ArrayCollection(indexes);
@@ -44,6 +45,13 @@ it.each<[string, Indexes, Fields, object?]>([
     { other: ['a'], best: { fields: ['a'], where: '{"b":{"$gt":0}}' } },
     { a: 1, b: 2 },
   ],
+  [
+    'a sorted partial index to the same value',
+    { other: ['a'], best: { fields: ['time'], where: '{"a":1}' } },
+    { a: 1 },
+    BY_TIME,
+  ],
+  ['an exclusion within anyOf to all records', { best: ['a'] }, { $not: { $anyOf: [{ a: 1 }, { b: 1 }] } }],
   ['the exact case to any case', { other: { fields: ['a'], ignoreCase: ['a'] }, best: ['a'] }, { a: 'x' }],
   ['the older of two equal indexes', { best: ['a'], other: ['b'] }, { a: 1, b: 1 }],
   ['the index that the query names', { other: ['a'], best: ['b'] }, { a: 1 }, { index: 'best' }],
@@ -71,7 +79,18 @@ it.each<[Indexes, Fields, object, string | undefined]>([
   [{}, { b: { $oneOf: [1, 2] }, c: 1 }, BY_TIME, 'declare the index byCBTime: ["c", "b", "time"]'],
   [{}, { a: { $equals: 'x', $ignoreCase: true } }, {}, 'declare the index byA: { fields: ["a"], ignoreCase: ["a"] }'],
   [{ a: ['a'], time: ['time'] }, { a: { $gt: 1 } }, BY_TIME, "pass { index: 'time' } to find"],
+  [{ a: ['a'], time: ['time'] }, { a: { $gt: 1 } }, { ...BY_TIME, index: 'time' }, undefined],
   [{}, { a: { $contains: 'x' } }, {}, undefined],
 ])('with the indexes %j, the advice for %j %j is: %s', (indexes, where, options, advice) => {
   expect(explained(indexes, where, options).advice).toBe(advice);
+});
+
+it('a branch with most of the values still gets its ranges', () => {
+  const where = { $anyOf: [{ id: { $oneOf: Array.from({ length: 9_000 }, (_, id) => id) } }, { a: 1 }] };
+  expect(explained({ a: ['a'] }, where).reads.map(({ rangeCount }) => rangeCount)).toEqual([9_000, 1]);
+});
+
+it('no range holds a copy of a long value', () => {
+  const { sources } = new ArrayCollection({ ab: ['a', 'b'] }).plan({ a: 'x'.repeat(100_000), b: { $oneOf: [1, 2] } });
+  expect(JSON.stringify(sources.map((source) => placesOf(source))).length).toBeLessThan(5_000);
 });

@@ -1,10 +1,11 @@
 // The planner is a pure function of a query and the indexes. It keeps no statistics, so a test with ten records gets the plan of
 // production. Invariant `indexes-never-change-results`: every plan of a query has the same records, and with `sort` the same order.
 // Source: the rule-based planner in Chrysafis et al., "FoundationDB Record Layer", SIGMOD 2019.
-import { type Condition, conjunctsOf, testsOf } from '../conditions/condition';
+import { type Condition, conjunctsOf } from '../conditions/condition';
 import { implies, restrictionOf } from '../conditions/implication';
 import { type Definition, type Index, whereOf } from '../definition';
 import type { Layout } from '../layout';
+import { NULL } from '../tuple';
 import { type NamedRange, resolveNamed } from './named-query';
 import type { Query } from './query';
 import { hasPoints, onlyValueOf, type OrderColumn, type Source, type SourceNeeds, sourceOf } from './source';
@@ -38,7 +39,7 @@ export function planOf(layout: Layout, definition: Definition, query: Query): Pl
   const indexes = [undefined, ...definition.indexes.filter(({ state }) => state === 'ready')];
   const order = orderOf(definition, query);
   const plans = splitsOf(query.condition).map((branches, split) => {
-    const needs = { key: definition.key, order, sourceCount: branches.length };
+    const needs = { key: definition.key, order, sourceCount: branches.length, whole: query.condition };
     return assemble(
       definition,
       query,
@@ -55,7 +56,12 @@ export function planOf(layout: Layout, definition: Definition, query: Query): Pl
 export function chosenPlan(definition: Definition, query: Query, [split = 0, ...ids]: Choice): Plan | undefined {
   const branches = splitsOf(query.condition)[split];
   if (branches?.length !== ids.length) return undefined;
-  const needs = { key: definition.key, order: orderOf(definition, query), sourceCount: ids.length };
+  const needs = {
+    key: definition.key,
+    order: orderOf(definition, query),
+    sourceCount: ids.length,
+    whole: query.condition,
+  };
   const sources = branches.flatMap((branch, at) => {
     const index = definition.indexes.find(({ id, state }) => id === ids[at] && state === 'ready');
     return (index?.id ?? 0) === ids[at] && implies(branch, whereOf(index)) ? sourceOf(index, branch, needs) : [];
@@ -82,13 +88,15 @@ export function keepsPositions({ sources }: Plan): boolean {
 function rankOf(source: Source): number[] {
   const used = source.columns.slice(0, source.depth);
   const last = used.at(-1)?.restriction?.kind;
-  const pinned = [...used.filter(hasPoints), ...testsOf(whereOf(source.index))];
+  const where = conjunctsOf(whereOf(source.index));
+  // A null in `where`, as for "not deleted", mostly leaves nearly all records.
+  const pinned = where.flatMap((part) => (part.kind === 'values' && part.ranges[0]?.start !== NULL ? part : []));
   return [
     Number(source.isUnique),
-    new Set(used.filter(hasPoints).map(({ field }) => field)).size,
+    new Set([...used.filter(hasPoints), ...pinned].map(({ field }) => field)).size,
     Number(last === 'ranges'),
     source.presorted.length,
-    new Set(pinned.map(({ field }) => field)).size + Number(last === 'exclusion'),
+    where.length + Number(last === 'exclusion'),
     Number(!hasFilter(source)),
     -source.rangeCount,
   ];

@@ -79,14 +79,19 @@ export function placesOf(source: Source, lead: readonly Range[] = []): Range[] {
   const { index, columns, depth } = source;
   const isWhole = index === undefined ? depth === columns.length : index.unique && depth === index.fields.length;
   return combinationsOf(columns.slice(lead.length, depth), lead).map((parts) => {
-    const base = parts.slice(0, -1).reduce((place, { start }) => place + start, headOf(source));
+    const base = parts.slice(0, -1).reduce((place, { start }) => appended(place, start), headOf(source));
     const { start, end, isPoint } = parts.at(-1) ?? EVERY_VALUE;
     return {
-      start: base + start,
-      end: base + end,
+      start: appended(base, start),
+      end: appended(base, end),
       isPoint: isWhole && isPoint && parts.every((part) => part.start !== NULL),
     };
   });
+}
+
+/** Stops one byte beyond the size of a key. Thousands of ranges would otherwise each hold a copy of a long value. */
+function appended(place: Place, value: Packed = ''): Place {
+  return place + value.slice(0, KEY_BYTES_MAX + 1 - place.length);
 }
 
 function combinationsOf(columns: readonly Column[], lead: readonly Range[] = []): (readonly Range[])[] {
@@ -118,5 +123,5 @@ function resumeAt(plan: Plan, run: Run, lead: readonly Range[], group: readonly 
     !prefix.slice(0, index.fields.length).includes(NULL)
   )
     [prefix.length, includesLevel] = [index.fields.length, true];
-  return headOf(run.source) + prefix.join('') + (includesLevel === run.reverse ? HIGHEST : '');
+  return prefix.reduce<Place>(appended, headOf(run.source)) + (includesLevel === run.reverse ? HIGHEST : '');
 }

@@ -1,4 +1,4 @@
-import { type Condition, conjunctsOf } from '../conditions/condition';
+import { type Condition, conjunctsOf, testsOf } from '../conditions/condition';
 import type { ComparedField } from '../conditions/field-values';
 import { implies, type Restriction, restrictionOf } from '../conditions/implication';
 import { liesWithin, type Range } from '../conditions/ranges';
@@ -44,6 +44,8 @@ export interface SourceNeeds {
   readonly order: readonly OrderColumn[];
   /** Number of sources that share the limits of a plan. */
   readonly sourceCount: number;
+  /** Condition of the whole query. */
+  readonly whole: Condition;
 }
 
 /** Number of ranges of a plan above which a further field is filtered instead. */
@@ -60,7 +62,7 @@ export function sourceOf(index: Index | undefined, condition: Condition, needs: 
   });
   // The entries of a unique index lack the key.
   const placed = index?.unique === true ? columns.slice(0, ownCount) : columns;
-  const used = narrowingColumns(placed, RANGES_MAX / needs.sourceCount);
+  const used = narrowingColumns(placed, rangesMaxOf(condition, needs));
   const isOpen = (part: Condition): boolean =>
     !used.some(({ restriction }) => restriction?.settles === part) &&
     (index?.where === undefined || !implies(whereOf(index), part));
@@ -96,6 +98,15 @@ export function onlyValueOf(column: Column): Packed | undefined {
 /** Returns the number of the first column that has the same values as a given one. An index often repeats a field of the key. */
 export function firstLike(columns: readonly Column[], { field, ignoreCase }: ComparedField): number {
   return columns.findIndex((other) => other.field === field && other.ignoreCase === ignoreCase);
+}
+
+/** Each branch has an equal share of the ranges, and one more for each value that only this branch names. */
+function rangesMaxOf(condition: Condition, { sourceCount, whole }: SourceNeeds): number {
+  if (sourceCount === 1) return RANGES_MAX;
+  const own = conjunctsOf(condition).filter((part) => !conjunctsOf(whole).includes(part));
+  return own
+    .flatMap(testsOf)
+    .reduce((sum, test) => sum + ('ranges' in test ? test.ranges.length : 0), RANGES_MAX / sourceCount);
 }
 
 function narrowingColumns(columns: readonly Column[], rangesMax: number): Column[] {

@@ -69,7 +69,7 @@ describe('among 30,000 records', () => {
       'sorts over 10000 records in memory',
     );
     expect((await page(things, {}, { sort, scan: true })).ids).toEqual([29_999, 29_998, 29_997]);
-    expect(things.work.answerBytes).toBeLessThan(5_000);
+    expect(things.work.answerBytes / things.work.steps).toBeLessThan(2_000);
   });
 
   it('a merge passes a run without matches only as far as the page goes', async () => {

@@ -152,7 +152,9 @@ export class Execution {
   }
 
   private remedy(cost: 'filter' | 'sort'): string {
-    const advice = adviceFor(this.scope.layout, this.plan, cost) ?? 'no index would help, so narrow the condition';
+    const advice =
+      adviceFor(this.scope.layout, this.plan, cost) ??
+      'the planner knows no index that would help, so narrow the condition';
     return `${advice}, or pass { scan: true } to find`;
   }
 }

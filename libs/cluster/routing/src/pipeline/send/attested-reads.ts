@@ -175,6 +175,6 @@ function withAttester(request: ReadRequest): ReadRequest {
 }
 
 function leadsIn(answer: Answer): readonly (Lead & { readonly shard?: ShardId })[] {
-  if (answer.kind === 'listed' || answer.kind === 'queried' || answer.kind === 'changes') return answer.leads ?? [];
+  if (answer.kind === 'listed' || answer.kind === 'changes' || answer.kind === 'queried') return answer.leads ?? [];
   return answer.lead === undefined ? [] : [answer.lead];
 }
