@@ -19,6 +19,18 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     file: `${RECORDS}/queries/remote-step.ts`,
     find: 'version !== String(row.version)',
     replace: "version === ''",
+    test: {
+      file: `${RECORDS}/queries/execution.spec.ts`,
+      title: 'a query notices that its guess of the indexes is outdated',
+    },
+  },
+  {
+    name: 'query-not-attested',
+    area: 'zones',
+    breaks: 'The result of a step counts only if its leader is confirmed.',
+    file: 'apps/storage-shard/src/requests/kinds/node-view.ts',
+    find: 'this.leads?.push(lead)',
+    replace: 'void lead',
   },
   {
     name: 'step-begins-at-its-mark',

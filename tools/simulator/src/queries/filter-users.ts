@@ -75,6 +75,8 @@ export class FilterUsers implements Workload<Application> {
     );
     const expected = all.filter(holds).reverse();
     const sum = expected.reduce((total, { code }) => total + code, 0);
+    // The next query then plans by indexes that may be dropped before it runs.
+    if (random.below(4) === 0) await items.describe();
     this.world.probes.sometimes('filter-compared');
     if (isDeepStrictEqual([[...found], count, totals?.sum.code], [[...expected], expected.length, sum])) return;
     const text = `at ${snapshot.timestamp}, a filter counted ${count} and found ${found.map(({ id }) => String(id)).join()}`;

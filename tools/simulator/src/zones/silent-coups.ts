@@ -1,6 +1,8 @@
 import type { Group } from '@synod/groups';
+import { collectionPrefix } from '@synod/messages';
 import type { StoreClient } from '@synod/routing';
 import { successor } from '@synod/runtime';
+import type { Collection } from '@synod/sdk';
 import type { Direction } from '@synod/simulation';
 import { Broken } from '../broken';
 import type { SimulatedCluster } from '../simulated-cluster';
@@ -20,7 +22,7 @@ interface Member {
 interface Subject {
   readonly rareState: string;
   readonly members: readonly Member[];
-  /** Returns the timestamp of a new write. @param leader probable leader */
+  /** Returns the timestamp or number of a new write. @param leader probable leader */
   write(store: StoreClient, leader: Member | undefined): Promise<bigint>;
   /** Starts reads of all kinds. Each reports whether it has seen the write. */
   read(store: StoreClient, ts: bigint): Promise<boolean>[];
@@ -36,6 +38,7 @@ interface Subject {
 export class SilentCoups implements Workload {
   readonly name = 'silent coups';
   readonly clients = 1;
+  private lastId = 0n;
 
   constructor(
     private readonly context: WorkloadContext,
@@ -55,8 +58,7 @@ export class SilentCoups implements Workload {
     const [reader, writer] = clients.slice(-2).map((node) => node.host?.client.store) as [StoreClient, StoreClient];
     await pause(host, SECOND_US);
     await writer.router.ready({});
-    const subject =
-      host.random.below(2) === 0 ? this.oracle() : this.shard(writer, Buffer.from(`coup/${host.random.below(16)}`));
+    const subject = await this.drawSubject(host, writer);
     await checkReads(subject, reader, await subject.write(writer, undefined));
     const leader = subject.members.find((member) => roleOf(member) === 'leader');
     const others = subject.members.filter((member) => member !== leader);
@@ -82,6 +84,34 @@ export class SilentCoups implements Workload {
     } finally {
       await healed;
     }
+  }
+
+  private async drawSubject({ random }: ClientHost, writer: StoreClient): Promise<Subject> {
+    const kind = random.below(5);
+    if (kind === 4) return this.collection(writer);
+    return kind < 2 ? this.oracle() : this.shard(writer, Buffer.from(`coup/${random.below(16)}`));
+  }
+
+  private async collection(writer: StoreClient): Promise<Subject> {
+    const open = (at: number): Promise<Collection> =>
+      (this.cluster.clients.at(at)?.host as ClientHost).client.collection('coups', { key: ['id'] });
+    const [written, read] = [await open(-1), await open(-2)];
+    const prefix = collectionPrefix(written.name);
+    return {
+      ...this.shard(writer, prefix),
+      write: async ({ routing }, leader) => {
+        if (leader !== undefined)
+          routing.shard(routing.shardOf(prefix)).leader = routing.find('storage-shard', leader.name)?.address;
+        await written.insert({ id: ++this.lastId });
+        return this.lastId;
+      },
+      read: (_, id) => [
+        read
+          .find({ id })
+          .count()
+          .then((count) => count === 1),
+      ],
+    };
   }
 
   private oracle(): Subject {

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { CollectionReader } from '../collection-reader';
 import { recordOf } from '../layout';
 import type { Fields } from '../record-json';
 import { ArrayCollection } from '../testing/array-collection';
@@ -155,6 +156,17 @@ it('totals without records have one row, and bigints add up exactly', async () =
     { sum: ['n'] },
   );
   expect(total?.sum?.['n']).toBe(2n ** 71n + 1n);
+});
+
+it('a query notices that its guess of the indexes is outdated', async () => {
+  const things = new ArrayCollection({ byA: ['a'] }, [{ id: 0, a: 1 }]);
+  const reader = new CollectionReader(things.layout);
+  reader.known = { definition: new ArrayCollection({}).definition, version: 0n };
+  const request = { limit: 1, reverse: false, bytesMax: Infinity };
+  const { plan } = await reader.run(things.view, things.plan({ a: 1 }).query, (scope, best) =>
+    readPage(scope, best, request),
+  );
+  expect(plan.sources[0]?.index?.name).toBe('byA');
 });
 
 describe('a cursor', () => {
