@@ -46,20 +46,18 @@ export type {
   Query,
   RecordChange,
   RecordEntry,
-  RecordKey,
   RecordPage,
   RecordPageOptions,
   RecordQuery,
   RecordReads,
   RecordSchema,
   RecordWatch,
-  RecordWrites,
   SchemaResult,
   UniqueValues,
   UpdateManyOptions,
-  VersionOptions,
   Where,
 } from './api/collections';
+export type { RecordKey, RecordWrites, VersionOptions } from './api/record-writes';
 export {
   allOf,
   anyOf,

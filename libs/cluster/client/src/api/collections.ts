@@ -1,7 +1,8 @@
 import type { FieldPath, FieldValue, RecordCondition } from './conditions';
 import type { AggregateOptions, FindOptions, GroupTotals, QueryPlan } from './queries';
 import type { CallOptions } from './options';
-import type { ExpiryOptions, ReadOptions, Snapshot, Transaction } from './transactions';
+import type { RecordKey, RecordWrites } from './record-writes';
+import type { ReadOptions, Snapshot, Transaction } from './transactions';
 import type { KeyWatchOptions } from './watches';
 
 /** Record of a collection without a schema. Values are JSON, `Date`, `bigint` and bytes. */
@@ -80,21 +81,12 @@ export interface CollectionInfo {
   readonly restoring?: true;
 }
 
-/** Key fields of a record. A whole record serves too. */
-export type RecordKey<T, K extends readonly string[]> = { readonly [F in K[number]]: T[F & keyof T] };
-
 /** Record with its version and its deadline. */
 export interface RecordEntry<T> {
   readonly record: T;
   /** Timestamp of the last write; 0 for a write that the reading transaction has made itself. */
   readonly version: bigint;
   readonly expiresAt: Date | undefined;
-}
-
-/** Condition of a write. */
-export interface VersionOptions {
-  /** Version that the record must have, from `getEntry`. Otherwise the write fails with `failed-precondition`. */
-  readonly ifVersion?: bigint | undefined;
 }
 
 /** Range of one field. It matches only values of the type of its bounds, and so never null. */
@@ -234,30 +226,6 @@ export interface RecordReads<T, K extends readonly string[], I, Options = unknow
   ): RecordQuery<Pick<T, Selected>>;
   /** Returns a query of an index, or of `key`. Nothing is read yet. */
   find<Name extends (keyof I & string) | 'key'>(index: Name, where?: Where<T, IndexFields<K, I, Name>>): RecordQuery<T>;
-}
-
-/** Writes of a collection. Each changes the record and its index entries together, and fails with `already-exists` for a unique value in use. */
-export interface RecordWrites<T, K extends readonly string[], Input, Options = unknown> {
-  /**
-   * Adds a record, and returns it as stored.
-   * @throws {SynodError} `already-exists` if its key is in use
-   */
-  insert(record: Input, options?: ExpiryOptions & Options): Promise<T>;
-  /** Adds a record, or replaces the one with its key, including the deadline. Returns it as stored. */
-  put(record: Input, options?: ExpiryOptions & VersionOptions & Options): Promise<T>;
-  /**
-   * Changes a record, and returns it as stored. The deadline stays, unless the options give a new one. The schema takes the changed values
-   * as input, and does not transform the others again.
-   * @param change fields to replace, or a function that returns the new record. The function runs again after a concurrent write.
-   * @throws {SynodError} `not-found`
-   */
-  update(
-    key: RecordKey<T, K>,
-    change: Partial<Input> | ((record: T) => Input),
-    options?: ExpiryOptions & VersionOptions & Options,
-  ): Promise<T>;
-  /** Deletes a record, and reports whether it existed. */
-  delete(key: RecordKey<T, K>, options?: VersionOptions & Options): Promise<boolean>;
 }
 
 /** Committed write of one record. A record that expires is reported as deleted. */

@@ -1,13 +1,7 @@
 import { expires, type Expiry, type Row } from '@synod/messages';
 import { changeOf, type Fields, type Place, recordOf, type Replacement } from '@synod/records';
-import type {
-  IndexDeclarations,
-  RecordEntry,
-  RecordQuery,
-  RecordReads,
-  RecordWrites,
-  VersionOptions,
-} from '../api/collections';
+import type { IndexDeclarations, RecordEntry, RecordQuery, RecordReads } from '../api/collections';
+import type { RecordWrites, VersionOptions } from '../api/record-writes';
 import type { ExpiryOptions } from '../api/transactions';
 import { checkBigint } from '../arguments';
 import { expiryOf } from '../store/values';

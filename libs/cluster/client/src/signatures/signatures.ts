@@ -1,17 +1,10 @@
-import type {
-  AnyRecord,
-  Collection,
-  IndexDeclarations,
-  Query,
-  RecordQuery,
-  RecordReads,
-  RecordWrites,
-} from '../api/collections';
+import type { AnyRecord, Collection, IndexDeclarations, Query, RecordQuery, RecordReads } from '../api/collections';
 import type { Coordination, Leadership, Lease } from '../api/coordination';
 import type { Job, Jobs, ResultFile } from '../api/jobs';
 import type { Entries, KeyValues } from '../api/key-values';
 import type { Lock, Locks } from '../api/locks';
 import type { Message, Queues, Worker } from '../api/queues';
+import type { RecordWrites } from '../api/record-writes';
 import type { Synod } from '../api/synod';
 import type { Snapshot, Transaction } from '../api/transactions';
 import * as refuse from './refused-options';
