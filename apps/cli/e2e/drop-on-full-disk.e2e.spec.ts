@@ -25,6 +25,7 @@ it('a full disk refuses records and declarations, and accepts every way to delet
     (await place.synod(['node', 'list'])).output.includes('full'),
   );
   await expect(logs.put({ id: 0 })).rejects.toMatchObject({ kind: 'no-space' });
+  await expect(logs.increment({ id: 0 }, { level: 1 })).rejects.toMatchObject({ kind: 'no-space' });
   await expect(synod.collection('more', LOGS)).rejects.toMatchObject({ kind: 'no-space' });
 
   expect(await logs.find('byLevel', { level: 1 }).deleteMany({ id: 'tidy' })).toEqual({ visited: 2, changed: 2 });

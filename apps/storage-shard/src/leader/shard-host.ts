@@ -14,6 +14,7 @@ import { ShardChanges, type WatchHooks } from './reads/shard-changes';
 import { LazyResolves } from './recovery/lazy-resolves';
 import { ShardLoad } from './shard-load';
 import { Leadership } from './leadership';
+import { ShardIncrements } from './writes/increments';
 import { ShardMutations } from './writes/mutations';
 import { DEFAULT_SHARD_OPTIONS, type ShardHostOptions } from './options';
 import type { ShardRouter, TimestampSource } from './ports';
@@ -85,6 +86,7 @@ export class ShardHost {
   readonly gc: GcRequests;
   readonly reads: ShardReads;
   readonly mutations: ShardMutations;
+  readonly increments: ShardIncrements;
   readonly prepares: ShardPrepares;
   readonly recovery: Recovery;
   readonly load: ShardLoad;
@@ -122,6 +124,8 @@ export class ShardHost {
     this.replicaReads = new ReplicaReads(shard, rows, state.locks, leadership, router, due, parts.recentGets, ports);
     this.changes = new ShardChanges(shard, state, this.gate, ports.probes);
     this.mutations = new ShardMutations(this.expiry, this.gate, options, ports);
+    const { gate, mutations } = this;
+    this.increments = new ShardIncrements(state, { rows, due, gate, pipeline, mutations, flow: parts.flow }, ports);
     this.prepares = new ShardPrepares(rows, leadership, pipeline, this.gate, this.expiry, ports);
     this.load = new ShardLoad(ports.clock, options.loadPeriodUs);
     state.memory.listener = {

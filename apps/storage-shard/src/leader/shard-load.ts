@@ -82,6 +82,7 @@ export class ShardLoad {
 
 function operationsIn(request: StorageRequest): number {
   if (request.kind === 'get' || request.kind === 'get-recent') return request.keys.length;
+  if (request.kind === 'increment') return request.increments.length;
   return request.kind === 'mutate' ? request.mutations.length : 1;
 }
 
@@ -89,6 +90,7 @@ function operationsIn(request: StorageRequest): number {
 function keysOf(request: StorageRequest, index: number): readonly Buffer[] {
   if (request.kind === 'get' || request.kind === 'get-recent') return request.keys.slice(index, index + 1);
   if (request.kind === 'mutate') return writesOf(request.mutations.slice(index, index + 1)).map(({ key }) => key);
+  if (request.kind === 'increment') return request.increments.slice(index, index + 1).map(({ key }) => key);
   if (request.kind === 'read') return request.keys;
   if (request.kind === 'list') return [request.start];
   return 'writes' in request ? [...request.reads, ...request.writes].map(({ key }) => key) : [];

@@ -146,3 +146,18 @@ it('a user claims only keys and ranges that the user may write', () => {
   const request = { kind: 'claim', shard: 0, priority: 1n, attempt: 1, claims, leaseMs: 1, wait: false } as const;
   expect(authorize(request, ada)).toEqual({ ...request, owner: 'ada', claims: allowed });
 });
+
+it('the increment of a record needs the rights to read and write its whole collection', () => {
+  const [whole, records] = [Buffer.from('\0synod/c/stock/'), Buffer.from('\0synod/c/stock/r')];
+  const increments = [{ key: Buffer.concat([records, value]), definitionVersion: 1n, amounts: '', condition: '' }];
+  const request = { kind: 'increment', shard: 0, session: 1n, sequence: 1, wait: false, increments } as const;
+  const permitOf = (use: 'read' | 'write' | 'read-write'): Permit => {
+    const rights = new Rights([
+      { kind: 'store', prefix: records, use: 'read-write' },
+      { kind: 'store', prefix: whole, use },
+    ]);
+    return new Permit({ kind: 'user', name: 'ada', rights }, () => undefined);
+  };
+  expect([ada, permitOf('read'), permitOf('write')].filter((permit) => allows(request, permit))).toEqual([]);
+  expect(authorize(request, permitOf('read-write'))).toHaveProperty('owner', expect.any(BigInt));
+});

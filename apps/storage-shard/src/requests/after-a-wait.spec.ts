@@ -58,7 +58,10 @@ interface Case<R = StorageRequest> {
   readonly answers: readonly [usual: string, afterSplit: string];
 }
 
-const CASES: { readonly [K in Kind]: Case<RequestOf<K>> | 'serves no rows' | 'reads through read and list' } = {
+const CASES: {
+  readonly [K in Kind]:
+    Case<RequestOf<K>> | 'serves no rows' | 'reads through read and list' | 'see increments.spec.ts';
+} = {
   get: { request: { kind: 'get', shard: 0, keys: [key], wait: true }, wait: 'slice', answers: ['got', 'wrong-shard'] },
   'get-recent': {
     request: { kind: 'get-recent', shard: 0, keys: [key], maxAgeUs: 1 },
@@ -108,6 +111,7 @@ const CASES: { readonly [K in Kind]: Case<RequestOf<K>> | 'serves no rows' | 're
   decide: { request: decideOf(txn, aborted()), wait: 'oracle', answers: ['record', 'record'] },
   resolve: { request: resolveOf(0, txn, aborted()), wait: 'oracle', answers: ['resolved', 'resolved'] },
   query: 'reads through read and list',
+  increment: 'see increments.spec.ts',
   survey: 'serves no rows',
   'read-index': 'serves no rows',
   attest: 'serves no rows',

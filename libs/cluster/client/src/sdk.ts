@@ -57,7 +57,15 @@ export type {
   UpdateManyOptions,
   Where,
 } from './api/collections';
-export type { RecordKey, RecordWrites, VersionOptions } from './api/record-writes';
+export type {
+  ConditionOptions,
+  NumberPath,
+  RecordAmounts,
+  RecordKey,
+  RecordWrites,
+  VersionOptions,
+  WithoutKey,
+} from './api/record-writes';
 export {
   allOf,
   anyOf,

@@ -7,7 +7,19 @@ import { relay } from './iteration';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 
-const RECORD_CALLS = ['get', 'getEntry', 'findOne', 'insert', 'put', 'update', 'delete'];
+const RECORD_CALLS = [
+  'get',
+  'getMany',
+  'getEntry',
+  'findOne',
+  'insert',
+  'insertMany',
+  'put',
+  'update',
+  'upsert',
+  'increment',
+  'delete',
+];
 const QUERY_CALLS = ['page', 'first', 'count', 'aggregate', 'explain', 'toArray'];
 
 /**

@@ -64,7 +64,17 @@ export { readableRecord, recordsPrefix, standInRows } from './job-input';
 
 // Writes.
 export { type Change, changeOf, type Draft, encodeDraft } from './draft';
-export { atRecord, type Edit, mutationOf, planEntries, planWrite, type Replacement } from './write-plan';
+export { type Amounts, amountsOf, checkKeepsKey, incremented } from './increment';
+export {
+  atRecord,
+  type Edit,
+  joinMutations,
+  mutationOf,
+  planEntries,
+  planWrite,
+  type Replacement,
+  type WritePlan,
+} from './write-plan';
 
 // Rows and spans of shards, for people.
 export { type Bound, boundAt, rowText, spanText } from './bounds';

@@ -1,4 +1,4 @@
-import { checkConditional, expires, type Expiry, type Mutation, type Row, type Write } from '@synod/messages';
+import { checkConditional, type ConditionalWrite, expires, type Expiry, type Row, type Write } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { OpenCollection } from './collection-reader';
 import type { RowView } from './row-view';
@@ -83,13 +83,16 @@ export function storedEntries(layout: Layout, index: Index, place: Place, record
   }
 }
 
-/** Returns the write of a record as one conditional mutation, by the known definition; undefined if it needs a transaction. */
+/**
+ * Returns the write of a record as one conditional mutation, by the known definition; undefined if it needs a transaction. It checks the
+ * definition, the record and the new unique entries, in this order.
+ */
 export function mutationOf(
-  { layout, reader: { known } }: OpenCollection,
+  { layout, reader: { known } }: Pick<OpenCollection, 'layout' | 'reader'>,
   place: Place,
   row: Row | undefined,
   replacement: Replacement,
-): Mutation | undefined {
+): ConditionalWrite | undefined {
   if (known === undefined) return undefined;
   try {
     const { writes, taken, doubtful } = planWrite(layout, known.definition, place, row, replacement);
@@ -105,6 +108,21 @@ export function mutationOf(
     return mutation;
   } catch (error) {
     // A transaction may be larger, and the index that refuses the record may have been dropped.
+    if (error instanceof SynodError && error.kind === 'invalid-argument') return undefined;
+    throw error;
+  }
+}
+
+/** Joins results of `mutationOf` with one definition. Returns undefined if they are too large together, or compete for a unique entry. */
+export function joinMutations(parts: readonly (ConditionalWrite | undefined)[]): ConditionalWrite | undefined {
+  const [first] = parts;
+  if (first === undefined || !parts.every((part) => part !== undefined)) return undefined;
+  const checks = parts.flatMap((part) => (part === first ? part.checks : part.checks.slice(1)));
+  const joined = { ...first, checks, writes: parts.flatMap(({ writes }) => writes) };
+  try {
+    checkConditional(joined, 'the write');
+    return joined;
+  } catch (error) {
     if (error instanceof SynodError && error.kind === 'invalid-argument') return undefined;
     throw error;
   }

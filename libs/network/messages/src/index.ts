@@ -34,6 +34,13 @@ export {
   type MutationResult,
 } from './mutation';
 export { mutationFromWire } from './mutation-codec';
+export {
+  AMOUNTS_BYTES_MAX,
+  checkIncrements,
+  incrementBytes,
+  type IncrementResult,
+  type RecordIncrement,
+} from './record-increment';
 // Types and limits of transactions.
 export { expires, type Expiry, type Footprint, type ReadRange, type ReadVersion, type Write } from './transaction';
 export {

@@ -13,6 +13,7 @@ import { withFastPath } from './fast-path';
 import * as fastRequests from './gen/fast/storage-requests';
 import * as fastResponses from './gen/fast/storage-responses';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
+import { incrementResultFromWire } from './record-increment';
 import { leadFromWire, leadToWire, withRound } from './attestation';
 import { wireInt64 } from './wire-int64';
 import type { Row } from './row';
@@ -85,6 +86,15 @@ const requestToWire = toWireByKind<StorageRequest, storageV1.Request>({
   inherit: ({ shard, command }) => ({ inherit: { shard, command } }),
   'found-span': ({ key }) => ({ foundSpan: { key } }),
   identify: ({ shard }) => ({ identify: { shard } }),
+  increment: ({ shard, session, sequence, increments, wait }) => ({
+    increment: {
+      shard,
+      session: wireInt64(session),
+      sequence,
+      increments: increments.map((each) => ({ ...each, definitionVersion: wireInt64(each.definitionVersion) })),
+      wait,
+    },
+  }),
   mutate: ({ shard, session, sequence, mutations, wait }) => ({
     mutate: { shard, session: wireInt64(session), sequence, mutations: mutations.map(mutationToWire), wait },
   }),
@@ -141,6 +151,14 @@ const requestFromWire = fromWireByMember<storageV1.Request__Output, StorageReque
   inherit: (fields) => ({ kind: 'inherit', ...fields }),
   foundSpan: ({ key }) => ({ kind: 'found-span', shard: 0, key }),
   identify: ({ shard }) => ({ kind: 'identify', shard }),
+  increment: ({ shard, session, sequence, increments, wait }) => ({
+    kind: 'increment',
+    shard,
+    session: BigInt(session),
+    sequence,
+    increments: increments.map((each) => ({ ...each, definitionVersion: BigInt(each.definitionVersion) })),
+    wait,
+  }),
   mutate: ({ shard, session, sequence, mutations, wait }) => ({
     kind: 'mutate',
     shard,
@@ -237,6 +255,12 @@ const responseToWire = toWireByKind<StorageResponse, storageV1.Response>({
   identity: ({ user, collectionPrefixes }) => ({
     identity: user === undefined ? {} : { user, collectionPrefixes: [...(collectionPrefixes ?? [])] },
   }),
+  incremented: ({ firstTs, results }) => ({
+    incremented: {
+      firstTs: wireInt64(firstTs),
+      results: results.map(({ outcome, value }) => (value === undefined ? { outcome } : { outcome, value })),
+    },
+  }),
   mutated: ({ firstTs, results }) => ({ mutated: { firstTs: wireInt64(firstTs), results: results.map(resultToWire) } }),
   read: ({ lead, values }) => ({
     read: {
@@ -288,6 +312,11 @@ const responseFromWire = fromWireByMember<storageV1.Response__Output, StorageRes
     cutoverTs: BigInt(cutoverTs) || undefined,
   }),
   identity: ({ user, collectionPrefixes }) => ({ kind: 'identity', user, collectionPrefixes }),
+  incremented: ({ firstTs, results }) => ({
+    kind: 'incremented',
+    firstTs: BigInt(firstTs),
+    results: results.map(incrementResultFromWire),
+  }),
   mutated: ({ firstTs, results }) => ({
     kind: 'mutated',
     firstTs: BigInt(firstTs),

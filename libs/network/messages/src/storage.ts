@@ -5,6 +5,7 @@ import type { DisputePage, Ruling, StoredRows } from './dispute';
 import type { ListRequest, ListResult } from './list';
 import type { BatchResult, MutationBatch } from './mutation';
 import type { QueryRequest, QueryResult } from './query';
+import type { IncrementBatch, IncrementResult } from './record-increment';
 import type { Row } from './row';
 import type { Epochs } from './span';
 import type { Footprint } from './transaction';
@@ -116,6 +117,8 @@ export type StorageRequest =
   | { readonly kind: 'inherit'; readonly shard: ShardId; readonly command: Buffer }
   /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
   | ({ readonly kind: 'mutate'; readonly shard: ShardId; readonly wait: boolean } & MutationBatch)
+  /** Adds to fields of records. `wait` has the same meaning as for mutations. */
+  | ({ readonly kind: 'increment'; readonly shard: ShardId; readonly wait: boolean } & IncrementBatch)
   /** Reads the values of the keys at the timestamp `readTs`. The shard first waits for transactions that may still change these values. */
   | ({ readonly kind: 'read'; readonly readTs: Timestamp } & KeysRequest)
   /** Reads the keys in `[start, end)` that exist at the timestamp `readTs`, in byte order. Returns at most `limit` rows and about 1 MiB. */
@@ -205,6 +208,8 @@ export type StorageResponse =
   /** Name of the calling user; undefined in a cluster without users. */
   | { readonly kind: 'identity'; readonly user: string | undefined; readonly collectionPrefixes?: readonly Buffer[] }
   | ({ readonly kind: 'mutated' } & BatchResult)
+  /** Results of the first increments of a batch, which have consecutive timestamps. The others have not run. */
+  | { readonly kind: 'incremented'; readonly firstTs: Timestamp; readonly results: readonly IncrementResult[] }
   /**
    * Values and versions of the requested keys, in the order of the request. `value` is undefined if the key does not exist. `version` has
    * the same meaning as in `ReadVersion`. `claimed` means that a transaction has its turn at the key.

@@ -58,7 +58,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     area: 'collections',
     breaks: 'An edit sees the unique values of the other edits in its transaction.',
     file: `${COLLECTIONS}/writes/transaction-rows.ts`,
-    find: 'if (this.wasEdited([key, ...uniqueKeys], since)) continue;',
+    find: 'if (this.wasEdited([...keys, ...uniqueKeys], since)) continue;',
     replace: '',
   },
   {

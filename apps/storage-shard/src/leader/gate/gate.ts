@@ -99,6 +99,12 @@ export class Gate {
     return Promise.all(met).then(barrier);
   }
 
+  /** Waits for the batches in flight that write one of the keys. An increment does so after another write has spoiled its first try. */
+  async awaitLatches(keys: readonly Key[]): Promise<void> {
+    const met = this.parts.pipeline.latches.filter((latch) => keys.some((key) => latch.keys.has(key)));
+    await Promise.all(met.map(({ released }) => released));
+  }
+
   /**
    * Waits until these keys have no pending writes that could commit at or below `readTs`.
    * @throws {SynodError} `unavailable` if a transaction stays undecided for too long

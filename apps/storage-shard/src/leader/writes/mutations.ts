@@ -3,6 +3,7 @@ import {
   checkedKeysOf,
   isOrderedKey,
   type Mutation,
+  type MutationBatch,
   mutationBytes,
   type RequestOf,
   type AnswerTo,
@@ -88,7 +89,7 @@ export class ShardMutations {
     if (result.kind === 'moved') throw hasSplit(request.shard);
     if (result.kind !== 'session-refused') throw new Error(`a mutate was answered as ${result.kind}`);
     this.ports.probes.sometimes(`session-${result.refusal}`);
-    throw errorOf(result.refusal, request);
+    throw sessionError(result.refusal, request);
   }
 
   /** Returns the keys of `kv` that have a deadline, and on whose values the mutations depend. */
@@ -99,11 +100,12 @@ export class ShardMutations {
   }
 
   /** Returns the expired records whose versions a batch checks. */
-  private dueRecords({ mutations }: Mutate, ts: Timestamp): Buffer[] {
+  private dueRecords({ mutations }: MutationBatch, ts: Timestamp): Buffer[] {
     return checkedKeysOf(mutations).filter((key) => isOrderedKey(key) && this.expiry.due.has(key, ts));
   }
 
-  private commandOf(batch: Mutate, keys: readonly Key[], firstTs: Timestamp): ShardCommand {
+  /** Returns the command for a batch that writes `keys`. */
+  commandOf(batch: MutationBatch, keys: readonly Key[], firstTs: Timestamp): ShardCommand {
     // A session from the future would still look new after the shard has removed it.
     if (batch.session >= firstTs) {
       throw new SynodError('invalid-argument', `session is ${batch.session}: the oracle has only reached ${firstTs}`);
@@ -120,7 +122,10 @@ export class ShardMutations {
   }
 }
 
-function errorOf(refusal: SessionRefusal, { shard, session, sequence }: Mutate): SynodError {
+export function sessionError(
+  refusal: SessionRefusal,
+  { shard, session, sequence }: Mutate | RequestOf<'increment'>,
+): SynodError {
   switch (refusal) {
     case 'expired':
       return new SynodError('failed-precondition', `session ${session} has expired at shard ${shard}; open a new one`);

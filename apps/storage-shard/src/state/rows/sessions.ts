@@ -59,6 +59,10 @@ export class Sessions {
     return oldest?.firstTs;
   }
 
+  get(name: SessionName): Session | undefined {
+    return this.sessions.get(keyOf(name));
+  }
+
   all(): Session[] {
     return [...this.sessions.values()];
   }

@@ -206,6 +206,16 @@ export interface Query<T, Input = T> extends RecordQuery<T, CallOptions> {
 /** Reads of a collection in a snapshot or transaction. */
 export interface RecordReads<T, K extends readonly string[], I, Options = unknown> {
   get(key: RecordKey<T, K>, options?: Options): Promise<T | undefined>;
+  /**
+   * Returns up to 10,000 records from one snapshot, in the order of the keys, with undefined for each missing one.
+   * @example
+   * ```ts
+   * const users = await synod.collection('users', { key: ['id'] });
+   * const [author, reviewer] = await users.getMany([{ id: 1 }, { id: 2 }]);
+   * console.log(author, reviewer);
+   * ```
+   */
+  getMany(keys: readonly RecordKey<T, K>[], options?: Options): Promise<(T | undefined)[]>;
   getEntry(key: RecordKey<T, K>, options?: Options): Promise<RecordEntry<T> | undefined>;
   /**
    * Returns the record with these values in a unique index or in the key. The values may come straight from a request.

@@ -1,5 +1,22 @@
-import { expires, type Expiry, type Row } from '@synod/messages';
-import { changeOf, type Fields, type Place, recordOf, type Replacement } from '@synod/records';
+import { expires, type Expiry, type Row, TRANSACTION_KEYS_MAX } from '@synod/messages';
+import {
+  amountsOf,
+  changeOf,
+  checkKeepsKey,
+  type Condition,
+  conditionOf,
+  describe,
+  type Draft,
+  EVERYTHING,
+  type Fields,
+  incremented,
+  isPlain,
+  matches,
+  naming,
+  type Place,
+  recordOf,
+  type Replacement,
+} from '@synod/records';
 import type { IndexDeclarations, RecordEntry, RecordQuery, RecordReads } from '../api/collections';
 import type { RecordWrites, VersionOptions } from '../api/record-writes';
 import type { ExpiryOptions } from '../api/transactions';
@@ -11,12 +28,14 @@ import { begin, flagOf } from './options';
 import { recordEntryOf, ScopedQuery } from './query';
 import { childOf, isSame } from './schema/paths';
 import type { Scope } from './scope';
-import { draftOf, updatedDraft } from './writes/draft';
+import { draftOf, draftsOf, updatedDraft } from './writes/draft';
+import type { Insert } from './writes/single-write';
 
 type WriteOptions = ExpiryOptions & VersionOptions;
 
 const INSERT_OPTIONS = ['ttlMs', 'expiresAt'];
 const WRITE_OPTIONS = [...INSERT_OPTIONS, 'ifVersion'];
+const UPDATE_OPTIONS = [...WRITE_OPTIONS, 'if'];
 
 /** Implements the calls that a collection has both inside and outside a transaction. */
 export class ScopedRecords
@@ -29,6 +48,18 @@ export class ScopedRecords
 
   get(key: unknown, options?: object): Promise<Fields | undefined> {
     return this.read(key, options, recordOf);
+  }
+
+  getMany(keys: unknown, options?: object): Promise<(Fields | undefined)[]> {
+    const { context, scope } = this;
+    return scope.run(async () => {
+      const call = begin(context, options, ['lock']);
+      const [given, lock] = [this.listOf(keys, 'keys'), flagOf(options, 'lock')];
+      const rowKeys = given.map((key) => context.layout.keyAt(this.placeOf(key)));
+      const rows = given.length === 0 ? [] : await scope.getMany(rowKeys, call, { lock });
+      for (const [at, row] of rows.entries()) this.checkBesideKey(given[at], row);
+      return rows.map((row) => row && recordOf(row));
+    });
   }
 
   getEntry(key: unknown, options?: object): Promise<RecordEntry<Fields> | undefined> {
@@ -49,12 +80,25 @@ export class ScopedRecords
       const call = begin(context, options, INSERT_OPTIONS);
       const expiry = expiryIn(options) ?? {};
       const draft = await draftOf(context, record);
-      const decide = (row: Row | undefined): Replacement => {
-        if (row === undefined) return { draft, expiry };
-        throw context.layout.error('already-exists', `${this.nameOf(draft.place)} exists`, { index: 'key' });
-      };
-      await scope.edit({ place: draft.place, isInsert: true, decide }, call);
+      await scope.edit(this.insertOf(draft, expiry), call);
       return draft.record;
+    });
+  }
+
+  insertMany(records: unknown, options?: ExpiryOptions): Promise<Fields[]> {
+    const { context, scope } = this;
+    return scope.run(async () => {
+      const call = begin(context, options, INSERT_OPTIONS);
+      const expiry = expiryIn(options) ?? {};
+      const drafts = await draftsOf(context, this.listOf(records, 'records'));
+      const edits = new Map<Place, Insert>();
+      for (const draft of drafts) {
+        if (edits.has(draft.place))
+          throw context.layout.error('already-exists', `${this.nameOf(draft.place)} occurs twice`, { index: 'key' });
+        edits.set(draft.place, this.insertOf(draft, expiry));
+      }
+      if (edits.size > 0) await scope.insertMany([...edits.values()], call);
+      return drafts.map(({ record }) => record);
     });
   }
 
@@ -76,18 +120,15 @@ export class ScopedRecords
   update(key: unknown, given: unknown, options?: WriteOptions): Promise<Fields> {
     const { context, scope } = this;
     return scope.run(async () => {
-      const call = begin(context, options, WRITE_OPTIONS);
+      const call = begin(context, options, UPDATE_OPTIONS);
       const [place, change, expiry] = [this.placeOf(key), changeOf(context, given), expiryIn(options)];
+      const condition = this.conditionIn(options);
       const decide = async (row: Row | undefined): Promise<Replacement> => {
-        if (row === undefined) throw context.layout.error('not-found', `${this.nameOf(place)} does not exist`);
+        this.checkExists(place, row);
         this.checkVersion(place, row, options);
+        this.checkCondition(place, row, condition);
         this.checkBesideKey(key, row);
-        const changed = change.apply(recordOf(row));
-        if (changed == null || typeof (changed as Fields)['then'] === 'function')
-          throw context.layout.error(
-            'invalid-argument',
-            'the function of an update must return the new record, and not a promise',
-          );
+        const changed = this.returned(change.apply(recordOf(row)), 'an update');
         return {
           draft: await updatedDraft(context, row, changed, change),
           expiry: expiry ?? { deadline: row.deadline },
@@ -97,14 +138,63 @@ export class ScopedRecords
     });
   }
 
+  upsert(key: unknown, change: unknown, options?: ExpiryOptions): Promise<Fields> {
+    const { context, scope } = this;
+    const { layout, declared } = context;
+    return scope.run(async () => {
+      const call = begin(context, options, INSERT_OPTIONS);
+      const [place, expiry] = [this.placeOf(key), expiryIn(options)];
+      if (typeof change !== 'function')
+        throw layout.error('invalid-argument', 'upsert takes a key, and a function that gets the record or undefined');
+      const apply = change as (record: Fields | undefined) => unknown;
+      const keyFields = Object.fromEntries(declared.key.map((field) => [field, (key as Fields)[field]]));
+      const decide = async (row: Row | undefined): Promise<Replacement> => {
+        this.checkBesideKey(key, row);
+        const changed = this.returned(apply(row && recordOf(row)), 'an upsert');
+        const given = isPlain(changed) ? { ...keyFields, ...changed } : changed;
+        const draft = await (row
+          ? updatedDraft(context, row, given, { apply, assigned: undefined })
+          : draftOf(context, given));
+        if (draft.place === place) return { draft, expiry: expiry ?? { deadline: row?.deadline } };
+        throw layout.error(
+          'invalid-argument',
+          `an upsert of ${this.nameOf(place)} cannot store ${this.nameOf(draft.place)}`,
+        );
+      };
+      return (await scope.edit({ place, decide }, call))?.draft?.record as Fields;
+    });
+  }
+
+  increment(key: unknown, given: unknown, options?: object): Promise<Fields> {
+    const { context, scope } = this;
+    const { layout, declared } = context;
+    return scope.run(async () => {
+      const call = begin(context, options, ['if']);
+      const [place, condition] = [this.placeOf(key), this.conditionIn(options)];
+      const amounts = naming(layout.name, () => amountsOf(given));
+      checkKeepsKey(layout, declared.key, amounts);
+      const decide = (row: Row | undefined): Replacement => {
+        this.checkExists(place, row);
+        this.checkCondition(place, row, condition);
+        return { draft: incremented(layout, row, recordOf(row), amounts), expiry: { deadline: row.deadline } };
+      };
+      const record = await scope.increment({ place, decide, amounts, condition }, call);
+      const changed = Object.keys(amounts).flatMap((path) => [path, ...path.split('.', 1)]);
+      this.warnBesideKey(key, () => record, changed);
+      return record;
+    });
+  }
+
   delete(key: unknown, options?: VersionOptions): Promise<boolean> {
     return this.scope.run(async () => {
-      const call = begin(this.context, options, ['ifVersion']);
-      const place = this.placeOf(key);
+      const call = begin(this.context, options, ['ifVersion', 'if']);
+      const [place, condition] = [this.placeOf(key), this.conditionIn(options)];
       const decide = (row: Row | undefined): Replacement | undefined => {
         this.checkVersion(place, row, options);
+        if (row === undefined) return undefined;
+        this.checkCondition(place, row, condition);
         this.checkBesideKey(key, row);
-        return row && { draft: undefined };
+        return { draft: undefined };
       };
       return (await this.scope.edit({ place, decide }, call)) !== undefined;
     });
@@ -120,6 +210,48 @@ export class ScopedRecords
     });
   }
 
+  private insertOf(draft: Draft, expiry: Expiry): Insert {
+    const decide = (row: Row | undefined): Replacement => {
+      if (row === undefined) return { draft, expiry };
+      throw this.context.layout.error('already-exists', `${this.nameOf(draft.place)} exists`, { index: 'key' });
+    };
+    return { place: draft.place, isInsert: true, decide };
+  }
+
+  /** Checks an array, and returns a copy without holes. */
+  private listOf(given: unknown, name: string): unknown[] {
+    const { layout } = this.context;
+    if (!Array.isArray(given))
+      throw layout.error('invalid-argument', `the ${name} are ${describe(given)}: pass an array`);
+    if (given.length <= TRANSACTION_KEYS_MAX) return [...(given as unknown[])];
+    throw layout.error('invalid-argument', `the call has ${given.length} ${name}: at most ${TRANSACTION_KEYS_MAX}`);
+  }
+
+  /** Checks the result of the application's function. */
+  private returned(record: unknown, call: string): unknown {
+    if (record != null && typeof (record as Fields)['then'] !== 'function') return record;
+    throw this.context.layout.error(
+      'invalid-argument',
+      `the function of ${call} must return the new record, and not a promise`,
+    );
+  }
+
+  private conditionIn(options: object | undefined): Condition {
+    const { layout } = this.context;
+    if (options === undefined || !('if' in options)) return EVERYTHING;
+    if (options.if !== undefined) return naming(layout.name, () => conditionOf(options.if));
+    throw layout.error('invalid-argument', 'the option if is undefined: leave it out to write without a condition');
+  }
+
+  private checkExists(place: Place, row: Row | undefined): asserts row is Row {
+    if (row === undefined) throw this.context.layout.error('not-found', `${this.nameOf(place)} does not exist`);
+  }
+
+  private checkCondition(place: Place, row: Row, condition: Condition): void {
+    if (condition !== EVERYTHING && !matches(condition, recordOf(row)))
+      throw this.context.layout.error('failed-precondition', `${this.nameOf(place)} does not match the condition`);
+  }
+
   private checkVersion(place: Place, row: Row | undefined, { ifVersion }: VersionOptions = {}): void {
     if (ifVersion === undefined) return;
     checkBigint(ifVersion, 'ifVersion');
@@ -130,15 +262,19 @@ export class ScopedRecords
       );
   }
 
-  /** Warns if a key looks like a condition that the record does not meet, as in `delete({ id, owner })`. */
   private checkBesideKey(given: unknown, row: Row | undefined): void {
+    if (row !== undefined) this.warnBesideKey(given, () => recordOf(row));
+  }
+
+  /** Warns if a key looks like a condition that the record does not meet, as in `delete({ id, owner })`. */
+  private warnBesideKey(given: unknown, stored: () => Fields, changed: readonly string[] = []): void {
     const { key } = this.context.declared;
-    const others = Object.keys(given as Fields).filter((field) => !key.includes(field));
-    if (row === undefined || others.length === 0) return;
-    const record = recordOf(row);
+    const others = Object.keys(given as Fields).filter((field) => !key.includes(field) && !changed.includes(field));
+    if (others.length === 0) return;
+    const record = stored();
     const field = others.find((name) => !isSame((given as Fields)[name], childOf(record, name)));
     if (field === undefined) return;
-    const rule = `only the key (${key.join(', ')}) selects a record, so compare other fields in a transaction`;
+    const rule = `only the key (${key.join(', ')}) selects a record, so guard a write with the option if`;
     warnOnce(
       this.context,
       `the field ${JSON.stringify(field)} differs from the stored record, and is ignored; ${rule}`,

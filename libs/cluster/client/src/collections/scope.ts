@@ -1,11 +1,12 @@
 import type { Row } from '@synod/messages';
-import type { Edit, Replacement, RowView } from '@synod/records';
+import type { Edit, Fields, Replacement, RowView } from '@synod/records';
 import { PresentView, SnapshotView } from '@synod/routing';
 import { type Call, onAbort, SynodError } from '@synod/runtime';
 import type { ReadOptions } from '../api/transactions';
 import { OpenTransaction } from '../store/transactions';
 import { type Context, hasKind, warnOnce } from './context';
-import { newestRow, writeAlone } from './writes/single-write';
+import { type Increment, incrementAlone } from './writes/increment';
+import { type Insert, insertTogether, newestRow, writeAlone } from './writes/single-write';
 import { TransactionRows } from './writes/transaction-rows';
 
 /** Place where the calls of a collection run: each by itself, or all in one transaction. */
@@ -13,20 +14,34 @@ export interface Scope {
   /** Runs one call of the application. */
   run<T>(work: () => Promise<T>): Promise<T>;
   get(key: Buffer, call: Call, options: ReadOptions): Promise<Row | undefined>;
+  /** Reads rows from one snapshot. */
+  getMany(keys: readonly Buffer[], call: Call, options: ReadOptions): Promise<(Row | undefined)[]>;
   edit(edit: Edit, call: Call): Promise<Replacement | undefined>;
+  insertMany(edits: readonly Insert[], call: Call): Promise<unknown>;
+  increment(increment: Increment, call: Call): Promise<Fields>;
   /** Returns the rows for one query. */
   open(nextCall: () => Call): Promise<{ readonly view: RowView; readonly close?: () => void }>;
 }
 
 export function ownScope(context: Context): Scope {
   const { store } = context;
+  const refuseLock = ({ lock }: ReadOptions): void => {
+    if (lock === true) throw context.layout.error('invalid-argument', 'lock needs a transaction; use in(tx)');
+  };
   return {
     run: (work) => work(),
-    get(key, call, { lock }) {
-      if (lock === true) throw context.layout.error('invalid-argument', 'lock needs a transaction; use in(tx)');
+    get(key, call, options) {
+      refuseLock(options);
       return newestRow(context, key, call);
     },
+    async getMany(keys, call, options) {
+      refuseLock(options);
+      const { view, close } = await this.open(() => call);
+      return (await view.read(keys).finally(close)).map((row) => (row && view.hides?.(row) === true ? undefined : row));
+    },
     edit: (edit, call) => writeAlone(context, edit, call),
+    insertMany: (edits, call) => insertTogether(context, edits, call),
+    increment: (increment, call) => incrementAlone(context, increment, call),
     async open(nextCall) {
       const call = nextCall();
       const hold = store.holds.hold(await store.timestamps.nextFor(call));
@@ -75,6 +90,17 @@ export function transactionScope(context: Context, tx: unknown): Scope {
     async get(key, call, options) {
       warnIfTimed(call);
       return (await rows.read([key], options))[0];
+    },
+    getMany(keys, call, options) {
+      warnIfTimed(call);
+      return rows.read(keys, options);
+    },
+    insertMany(edits, call) {
+      warnIfTimed(call);
+      return rows.editAll(edits);
+    },
+    async increment(increment, call) {
+      return (await this.edit(increment, call))?.draft?.record as Fields;
     },
     edit(edit, call) {
       warnIfTimed(call);

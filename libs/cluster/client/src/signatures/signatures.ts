@@ -250,6 +250,10 @@ const recordCalls = {
   insert: strict('record options'),
   put: strict('record options'),
   update: strict('key change options'),
+  upsert: strict('key change options'),
+  increment: strict('key amounts options'),
+  insertMany: strict('records options'),
+  getMany: strict('keys options'),
   delete: strict('key options'),
 };
 type Records = RecordReads<AnyRecord, string[], IndexDeclarations> & RecordWrites<AnyRecord, string[], AnyRecord>;

@@ -1,10 +1,13 @@
 import {
   addsData,
   checkHashedKey,
+  incrementBytes,
+  type IncrementResult,
   type Mutation,
   mutationBytes,
   type MutationResult,
   type NewestValue,
+  type RecordIncrement,
   STORAGE_REQUESTS,
   VALUE_BYTES_MAX,
 } from '@synod/messages';
@@ -21,6 +24,11 @@ import type { TimestampClient } from '../timestamp-client';
 export interface Mutated extends Omit<MutationResult, 'outcome'> {
   /** `spread` means that a conditional write has not run, because its keys lie on several shards. It needs a transaction. */
   readonly outcome: MutationResult['outcome'] | 'spread';
+  readonly ts: Timestamp;
+}
+
+/** Result of the increment of a record, with the timestamp at which the shard ran it. */
+export interface Incremented extends IncrementResult {
   readonly ts: Timestamp;
 }
 
@@ -42,6 +50,7 @@ const MUTATE_TIMEOUT_US = 30_000_000;
 export class DirectClient {
   private readonly gets: ShardBatcher<Buffer, VersionedValue>;
   private readonly mutations: ShardBatcher<Mutation, Mutated>;
+  private readonly increments: ShardBatcher<RecordIncrement, Incremented>;
   /** Sessions that have no batch in flight, by shard. */
   private readonly idleSessions = new Map<ShardId, Session[]>();
   /** Timestamps that no session has as its id yet. */
@@ -58,6 +67,10 @@ export class DirectClient {
       needs: (mutation) => STORAGE_REQUESTS.mutate.needs({ mutations: [mutation] }),
       place: (mutation) => shardOfMutation(router.routing.map, mutation) ?? SPREAD,
       addsData,
+    });
+    this.increments = new ShardBatcher<RecordIncrement, Incremented>(ports, router, {
+      send: (batch) => this.sendIncrements(batch),
+      addsData: () => true,
     });
   }
 
@@ -82,25 +95,55 @@ export class DirectClient {
     throw new SynodError('failed-precondition', `the value of ${name} ${reasonOf(mutation, result)}; it is unchanged`);
   }
 
+  /**
+   * Runs the increment of a record at most once, as `mutate` does. The caller must have validated it, and checked the store version.
+   * @returns a result whose outcome is `written` or `declined`
+   */
+  increment(increment: RecordIncrement, given = UNLIMITED): Promise<Incremented> {
+    const call = orWithin(given, this.ports.clock, MUTATE_TIMEOUT_US);
+    this.ports.onWrites?.([increment]);
+    return this.increments.run(increment.key, increment, incrementBytes(increment), call);
+  }
+
   private async sendGets(batch: Batch<Buffer>): Promise<readonly NewestValue[]> {
     const { shard, operations: keys, wait } = batch;
     return (await this.router.send({ kind: 'get', shard, keys, wait }, batch)).values;
   }
 
-  private async sendMutations(batch: Batch<Mutation>): Promise<(Mutated | 'locked')[]> {
-    const { shard, operations: mutations, wait, call } = batch;
+  private sendMutations(batch: Batch<Mutation>): Promise<(Mutated | 'locked')[]> {
+    const { shard, operations: mutations, wait } = batch;
+    return this.inSession(
+      batch,
+      (session, sequence) => this.router.send({ kind: 'mutate', shard, session, sequence, mutations, wait }, batch),
+      ({ outcome, number }, ts) => (outcome === 'locked' ? outcome : { outcome, number, ts }),
+    );
+  }
+
+  private sendIncrements(batch: Batch<RecordIncrement>): Promise<(Incremented | 'locked')[]> {
+    const { shard, operations: increments, wait } = batch;
+    return this.inSession(
+      batch,
+      (session, sequence) => this.router.send({ kind: 'increment', shard, session, sequence, increments, wait }, batch),
+      ({ outcome, value }, ts) => (outcome === 'locked' ? outcome : { outcome, value, ts }),
+    );
+  }
+
+  /** Sends a batch as the next one of an idle session, and converts each result with its timestamp. */
+  private async inSession<Answered, Result>(
+    { shard, call }: Batch<unknown>,
+    send: (
+      session: Timestamp,
+      sequence: number,
+    ) => Promise<{ readonly firstTs: Timestamp; readonly results: readonly Answered[] }>,
+    convert: (result: Answered, ts: Timestamp) => Result,
+  ): Promise<Result[]> {
     const idle = this.idleSessionsOf(shard);
     const session = idle.pop() ?? { id: await this.newSessionId(call), sequence: 0 };
     const sequence = ++session.sequence;
     try {
-      const answer = await this.router.send(
-        { kind: 'mutate', shard, session: session.id, sequence, mutations, wait },
-        batch,
-      );
+      const answer = await send(session.id, sequence);
       if (session.sequence < SEQUENCE_MAX) idle.push(session);
-      return answer.results.map(({ outcome, number }, index) =>
-        outcome === 'locked' ? outcome : { outcome, number, ts: answer.firstTs + BigInt(index) },
-      );
+      return answer.results.map((result, index) => convert(result, answer.firstTs + BigInt(index)));
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       // The batcher may send the same mutations again at once, and must not have to wait for a new session.

@@ -45,7 +45,7 @@ const TRY_US_PER_BYTE = 10;
 /** Number of pages that a client reads at a time. */
 const PAGES_MAX = 64;
 /** Requests without an attester whose senders need to know the round trip. */
-const FREQUENT = new Set<StorageRequest['kind']>(['mutate', 'commit-one-phase', 'get-recent']);
+const FREQUENT = new Set<StorageRequest['kind']>(['mutate', 'increment', 'commit-one-phase', 'get-recent']);
 
 /** Sends requests to the leaders of shards. */
 export class ShardRouter {

@@ -80,6 +80,7 @@ export class ShardDouble {
       case 'settle-dispute':
       case 'ping':
       case 'attest':
+      case 'increment':
       case 'inherit':
       case 'found-span':
         throw new SynodError('unimplemented', 'the double has no replicas');

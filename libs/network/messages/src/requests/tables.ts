@@ -80,6 +80,13 @@ export const STORAGE_REQUESTS = {
     keys: { reads: ({ mutations }) => checkedKeysOf(mutations), writes: ({ mutations }) => writesOf(mutations) },
     writtenBytes: ({ mutations }) => mutations.reduce((sum, each) => sum + mutationBytes(each), 0),
   },
+  increment: {
+    effect: 'idempotent',
+    answers: ['incremented'],
+    needs: () => ({ feature: 'record-increments', name: 'an increment at the leader' }),
+    // Like the increment of a key, each needs free space and the right to read.
+    keys: { writes: ({ increments }) => increments.map(({ key }) => ({ key, value: undefined, by: 0 })) },
+  },
   prepare: { ...VOTE, answers: ['prepared', 'conflict', 'record'] },
   'commit-one-phase': { ...VOTE, answers: ['record', 'conflict'] },
   decide: { effect: 'idempotent', answers: ['record'], keys: {} },

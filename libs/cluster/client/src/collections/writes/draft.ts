@@ -1,13 +1,26 @@
 import type { Row } from '@synod/messages';
 import { type Change, type Draft, encodeDraft, FieldError, recordOf } from '@synod/records';
-import { type Context, warnOnce } from '../context';
+import { SynodError } from '@synod/runtime';
+import { type Context, hasKind, warnOnce } from '../context';
 import { validateUpdate } from '../schema/update';
 import { issuesText, type Trial } from '../schema/validation';
+import { allEnded } from './transaction-rows';
 
 /** Validates and encodes a new record. */
 export async function draftOf(context: Context, given: unknown): Promise<Draft> {
   const answer = context.schema?.['~standard'].validate(given) ?? { value: given };
   return encoded(context, 'then' in answer ? await answer : answer);
+}
+
+/** Validates and encodes new records. An error names the position of the first bad one. */
+export function draftsOf(context: Context, records: readonly unknown[]): Promise<Draft[]> {
+  const drafts = records.map((record, at) =>
+    draftOf(context, record).catch((error: unknown) => {
+      if (!hasKind(error, 'invalid-argument')) throw error;
+      throw new SynodError(error.kind, `${error.message} (at records[${at}])`, error.details);
+    }),
+  );
+  return allEnded(drafts);
 }
 
 /** Validates and encodes the record that a change has made of a row. */

@@ -1,8 +1,13 @@
 import type { Row } from '@synod/messages';
-import { type Edit, mutationOf, type Replacement } from '@synod/records';
+import { type Edit, joinMutations, mutationOf, type Replacement } from '@synod/records';
 import type { Call } from '@synod/runtime';
 import type { ClientParts, Context } from '../context';
 import { TransactionRows } from './transaction-rows';
+
+/** Edit that adds a record, and throws if the record exists. */
+export interface Insert extends Edit {
+  decide(row: Row | undefined): Replacement;
+}
 
 /**
  * Writes one record outside a transaction. The first try is one conditional mutation, which costs as much as a put: it assumes that the
@@ -26,6 +31,16 @@ export async function writeAlone(context: Context, edit: Edit, call: Call): Prom
     { call },
   );
   return committed.value;
+}
+
+/** Inserts different records, all or none. As in `writeAlone`, the first try is one conditional mutation. */
+export async function insertTogether(context: Context, edits: readonly Insert[], call: Call): Promise<void> {
+  const { direct, transactions } = context.store;
+  const mutation = joinMutations(
+    edits.map((edit) => mutationOf(context, edit.place, undefined, edit.decide(undefined))),
+  );
+  if (mutation !== undefined && (await direct.mutate(mutation, call)).outcome === 'written') return;
+  await transactions.run((tx) => new TransactionRows(context, tx).editAll(edits), { call });
 }
 
 export async function newestRow({ store }: ClientParts, key: Buffer, call: Call): Promise<Row | undefined> {

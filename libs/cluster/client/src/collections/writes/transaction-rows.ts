@@ -1,5 +1,15 @@
 import type { Row, Write } from '@synod/messages';
-import { decodeEntry, type Edit, packed, planWrite, type Replacement, type RowView } from '@synod/records';
+import {
+  decodeEntry,
+  type Edit,
+  type Index,
+  packed,
+  type Place,
+  planWrite,
+  type Replacement,
+  type RowView,
+  type WritePlan,
+} from '@synod/records';
 import { type BufferedTransaction, readInParts } from '@synod/routing';
 import type { ReadOptions } from '../../api/transactions';
 import { type Context, hasKind } from '../context';
@@ -42,31 +52,50 @@ export class TransactionRows {
     };
   }
 
-  /** Buffers the write of a record with its entries. Edits may run concurrently: one whose rows another has changed meanwhile starts again. */
   async edit(edit: Edit): Promise<Replacement | undefined> {
+    return (await this.editAll([edit]))[0];
+  }
+
+  /**
+   * Buffers the writes of different records with their entries, all or none. Calls may run concurrently: one whose rows another has changed
+   * meanwhile starts again.
+   */
+  async editAll(edits: readonly Edit[]): Promise<(Replacement | undefined)[]> {
     const { layout, reader } = this.context;
-    const key = layout.keyAt(edit.place);
+    const keys = edits.map(({ place }) => layout.keyAt(place));
     for (;;) {
       const since = this.log.count;
-      const [definitionRow, row] = await this.read([layout.prefix, key]);
+      const [definitionRow, ...rows] = await this.read([layout.prefix, ...keys]);
       const definition = reader.definitionIn(definitionRow);
-      if (this.wasEdited([key], since)) continue;
-      const replacement = await edit.decide(row);
-      if (replacement === undefined) return undefined;
-      const { writes, taken, doubtful } = planWrite(layout, definition, edit.place, row, replacement);
-      const uniqueKeys = [...taken, ...doubtful].map(({ place }) => layout.keyAt(place));
-      const owners = (await this.read(uniqueKeys)).map((entry) => entry && decodeEntry(entry.value).record);
-      if (this.wasEdited([key, ...uniqueKeys], since)) continue;
-      const index = taken.find((_, at) => (owners[at] ?? edit.place) !== edit.place)?.index;
+      if (this.wasEdited(keys, since)) continue;
+      const replacements: (Replacement | undefined)[] = [];
+      for (const [at, edit] of edits.entries()) replacements.push(await edit.decide(rows[at]));
+      const plans = edits.flatMap(({ place }, at) => {
+        const replacement = replacements[at];
+        return replacement ? { ...planWrite(layout, definition, place, rows[at], replacement), record: place } : [];
+      });
+      if (plans.length === 0) return replacements;
+      const uniqueKeys = plans
+        .flatMap(({ taken, doubtful }) => [...taken, ...doubtful])
+        .map(({ place }) => layout.keyAt(place));
+      const entries = (await this.read(uniqueKeys)).filter((entry) => entry !== undefined);
+      if (this.wasEdited([...keys, ...uniqueKeys], since)) continue;
+      const owners = new Map(entries.map(({ key, value }) => [layout.placeOf(key), decodeEntry(value).record]));
+      const index = violatedIndex(plans, owners);
       if (index !== undefined) {
         // An entry has no deadline. If its record has expired, this read makes the transaction run again without the record.
-        await this.read(owners.flatMap((owner) => (owner === undefined ? [] : [layout.keyAt(owner)])));
+        await this.read([...owners.values()].map((owner) => layout.keyAt(owner)));
         const problem = `another record has the same ${index.fields.join(', ')} in the unique index ${index.name}`;
         throw layout.error('already-exists', problem, { index: index.name });
       }
-      const freed = uniqueKeys.filter((_, at) => at >= taken.length && owners[at] === edit.place);
-      this.write([...writes, ...freed.map((each) => ({ key: each, value: undefined }))]);
-      return replacement;
+      const freed = plans.flatMap(({ doubtful, record }) =>
+        doubtful.filter(({ place }) => owners.get(place) === record),
+      );
+      this.write([
+        ...plans.flatMap(({ writes }) => writes),
+        ...freed.map(({ place }) => ({ key: layout.keyAt(place), value: undefined })),
+      ]);
+      return replacements;
     }
   }
 
@@ -88,6 +117,21 @@ export class TransactionRows {
   private named(error: unknown): unknown {
     return hasKind(error, 'invalid-argument') ? this.context.layout.error(error.kind, error.message) : error;
   }
+}
+
+/** Returns an index in which a plan takes the unique entry of a stored record, or of another plan. */
+function violatedIndex(
+  plans: readonly (WritePlan & { readonly record: Place })[],
+  stored: ReadonlyMap<Place, Place>,
+): Index | undefined {
+  const owners = new Map(stored);
+  for (const { taken, record } of plans) {
+    for (const { place, index } of taken) {
+      if ((owners.get(place) ?? record) !== record) return index;
+      owners.set(place, record);
+    }
+  }
+  return undefined;
 }
 
 /** Acts as `Promise.all`, but rejects only when nothing runs any more. */

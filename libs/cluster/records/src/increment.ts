@@ -1,0 +1,86 @@
+import { AMOUNTS_BYTES_MAX, type Row } from '@synod/messages';
+import { checkFieldName } from './conditions/operators';
+import { describe, FieldError, naming, QueryError } from './field-error';
+import type { Layout } from './layout';
+import { type Fields, isPlain, stringifyRecord } from './record-json';
+import type { Draft } from './draft';
+
+/** Number to add to each field. Dots in a name lead into nested objects. */
+export type Amounts = Readonly<Record<string, number | bigint>>;
+
+const FIELDS_MAX = 100;
+/** Beyond this range, adding 1 may leave a number unchanged. */
+const EXACT_RANGE = `±${Number.MAX_SAFE_INTEGER}`;
+
+/**
+ * Checks and copies the amounts of an increment.
+ * @throws {SynodError} `invalid-argument`
+ */
+export function amountsOf(given: unknown): Amounts {
+  if (!isPlain(given)) throw new QueryError(`the amounts are ${describe(given)}: pass an object, such as { views: 1 }`);
+  const entries = Object.entries(given);
+  if (entries.length === 0 || entries.length > FIELDS_MAX)
+    throw new QueryError(`the increment has ${entries.length} fields: it takes 1 to ${FIELDS_MAX}`);
+  for (const [field, amount] of entries) {
+    checkFieldName(field, 'the increment');
+    if (field.split('.').includes('')) throw new FieldError(field, 'has an empty name before or after a dot');
+    if (typeof amount !== 'bigint' && !isExact(amount))
+      throw new FieldError(
+        field,
+        `has an amount that is ${describe(amount)}: pass a number within ${EXACT_RANGE}, or a bigint`,
+      );
+  }
+  const amounts = Object.fromEntries(entries) as Amounts;
+  if (Buffer.byteLength(stringifyRecord(amounts)) <= AMOUNTS_BYTES_MAX) return amounts;
+  throw new QueryError(`the amounts have over ${AMOUNTS_BYTES_MAX} bytes`);
+}
+
+/** @throws {SynodError} `invalid-argument` if the increment would change a field of the key */
+export function checkKeepsKey(layout: Layout, key: readonly string[], amounts: Amounts): void {
+  if (key.some((field) => Object.hasOwn(amounts, field)))
+    throw layout.error('invalid-argument', `an increment cannot change the key (${key.join(', ')})`);
+}
+
+/**
+ * Returns the record of a row after an increment. A missing field counts as 0. The leader and the client both use this function.
+ * @throws {SynodError} `failed-precondition` if a field is no number, or would overflow
+ */
+export function incremented(layout: Layout, { key }: Pick<Row, 'key'>, before: Fields, amounts: Amounts): Draft {
+  let record = before;
+  for (const [field, amount] of Object.entries(amounts)) {
+    const refuse = (problem: string): never => {
+      throw layout.error(
+        'failed-precondition',
+        `the field ${JSON.stringify(field)} ${problem}; the record is unchanged`,
+      );
+    };
+    // As in an index, a field whose own name has dots comes before a path.
+    record = sumAt(record, Object.hasOwn(record, field) ? [field] : field.split('.'), amount, refuse) as Fields;
+  }
+  return { place: layout.placeOf(key), json: naming(layout.name, () => stringifyRecord(record)), record };
+}
+
+/** Returns a copy of `value` with the amount added at the end of a path. */
+function sumAt(
+  value: unknown,
+  [step, ...rest]: readonly string[],
+  amount: number | bigint,
+  refuse: (problem: string) => never,
+): unknown {
+  if (step !== undefined) {
+    const parent = value === undefined ? {} : value;
+    if (!isPlain(parent)) return refuse('lies in a value that is no object');
+    return { ...parent, [step]: sumAt(Object.hasOwn(parent, step) ? parent[step] : undefined, rest, amount, refuse) };
+  }
+  if (value === undefined) return amount;
+  if (typeof value === 'bigint' && typeof amount === 'bigint') return value + amount;
+  if (typeof value !== 'number' || typeof amount !== 'number')
+    return refuse(
+      `is ${typeof value === 'number' ? 'a number' : describe(value)}, and its amount is a ${typeof amount}`,
+    );
+  return isExact(value + amount) ? value + amount : refuse(`would exceed ${EXACT_RANGE}, which needs a bigint`);
+}
+
+function isExact(value: unknown): boolean {
+  return typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+}
