@@ -2,7 +2,8 @@ import { runBackupSeed } from './backup/backup-area';
 import { FOLLOW_STATES, runFollowSeed } from './backup/follow-area';
 import { RESCUE_STATES } from './backup/rescue-run';
 import { runClusterSeed } from './cluster-area';
-import { COLLECTION_STATES, runCollectionsSeed } from './collections/collections-area';
+import { COLLECTION_STATES, runCollectionsSeed, runIncrementsSeed } from './collections/collections-area';
+import { INCREMENT_STATES } from './collections/counter-users';
 import { runConsensusSeed } from './consensus/consensus-area';
 import { CONTENTION_STATES, contentionScenario } from './contention/contention-scenario';
 import { FORGETTING_STATES, forgettingScenario } from './forgetting/forgetting-scenario';
@@ -44,6 +45,7 @@ export type AreaName =
   | 'follow'
   | 'jobs'
   | 'collections'
+  | 'increments'
   | 'queues'
   | 'sdk';
 
@@ -59,6 +61,7 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   splits: { few: 1, gate: 56, many: 56, campaign: 1_000 },
   spans: { few: 1, gate: 32, many: 32, campaign: 500 },
   collections: { few: 1, gate: 16, many: 16, campaign: 500 },
+  increments: { few: 1, gate: 16, many: 32, campaign: 500 },
   cluster: { few: 1, gate: 14, many: 200, campaign: 1_000 },
   store: { few: 2, gate: 32, many: 400, campaign: 1_000 },
   contention: { few: 1, gate: 8, many: 120, campaign: 500 },
@@ -158,6 +161,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
   overload: { runSeed: runOverloadSeed, rareStates: ['paxos.disk-stuck'], rareStatesFromSeeds: 7 },
   jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 1000 },
   collections: { runSeed: runCollectionsSeed, rareStates: COLLECTION_STATES, rareStatesFromSeeds: 20 },
+  increments: { runSeed: runIncrementsSeed, rareStates: INCREMENT_STATES, rareStatesFromSeeds: 20 },
   queues: { runSeed: runQueuesSeed, rareStates: QUEUE_STATES, rareStatesFromSeeds: 20 },
   sdk: { runSeed: runSdkSeed, rareStates: SDK_STATES, rareStatesFromSeeds: 200 },
   users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },

@@ -1,12 +1,14 @@
-import { drawFaultPlan, Nemesis, type SimNode, World } from '@synod/simulation';
+import { drawFaultPlan, Nemesis, type NodePorts, type SimNode, World } from '@synod/simulation';
 import { DATAGRAM_PROTOCOLS } from '../cluster-area';
 import { drawLogLimits } from '../log-limits';
 import { FilterUsers } from '../queries/filter-users';
+import { withRequestFaults } from '../request-faults';
 import { Application } from '../sdk/application';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { runSeed, SeedRun, type SeedOptions } from '../seed-run';
 import { splitsOf } from '../splits/splits';
 import { SimulatedCluster } from '../simulated-cluster';
+import { CounterUsers } from './counter-users';
 import { ItemUsers } from './item-users';
 
 /** Length of the phase in which applications work and faults are injected. */
@@ -26,7 +28,13 @@ export const COLLECTION_STATES = [
 
 /** Simulates applications with two declarations of one collection, on a cluster under faults. Never rejects. */
 export function runCollectionsSeed(options: SeedOptions): Promise<SeedResult> {
-  return runSeed(() => new CollectionsArea(options));
+  return runSeed(() => new CollectionsArea(options, 'items'));
+}
+
+/** Simulates increments of records, with lost answers and late copies of requests. In odd seeds, shards split too. Never rejects. */
+export function runIncrementsSeed(options: SeedOptions): Promise<SeedResult> {
+  const splits = options.seed % 2 === 1 ? { splits: { crashes: true } } : {};
+  return runSeed(() => new CollectionsArea({ ...options, ...splits }, 'counters'));
 }
 
 class CollectionsArea {
@@ -34,10 +42,10 @@ class CollectionsArea {
   private readonly cluster: SimulatedCluster;
   private readonly nemesis: Nemesis;
   private readonly machines: readonly SimNode<Application>[];
-  private readonly users: ItemUsers;
+  private readonly users: ItemUsers | CounterUsers;
   private readonly run: SeedRun<Application>;
 
-  constructor(options: SeedOptions) {
+  constructor(options: SeedOptions, work: 'items' | 'counters') {
     const [members, clients] = [named('consensus', SHAPE.consensus), named('app', 3)];
     const servers = [...members, ...named('storage', SHAPE.storage), ...named('coordinator', SHAPE.coordinators)];
     const plan = drawFaultPlan(options.seed, {
@@ -51,12 +59,18 @@ class CollectionsArea {
     const endpoints = members.map((name) => `${name}:1`);
     this.cluster = new SimulatedCluster(world, { ...SHAPE, logLimits: drawLogLimits(options.seed) });
     this.nemesis = new Nemesis(world, plan, { leader: () => this.cluster.leader() });
+    const portsOf = (ports: NodePorts): NodePorts =>
+      work === 'items' ? ports : { ...ports, transport: withRequestFaults(ports, () => this.cluster.turbulent) };
     this.machines = clients.map((name) =>
-      world.addNode(name, (ports) => new Application(world, name, ports, endpoints, tally, { pageRows: PAGE_ROWS }), {
-        role: 'client',
-      }),
+      world.addNode(
+        name,
+        (ports) => new Application(world, name, portsOf(ports), endpoints, tally, { pageRows: PAGE_ROWS }),
+        {
+          role: 'client',
+        },
+      ),
     );
-    this.users = new ItemUsers(world, () => this.apps());
+    this.users = new (work === 'items' ? ItemUsers : CounterUsers)(world, () => this.apps());
     this.run = new SeedRun({
       world,
       nemesis: this.nemesis,

@@ -3,6 +3,7 @@ import { BACKUP_MUTANTS } from './backup';
 import { CLUSTER_MUTANTS } from './cluster';
 import { COLLECTION_MUTANTS } from './collections';
 import { QUERY_MUTANTS } from './queries';
+import { INCREMENT_MUTANTS } from './increments';
 import { CONSENSUS_MUTANTS } from './consensus';
 import { CONTENTION_MUTANTS } from './contention';
 import { ELASTIC_MUTANTS } from './elastic';
@@ -47,6 +48,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SDK_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...QUERY_MUTANTS,
+  ...INCREMENT_MUTANTS,
 ];
 
 /** Mutant of each area that many seeds catch. The gate plants these, to show that the area's checks are alive. */
@@ -69,6 +71,7 @@ export const EASY_MUTANTS: Readonly<Record<AreaName, string>> = {
   users: 'rights-resolved-from-stale-state',
   sdk: 'youngest-key-holds',
   collections: 'unique-value-is-not-checked',
+  increments: 'increment-trusts-its-guess',
   queues: 'duplicate-is-enqueued',
   jobs: 'reduce-before-all-maps',
 };
