@@ -1,6 +1,7 @@
 import { cpus } from 'node:os';
 import { backupArea } from './backup/area';
 import { collectionsArea } from './collections/area';
+import { incrementRows } from './collections/increments';
 import { queryRows } from './collections/queries';
 import { consensusArea } from './consensus/area';
 import { jobsArea } from './jobs/area';
@@ -39,8 +40,8 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   queue: (say, rows) => queueArea(say, new RegExp(rows), keyCount()),
   collections: async (say, rows) => {
     const only = new RegExp(rows);
-    const others = /^query[^|]*$/.test(rows) ? '' : await collectionsArea(say, only, keyCount());
-    return [others, await queryRows(say, only)].filter(Boolean).join('\n\n');
+    const others = /^(query|increment)[^|]*$/.test(rows) ? '' : await collectionsArea(say, only, keyCount());
+    return [others, await queryRows(say, only), await incrementRows(say, only)].filter(Boolean).join('\n\n');
   },
   backup: (say, rows) => backupArea(say, new RegExp(rows)),
   watch: watchArea,

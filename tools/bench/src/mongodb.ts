@@ -17,6 +17,8 @@ export interface MongoMember {
 export interface ReplicaSet extends System {
   /** Client whose writes wait for the journals of a majority, as Synod's do. */
   readonly client: MongoClient;
+  /** Address and options of `client`, for other processes. */
+  readonly url: string;
 }
 
 const FLAGS = ['--replSet', 'bench', '--nounixsocket', '--setParameter', 'diagnosticDataCollectionEnabled=false'];
@@ -37,9 +39,11 @@ export async function startMongo(given?: readonly MongoMember[]): Promise<Replic
   const configuration = { _id: 'bench', members: addresses.map((host, _id) => ({ _id, host })) };
   await direct[0]?.db('admin').command({ replSetInitiate: configuration });
   await Promise.all(direct.map((each) => each.close()));
-  const client = await MongoClient.connect(`mongodb://${addresses.join()}/?${OPTIONS}`);
+  const url = `mongodb://${addresses.join()}/?${OPTIONS}`;
+  const client = await MongoClient.connect(url);
   return {
     client,
+    url,
     processes: () => servers.flatMap((server) => server.processes()),
     remove: async () => {
       await client.close();

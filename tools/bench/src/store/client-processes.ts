@@ -20,17 +20,23 @@ export interface Order {
   readonly seconds: number;
 }
 
+/** Fields that the orders of all client programs have. */
+interface Share {
+  readonly workload: string;
+  readonly inflight: number;
+}
+
 /** Clients in processes of their own, like the workers of a web server. Each has its own connections. */
-export class ClientProcesses implements System {
+export class ClientProcesses<Load extends Share = Order> implements System {
   private readonly children: ChildProcess[];
 
-  constructor(count: number) {
-    const program = path.join(__dirname, 'client-main.js');
+  constructor(count: number, main = 'client-main.js') {
+    const program = path.join(__dirname, main);
     this.children = Array.from({ length: count }, () => fork(program, { serialization: 'advanced' }));
   }
 
   /** Runs a load. The processes share the calls in flight evenly. */
-  async run(order: Order): Promise<Sample> {
+  async run(order: Load): Promise<Sample> {
     const inflight = order.inflight / this.children.length;
     const samples = await Promise.all(this.children.map((child) => ask(child, { ...order, inflight })));
     return {
@@ -49,7 +55,7 @@ export class ClientProcesses implements System {
   }
 }
 
-function ask(child: ChildProcess, order: Order): Promise<Sample> {
+function ask(child: ChildProcess, order: Share): Promise<Sample> {
   return new Promise((resolve, reject) => {
     const ended = (): void => reject(new Error(`a client process ended during "${order.workload}"`));
     child.once('exit', ended).once('message', (sample: Sample) => {

@@ -1,11 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { createNetwork, roundTripMs } from '../../../storm/src/machines/network';
 import { ETCD } from '../consensus/system';
 import { closedLoop, inTurns, median, table } from '../measure';
 import { startEtcd, startReplicaSet, startSynod } from './hosts';
+import { runIsolated } from './isolated-program';
 import { coordinationRows, storeRows } from './rows';
 
 const USAGE = 'npm run bench -- zones [ROWS] [--distance MS] [--lease]';
@@ -50,12 +48,4 @@ async function main(folder: string): Promise<string> {
   return `measured round trip: ${unitMs.toFixed(1)} ms\n${table([HEADING, ...lines])}`;
 }
 
-if (process.ppid !== 1) throw new Error(`this program changes the network; start it with "${USAGE}"`);
-const folder = (process.env['TMPDIR'] = mkdtempSync(path.join(tmpdir(), 'synod-bench-zones-')));
-process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
-// The parent closes the input at Ctrl-C.
-process.stdin.once('close', () => process.exit(1)).resume();
-main(folder).then(
-  (text) => process.stdout.write(text, () => process.exit(0)),
-  (error: unknown) => process.stderr.write(`error: ${String(error)}\n`, () => process.exit(1)),
-);
+runIsolated(USAGE, main);
