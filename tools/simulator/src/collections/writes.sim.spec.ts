@@ -124,6 +124,20 @@ describe.each(['whole', 'split', 'not upgraded'])('a collection that is %s', (la
   );
 });
 
+it.each(['whole', 'split'])('an increment moves a record into and out of a partial unique index (%s)', (layout) =>
+  onCluster(async (process) => {
+    await open(process, layout);
+    const indexes = { onSale: { fields: ['name'], unique: true, where: { left: gte(1) } } } as const;
+    const stock = await process.synod.collection('stock', { key: ['id'], indexes });
+    await stock.insertMany([0, 1].map((id) => ({ id, name: 'tea', left: id })));
+    await expect(stock.increment({ id: 0 }, { left: 1 })).rejects.toMatchObject({ details: { index: 'onSale' } });
+    await stock.increment({ id: 1 }, { left: -1 });
+    expect(await stock.check()).toMatchObject({ entries: 2, problems: [] });
+    await stock.increment({ id: 0 }, { left: 1 });
+    expect(await stock.check()).toMatchObject({ entries: 3, problems: [] });
+  })(),
+);
+
 it(
   'an increment adds to missing, nested, fractional and bigint fields',
   onCluster(async (process) => {
