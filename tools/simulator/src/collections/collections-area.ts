@@ -75,7 +75,11 @@ class CollectionsArea {
       world,
       nemesis: this.nemesis,
       tally,
-      workloads: [this.users, new FilterUsers(world, () => this.apps()), ...splitsOf(this.cluster, options.splits)],
+      workloads: [
+        this.users,
+        ...(work === 'items' ? [new FilterUsers(world, () => this.apps())] : []),
+        ...splitsOf(this.cluster, options.splits),
+      ],
       thinkUsMax: 250_000,
       patienceUs: 90_000_000,
       acknowledgedMin: 120,
