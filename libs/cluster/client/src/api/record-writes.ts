@@ -96,7 +96,6 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    * @throws {SynodError} `not-found`; `failed-precondition` if the condition does not hold, or a field is no number or would overflow
    * @example
    * ```ts
-   * import { gte } from 'synod';
    * const stock = await synod.collection('stock', { key: ['id'] });
    * await stock.put({ id: 'tea', left: 3 });
    * console.log(await stock.increment({ id: 'tea' }, { left: -1, sold: 1 }, { if: { left: gte(1) } }));
