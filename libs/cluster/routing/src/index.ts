@@ -24,8 +24,9 @@ export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
 export { scanRoot, scanShards } from './key-value/scan';
 export { checkScanBounds, limitOf, rangeOf, type RangeOptions } from './key-value/scan-range';
 
-// Reads of collections.
+// Reads and writes of collections.
 export { PresentView, readInParts, SnapshotView } from './collections/row-view';
+export { allEnded, TransactionRows } from './collections/transaction-rows';
 
 // Watches.
 export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';

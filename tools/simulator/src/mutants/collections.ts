@@ -57,7 +57,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: 'concurrent-edits-miss-each-other',
     area: 'collections',
     breaks: 'An edit sees the unique values of the other edits in its transaction.',
-    file: `${COLLECTIONS}/writes/transaction-rows.ts`,
+    file: 'libs/cluster/routing/src/collections/transaction-rows.ts',
     find: 'if (this.wasEdited([...keys, ...uniqueKeys], since)) continue;',
     replace: '',
   },

@@ -1,13 +1,12 @@
 import type { Row } from '@synod/messages';
 import type { Edit, Fields, Replacement, RowView } from '@synod/records';
-import { PresentView, SnapshotView } from '@synod/routing';
+import { PresentView, SnapshotView, TransactionRows } from '@synod/routing';
 import { type Call, onAbort, SynodError } from '@synod/runtime';
 import type { ReadOptions } from '../api/transactions';
 import { OpenTransaction } from '../store/transactions';
 import { type Context, hasKind, warnOnce } from './context';
 import { type Increment, incrementAlone } from './writes/increment';
 import { type Insert, insertTogether, newestRow, writeAlone } from './writes/single-write';
-import { TransactionRows } from './writes/transaction-rows';
 
 /** Place where the calls of a collection run: each by itself, or all in one transaction. */
 export interface Scope {

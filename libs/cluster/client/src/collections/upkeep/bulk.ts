@@ -9,6 +9,7 @@ import {
   progressPlace,
   recordOf,
 } from '@synod/records';
+import { allEnded } from '@synod/routing';
 import { type Call, SynodError } from '@synod/runtime';
 import type { BulkOptions, BulkProgress, UpdateManyOptions } from '../../api/collections';
 import { bytesOf, checkInteger, checkText } from '../../arguments';
@@ -16,7 +17,6 @@ import { type Context, warnOnce } from '../context';
 import { beginSteps } from '../options';
 import { isSame, leavesOf, valueAt } from '../schema/paths';
 import { updatedDraft } from '../writes/draft';
-import { allEnded } from '../writes/transaction-rows';
 import { type Decide, Decisions } from './decisions';
 import { Sweep, type SweepTask } from './sweep';
 

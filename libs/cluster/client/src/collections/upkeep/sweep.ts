@@ -18,13 +18,12 @@ import {
   type Query,
   recordOf,
 } from '@synod/records';
-import { SnapshotView } from '@synod/routing';
+import { SnapshotView, TransactionRows } from '@synod/routing';
 import { type Call, crc32, pause } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BulkProgress } from '../../api/collections';
 import { checkedPlan, type Context, hasKind, warnOnce } from '../context';
 import { newestRow } from '../writes/single-write';
-import { TransactionRows } from '../writes/transaction-rows';
 
 /** Work on many records, such as the build of an index or a migration. */
 export interface SweepTask {

@@ -1,8 +1,8 @@
 import type { Row } from '@synod/messages';
 import { type Edit, joinMutations, mutationOf, type Replacement } from '@synod/records';
+import { TransactionRows } from '@synod/routing';
 import type { Call } from '@synod/runtime';
 import type { ClientParts, Context } from '../context';
-import { TransactionRows } from './transaction-rows';
 
 /** Edit that adds a record, and throws if the record exists. */
 export interface Insert extends Edit {

@@ -3,6 +3,7 @@ import {
   decodeEntry,
   type Edit,
   type Index,
+  type OpenCollection,
   packed,
   type Place,
   planWrite,
@@ -10,9 +11,9 @@ import {
   type RowView,
   type WritePlan,
 } from '@synod/records';
-import { type BufferedTransaction, readInParts } from '@synod/routing';
-import type { ReadOptions } from '../../api/transactions';
-import { type Context, hasKind } from '../context';
+import { SynodError } from '@synod/runtime';
+import type { BufferedTransaction, ReadOptions } from '../transactions/transaction';
+import { readInParts } from './row-view';
 
 /** Number of edits in a transaction, and for each key the number of the last edit that wrote it. */
 interface EditLog {
@@ -27,7 +28,7 @@ export class TransactionRows {
   private readonly log: EditLog;
 
   constructor(
-    private readonly context: Context,
+    private readonly context: OpenCollection,
     private readonly tx: BufferedTransaction,
   ) {
     this.log = logs.get(tx) ?? { count: 0, lastEdit: new Map<string, number>() };
@@ -115,7 +116,8 @@ export class TransactionRows {
   }
 
   private named(error: unknown): unknown {
-    return hasKind(error, 'invalid-argument') ? this.context.layout.error(error.kind, error.message) : error;
+    const isRefusal = error instanceof SynodError && error.kind === 'invalid-argument';
+    return isRefusal ? this.context.layout.error(error.kind, error.message) : error;
   }
 }
 
