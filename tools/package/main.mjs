@@ -54,6 +54,7 @@ const ENTRIES = {
     types: [
       'libs/runtime/src/errors.ts',
       'libs/cluster/client/src/api',
+      'libs/cluster/client/src/collections/operators.ts',
       'libs/cluster/client/src/collections/record-type.ts',
       'libs/cluster/client/src/collections/sortable-id.ts',
       'libs/cluster/client/src/connect.ts',
@@ -64,9 +65,18 @@ const ENTRIES = {
   },
   jobs: {
     file: 'jobs.cjs',
-    source: 'libs/jobs/engine/src/jobs.ts',
-    names: ['defineJob', 'runLocal'],
-    types: ['libs/jobs/engine/src/api', 'libs/jobs/engine/src/local/run-local.ts'],
+    source: 'libs/cluster/client/src/jobs-module.ts',
+    names: [
+      'defineJob',
+      'runLocal',
+      ...'allOf anyOf between contains equals gt gte lt lte not oneOf startsWith'.split(' '),
+    ],
+    types: [
+      'libs/jobs/engine/src/api',
+      'libs/jobs/engine/src/local/run-local.ts',
+      'libs/cluster/client/src/api/conditions.ts',
+      'libs/cluster/client/src/collections/operators.ts',
+    ],
   },
   testing: {
     // This module starts `main.js` in its own folder.

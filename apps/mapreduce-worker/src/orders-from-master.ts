@@ -3,10 +3,11 @@ import {
   type OutputOrder,
   parseSettings,
   type ProgramOrder,
+  type QueryOrder,
   settingsFor,
   type SplitOrder,
 } from '@synod/engine';
-import { type mapreduceV1, required } from '@synod/messages';
+import { collectionOf, collectionPrefix, type mapreduceV1, required } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { MapOutputs } from './map-outputs';
 import type { TaskOrder } from './pool/assignment';
@@ -50,7 +51,8 @@ export function orderOf(task: Task, { bundle, runFile, outputs }: TaskFiles): Ta
   const shuffle = { kind: 'shuffle', partitions, runFile, inlineBytes: outputs.inlineBytes } as const;
   const output = partitions === 0 ? resultsOrder(task, program) : shuffle;
   const { source } = task;
-  const input = { source, settings: settingsFor(common.settings, source), split: splitOrder(task) };
+  const settings = settingsFor(common.settings, source);
+  const input = { source, settings, split: splitOrder(task, settings.condition) };
   return { ...common, ...input, kind: 'map', lookupTs: BigInt(task.lookupTs) || undefined, output };
 }
 
@@ -65,13 +67,34 @@ function resultsOrder({ outputFile }: Task, { storeOutput }: mapreduceV1.JobProg
   return storeOutput ? { kind: 'store', ...storeOutput } : { kind: 'file', path: outputFile };
 }
 
-function splitOrder(task: mapreduceV1.RunMap__Output): SplitOrder {
-  if (task.store)
-    return { kind: 'store', ...task.store, readTs: BigInt(task.store.readTs), bytes: Number(task.store.bytes) };
+function splitOrder(task: mapreduceV1.RunMap__Output, condition: string | undefined): SplitOrder {
+  const { store } = task;
+  if (store) {
+    const query = condition === undefined ? undefined : queryOrder(store, condition);
+    return { kind: 'store', ...store, readTs: BigInt(store.readTs), bytes: Number(store.bytes), query };
+  }
   const { folder, ranges } = required(task.files, 'files');
   return {
     kind: 'files',
     folder,
     ranges: ranges.map((range) => ({ ...range, start: Number(range.start), end: Number(range.end) })),
   };
+}
+
+/**
+ * Converts a split with a condition. A master of 0.3.0 that has taken the job over sends no `query`. If that master has planned the job,
+ * the split has adjacent ranges of records, which are the positions of a plan by the key.
+ */
+export function queryOrder(
+  { query, ranges }: Pick<mapreduceV1.StoreSplit__Output, 'query' | 'ranges'>,
+  condition: string,
+): QueryOrder {
+  if (query)
+    return { ...query, condition, after: query.after.toString('latin1'), through: query.through.toString('latin1') };
+  const [first, last] = [ranges[0], ranges.at(-1)];
+  const collection = first && collectionOf(first.start);
+  if (first === undefined || last === undefined || collection === undefined)
+    throw new SynodError('unimplemented', "the master does not know conditions; upgrade it to this worker's release");
+  const placeOf = (key: Buffer): string => key.toString('latin1', collectionPrefix(collection).length);
+  return { collection, condition, choice: [0, 0], after: placeOf(first.start), through: placeOf(last.end) };
 }

@@ -1,11 +1,13 @@
 import { UsageError } from '@synod/service-kit';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type JobRequest, loadProgram } from '@synod/client';
+import { conditionText, parseCondition } from '@synod/records';
 import { parseSize } from '../units';
 
 /** Flags that describe a job. */
 export interface JobFlags {
   readonly input?: readonly string[];
+  readonly where?: readonly string[];
   readonly param?: readonly string[];
   readonly sideFile?: readonly string[];
   readonly encoding?: string;
@@ -28,7 +30,12 @@ export function withJobArguments(command: Command): Command {
     })
     .option(
       '--input <glob>',
-      "files or a folder (may be repeated), or store:PREFIX; NAME=… for a named input (default: the job's own)",
+      "files or a folder (may be repeated), store:PREFIX or collection:NAME; NAME=… for a named input (default: the job's own)",
+      collect,
+    )
+    .option(
+      '--where <json>',
+      'condition on an input collection, such as {"n":{"$gt":1}}; NAME=… for a named input',
       collect,
     )
     .option('--encoding <name>', 'encoding of the input, such as gbk or windows-1252 (default: UTF-8)')
@@ -40,7 +47,7 @@ export function withJobArguments(command: Command): Command {
     )
     .option('--param <name=value>', 'value of a parameter that the job declares; may be repeated', collect)
     .option('--side-file <name=path>', "file for a side file that the job declares (default: the job's own)", collect)
-    .option('--output <place>', "a new folder, or store:PREFIX (default: the job's own)")
+    .option('--output <place>', "a new folder, store:PREFIX or collection:NAME (default: the job's own)")
     .option('--reducers <count>', 'number of reduce tasks and output files (default: by size)', parseCount)
     .option('--split-size <size>', 'input for one map task, such as 16MiB (default: by size)', parseSize)
     .option('--pattern <regex>', 'lines that grep finds')
@@ -73,7 +80,20 @@ export async function requestOf(name: string, flags: JobFlags): Promise<JobReque
   };
   const input = named ? { inputs: placesByName(flags.input) } : { input: flags.input };
   const choices = { params: byName('--param', flags.param), sideFiles: byName('--side-file', flags.sideFile) };
-  return { program, ...input, ...choices, output, reducers, splitBytes: splitSize, settings };
+  if (!named && (flags.where?.length ?? 0) > 1) throw new UsageError('--where is given twice; write one condition');
+  const texts = named
+    ? Object.entries(byName('--where', flags.where))
+    : flags.where?.map((text) => ['', text] as const);
+  const conditions = texts && Object.fromEntries(texts.map(([source, text]) => [source, checkedCondition(text)]));
+  return { program, ...input, conditions, ...choices, output, reducers, splitBytes: splitSize, settings };
+}
+
+function checkedCondition(text: string): string {
+  try {
+    return conditionText(parseCondition(text));
+  } catch (error) {
+    throw new UsageError(`--where: ${(error as Error).message}`);
+  }
 }
 
 function collect(text: string, earlier: readonly string[] = []): string[] {

@@ -25,7 +25,8 @@ export function statusText(job: JobProgress): string {
 
 /** Returns a message with the location of a successful job's results and the numbers of all that it has left out. */
 export function resultText({ jobId, output, reduces, skipped, counters }: JobProgress): string {
-  const results = output.startsWith('store:') || reduces.total === 0 ? 'results' : countText(reduces.total, 'part');
+  const results =
+    /^(store|collection):/.test(output) || reduces.total === 0 ? 'results' : countText(reduces.total, 'part');
   const omissions = [
     [skipped, 'record', 'skipped', 'skipped'],
     [counters['keys-left-alone'] ?? 0, 'key', 'changed meanwhile and left alone', 'skipped'],

@@ -1,6 +1,6 @@
 import type { Permit } from '@synod/access';
 import type { JobId, JobView } from '@synod/mapreduce';
-import type { mapreduceV1 } from '@synod/messages';
+import { collectionPrefix, type mapreduceV1 } from '@synod/messages';
 import { prefixEnd, type Random, SynodError } from '@synod/runtime';
 import type { JobFolders } from '../files/job-folders';
 import { bytesOf, inputPrefixes, type JobPayloads, type JobSpec } from '../job';
@@ -128,6 +128,9 @@ export class JobRequests {
     const { permit, parts } = this;
     for (const prefix of inputPrefixes(spec)) permit.checkScan(prefix, prefixEnd(prefix) ?? Buffer.alloc(0));
     if (spec.output.kind === 'store') permit.checkKey('write', bytesOf(spec.output.prefix));
+    // A write of a record reads the definition and the former record.
+    const { outputCollection } = spec.settings;
+    if (outputCollection !== undefined) permit.checkKey('read', collectionPrefix(outputCollection.collection));
     const owner = permit.user?.name ?? '';
     const checkPath = await parts.folders.checkFor(owner, permit.user && permit);
     return this.leader.submit(

@@ -1,4 +1,5 @@
 import { type Right, Rights, SecureGuard, type User } from '@synod/access';
+import { collectionPrefix } from '@synod/messages';
 import { jobTokenCodec, jobTokenKey } from '@synod/metadata';
 import type { CertifiedNode } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
@@ -45,6 +46,19 @@ describe('the master of a secure cluster', () => {
     await expect(submit('ann', { output: `${bench.folder}-not` })).rejects.toMatchObject(DENIED);
     await expect(submit('ann', { output: '', storeOutput: { prefix } })).rejects.toMatchObject(DENIED);
     expect([await bench.journalKeys(), bench.list()]).toEqual([[], ['in']]);
+  });
+
+  it('lets a job write a collection only with the rights to read and to write it', async () => {
+    const settings = '{"outputCollection":{"collection":"totals"}}';
+    const submitWith = (use: 'read' | 'write' | 'read-write'): Promise<string> => {
+      users.set(use, [...SUBMITTER, { kind: 'store', prefix: collectionPrefix('totals'), use }]);
+      return submit(use, { user: { name: 'job', bundle: Buffer.from('code') }, output: '', settings });
+    };
+    await expect(submitWith('read')).rejects.toThrow('may not write the collection "totals"');
+    await expect(submitWith('write')).rejects.toThrow('may not read the collection "totals"');
+    expect(await leader.job(await submitWith('read-write'), 'read-write')).toMatchObject({
+      output: 'collection:totals',
+    });
   });
 
   it('lists for each user their own jobs, even if request ids collide', async () => {

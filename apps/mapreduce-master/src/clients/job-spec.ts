@@ -9,9 +9,19 @@ import {
   withSideFiles,
 } from '@synod/engine';
 import { isS3, resolvePlace } from '@synod/files';
-import { KEY_BYTES_MAX, type mapreduceV1 } from '@synod/messages';
+import { collectionOf, KEY_BYTES_MAX, type mapreduceV1 } from '@synod/messages';
+import { recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import { type Base64, BUILT_IN_PROGRAMS, type JobSpec, type Place, type Program } from '../job';
+import {
+  type Base64,
+  BUILT_IN_PROGRAMS,
+  bytesOf,
+  type JobSpec,
+  type Place,
+  type Program,
+  type Source,
+  sourcesOf,
+} from '../job';
 import { PARTITIONS_MAX } from '../planning/sizes';
 
 const NAME_LENGTH_MAX = 255;
@@ -34,14 +44,25 @@ export function jobSpecOf(spec: mapreduceV1.JobSpec__Output | null, bundle = bun
   if (spec.reducers > PARTITIONS_MAX) throw invalid(`reducers ${spec.reducers} is above ${PARTITIONS_MAX}`);
   const program = programOf(spec, bundle);
   const input = inputsOf(spec);
-  return {
+  const settings = settingsOf(spec, program, input);
+  const job: JobSpec = {
     program,
     input,
-    output: outputOf(spec),
-    settings: { ...settingsOf(spec, program, input), ...(isS3(spec.output) && { outputInS3: true }) },
+    output: outputOf(spec, settings),
+    settings: { ...settings, ...(isS3(spec.output) && { outputInS3: true }) },
     reducers: spec.reducers === 0 ? undefined : spec.reducers,
     splitBytes: splitBytes === 0 ? undefined : splitBytes,
   };
+  for (const source of sourcesOf(job)) checkCondition(source);
+  return job;
+}
+
+function checkCondition({ name, input, settings }: Source): void {
+  if (settings.condition === undefined) return;
+  const prefix = input.kind === 'store' ? bytesOf(input.prefix) : Buffer.alloc(0);
+  const collection = collectionOf(prefix);
+  if (collection === undefined || prefix.toString() !== recordsPrefix(collection))
+    throw invalid(`the input${name && ` ${name}`} has a condition, so it must be a collection`);
 }
 
 /**
@@ -63,7 +84,9 @@ export function bundleOf(user: mapreduceV1.UserProgram__Output | null | undefine
 
 function settingsOf(spec: mapreduceV1.JobSpec__Output, program: Program, input: JobSpec['input']): JobSettings {
   if (spec.settings.length > SETTINGS_LENGTH_MAX)
-    throw invalid(`settings is longer than ${SETTINGS_LENGTH_MAX} characters; put a large parameter into a side file`);
+    throw invalid(
+      `settings is longer than ${SETTINGS_LENGTH_MAX} characters; put a large parameter into a side file, or shorten the condition`,
+    );
   const settings = parseSettings(spec.settings);
   const names = input.kind === 'named' ? Object.keys(input.places) : [];
   const unknown = Object.keys(settings.inputs ?? {}).find((name) => !names.includes(name));
@@ -74,6 +97,8 @@ function settingsOf(spec: mapreduceV1.JobSpec__Output, program: Program, input: 
       names.length === 0 ? undefined : { ...Object.fromEntries(names.map((name) => [name, {}])), ...settings.inputs };
     return parseSettings(JSON.stringify({ ...settings, sideFiles, inputs }));
   }
+  if (settings.outputCollection !== undefined)
+    throw invalid('a built-in program emits no records, so it cannot write a collection');
   const unusable = names.length > 0 ? 'inputs' : USER_SETTINGS.find((name) => name in settings);
   if (unusable !== undefined) throw invalid(`a built-in program takes no ${unusable}`);
   if (program.name === 'grep' && settings.pattern === undefined) throw invalid('grep needs a pattern');
@@ -120,7 +145,16 @@ function globOf({ glob, globs }: mapreduceV1.FileInput__Output): string | string
   return globs.length === 0 ? glob : globs;
 }
 
-function outputOf({ output, storeOutput }: mapreduceV1.JobSpec__Output): JobSpec['output'] {
+function outputOf(
+  { output, storeOutput }: mapreduceV1.JobSpec__Output,
+  { outputCollection }: JobSettings,
+): JobSpec['output'] {
+  if (outputCollection !== undefined) {
+    const prefix = Buffer.from(recordsPrefix(outputCollection.collection));
+    if (output !== '' || storeOutput?.prefix.equals(prefix) === false)
+      throw invalid('settings.outputCollection and another output are both set; choose one');
+    return { kind: 'store', prefix: prefix.toString('base64') };
+  }
   if (storeOutput && output !== '') throw invalid('output and store_output are both set; choose one');
   if (storeOutput) return { kind: 'store', prefix: prefixOf('store_output', storeOutput) };
   checkPath('output', output);

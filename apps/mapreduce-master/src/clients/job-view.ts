@@ -1,6 +1,6 @@
 import type { JobView, TaskView } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
-import { bytesOf, type JobPayloads } from '../job';
+import { bytesOf, type JobPayloads, type JobSpec } from '../job';
 
 /** Causes of job failure that the scheduler itself detects. All other causes are `SynodError` kinds. */
 const TASK_CAUSES = ['user', 'input', 'nondeterministic', 'too-many-skips'];
@@ -34,7 +34,7 @@ export function jobMessage(view: JobView<JobPayloads>): mapreduceV1.Job {
     jobId: view.job,
     state: stateOf(view),
     program: spec.program.name,
-    output: spec.output.kind === 'folder' ? spec.output.path : `store:${bytesOf(spec.output.prefix).toString()}`,
+    output: outputText(spec),
     reason: outcome !== undefined && 'reason' in outcome ? outcome.reason : '',
     ...(outcome?.kind === 'failed' && {
       failureKind: TASK_CAUSES.includes(outcome.cause) ? 'failed-precondition' : outcome.cause,
@@ -76,4 +76,9 @@ function stateOf({ outcome, phase, maps, reduces }: JobView): mapreduceV1.JobSta
   // A failed or cancelled job shows its last phase until its resources are released.
   if (maps.completed < maps.total) return 'JOB_STATE_MAPPING';
   return reduces.total > 0 ? 'JOB_STATE_REDUCING' : 'JOB_STATE_COMMITTING';
+}
+
+function outputText({ output, settings: { outputCollection } }: JobSpec): string {
+  if (outputCollection !== undefined) return `collection:${outputCollection.collection}`;
+  return output.kind === 'folder' ? output.path : `store:${bytesOf(output.prefix).toString()}`;
 }

@@ -1,5 +1,5 @@
 import { type AllFiles, isDiskFault, isS3, isTransient } from '@synod/files';
-import { jobOutput, type JobOutput, partExtension } from '@synod/engine';
+import { jobOutput, type FileOutput, partExtension } from '@synod/engine';
 import type { AttemptId, JobId, SchedulerEvent } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import type { JobFolders } from '../files/job-folders';
@@ -120,7 +120,7 @@ export class JobResources {
     }
   }
 
-  private folder(): JobOutput | undefined {
+  private folder(): FileOutput | undefined {
     const { output } = this.job;
     return output.kind === 'folder' ? jobOutput(this.ports.fileSystem, output.path, this.id) : undefined;
   }

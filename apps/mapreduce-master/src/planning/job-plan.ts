@@ -82,7 +82,7 @@ export async function planJob(
   for (const { name, settings, ...input } of inputs) {
     const own = await ('found' in input
       ? splitFiles(input.found, settings, await fileSplitBytes(job, input.found, settings, slots), signal)
-      : store.split(rowsOf(input.prefix), splitBytes));
+      : store.split({ ...rowsOf(input.prefix), condition: settings.condition }, splitBytes));
     for (const { split, bytes } of own) splits.push({ split: name === '' ? split : { ...split, source: name }, bytes });
   }
   // Only the built-in `sort` needs a sample, and it has one input.
@@ -106,6 +106,7 @@ export function journalBytes({ input, partitions }: Plan): number {
 export function describeSplit({ splits }: Plan['input'], index: number): string {
   const text = (bytes: unknown): string => (typeof bytes === 'string' ? bytesOf(bytes).toString() : '');
   const { files, store } = splits[index] ?? {};
+  if (store?.query) return `a part of the query of the collection ${store.query.collection}`;
   const [first, ...others] = files?.ranges ?? [];
   if (first === undefined) {
     const [from, to] = [store?.ranges?.[0], store?.ranges?.at(-1)];

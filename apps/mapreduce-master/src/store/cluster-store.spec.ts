@@ -3,7 +3,7 @@ import { jobRowKey } from '@synod/messages';
 import { type AcceptedJob, bytesOf, type SizedSplit } from '../job';
 import { clusterStore } from './cluster-store';
 
-const JOB = { token: undefined } as AcceptedJob;
+const JOB = { token: undefined, settings: {} } as AcceptedJob;
 const KEYS = Array.from({ length: 100 }, (_, index) => `in/${100 + index}`);
 const leading = () => Promise.resolve();
 

@@ -2,7 +2,7 @@ import type { StoreClient } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { InputSurvey } from './input-survey';
 import type { InputRows, JobStore } from './job-store';
-import { closeOutput, openOutput } from './output-gate';
+import { checkCollection, closeOutput, openOutput } from './output-gate';
 
 /**
  * Returns a `JobStore` that uses a cluster's sharded store.
@@ -24,14 +24,17 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     hold: (ts) => client.holds.hold(ts),
     split: (rows, splitBytesFor) => asJob(rows.token, (job) => surveyOf(job, rows).splits(splitBytesFor)),
     sample: (rows) => asJob(rows.token, (job) => surveyOf(job, rows).sample()),
-    async openOutput(id, { token }, confirm) {
+    async openOutput(id, { token, settings: { outputCollection } }, confirm) {
       // Storage nodes of an earlier release would show the job's rows in scans, and deny the job access to the rows.
       if (!routing.store.supports('jobs-on-the-store'))
         throw new SynodError(
           'unavailable',
           'output into the store needs a finished upgrade; run "synod upgrade finalize"',
         );
-      await asJob(token, (job) => openOutput(job, id, confirm));
+      await asJob(token, async (job) => {
+        if (outputCollection !== undefined) await checkCollection(job, outputCollection.collection);
+        await openOutput(job, id, confirm);
+      });
     },
     closeOutput: (id, { token }) => asJob(token, (job) => closeOutput(job, id)),
   };

@@ -1,6 +1,14 @@
 import { rangeOf, type Routing, scanRoot, type ShardRouter } from '@synod/routing';
 import { collectionOf, collectionPrefix, type Row, SCAN_ROWS_MAX, type ScanRange } from '@synod/messages';
-import { checkNotRestoring, decodeDefinition } from '@synod/records';
+import {
+  checkNotRestoring,
+  CollectionReader,
+  decodeDefinition,
+  Layout,
+  planJobQuery,
+  type Position,
+  type QuerySpan,
+} from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { SizedSplit } from '../job';
 import type { InputRows } from './job-store';
@@ -14,6 +22,8 @@ const COUNTED_ROWS = 1_000;
 const SMALL_SPLIT_BYTES = 1 << 20;
 /** Size to assume for each shard during an upgrade, when storage nodes may be unable to estimate sizes. */
 const ASSUMED_BYTES = 1 << 20;
+/** Assumed size of a record, as a multiple of its entry in an index. */
+const RECORD_PER_ENTRY = 4;
 const PARALLEL_MAX = 16;
 const SAMPLE = { places: 64, rowsPerPlace: 16, bytesPerRow: 128 } as const;
 
@@ -33,10 +43,11 @@ export class InputSurvey {
 
   /**
    * Divides the input into splits. A large shard is cut into several splits, and small shards share a split.
-   * @throws {SynodError} `not-found` if there are no rows
+   * @throws {SynodError} `not-found` if there are no rows; with a condition, only if there is no collection
    */
   async splits(splitBytesFor: (inputBytes: number) => number): Promise<SizedSplit[]> {
     const limit = splitBytesFor(0) < SMALL_SPLIT_BYTES ? SCAN_ROWS_MAX : COUNTED_ROWS;
+    if (this.rows.condition !== undefined) return this.querySplits(this.rows.condition, limit, splitBytesFor);
     const shards = await this.wholeShards(limit);
     await this.checkNotEmpty(shards);
     await this.checkWhole();
@@ -54,16 +65,48 @@ export class InputSurvey {
   async sample(): Promise<Buffer[]> {
     const largest = (await this.wholeShards(COUNTED_ROWS)).reduce((a, b) => (b.bytes > a.bytes ? b : a));
     const sample: Buffer[] = [];
-    for (const piece of await this.divide(largest, COUNTED_ROWS, Math.ceil(largest.bytes / SAMPLE.places))) {
+    for (const piece of await this.divide(largest, COUNTED_ROWS, Math.ceil(largest.bytes / SAMPLE.places) || 1)) {
       for (const { value } of await this.firstRows(piece, SAMPLE.rowsPerPlace))
         sample.push(Buffer.from(value.subarray(0, SAMPLE.bytesPerRow)));
     }
     return sample;
   }
 
+  /** Divides a query by the sizes of the ranges that it reads. The first split has no start, and the last no end. */
+  private async querySplits(
+    condition: string,
+    limit: number,
+    splitBytesFor: (inputBytes: number) => number,
+  ): Promise<SizedSplit[]> {
+    const collection = collectionOf(this.rows.prefix) as string;
+    const layout = new Layout(collection);
+    const definition = new CollectionReader(layout).definitionIn(await this.definitionRow(collection));
+    const { choice, spans } = planJobQuery(layout, definition, condition);
+    const shards: { span: QuerySpan; whole: Piece; weight: number; bytes: number }[] = [];
+    for (const span of spans) {
+      const weight = span.isIndex ? RECORD_PER_ENTRY : 1;
+      for (const whole of await this.wholeShards(limit, span))
+        shards.push({ span, whole, weight, bytes: weight * whole.bytes });
+    }
+    const splitBytes = splitBytesFor(totalBytes(shards));
+    const pieces: { after: Position; bytes: number }[] = [];
+    for (const { span, whole, weight, bytes } of shards) {
+      for (const piece of bytes > 1.5 * splitBytes ? await this.divide(whole, limit, splitBytes / weight) : [whole])
+        if (span.scans(piece.start, piece.end))
+          pieces.push({ after: span.positionOf(piece.start), bytes: weight * piece.bytes });
+    }
+    const groups = grouped(pieces, splitBytes);
+    const cutAt = (at: number): string =>
+      at === 0 ? '' : Buffer.from(groups[at]?.[0]?.after ?? '', 'latin1').toString('base64');
+    return groups.map((group, at) => {
+      const query = { collection, choice: [...choice], after: cutAt(at), through: cutAt(at + 1) };
+      const bytes = totalBytes(group);
+      return { split: { store: { readTs: String(this.rows.readTs), query, bytes } }, bytes };
+    });
+  }
+
   /** Returns one key range for each shard, with the estimated size of the input in that shard. */
-  private async wholeShards(limit: number): Promise<Piece[]> {
-    const range = rangeOf({ prefix: this.rows.prefix });
+  private async wholeShards(limit: number, range: ScanRange = rangeOf({ prefix: this.rows.prefix })): Promise<Piece[]> {
     const { map } = this.routing;
     const waiting = map.rootsOf(range).flatMap((shard) => {
       const later = shard < map.hashedCount ? [] : map.heirsOf(shard, range).slice(1);
@@ -118,10 +161,15 @@ export class InputSurvey {
   private async checkWhole(): Promise<void> {
     const name = collectionOf(this.rows.prefix);
     if (name === undefined) return;
+    const row = await this.definitionRow(name);
+    checkNotRestoring(name, row && decodeDefinition(name, row.value));
+  }
+
+  private async definitionRow(name: string): Promise<Row | undefined> {
     const start = collectionPrefix(name);
     const end = Buffer.concat([start, Buffer.alloc(1)]);
     const [row] = await this.firstRows({ shard: this.routing.map.rootOf(start), start, end, bytes: 0 }, 1);
-    checkNotRestoring(name, row && decodeDefinition(name, row.value));
+    return row;
   }
 
   private async firstRows({ shard, start, end }: Piece, limit: number): Promise<readonly Row[]> {
@@ -140,8 +188,8 @@ export class InputSurvey {
 }
 
 /** Joins consecutive key ranges into groups of about `splitBytes` bytes. */
-function grouped(pieces: readonly Piece[], splitBytes: number): Piece[][] {
-  const groups: Piece[][] = [[]];
+function grouped<T extends Pick<Piece, 'bytes'>>(pieces: readonly T[], splitBytes: number): T[][] {
+  const groups: T[][] = [[]];
   let [offset, index] = [0, 0];
   for (const piece of pieces) {
     const wanted = piece.bytes === 0 ? index : Math.floor((offset + piece.bytes / 2) / splitBytes);
@@ -152,6 +200,6 @@ function grouped(pieces: readonly Piece[], splitBytes: number): Piece[][] {
   return groups;
 }
 
-function totalBytes(pieces: readonly Piece[]): number {
+function totalBytes(pieces: readonly Pick<Piece, 'bytes'>[]): number {
   return pieces.reduce((sum, { bytes }) => sum + bytes, 0);
 }

@@ -5,6 +5,8 @@ import type { AcceptedJob, SizedSplit } from '../job';
 /** Rows that a job reads. */
 export interface InputRows {
   readonly prefix: Buffer;
+  /** Condition on the records of a collection, as JSON. */
+  readonly condition?: string | undefined;
   readonly readTs: bigint;
   /** Token of the job. In a secure cluster, the master's own certificate gives no access to the store. */
   readonly token: string | undefined;

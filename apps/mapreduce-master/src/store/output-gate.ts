@@ -1,6 +1,7 @@
 import type { StoreClient, Transaction } from '@synod/routing';
 import type { JobId } from '@synod/mapreduce';
 import { jobRowKey } from '@synod/messages';
+import { CollectionReader, Layout } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 
 // Invariant `no-write-after-the-end`: each transaction of an attempt reads the job's row, and writes only if the row exists.
@@ -17,6 +18,15 @@ export function openOutput(client: StoreClient, job: JobId, confirm: () => Promi
     await confirm();
     transaction.put(jobRowKey(job), 'open');
   });
+}
+
+/** Refuses a collection that cannot take records, so that the job fails before its maps run. */
+export async function checkCollection(client: StoreClient, name: string): Promise<void> {
+  const layout = new Layout(name);
+  const row = await transact(client, (transaction) => transaction.getRow(layout.prefix));
+  if (row === undefined)
+    throw layout.error('not-found', 'it does not exist; declare it with synod.collection() before a job writes it');
+  new CollectionReader(layout).definitionIn(row);
 }
 
 /** Deletes the row of a job, and then the rows of its tasks. */

@@ -1,9 +1,10 @@
 import { rangeOf, type StoreClient } from '@synod/routing';
 import type { StorePort } from '@synod/engine';
 import { systemClock, SynodError, systemTimers } from '@synod/runtime';
+import { CollectionSink } from './collection-sink';
 import { FencedSink } from './fenced-sink';
 import { READ_LIMIT, readInParts } from './read-in-parts';
-import { splitPages } from './split-pages';
+import { queryPages, splitPages } from './split-pages';
 
 const LOOKUP_PAGE_ROWS = 1_000;
 
@@ -20,7 +21,8 @@ export function clusterStore(connect: () => Promise<StoreClient>): StorePort {
     }));
   return {
     async *pages(split) {
-      yield* splitPages((await connected()).router, systemTimers, split);
+      const { reader, router } = await connected();
+      yield* split.query ? queryPages(reader, split.readTs, split.query) : splitPages(router, systemTimers, split);
     },
     async read(keys, readTs) {
       const { reader } = await connected();
@@ -30,7 +32,9 @@ export function clusterStore(connect: () => Promise<StoreClient>): StorePort {
       const range = rangeOf({ prefix, ...(after && { after }) });
       return (await connected()).reader.scan(range, LOOKUP_PAGE_ROWS, readTs, READ_LIMIT);
     },
-    openSink: async ({ attempt, settings }, { prefix }) =>
-      FencedSink.open(await connected(), systemClock, attempt, prefix, settings.rewrite),
+    openSink: async ({ attempt, settings: { outputCollection, rewrite } }, { prefix }) =>
+      outputCollection === undefined
+        ? FencedSink.open(await connected(), systemClock, attempt, prefix, rewrite)
+        : CollectionSink.open(await connected(), systemClock, attempt, outputCollection.collection, rewrite),
   };
 }

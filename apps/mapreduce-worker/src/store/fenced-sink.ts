@@ -1,4 +1,4 @@
-import type { StoreClient } from '@synod/routing';
+import type { StoreClient, Transaction } from '@synod/routing';
 import type { Checkpoint, JobSettings, LeftAlone, ResultSink } from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
 import { isJobRowKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
@@ -15,8 +15,8 @@ const BATCH = { pairs: 3_000, rewrites: 500, bytes: 1 << 20 } as const;
  * Maximum time before a batch of results is written. Even an empty batch is written, because its checkpoint limits the work that must be
  * repeated after a crash.
  */
-const BATCH_US = 1_000_000;
-const CURSOR_BYTES_MAX = VALUE_BYTES_MAX / 2;
+export const BATCH_US = 1_000_000;
+export const CURSOR_BYTES_MAX = VALUE_BYTES_MAX / 2;
 
 /** Collects the results of an attempt, and writes them into the store in batches. */
 export class FencedSink implements ResultSink {
@@ -29,7 +29,7 @@ export class FencedSink implements ResultSink {
     private readonly fence: TaskFence,
     private readonly clock: Clock,
     private readonly prefix: Uint8Array,
-    private readonly pairsMax: number,
+    private readonly rewrite: Rewrite | undefined,
     readonly resumed: Checkpoint | undefined,
   ) {
     this.savedUs = clock.monotonicUs();
@@ -43,8 +43,8 @@ export class FencedSink implements ResultSink {
     prefix: Uint8Array,
     rewrite?: JobSettings['rewrite'],
   ): Promise<FencedSink> {
-    const fence = new TaskFence(client, attempt, rewrite && new Rewrite(client.reader, rewrite));
-    return new FencedSink(fence, clock, prefix, rewrite ? BATCH.rewrites : BATCH.pairs, await fence.claim());
+    const fence = new TaskFence(client, attempt);
+    return new FencedSink(fence, clock, prefix, rewrite && new Rewrite(client.reader, rewrite), await fence.claim());
   }
 
   get leftAlone(): LeftAlone | undefined {
@@ -52,7 +52,8 @@ export class FencedSink implements ResultSink {
   }
 
   get due(): boolean {
-    if (this.batch.length >= this.pairsMax || this.batchBytes >= BATCH.bytes) return true;
+    const pairsMax = this.rewrite ? BATCH.rewrites : BATCH.pairs;
+    if (this.batch.length >= pairsMax || this.batchBytes >= BATCH.bytes) return true;
     return this.clock.monotonicUs() - this.savedUs >= BATCH_US;
   }
 
@@ -76,7 +77,7 @@ export class FencedSink implements ResultSink {
   }
 
   async finish(checkpoint: Checkpoint): Promise<void> {
-    await this.fence.write(this.batch, checkpoint);
+    await this.fence.write((transaction) => this.put(transaction), checkpoint);
     this.batch = [];
     this.batchBytes = 0;
     this.savedUs = this.clock.monotonicUs();
@@ -84,5 +85,11 @@ export class FencedSink implements ResultSink {
 
   close(): Promise<void> {
     return Promise.resolve();
+  }
+
+  private async put(transaction: Transaction): Promise<Buffer[] | undefined> {
+    if (this.rewrite !== undefined) return this.rewrite.put(transaction, this.batch);
+    for (const { key, value } of this.batch) transaction.put(key, value);
+    return undefined;
   }
 }

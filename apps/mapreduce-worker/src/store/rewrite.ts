@@ -41,8 +41,11 @@ export class Rewrite {
     return changed;
   }
 
-  /** Reads outside the transaction, so that a key that changes all the time cannot keep the batch from committing. */
-  private async changedAmong(keys: readonly Buffer[], nowTs: bigint): Promise<Buffer[]> {
+  /**
+   * Returns the keys that have changed since the snapshot. Reads outside the transaction, so that a key that changes all the time cannot
+   * keep the batch from committing.
+   */
+  async changedAmong(keys: readonly Buffer[], nowTs: bigint): Promise<Buffer[]> {
     const now = await this.statesOf(keys, nowTs);
     const isNewer = (at: number): boolean => now[at]!.version > this.snapshotTs;
     // A key that has expired has no newer version.

@@ -1,7 +1,8 @@
-import { scanRoot, type ShardRouter } from '@synod/routing';
-import type { RowPage, ShardRange, SplitOrder } from '@synod/engine';
+import { scanRoot, type ShardRouter, type SnapshotReader, SnapshotView } from '@synod/routing';
+import type { QueryOrder, RowPage, ShardRange, SplitOrder } from '@synod/engine';
 import { packRows, rowBounds, type StorageResponse } from '@synod/messages';
-import { successor, type Timers } from '@synod/runtime';
+import { Layout, readQueryPart } from '@synod/records';
+import { successor, type Timers, UNLIMITED } from '@synod/runtime';
 
 /**
  * Target size of a scan page. It is just below 1 MiB, the size at which a shard truncates a page. With a larger target, the shard would
@@ -38,6 +39,15 @@ export async function* splitPages(
     await new Promise<void>((resolve) => timers.after(0, resolve)); // Requests leave at the end of an event-loop turn.
     yield page;
     page = (await prefetch) ?? (await firstPage(router, page.rest, readTs));
+  }
+}
+
+/** Yields the records of a split that has a condition. */
+export async function* queryPages(reader: SnapshotReader, readTs: bigint, query: QueryOrder): AsyncGenerator<RowPage> {
+  const view = new SnapshotView(reader, readTs, () => UNLIMITED);
+  for await (const rows of readQueryPart(view, new Layout(query.collection), query.condition, query)) {
+    const bytes = packRows(rows);
+    yield { bytes, bounds: rowBounds(bytes) };
   }
 }
 

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import type { StoreClient, Transaction } from '@synod/routing';
+import type { BufferedTransaction, StoreClient } from '@synod/routing';
 import type { BadRecord, Checkpoint, LeftAlone } from '@synod/engine';
 import { invariant } from '@synod/invariant';
 import {
@@ -12,9 +12,8 @@ import {
   parseAttemptId,
   taskName,
 } from '@synod/mapreduce';
-import { jobRowKey } from '@synod/messages';
-import { type Entry, type ErrorKind, SynodError } from '@synod/runtime';
-import type { Rewrite } from './rewrite';
+import { jobRowKey, type Row } from '@synod/messages';
+import { type ErrorKind, SynodError } from '@synod/runtime';
 
 /**
  * Stored form of a checkpoint. It is kept in the task's fence row, the row that names the only attempt that may write. The list of skipped
@@ -24,6 +23,9 @@ type Saved = Omit<Checkpoint, 'skipped'> & {
   readonly skippedCount: number;
   readonly leftAlone?: LeftAlone | undefined;
 };
+
+/** Puts a batch of results into a transaction. In a job that rewrites its input, returns the keys that it has left alone. */
+type PutResults = (transaction: BufferedTransaction) => Promise<readonly Buffer[] | undefined>;
 
 /**
  * Kinds of error after which a store transaction is retried. Failing the whole task attempt would also be safe, but the next attempt would
@@ -46,11 +48,15 @@ export class TaskFence {
   constructor(
     private readonly client: Pick<StoreClient, 'transactions'>,
     id: AttemptId,
-    private readonly rewrite?: Rewrite,
   ) {
     const attempt = parseAttemptId(id);
     if (attempt === undefined) throw new SynodError('invalid-argument', `${id} is not the id of an attempt`);
     this.attempt = attempt;
+  }
+
+  /** Cursor of the last checkpoint that has committed. */
+  get cursor(): string | undefined {
+    return this.last?.checkpoint?.cursor;
   }
 
   get leftAlone(): LeftAlone | undefined {
@@ -77,11 +83,16 @@ export class TaskFence {
     return { cursor, counters, skipped: skipped.map((json) => JSON.parse(String(json)) as BadRecord) };
   }
 
+  /** Returns the present row of a key. */
+  read(key: Buffer): Promise<Row | undefined> {
+    return this.transact((transaction) => transaction.getRow(key));
+  }
+
   /**
    * Writes results and a checkpoint atomically.
    * @throws {SynodError} `failed-precondition` if the job has ended or a newer attempt holds the task
    */
-  async write(results: readonly Entry[], { skipped, ...progress }: Checkpoint): Promise<void> {
+  async write(put: PutResults, { skipped, ...progress }: Checkpoint): Promise<void> {
     const { last } = this;
     invariant(last !== undefined, 'results-are-written-once');
     this.last = await this.transact(async (transaction, fence) => {
@@ -90,8 +101,8 @@ export class TaskFence {
       if (verdict.kind === 'refused') throw fencedOut(fence);
       invariant(verdict.row.batches === last.batches + 1, 'results-are-written-once');
       if (verdict.kind === 'written') return verdict.row;
-      if (this.rewrite === undefined) for (const { key, value } of results) transaction.put(key, value);
-      const leftAlone = this.rewrite && withKeys(this.leftAlone, await this.rewrite.put(transaction, results));
+      const left = await put(transaction);
+      const leftAlone = left && withKeys(this.leftAlone, left);
       const row = { ...verdict.row, checkpoint: { ...saved, leftAlone } };
       for (let index = last.checkpoint?.skippedCount ?? 0; index < skipped.length; index++)
         transaction.put(this.key(`/${index}`), JSON.stringify(skipped[index]));
@@ -104,7 +115,9 @@ export class TaskFence {
    * Runs `work` in a transaction that first reads the job's row and the task's fence row. Because of these reads, the transaction cannot
    * commit after the job has ended, or after a newer attempt has claimed the task.
    */
-  private async transact<T>(work: (transaction: Transaction, fence: Fence<Saved>) => T | Promise<T>): Promise<T> {
+  private async transact<T>(
+    work: (transaction: BufferedTransaction, fence: Fence<Saved>) => T | Promise<T>,
+  ): Promise<T> {
     for (let tries = 1; ; tries++) {
       try {
         const { value } = await this.client.transactions.run(async (transaction) => {

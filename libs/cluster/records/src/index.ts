@@ -39,7 +39,14 @@ export {
 
 // Conditions.
 export { type Condition, conditionText, EVERYTHING, matches, testsOf } from './conditions/condition';
-export { CONDITION_MAX, conditionOf, isOperator, Operator, type OperatorName } from './conditions/operators';
+export {
+  CONDITION_MAX,
+  conditionOf,
+  isOperator,
+  Operator,
+  OPERATOR_NAMES,
+  type OperatorName,
+} from './conditions/operators';
 export { parseCondition, parseOperators } from './conditions/condition-json';
 export { type ComparedField, elementsAt } from './conditions/field-values';
 export { restrictionOf } from './conditions/implication';
@@ -61,6 +68,7 @@ export type { Match } from './queries/step';
 export { decodeStep, runStep } from './queries/remote-step';
 export { checkCollection } from './check';
 export { readableRecord, recordsPrefix, standInRows } from './job-input';
+export { planJobQuery, type QueryPart, type QuerySpan, readQueryPart } from './job-query';
 
 // Writes.
 export { type Change, changeOf, type Draft, encodeDraft } from './draft';

@@ -1,7 +1,8 @@
 // Jobs as users write them.
 export * from './jobs';
 // Settings, and the file formats that a planner must know.
-export { DEFAULT_SETTINGS, type JobSettings, parseSettings } from './settings/settings';
+export { DEFAULT_SETTINGS, type JobSettings, parseSettings, SETTING_RULES } from './settings/settings';
+export { inputCondition } from './settings/definition';
 export { partExtension } from './settings/file-formats';
 export { settingsFor, unknownSource } from './settings/sources';
 export { PASSED_VARIABLES, passedVariables } from './settings/variables';
@@ -16,7 +17,7 @@ export {
   totalBytes,
 } from './files/glob-walk';
 export { jobOutput, resolveOutput } from './files/job-output';
-export type { JobOutput } from './files/output';
+export type { FileOutput } from './files/output';
 export { stagingFolderOf } from './files/output-folder';
 export { resultFiles } from './files/result-files';
 export { needsScan, parquetSizes, splitStarts, startOfIndivisible } from './files/file-cuts';
@@ -36,7 +37,7 @@ export { readPlace } from './attempt/place-file';
 export type { FetchedPiece, LocalFile, PartitionRange, ShuffleClient } from './shuffle/shuffle-client';
 // Ports to the store.
 export type { RowPage, StorePort } from './attempt/store-port';
-export type { Checkpoint, LeftAlone, ResultSink } from './attempt/result-sink';
+export { CALL_RESULTS_MAX, type Checkpoint, type LeftAlone, type ResultSink } from './attempt/result-sink';
 // Bundling of a user's program, for the client.
 export { type PackedFile, readSideFiles, withSideFiles } from './bundle/side-files';
 export { type PreparedProgram, BUNDLE_BYTES_MAX, prepareProgram } from './bundle/prepare-program';

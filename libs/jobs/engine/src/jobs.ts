@@ -1,4 +1,4 @@
-// The module `synod/jobs` of the package.
+// The module `synod/jobs` of the package, without the operators of conditions.
 export { defineJob } from './api/define-job';
 export type * from './api/job';
 export type * from './api/context';

@@ -1,17 +1,44 @@
+import type { RecordCondition } from './conditions';
 import type { CallOptions } from './options';
+
+/**
+ * Records of a collection as the input of a job. If the program has a condition too, a record must match both.
+ * @example
+ * ```ts
+ * const job = await synod.jobs.run('totals.ts', {
+ *   input: { collection: 'orders', where: { status: 'paid' } },
+ *   output: { collection: 'totals', fields: ['customer', 'cents'] },
+ * });
+ * await job.done();
+ * ```
+ */
+export interface JobQuery<T = Record<string, unknown>> {
+  readonly collection: string;
+  readonly where?: RecordCondition<T>;
+}
+
+/** Declared collection that takes a job's results. Each result replaces the record with its key, and no schema checks it. */
+export interface JobCollection {
+  readonly collection: string;
+  /** Fields in which a named reducer, such as `sum`, stores the key and its result. */
+  readonly fields?: readonly [key: string, result: string];
+}
 
 /** Input and output of a job. An option that is set overrides the program's default. */
 export interface JobOptions extends CallOptions {
   /** Input: a folder, a glob pattern for files, a list of those, `store:PREFIX` or `collection:NAME`. Files may be `s3://BUCKET/KEY`. */
-  readonly input?: string | readonly string[];
+  readonly input?: string | readonly string[] | JobQuery;
   /** Places of a job's named inputs, each in the form of `input`. */
   readonly inputs?: Readonly<Record<string, NonNullable<JobOptions['input']>>>;
   /** Values of the parameters that the job declares. A string is read as the parameter's type. A retry keeps the values. */
   readonly params?: Readonly<Record<string, string | number | bigint | boolean | object | undefined>>;
   /** Paths of the side files that the job declares. The files are read now, and a retry keeps their contents. */
   readonly sideFiles?: Readonly<Record<string, string>>;
-  /** Output: `store:PREFIX`, or a folder, local or `s3://BUCKET/FOLDER`. The folder must not exist yet, and appears when the job succeeds. */
-  readonly output?: string;
+  /**
+   * Output: `store:PREFIX`, `collection:NAME`, or a folder, local or `s3://BUCKET/FOLDER`. The folder must not exist yet, and appears when
+   * the job succeeds.
+   */
+  readonly output?: string | JobCollection;
   /** Number of reduce tasks and output files. By default, the number depends on the size of the data. */
   readonly reducers?: number;
   /** Size of the input of one map task. By default, the size depends on the input and the cluster. */

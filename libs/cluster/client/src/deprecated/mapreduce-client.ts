@@ -138,7 +138,7 @@ export class MapReduceClient {
 
 /** Reports whether 0.1.0 had everything that a request uses. */
 function isOfFirstRelease({ program, output, settings }: JobRequest): boolean {
-  if (settings !== undefined || output?.startsWith('store:') !== false) return false;
+  if (settings !== undefined || typeof output !== 'string' || output.startsWith('store:')) return false;
   if (typeof program === 'string') return program === 'wordcount' || program === 'index';
   return firstBundles.has(program) || !('settings' in program);
 }

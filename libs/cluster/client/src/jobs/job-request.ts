@@ -1,4 +1,5 @@
 import {
+  type CollectionOutput,
   type JobSettings,
   paramTexts,
   type PreparedProgram,
@@ -33,12 +34,14 @@ export interface JobRequest {
   readonly input?: string | readonly string[] | undefined;
   /** Places of the program's named inputs, in the form of `input`. */
   readonly inputs?: Readonly<Record<string, NonNullable<JobRequest['input']>>> | undefined;
+  /** Conditions as JSON, by the name of the input; the only input has the empty name. Each narrows the program's own condition. */
+  readonly conditions?: Readonly<Record<string, string>> | undefined;
   /** Values of the program's parameters. A string is read as the parameter's type. */
   readonly params?: Readonly<Record<string, unknown>> | undefined;
   /** Paths of the program's side files. */
   readonly sideFiles?: Readonly<Record<string, string>> | undefined;
-  /** Output location: a folder that does not exist yet, or `store:PREFIX`. */
-  readonly output?: string | undefined;
+  /** Output location: a folder that does not exist yet, `store:PREFIX` or `collection:NAME`. */
+  readonly output?: string | CollectionOutput | undefined;
   /** Number of output partitions. By default, the number depends on the size of the map outputs. */
   readonly reducers?: number | undefined;
   /** Size of the input of one map task. By default, the size depends on the input and on the workers' number of task slots. */
@@ -65,12 +68,13 @@ export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
   const { program, reducers = 0, splitBytes = 0 } = request;
   const own = typeof program === 'string' ? undefined : program;
   const input = inputFields(request, own);
-  const output = request.output ? (storeIn(request.output) ?? { folder: request.output }) : own?.output;
+  const output = request.output ? outputIn(request.output, own?.output) : own?.output;
   // An empty text is usually an unset variable, and must not select the program's own choice.
   if (output === undefined || request.output === '')
-    throw new SynodError('invalid-argument', 'the job has no output; name a new folder or store:PREFIX');
-  if (request.output?.startsWith(COLLECTION) === true)
-    throw new SynodError('invalid-argument', 'a job cannot write a collection; name a new folder or store:PREFIX');
+    throw new SynodError(
+      'invalid-argument',
+      'the job has no output; name a new folder, store:PREFIX or collection:NAME',
+    );
   if (request.output === STORE)
     throw new SynodError(
       'invalid-argument',
@@ -86,19 +90,47 @@ export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
   const extras = {
     ...(Object.keys(params).length > 0 && { params }),
     ...(sideFiles.length > 0 && { sideFiles: true }),
+    ...('collection' in output && { outputCollection: output }),
+    ...conditionSettings(request.conditions ?? {}, own?.settings),
   };
   return {
     ...(typeof program === 'string'
       ? { builtIn: BUILT_INS[program] }
       : { user: { name: program.name, bundle: program.bundle, sideFiles } }),
     ...input,
-    ...('store' in output
-      ? { storeOutput: { prefix: Buffer.from(output.store) } }
-      : { output: resolvePlace(output.folder) }),
+    ...('folder' in output
+      ? { output: resolvePlace(output.folder) }
+      : { storeOutput: { prefix: Buffer.from('store' in output ? output.store : recordsPrefix(output.collection)) } }),
     reducers,
     splitBytes,
     settings: JSON.stringify({ ...own?.settings, ...request.settings, ...extras }),
   };
+}
+
+/** Converts the submitter's output. Another collection gets the same fields as the program's own. */
+function outputIn(given: string | CollectionOutput, own: PreparedProgram['output']): PreparedProgram['output'] {
+  if (typeof given === 'string' && !given.startsWith(COLLECTION)) return storeIn(given) ?? { folder: given };
+  const output = typeof given === 'string' ? { collection: given.slice(COLLECTION.length) } : given;
+  const fields = output.fields ?? (own && 'collection' in own ? own.fields : undefined);
+  return { ...output, ...(fields && { fields }) };
+}
+
+/** Returns the settings that add the submitter's conditions to those of the program. */
+function conditionSettings(
+  given: Readonly<Record<string, string>>,
+  own: Partial<JobSettings> = {},
+): Partial<JobSettings> {
+  const both = (first: string | undefined, second: string): string =>
+    first === undefined ? second : `{"$allOf":[${first},${second}]}`;
+  let settings: Partial<JobSettings> = {};
+  for (const [name, text] of Object.entries(given)) {
+    const inputs = { ...own.inputs, ...settings.inputs };
+    if (name === '' && own.inputs === undefined) settings = { condition: both(own.condition, text) };
+    else if (!Object.hasOwn(inputs, name)) throw unknownSource(name, Object.keys(inputs));
+    else
+      settings = { inputs: { ...inputs, [name]: { ...inputs[name], condition: both(inputs[name]?.condition, text) } } };
+  }
+  return settings;
 }
 
 function inputFields(

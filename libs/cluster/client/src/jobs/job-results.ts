@@ -9,6 +9,8 @@ import type { JobProgress } from './job-progress';
 export async function resultsOf({ jobId, state, output }: JobProgress, signal?: AbortSignal): Promise<ResultFile[]> {
   if (output.startsWith('store:'))
     throw new SynodError('failed-precondition', `job ${jobId} writes to ${output}; list these keys instead`);
+  if (output.startsWith('collection:'))
+    throw new SynodError('failed-precondition', `job ${jobId} writes to ${output}; query the collection instead`);
   if (state !== 'succeeded')
     throw new SynodError('failed-precondition', `job ${jobId} has no results; its state is ${state}`);
   const files = await resultFiles(filesOf(process.env), output, signal);

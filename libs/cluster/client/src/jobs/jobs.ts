@@ -1,3 +1,5 @@
+import { inputCondition, SETTING_RULES } from '@synod/engine';
+import { isPlain } from '@synod/records';
 import { type Call, type Clock, type Timers, UNLIMITED, waitFor } from '@synod/runtime';
 import type { Job, JobOptions, JobProgress, Jobs, ListedJob } from '../api/jobs';
 import type { CallOptions } from '../api/options';
@@ -7,11 +9,11 @@ import { endable } from '../iteration';
 import { checkOptions, guard } from '../signatures/guard';
 import { JOB, JOB_ITERATION_OPTIONS, RESULT_FILE, SCHEDULED_JOB_OPTIONS } from '../signatures/signatures';
 import type { JobProgress as JobState } from './job-progress';
-import { loadProgram } from './job-request';
+import { type JobRequest, loadProgram } from './job-request';
 import { resultsOf } from './job-results';
 import { lastOf, type Masters } from './masters';
 
-const TEXT_OPTIONS = ['output', 'pattern', 'words', 'requestId'];
+const TEXT_OPTIONS = ['pattern', 'words', 'requestId'];
 const OBJECT_OPTIONS = ['inputs', 'params', 'sideFiles'];
 const NUMBER_OPTIONS = ['reducers', 'splitBytes'];
 
@@ -27,10 +29,11 @@ export class ClusterJobs implements Jobs {
     const call = this.calls.begin(options);
     checkText(name, 'the program');
     checkJobOptions(options);
-    const { input, inputs, params, sideFiles, output, reducers, splitBytes, pattern, words } = options;
+    const places = inputsOf(options);
+    const { params, sideFiles, output, reducers, splitBytes, pattern, words } = options;
     const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
     const program = await waitFor(this.ports, call, loadProgram(name), `the bundle of ${name}`);
-    const request = { program, input, inputs, params, sideFiles, output, reducers, splitBytes, settings };
+    const request = { program, ...places, params, sideFiles, output, reducers, splitBytes, settings };
     return this.job(await this.masters.submit(request, call, options.requestId));
   }
 
@@ -89,16 +92,37 @@ export class ClusterJobs implements Jobs {
 export async function checkJob(calls: Calls, program: string, options: JobOptions): Promise<void> {
   checkOptions(calls, 'the job of a schedule', SCHEDULED_JOB_OPTIONS, { ...options });
   checkJobOptions(options);
+  inputsOf(options);
   await loadProgram(program);
+}
+
+/** Checks the inputs of a job, and separates their places from their conditions. */
+function inputsOf({ input, inputs = {} }: JobOptions): Pick<JobRequest, 'input' | 'inputs' | 'conditions'> {
+  const conditions: Record<string, string> = {};
+  const placeOf = (given: unknown, name: string, path: string): string | string[] => {
+    if (!isPlain(given)) {
+      for (const each of [given].flat()) checkText(each, path);
+      return given as string | string[];
+    }
+    const condition = inputCondition(given, path);
+    if (condition !== undefined) conditions[name] = condition;
+    return `collection:${given['collection'] as string}`;
+  };
+  const named = Object.entries(inputs).map(([name, given]) => [name, placeOf(given, name, `inputs.${name}`)] as const);
+  return {
+    input: input === undefined ? undefined : placeOf(input, '', 'input'),
+    inputs: Object.fromEntries(named),
+    conditions,
+  };
 }
 
 function checkJobOptions(options: unknown): void {
   checkObject(options, 'options');
   for (const name of OBJECT_OPTIONS) if (options[name] !== undefined) checkObject(options[name], name);
   for (const [name, file] of Object.entries(options['sideFiles'] ?? {})) checkText(file, `sideFiles.${name}`);
-  for (const [name, place] of Object.entries(options['inputs'] ?? {}))
-    for (const each of [place].flat()) checkText(each, `inputs.${name}`);
-  if (options['input'] !== undefined) for (const each of [options['input']].flat()) checkText(each, 'input');
+  const { output } = options;
+  if (isPlain(output)) SETTING_RULES.outputCollection(output, 'output');
+  else if (output !== undefined) checkText(output, 'output');
   for (const name of TEXT_OPTIONS) if (options[name] !== undefined) checkText(options[name], name);
   for (const name of NUMBER_OPTIONS) if (options[name] !== undefined) checkInteger(options[name], name, 0);
   const { words = 'unicode' } = options;

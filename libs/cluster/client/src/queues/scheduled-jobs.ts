@@ -22,7 +22,7 @@ export interface JobStarter extends Pick<Jobs, 'run' | 'get'> {
 export function jobHandler(jobs: JobStarter, queue: string, { program, ...options }: ScheduledJob): Handler {
   const start = async ({ id, enqueuedAtMs, signal, transaction }: Message): Promise<void> => {
     const time = new Date(enqueuedAtMs).toISOString().replace(/[-:]|\.\d+/g, '');
-    const output = options.output?.replaceAll('{time}', time);
+    const output = typeof options.output === 'string' ? options.output.replaceAll('{time}', time) : options.output;
     const job = await jobs.run(program, { ...options, ...(output !== undefined && { output }), requestId: id, signal });
     // Its own `attemptsMax` also keeps the message from a worker of an earlier release, which would take it for a start.
     const following = { id, replace: true, delayMs: POLL_MS, attemptsMax: POLL_ATTEMPTS_MAX };

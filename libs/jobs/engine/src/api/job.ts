@@ -147,17 +147,64 @@ export type FolderCondition =
   | { readonly min?: string | number; readonly max?: string | number };
 
 /** Input of a job: files, folders or globs, a key prefix in the store, or a collection. Files with gzip or zstd are decompressed. */
-export type JobInput = (
-  { readonly files: string | readonly string[] } | { readonly store: string } | { readonly collection: string }
-) &
-  ReadingOptions;
+export type JobInput<Data = unknown> =
+  | (({ readonly files: string | readonly string[] } | { readonly store: string }) &
+      ReadingOptions & { readonly collection?: undefined })
+  | (CollectionInput<Data> & Omit<ReadingOptions, 'where'>);
 
-/** Output of a job: a new folder, or a prefix for the emitted keys in the store. A string names a folder. */
+/** Input from a collection. */
+export interface CollectionInput<Data = unknown> {
+  readonly collection: string;
+  /** Condition as in `find`, with the operators of `synod/jobs`. It is evaluated once, when the job is submitted. */
+  readonly where?: unknown extends Data ? object : OrOperator<InputFields<Data>>;
+}
+
+/** Values by field. The compiler does not check a path with dots. */
+type InputFields<Data> = Data extends unknown
+  ? {
+      readonly [Field in (keyof Data & string) | `${string}.${string}`]?: Field extends keyof Data
+        ? OrOperator<Compared<Data[Field]> | null>
+        : unknown;
+    }
+  : never;
+
+type Compared<V> = V extends readonly (infer Element)[]
+  ? Compared<Element>
+  : V extends string
+    ? string
+    : V extends number
+      ? number
+      : V;
+
+type OrOperator<V> =
+  V | { readonly 'synod.operator': () => readonly [name: string, operands: readonly OrOperator<V>[], field?: unknown] };
+
+/**
+ * Output into a collection that the application has declared. Each emitted value is a record, and replaces the record with its key fields.
+ * The emitted key is not stored. No schema checks the records.
+ * @example
+ * ```ts
+ * export default defineJob<{ customer: string; cents: number }>({
+ *   input: { collection: 'orders', where: { cents: gte(100) } },
+ *   map: ({ data, emit }) => emit(data.customer, data.cents),
+ *   reduce: 'sum',
+ *   output: { collection: 'totals', fields: ['customer', 'cents'] },
+ * });
+ * ```
+ */
+export interface CollectionOutput {
+  readonly collection: string;
+  /** Fields in which a named reducer stores the key, as text, and its result. The default is `['key', 'value']`. */
+  readonly fields?: readonly [key: string, result: string];
+}
+
+/** Output of a job: a new folder, a prefix for the emitted keys in the store, or a collection. A string names a folder. */
 export type JobOutput =
   | string
   | { readonly folder: string; readonly format?: Format; readonly gzip?: boolean }
   | TableOutput
-  | { readonly store: string };
+  | { readonly store: string }
+  | CollectionOutput;
 
 /** Limits for each task of a job. A worker applies its own limits where the job sets none. */
 export interface JobLimits {
@@ -176,9 +223,9 @@ export interface JobLimits {
 }
 
 /** Fields of a job definition other than `map` and `mapBatch`. */
-export interface JobParts<P = Params> {
+export interface JobParts<P = Params, Data = unknown> {
   /** Default input. The submitter may name another input. */
-  readonly input?: JobInput;
+  readonly input?: JobInput<Data>;
   /** Parameters, which the submitter may set. */
   readonly params?: ParamDeclarations<P>;
   /** Paths of small files by name. The files are read when the job is submitted, and travel with it. The submitter may name other paths. */
@@ -207,7 +254,7 @@ export interface JobParts<P = Params> {
 }
 
 /** Definition of a user's job. `Data` is the type of a parsed record, and `P` the type of the parameters. */
-export type JobDefinition<Data = unknown, P = Params> = JobParts<P> &
+export type JobDefinition<Data = unknown, P = Params> = JobParts<P, Data> &
   (
     | { readonly map: (record: MapCall<Data, P>) => unknown; readonly mapBatch?: never }
     | { readonly mapBatch: (batch: BatchCall<P, string, Data>) => void; readonly map?: never }
@@ -221,7 +268,7 @@ export type SourceCall<Sources, P = Params> = {
 /** Definition of a job with several inputs. `Sources` has the type of a parsed record for the name of each input. */
 export type NamedInputsDefinition<Sources = Record<string, unknown>, P = Params> = Omit<JobParts<P>, 'input'> & {
   /** Inputs by name. The submitter may name another place for each. */
-  readonly inputs: { readonly [Name in keyof Sources]: JobInput };
+  readonly inputs: { readonly [Name in keyof Sources]: JobInput<Sources[Name]> };
 } & (
     | { readonly map: (record: SourceCall<Sources, P>) => unknown; readonly mapBatch?: never }
     | { readonly mapBatch: (batch: BatchCall<P, keyof Sources & string>) => void; readonly map?: never }

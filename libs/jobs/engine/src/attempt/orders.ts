@@ -1,4 +1,5 @@
 import type { AttemptId, Counters } from '@synod/mapreduce';
+import type { QueryPart } from '@synod/records';
 import type { JobSettings } from '../settings/settings';
 import type { LocalFile } from '../shuffle/shuffle-client';
 import type { BadRecord, Failure } from './failure';
@@ -27,11 +28,23 @@ export interface ShardRange {
   readonly end: Uint8Array;
 }
 
+/** Records of a collection that match a condition. They take the place of a split's ranges. */
+export interface QueryOrder extends QueryPart {
+  readonly collection: string;
+  readonly condition: string;
+}
+
 /** Input of a map attempt. */
 export type SplitOrder =
   | { readonly kind: 'files'; readonly folder: Uint8Array; readonly ranges: readonly FileRange[] }
   /** Rows of the store at one timestamp. `bytes` is the estimated size of the keys and values, or 0 if the size is unknown. */
-  | { readonly kind: 'store'; readonly readTs: bigint; readonly ranges: readonly ShardRange[]; readonly bytes: number };
+  | {
+      readonly kind: 'store';
+      readonly readTs: bigint;
+      readonly ranges: readonly ShardRange[];
+      readonly bytes: number;
+      readonly query?: QueryOrder | undefined;
+    };
 
 /** Map outputs that a reducer must fetch from one worker. */
 export interface SourceOrder {

@@ -34,6 +34,8 @@ export interface ResultSink {
    * limits the results of each record or key to `CALL_RESULTS_MAX`.
    */
   readonly format: OutputFormat | 'store';
+  /** Number of pairs that one record or key may emit, if it is below that of `CALL_RESULTS_MAX`. */
+  readonly callPairsMax?: number | undefined;
   /**
    * Returns the reason why the output cannot store a pair, or undefined if it can. The engine reports a rejected pair as a failure of the
    * record that emitted it.
@@ -43,7 +45,7 @@ export interface ResultSink {
   add(key: Buffer, value: Buffer): void;
   /** True if it is time to call `save`. The engine checks this flag after every record or key. */
   readonly due: boolean;
-  /** Atomically writes the checkpoint and all pairs added since the last call. */
+  /** Atomically writes the checkpoint and all pairs added since the last call. A sink may keep both for a later write. */
   save(checkpoint: Checkpoint): Promise<void>;
   /** Performs the final save, and waits until all pairs are durable. */
   finish(checkpoint: Checkpoint): Promise<void>;

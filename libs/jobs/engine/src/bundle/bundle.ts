@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as Esbuild from 'esbuild';
+import { OPERATOR_NAMES } from '@synod/records';
 import { loadNative, SynodError } from '@synod/runtime';
 import { NO_ADDONS } from '../values/errors';
 
@@ -13,6 +14,8 @@ import { NO_ADDONS } from '../values/errors';
 const JOBS_MODULE = `
 export const defineJob = (job) => ({ ...job, [Symbol.for('synod.job')]: true });
 export const runLocal = () => { throw new Error('runLocal is for tests, and cannot run inside a job'); };
+class Operator { constructor(...call) { this['synod.operator'] = () => call; } }
+${OPERATOR_NAMES.map((name) => `export const ${name} = (...operands) => new Operator('${name}', operands);`).join('\n')}
 `;
 
 const jobsModule: Esbuild.Plugin = {

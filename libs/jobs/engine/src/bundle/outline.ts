@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
+import { Operator, type OperatorName } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { PASSED_VARIABLES, passedVariables } from '../settings/variables';
 import { describeThrown } from '../values/errors';
@@ -17,6 +18,8 @@ interface Outline {
   readonly data: object;
   /** Name of the function, such as `Number`, for each parameter that is declared by a function. */
   readonly paramTypes: Readonly<Record<string, string>>;
+  /** Operators in the conditions of `data`. Each holds a function, so it is taken out of its place for the way between the threads. */
+  readonly operators: readonly [holder: object, field: string, name: OperatorName, operands: unknown[]][];
 }
 
 /** Source code of the thread that loads a bundle and posts back an `Outline` of its default export. */
@@ -25,7 +28,7 @@ const { parentPort, workerData } = require('node:worker_threads');
 process.setSourceMapsEnabled(true);
 const loaded = require(workerData);
 const job = Object(loaded?.default ?? loaded);
-const outline = { defined: Symbol.for('synod.job') in job, functions: {}, data: {}, paramTypes: {} };
+const outline = { defined: Symbol.for('synod.job') in job, functions: {}, data: {}, paramTypes: {}, operators: [] };
 for (const name of outline.defined ? Object.keys(job) : ['map', 'combine', 'reduce']) {
   if (typeof job[name] === 'function') outline.functions[name] = { kind: job[name].constructor.name, text: String(job[name]) };
   else outline.data[name] = job[name];
@@ -34,6 +37,18 @@ for (const [name, declared] of Object.entries(Object(outline.data.params))) {
   if (typeof declared !== 'function') continue;
   outline.paramTypes[name] = declared.name;
   outline.data.params[name] = undefined;
+}
+const holders = new Set([outline.data.input, outline.data.inputs]);
+for (const holder of holders) {
+  if (typeof holder !== 'object' || holder === null || ArrayBuffer.isView(holder)) continue;
+  for (const [field, value] of Object.entries(holder)) {
+    if (field === 'synod.operator') throw new Error('a condition has a spread operator among its fields: combine conditions with allOf');
+    const call = value?.constructor === Object ? undefined : value?.['synod.operator']?.();
+    holders.add(call?.[1] ?? value);
+    if (call === undefined) continue;
+    outline.operators.push([holder, field, ...call]);
+    holder[field] = undefined;
+  }
 }
 parentPort.postMessage(outline);
 `;
@@ -58,7 +73,9 @@ export async function outlineOf(bundle: Uint8Array, timeoutMs: number): Promise<
   try {
     const file = path.join(folder, 'program.cjs');
     writeFileSync(file, bundle);
-    const { defined, functions, data, paramTypes } = await load(file, timeoutMs);
+    const { defined, functions, data, paramTypes, operators } = await load(file, timeoutMs);
+    for (const [holder, field, name, operands] of operators)
+      Object.assign(holder, { [field]: new Operator(name, operands) });
     for (const [name, type] of Object.entries(paramTypes))
       Object.assign((data as { params: object }).params, {
         [name]: Object.defineProperty(() => undefined, 'name', { value: type }),

@@ -1,7 +1,7 @@
 import { inParallel, readWhole, S3Error, type S3Files } from '@synod/files';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import type { JobOutput } from './output';
+import type { FileOutput } from './output';
 import { stagingFolderOf } from './output-folder';
 import { COMMIT_MARKER, encodeManifest, isPartName, MANIFEST, readManifest } from './output-manifest';
 
@@ -19,7 +19,7 @@ const COPIES_AT_ONCE = 8;
  * A new leader and a deposed leader may commit at the same time. Both read the same list of parts from the journal, so both write the same
  * bytes under the same names.
  */
-export class BucketOutput implements JobOutput {
+export class BucketOutput implements FileOutput {
   private readonly staging: string;
   private readonly marker: string;
 

@@ -2,10 +2,10 @@ import { type AllFiles, isS3, resolvePlace } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { BucketOutput } from './bucket-output';
-import type { JobOutput } from './output';
+import type { FileOutput } from './output';
 import { OutputFolder } from './output-folder';
 
-export function jobOutput({ s3 }: AllFiles, folder: string, job: JobId): JobOutput {
+export function jobOutput({ s3 }: AllFiles, folder: string, job: JobId): FileOutput {
   return isS3(folder) ? new BucketOutput(s3, folder, job) : new OutputFolder(folder, job);
 }
 

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { isSystemError } from '@synod/files';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
 import { syncFolder, SynodError } from '@synod/runtime';
-import type { JobOutput } from './output';
+import type { FileOutput } from './output';
 
 /** Maximum number of characters that the staging folder's name copies from the output's name. Keeps the name within 255 bytes. */
 const NAME_LENGTH_MAX = 40;
@@ -30,7 +30,7 @@ export function stagingFolderOf(output: string, job: JobId): string {
  * A new leader and a deposed leader may safely commit at the same time. Both read the same list of parts from the journal, and a commit
  * consists only of renames. Each rename succeeds only once, and the slower leader finds nothing left to move.
  */
-export class OutputFolder implements JobOutput {
+export class OutputFolder implements FileOutput {
   private readonly parent: string;
   private readonly staging: string;
   private readonly result: string;

@@ -1,7 +1,7 @@
 import type { AttemptId } from '@synod/mapreduce';
 
 /** Output folder of one job, which readers see complete or not at all. Every step may be repeated. */
-export interface JobOutput {
+export interface FileOutput {
   /** Checks that the output can be created, and leaves nothing behind. @throws {SynodError} `already-exists` if the output exists */
   probe(): Promise<void>;
   /** Makes the staging folder ready for attempts. @throws {SynodError} `already-exists` if the output exists */

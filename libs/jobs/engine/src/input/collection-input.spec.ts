@@ -10,6 +10,6 @@ it('a local run gives map the records of a collection with their types', async (
 });
 
 it('a collection takes no options of files', async () => {
-  const input = { collection: 'orders', where: { year: '1970' } };
-  await expect(async () => runLocal(defineJob({ input, map: () => undefined }), [])).rejects.toThrow('where');
+  const input = { collection: 'orders', delimiter: ';' };
+  await expect(async () => runLocal(defineJob({ input, map: () => undefined }), [])).rejects.toThrow('delimiter');
 });

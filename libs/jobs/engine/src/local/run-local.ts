@@ -2,7 +2,7 @@ import path from 'node:path';
 import { types } from 'node:util';
 import { filesOf, LASTING } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
-import { standInRows } from '@synod/records';
+import { parseStored, standInRows } from '@synod/records';
 import type { Params, ParamValues } from '../api/context';
 import type { JobDefinition, NamedInputsDefinition, PlainJob, Value } from '../api/job';
 import { readSideFiles } from '../bundle/side-files';
@@ -36,6 +36,8 @@ export interface LocalResult {
    * object for JSON lines and Parquet. The pairs are sorted by key if the job has a reducer, and otherwise in input order.
    */
   readonly pairs: [key: string, value: string][];
+  /** Records of a job that writes a collection, in the order of `pairs`. A local run knows neither the key nor the indexes. */
+  readonly records?: Record<string, unknown>[];
   readonly counters: Record<string, number>;
   /** Error message of each skipped record or key. */
   readonly skipped: string[];
@@ -73,7 +75,8 @@ export function runLocal<Data, P = Params>(
 export async function runLocal(job: object, records?: LocalInput, options: LocalOptions = {}): Promise<LocalResult> {
   fields({ params: byName(() => undefined), sideFiles: byName(aString), store: anObject })(options, 'options');
   const description = describeJob(job);
-  const { output = {} } = description;
+  const { output } = description;
+  const outputCollection = output && 'collection' in output ? output : undefined;
   const params = paramTexts(description.params ?? {}, options.params ?? {});
   const program = userProgram(job, readSideFiles(description.sideFiles ?? {}, options.sideFiles ?? {}));
   const inputs = records === undefined ? [] : localInputs(records, description);
@@ -81,10 +84,11 @@ export async function runLocal(job: object, records?: LocalInput, options: Local
   const settings = {
     ...description.settings,
     ...(description.inputs ? { inputs: { ...description.settings.inputs, ...readings } } : readings['']),
+    ...(outputCollection && { outputCollection }),
     params,
   };
   const pairs: [Buffer, Buffer][] = [];
-  const sink = listSink(pairs, 'store' in output ? undefined : settings);
+  const sink = listSink(pairs, output === undefined || 'folder' in output ? settings : undefined);
   const store: StorePort = {
     ...lookupsIn(asDocuments(options.store ?? {})),
     pages: ({ source }: SplitOrder & { source?: string }) =>
@@ -104,7 +108,7 @@ export async function runLocal(job: object, records?: LocalInput, options: Local
       const plan = { program, settings, splits, partitions: 1, folder, outputOf };
       return runTasks(plan, { store, fileSystem, report: () => undefined });
     });
-  const ownFolder = records === undefined && 'folder' in output ? (output.folder as string) : undefined;
+  const ownFolder = records === undefined && output && 'folder' in output ? output.folder : undefined;
   const reports = await (ownFolder === undefined
     ? run(() => INTO_STORE)
     : intoNamedFolder(fileSystem, ownFolder, settings, run));
@@ -113,6 +117,7 @@ export async function runLocal(job: object, records?: LocalInput, options: Local
   for (const report of reports) addCounters(counters, report.counters);
   return {
     pairs: pairs.map(([key, value]) => [key.toString(), value.toString()]),
+    ...(outputCollection && { records: pairs.map(([, json]) => parseStored(json.toString())) }),
     counters,
     skipped: reports.flatMap(({ skipped }) => skipped.map(({ message }) => message)),
   };
@@ -146,7 +151,7 @@ function documentsOf(
   input: Place,
   settings: JobSettings,
 ): { documents: Documents; reading: JobSettings } {
-  const rows = 'store' in input ? standInRows(input.store, Object.values(records)) : undefined;
+  const rows = 'store' in input ? standInRows(input.store, Object.values(records), settings.condition) : undefined;
   if (rows !== undefined) return { documents: rows, reading: settings };
   const { columns, optionalColumns = [], encoding, where = {} } = settings;
   // The job's encoding applies only to bytes. A byte order mark overrides it.

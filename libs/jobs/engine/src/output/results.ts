@@ -36,6 +36,15 @@ export class Results {
     return this.format === 'store' ? undefined : this.attempt.settings.outputTable;
   }
 
+  /** Collection that takes the results; undefined for any other output. */
+  get collection(): JobSettings['outputCollection'] {
+    return this.attempt.settings.outputCollection;
+  }
+
+  get callPairsMax(): number | undefined {
+    return this.sink.callPairsMax;
+  }
+
   /** True if the output is a text file, and therefore accepts `addLines`. */
   get takesLines(): boolean {
     return this.sink instanceof PartFile && this.format === 'text';

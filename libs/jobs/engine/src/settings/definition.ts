@@ -1,7 +1,15 @@
 import { types } from 'node:util';
-import { recordsPrefix } from '@synod/records';
+import { conditionOf, conditionText, naming, recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { JobDefinition, JobInput, JobRecord, NamedInputsDefinition, PlainJob } from '../api/job';
+import type {
+  CollectionInput,
+  CollectionOutput,
+  JobDefinition,
+  JobInput,
+  JobRecord,
+  NamedInputsDefinition,
+  PlainJob,
+} from '../api/job';
 import { type Declarations, paramDeclarations } from './params';
 import { INPUT_FORMATS, READING_RULES } from './reading';
 import { CSV_RULES, someColumns, tableOf } from './table';
@@ -15,14 +23,14 @@ export interface JobDescription {
   readonly inputs?: Readonly<Record<string, NonNullable<JobDescription['input']>>>;
   readonly params?: Declarations;
   readonly sideFiles?: Readonly<Record<string, string>>;
-  readonly output?: { readonly folder: string } | { readonly store: string };
+  readonly output?: { readonly folder: string } | { readonly store: string } | CollectionOutput;
 }
 
 const SKIPPED_MAX_DEFAULT = 100;
 /** Default concurrency of a job with lookups. The reads of concurrent calls share their requests. */
 const LOOKUP_CONCURRENCY = 256;
 const REDUCERS: readonly unknown[] = ['sum', 'count', 'min', 'max', 'distinct'];
-const { outputFormat, concurrency, rate, skippedMax, limits } = SETTING_RULES;
+const { outputFormat, outputCollection, concurrency, rate, skippedMax, limits } = SETTING_RULES;
 const aPath = rule('a path', (value) => typeof value === 'string' && value !== '');
 const somePaths = rule('a path or a list of paths', (value) => {
   const paths: unknown[] = [value].flat();
@@ -30,7 +38,10 @@ const somePaths = rule('a path or a list of paths', (value) => {
 });
 
 const anInput: Rule = (input, path) => {
-  if (isCollection(input)) return fields({ collection: aString })(input, path);
+  if (isCollection(input)) {
+    inputCondition(input, path);
+    return;
+  }
   fields({ files: somePaths, store: aString, ...READING_RULES, format: oneOf(...INPUT_FORMATS) })(input, path);
   if (exactlyOne(input, path, 'files', 'store') === 'store' && (input as JobInput).format === 'parquet') {
     refuse(`${path}.format 'parquet' is for files, not for the store`);
@@ -39,8 +50,20 @@ const anInput: Rule = (input, path) => {
   if (store !== undefined && where !== undefined) refuse(`${path}.where is for folders, not for the store`);
 };
 
+/**
+ * Checks an input from a collection, and returns its condition as JSON; undefined if it has none.
+ * @throws {SynodError} `invalid-argument`, also for `where: undefined`, which must not select all records
+ */
+export function inputCondition(input: unknown, path: string): string | undefined {
+  fields({ collection: aString, where: () => undefined })(input, path);
+  const given = input as CollectionInput;
+  aString(given.collection, `${path}.collection`);
+  return 'where' in given ? naming(given.collection, () => conditionText(conditionOf(given.where))) : undefined;
+}
+
 const anOutput: Rule = (output, path) => {
   if (typeof output === 'string') return aPath(output, path);
+  if (isCollection(output)) return outputCollection(output, path);
   const table = { columns: someColumns, ...CSV_RULES };
   fields({ folder: aPath, store: aString, format: outputFormat, gzip: aBoolean, ...table })(output, path);
   if (exactlyOne(output, path, 'folder', 'store') === 'store') fields({ store: aString })(output, path);
@@ -93,6 +116,8 @@ export function checkedDefinition(exported: unknown): JobDefinition {
   if (job.combine !== undefined && typeof job.reduce !== 'function') refuse('job.combine needs a function as reduce');
   if (job.mapBatch !== undefined && isAsynchronous(job)) refuse('concurrency and rate apply to map, not to mapBatch');
   if (job.maxSkipped !== undefined && job.onError !== 'skip') refuse("job.maxSkipped needs onError: 'skip'");
+  if (isCollection(job.output) && job.output.fields !== undefined && typeof job.reduce !== 'string')
+    refuse('job.output.fields is for a named reducer; a function emits whole records');
   return job;
 }
 
@@ -133,14 +158,15 @@ export function describeJob(exported: unknown): JobDescription {
 }
 
 function readingSettings(input: JobInput | undefined): Partial<JobSettings> {
-  const options = Object.entries(input ?? {}).filter(
-    ([name, value]) => !['files', 'store', 'collection'].includes(name) && value !== undefined,
+  const reading = isCollection(input) ? { condition: inputCondition(input, 'input') } : input;
+  const options = Object.entries(reading ?? {}).filter(
+    ([name, value]) => !['files', 'store'].includes(name) && value !== undefined,
   );
   return { format: 'auto', invalidUtf8: 'fail', ...Object.fromEntries(options) };
 }
 
-function isCollection(input: unknown): input is { readonly collection: string } {
-  return (input as { collection?: unknown } | null | undefined)?.collection !== undefined;
+function isCollection(place: unknown): place is { readonly collection: string } {
+  return (place as { collection?: unknown } | null | undefined)?.collection !== undefined;
 }
 
 function placeOf(input: JobInput): NonNullable<JobDescription['input']> {

@@ -1,5 +1,6 @@
+import { checkName, parseCondition } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { Format, JobLimits } from '../api/job';
+import type { CollectionOutput, Format, JobLimits } from '../api/job';
 import type { ParamTexts } from './params';
 import { type Reading, READING_RULES } from './reading';
 import { aTable, checkTable, type TableSettings } from './table';
@@ -11,6 +12,8 @@ export type OutputFormat = Format | 'parquet';
 export interface JobSettings extends Reading {
   /** Settings that differ for each named input. Absent if the job has one input without a name. */
   readonly inputs?: Readonly<Record<string, Partial<JobSettings>>>;
+  /** Condition on the records of a collection, as JSON. Release 0.3.0 refuses the setting, and so never reads all records instead. */
+  readonly condition?: string;
   /** Parameters that the submitter has set. */
   readonly params?: ParamTexts;
   /** True if the job's bundle ends with side files. */
@@ -23,6 +26,8 @@ export interface JobSettings extends Reading {
   readonly outputGzip: boolean;
   /** Mark of a job that writes to S3. A worker of an earlier release refuses the mark, and so never takes the URL for a path. */
   readonly outputInS3?: true;
+  /** Collection that takes the results. Release 0.3.0 refuses the setting, and so never writes plain pairs among the records. */
+  readonly outputCollection?: CollectionOutput;
   /**
    * Snapshot and input prefixes (in base64) of a job whose output in the store overlaps its input. The master adds them to each task.
    * A worker of an earlier release refuses them, and so never overwrites a newer value.
@@ -67,9 +72,20 @@ export const DEFAULT_SETTINGS: JobSettings = {
   words: 'unicode',
 };
 
+const aCondition: Rule = (text, path) => {
+  aString(text, path);
+  parseCondition(text as string);
+};
+
+const twoNames = rule(
+  'two different names, for the key and the result',
+  (it) => Array.isArray(it) && it.length === 2 && it[0] !== it[1] && it.every((name) => typeof name === 'string'),
+);
+
 export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   ...READING_RULES,
-  inputs: byName(fields(READING_RULES)),
+  inputs: byName(fields({ ...READING_RULES, condition: aCondition })),
+  condition: aCondition,
   params: byName(aString),
   sideFiles: aBoolean,
   lookups: aBoolean,
@@ -77,6 +93,10 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   outputTable: aTable,
   outputGzip: aBoolean,
   outputInS3: aBoolean,
+  outputCollection(output, path) {
+    fields({ collection: aString, fields: twoNames })(output, path);
+    checkName((output as CollectionOutput).collection, 'a collection');
+  },
   rewrite: fields({ snapshotTs: aString, prefixes: rule('a list', Array.isArray) }),
   mapOnly: aBoolean,
   foldsColumns: aBoolean,

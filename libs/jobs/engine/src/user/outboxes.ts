@@ -1,4 +1,5 @@
 import type { Fold } from '@synod/kernel';
+import { naming, stringifyRecord } from '@synod/records';
 import type { Vector } from '../api/job';
 import { CALL_RESULTS_MAX } from '../attempt/result-sink';
 import type { Results } from '../output/results';
@@ -78,6 +79,7 @@ export class ShuffleOutbox implements Outbox {
 export interface PairReceiver {
   /** True if all pairs from one call of user code must fit into a single store transaction. */
   readonly transactional?: boolean;
+  readonly callPairsMax?: number | undefined;
   /** Returns the reason why the receiver cannot take a pair, or undefined. */
   refusal(key: Buffer, value: Buffer): string | undefined;
   add(key: Buffer, value: Buffer): void;
@@ -121,7 +123,8 @@ export class ListOutbox implements Outbox {
 
   /** Returns the reason why the call cannot emit another pair of the given size, or undefined. */
   private excess(pairBytes: number): string | undefined {
-    const { pairs, bytes } = CALL_RESULTS_MAX;
+    const { bytes } = CALL_RESULTS_MAX;
+    const pairs = this.receiver.callPairsMax ?? CALL_RESULTS_MAX.pairs;
     const heldBytes = this.size - this.pairs.length * PAIR_OVERHEAD_BYTES;
     if (this.receiver.transactional !== true || (this.pairs.length < pairs && heldBytes + pairBytes <= bytes))
       return undefined;
@@ -131,7 +134,9 @@ export class ListOutbox implements Outbox {
 
 /** Returns a buffer for emitted pairs that encodes their values for the job's output format. */
 export function resultOutbox(results: Results, receiver: PairReceiver = results): Outbox {
-  const { format, table } = results;
+  const { format, table, collection } = results;
+  if (collection !== undefined)
+    return new ListOutbox((value) => naming(collection.collection, () => stringifyRecord(value)), receiver);
   if (table !== undefined && format !== 'store') return new ListOutbox(rowEncoder(format, table), receiver);
   if (format === 'jsonl') return new ListOutbox(asJson, receiver);
   return new ListOutbox(format === 'csv' ? asText : asTextOrBytes, receiver);

@@ -44,10 +44,10 @@ export function reduceAll(reduce: ReducerName | Reduce, context: ReduceRun): Pro
 
 type GroupFunction = (group: KeyGroup, call: Call) => unknown;
 
-function named(reduce: ReducerName, { table }: Results): GroupFunction {
+function named(reduce: ReducerName, { table, collection }: Results): GroupFunction {
   const resultOf = ({ groups }: KeyGroup) => (reduce === 'distinct' ? [...groups.texts()] : groups.number());
-  if (table === undefined) return (group, call) => call.emit(group.key, resultOf(group));
-  const [key = 'key', value = 'value'] = table.columns?.map(({ name }) => name) ?? [];
+  if (table === undefined && collection === undefined) return (group, call) => call.emit(group.key, resultOf(group));
+  const [key = 'key', value = 'value'] = collection?.fields ?? table?.columns?.map(({ name }) => name) ?? [];
   return (group, call) => call.emit(group.key, { [key]: strictText(group.key), [value]: resultOf(group) });
 }
 

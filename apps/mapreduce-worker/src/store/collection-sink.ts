@@ -1,0 +1,203 @@
+import { CALL_RESULTS_MAX, type Checkpoint, type JobSettings, type LeftAlone, type ResultSink } from '@synod/engine';
+import { invariant } from '@synod/invariant';
+import type { AttemptId } from '@synod/mapreduce';
+import type { Row } from '@synod/messages';
+import {
+  checkSameKey,
+  CollectionReader,
+  type Definition,
+  type Draft,
+  Layout,
+  type OpenCollection,
+  parseStored,
+  planWrite,
+} from '@synod/records';
+import { allEnded, type BufferedTransaction, type StoreClient, TransactionRows } from '@synod/routing';
+import { type Clock, SynodError } from '@synod/runtime';
+import { BATCH_US, CURSOR_BYTES_MAX } from './fenced-sink';
+import { Rewrite } from './rewrite';
+import { TaskFence } from './task-fence';
+
+/** Thresholds at which a batch is written. It is small, because a change of any of its records makes it start again. */
+const BATCH = { records: 500, bytes: 1 << 20 } as const;
+
+/** Records that one call of user code has emitted, and the task's progress after that call. */
+interface Step {
+  readonly drafts: readonly Draft[];
+  readonly checkpoint: Checkpoint;
+}
+
+/**
+ * Writes the results of an attempt into a collection. Records, their entries and the checkpoint commit together.
+ * The size of a batch is unknown before its transaction, which deletes the entries of the former records and may meet a new index. The sink
+ * therefore takes a checkpoint after each call, and can divide a batch at any of them.
+ */
+export class CollectionSink implements ResultSink {
+  readonly format = 'store';
+  private steps: Step[] = [];
+  /** Records since the last step. */
+  private drafts: Draft[] = [];
+  private size = { records: 0, bytes: 0 };
+  private savedUs: number;
+
+  private constructor(
+    private readonly fence: TaskFence,
+    private readonly clock: Pick<Clock, 'monotonicUs'>,
+    private readonly collection: OpenCollection & { readonly declared: Definition },
+    private readonly rewrite: Rewrite | undefined,
+    readonly resumed: Checkpoint | undefined,
+  ) {
+    this.savedUs = clock.monotonicUs();
+  }
+
+  /** Makes an attempt the only writer of its task's records. */
+  static async open(
+    client: StoreClient,
+    clock: Pick<Clock, 'monotonicUs'>,
+    attempt: AttemptId,
+    name: string,
+    rewrite?: JobSettings['rewrite'],
+  ): Promise<CollectionSink> {
+    const layout = new Layout(name);
+    const fence = new TaskFence(client, attempt);
+    const resumed = await fence.claim();
+    const declared = definitionIn(new CollectionReader(layout), await fence.read(layout.prefix));
+    // The collection may be dropped during the attempt, and declared again with another key.
+    const reader = new CollectionReader(layout, (stored) => checkSameKey(name, stored, declared));
+    return new CollectionSink(
+      fence,
+      clock,
+      { layout, reader, declared },
+      rewrite && new Rewrite(client.reader, rewrite),
+      resumed,
+    );
+  }
+
+  get leftAlone(): LeftAlone | undefined {
+    return this.fence.leftAlone;
+  }
+
+  /** Number of records that fit into a transaction, if each replaces one entry in every index. */
+  get callPairsMax(): number {
+    return Math.floor(CALL_RESULTS_MAX.pairs / (1 + this.definition.indexes.length));
+  }
+
+  get due(): boolean {
+    return this.drafts.length > 0 || this.isBatchDue;
+  }
+
+  refusal(_key: Buffer, value: Buffer): string | undefined {
+    try {
+      const draft = this.draftOf(value);
+      planWrite(this.collection.layout, this.definition, draft.place, undefined, { draft });
+      return undefined;
+    } catch (error) {
+      if (isRefusal(error)) return error.message;
+      throw error;
+    }
+  }
+
+  add(_key: Buffer, value: Buffer): void {
+    this.drafts.push(this.draftOf(value));
+    this.size.records++;
+    this.size.bytes += value.length;
+  }
+
+  async save(checkpoint: Checkpoint): Promise<void> {
+    // A giant reduce key does not fit into the fence row. Its records join those of the next key.
+    if (checkpoint.cursor.length > CURSOR_BYTES_MAX) return;
+    this.size.bytes += checkpoint.cursor.length;
+    // An attempt that is about to fail saves without new records, so that the next one does not repeat its calls.
+    if (this.isBatchDue || this.drafts.length === 0) return this.finish(checkpoint);
+    this.steps.push({ drafts: this.drafts.splice(0), checkpoint });
+  }
+
+  async finish(checkpoint: Checkpoint): Promise<void> {
+    await this.write([...this.steps, { drafts: this.drafts, checkpoint }]);
+    this.steps = [];
+    this.drafts = [];
+    this.size = { records: 0, bytes: 0 };
+    this.savedUs = this.clock.monotonicUs();
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** Definition that was read last. Each transaction reads it again. */
+  private get definition(): Definition {
+    return this.collection.reader.known?.definition ?? this.collection.declared;
+  }
+
+  private get isBatchDue(): boolean {
+    if (this.size.records >= BATCH.records || this.size.bytes >= BATCH.bytes) return true;
+    return this.clock.monotonicUs() - this.savedUs >= BATCH_US;
+  }
+
+  private draftOf(value: Buffer): Draft {
+    const { layout, declared } = this.collection;
+    const json = value.toString();
+    const record = parseStored(json);
+    return { place: layout.recordPlace(declared.key, record), json, record };
+  }
+
+  /** Commits steps in their order. Halves a refused batch, until it fits or the guilty call stands alone. */
+  private async write(steps: readonly Step[]): Promise<void> {
+    for (let done = 0, count = steps.length; done < steps.length;) {
+      const part = steps.slice(done, done + count);
+      const drafts = part.flatMap((step) => step.drafts);
+      try {
+        await this.fence.write((transaction) => this.put(transaction, drafts), (part.at(-1) as Step).checkpoint);
+        // A larger part whose outcome was unknown may have committed in the place of this one.
+        done = 1 + steps.findLastIndex(({ checkpoint }) => checkpoint.cursor === this.fence.cursor);
+        invariant(done > 0, 'results-are-written-once');
+      } catch (error) {
+        if (!isRefusal(error) || part.length === 1) throw error;
+        count = part.length >> 1;
+      }
+    }
+  }
+
+  /** Puts records into a transaction, and returns the keys of those that a rewrite has left alone, as JSON. */
+  private async put(transaction: BufferedTransaction, drafts: readonly Draft[]): Promise<Buffer[] | undefined> {
+    const { layout, reader, declared } = this.collection;
+    const latest = new Map(drafts.map((draft) => [draft.place, draft]));
+    const keys = (): Buffer[] => Array.from(latest.keys(), (place) => layout.keyAt(place));
+    const changed = (await this.rewrite?.changedAmong(keys(), transaction.readTs))?.map((key) => layout.placeOf(key));
+    for (const place of changed ?? []) latest.delete(place);
+    const rows = new TransactionRows(this.collection, transaction);
+    // The edits find their records in this read, which is divided if they are too large for one answer.
+    const [definitionRow] = await rows.read([layout.prefix, ...keys()]);
+    definitionIn(reader, definitionRow);
+    await allEnded(Array.from(latest.values(), (draft) => this.replace(rows, draft)));
+    return changed?.map((place) => Buffer.from(layout.keyText(declared.key, place)));
+  }
+
+  private async replace(rows: TransactionRows, draft: Draft): Promise<void> {
+    const { layout, declared } = this.collection;
+    const { place } = draft;
+    try {
+      await rows.edit({ place, decide: (row) => ({ draft, expiry: { deadline: this.rewrite && row?.deadline } }) });
+    } catch (cause) {
+      if (!isRefusal(cause)) throw cause;
+      throw permanent(`cannot write the record ${layout.keyText(declared.key, place)}`, cause);
+    }
+  }
+}
+
+function definitionIn(reader: CollectionReader, row: Row | undefined): Definition {
+  try {
+    return reader.definitionIn(row);
+  } catch (cause) {
+    throw cause instanceof SynodError ? permanent('cannot write the results', cause) : cause;
+  }
+}
+
+function isRefusal(error: unknown): error is SynodError {
+  return error instanceof SynodError && (error.kind === 'invalid-argument' || error.kind === 'already-exists');
+}
+
+/** Returns an error that fails the job. With the kind of its cause, it would count as a machine's fault, and repeat the task for ever. */
+function permanent(action: string, cause: SynodError): SynodError {
+  return new SynodError('invalid-argument', `${action}: ${cause.message}`, { cause });
+}
