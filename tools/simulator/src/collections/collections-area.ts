@@ -10,6 +10,7 @@ import { splitsOf } from '../splits/splits';
 import { SimulatedCluster } from '../simulated-cluster';
 import { CounterUsers } from './counter-users';
 import { ItemUsers } from './item-users';
+import { JobWriters } from './job-writers';
 
 /** Length of the phase in which applications work and faults are injected. */
 const WORK_US = 10_000_000;
@@ -22,6 +23,7 @@ export const COLLECTION_STATES = [
   'filter-compared',
   'index-built',
   'index-half-built',
+  'late-attempt-refused',
   'old-release-kept-new-index',
   'sweep-interrupted',
 ];
@@ -77,7 +79,7 @@ class CollectionsArea {
       tally,
       workloads: [
         this.users,
-        ...(work === 'items' ? [new FilterUsers(world, () => this.apps())] : []),
+        ...(work === 'items' ? [new FilterUsers(world, () => this.apps()), new JobWriters(world)] : []),
         ...splitsOf(this.cluster, options.splits),
       ],
       thinkUsMax: 250_000,

@@ -1,10 +1,10 @@
 import type { Row } from '@synod/messages';
 import { type Change, type Draft, encodeDraft, FieldError, recordOf } from '@synod/records';
 import { SynodError } from '@synod/runtime';
+import { allEnded } from '@synod/routing';
 import { type Context, hasKind, warnOnce } from '../context';
 import { validateUpdate } from '../schema/update';
 import { issuesText, type Trial } from '../schema/validation';
-import { allEnded } from './transaction-rows';
 
 /** Validates and encodes a new record. */
 export async function draftOf(context: Context, given: unknown): Promise<Draft> {
