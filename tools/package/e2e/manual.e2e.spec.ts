@@ -91,11 +91,15 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
   expect(read('node_modules/synod/jobs.d.mts')).not.toMatch(/(?<!\*\/\n)^export /m);
 });
 
-it('the example in "Collections" compiles strictly, and finds the closed issue', async () => {
+it('the examples in "Collections" compile strictly, and find their records', async () => {
   mkdirSync(path.join(folder, 'collections/node_modules'), { recursive: true });
   symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'collections/node_modules/zod'));
-  const file = program('collections/issues.ts', codeIn(page('collections')).join(''));
-  await typeCheck(file);
+  const [file = '', accounts = '', ...rest] = codeIn(page('collections')).map((code, at) =>
+    program(`collections/${at}.ts`, code),
+  );
+  expect(rest).toEqual([]);
+  await typeCheck(file, accounts);
+  expect(await runProgram(accounts)).toBe("{ id: 2, mail: 'Ada@example.com' }\n");
   expect(await runProgram(file)).toMatch(/title: 'Slow',\s+status: 'closed',.*\] undefined 1\n$/s);
 });
 

@@ -294,16 +294,22 @@ describe('without its optional native modules', () => {
   });
 });
 
+it('the types refuse mistakes in queries, and accept a program of release 0.3.0', async () => {
+  cpSync(path.join(WORKSPACE, 'tools/package/types'), path.join(folder, 'types'), { recursive: true });
+  expect(await typeCheck('types/queries.ts', 'types/release-0.3.0.ts')).toBe('');
+});
+
 it('every exported name is documented, and the examples in the documentation compile and run', async () => {
   const declarations = ['index', 'testing'].map((name) => read(`node_modules/synod/${name}.d.mts`)).join('');
   const undocumented = declarations.match(/(?<!\*\/\n)^export .*/gm) ?? [];
   expect(undocumented).toEqual([]);
-  const examples = codeIn(declarations);
+  const examples = codeIn(declarations).map((code) => code.replace(/^import .* from 'synod';\n/, ''));
   expect(examples.length).toBeGreaterThanOrEqual(7);
+  const operators = 'allOf, anyOf, between, contains, equals, gt, gte, lt, lte, not, oneOf, startsWith';
   const source = examples.map((code) => `{\n${code}}\n`).join('');
   const file = program(
     'documented.ts',
-    `import { connect } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
+    `import { connect, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
   );
   await typeCheck(file);
   expect(await runProgram(file)).toContain('notes/1 buy milk');

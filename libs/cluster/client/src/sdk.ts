@@ -53,12 +53,14 @@ export type {
   RecordSchema,
   RecordWatch,
   SchemaResult,
+  UncheckedCondition,
   UniqueValues,
   UpdateManyOptions,
   Where,
 } from './api/collections';
 export type {
   ConditionOptions,
+  KeyArgument,
   NumberPath,
   RecordAmounts,
   RecordKey,
@@ -81,15 +83,27 @@ export {
   startsWith,
 } from './collections/operators';
 export type {
+  BoundType,
   CaseOptions,
+  CheckedCondition,
+  Comparison,
   FieldCondition,
+  FieldConditions,
+  FieldElement,
+  FieldName,
   FieldPath,
   FieldValue,
+  KnownFields,
+  NoSuchField,
+  OperandField,
   Operator,
+  QueryPath,
+  QueryValue,
   RecordCondition,
   Sortable,
+  UnknownField,
 } from './api/conditions';
-export type { AggregateOptions, FindOptions, GroupTotals, QueryPlan } from './api/queries';
+export type { AggregateOptions, FindOptions, GroupTotals, QueryPlan, SelectedRecord } from './api/queries';
 export { recordType } from './collections/record-type';
 export { sortableId } from './collections/sortable-id';
 export { timeOf } from './store/time';

@@ -44,7 +44,10 @@ it(
     });
     // The entry now belongs to the other record.
     await users.delete({ id: 1 });
-    expect(await users.find('byMail').toArray()).toEqual([{ id: 2, mail: 'Änne', deletedAt: null }]);
+    const left = { id: 2, mail: 'Änne', deletedAt: null };
+    expect(await users.find('byMail', { mail: 'äNNe' }).toArray()).toEqual([left]);
+    expect(await users.findOne({ mail: equals('änne', { ignoreCase: true }), deletedAt: null })).toEqual(left);
+    expect(await users.findOne({ mail: 'änne', deletedAt: null })).toBeUndefined();
     expect(await users.check()).toEqual({ records: 1, entries: 1, problems: [] });
   }),
 );

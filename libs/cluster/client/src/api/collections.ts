@@ -1,7 +1,7 @@
-import type { FieldPath, FieldValue, RecordCondition } from './conditions';
-import type { AggregateOptions, FindOptions, GroupTotals, QueryPlan } from './queries';
+import type { CheckedCondition, FieldPath, FieldValue, KnownFields, QueryPath, RecordCondition } from './conditions';
+import type { AggregateOptions, FindOptions, GroupTotals, QueryPlan, SelectedRecord } from './queries';
 import type { CallOptions } from './options';
-import type { RecordKey, RecordWrites } from './record-writes';
+import type { KeyArgument, RecordKey, RecordWrites } from './record-writes';
 import type { ReadOptions, Snapshot, Transaction } from './transactions';
 import type { KeyWatchOptions } from './watches';
 
@@ -27,20 +27,25 @@ export interface SchemaResult {
     | undefined;
 }
 
+/** `where` of an index whose type names no record. It fits every collection, and is checked when the program runs. */
+export type UncheckedCondition = any; // oxlint-disable-line typescript/no-explicit-any -- no other type is a condition of every record
+
 /** Fields of an index, in the order in which they sort. */
-export type IndexDeclaration<Field = string> =
+export type IndexDeclaration<Field = string, Filter = UncheckedCondition> =
   | readonly Field[]
   | {
       readonly fields: readonly Field[];
       readonly unique?: boolean;
       /** Condition that a record must match to be in the index, or its JSON from `describe`. `unique` then holds among those records. */
-      readonly where?: RecordCondition<AnyRecord> | string | undefined;
+      readonly where?: Filter | string | undefined;
       /** Fields in which upper and lower case count as equal; true for all fields. */
       readonly ignoreCase?: boolean | readonly Field[] | undefined;
     };
 
 /** Indexes of a collection, by name. */
-export type IndexDeclarations<Field = string> = Readonly<Record<string, IndexDeclaration<Field>>>;
+export type IndexDeclarations<Field = string, Filter = UncheckedCondition> = Readonly<
+  Record<string, IndexDeclaration<Field, Filter>>
+>;
 
 /** Shape of a collection. The cluster stores the key and the indexes; the schema stays in the process. */
 export interface CollectionDeclaration<T = AnyRecord, K = readonly string[], I = IndexDeclarations, Input = T> {
@@ -146,22 +151,49 @@ export interface RecordPage<T> {
   readonly previous?: string | undefined;
 }
 
-/** Records that match a condition, each once. A loop reads them from one snapshot. */
-export interface RecordQuery<T, Options = unknown> extends AsyncIterable<T> {
+/** Records that match a condition, each once. A loop reads them from one snapshot. `Whole` is the record before `select`. */
+export interface RecordQuery<T, Options = unknown, Whole = T> extends AsyncIterable<T> {
+  /**
+   * Returns one page, with the cursors of its neighbours.
+   * @example
+   * ```ts
+   * const books = await synod.collection('books', { key: ['id'] });
+   * const query = books.find({ author: 'Austen' }, { sort: { year: 'asc' } });
+   * const first = await query.page({ limit: 20 });
+   * const second = await query.page({ limit: 20, after: first.cursor });
+   * console.log(await query.page({ limit: 20, before: second.previous }));
+   * ```
+   */
   page(options?: RecordPageOptions & Options): Promise<RecordPage<T>>;
   first(options?: Pick<RecordPageOptions, 'reverse'> & Options): Promise<T | undefined>;
   /** Counts at the storage nodes. The time grows with the result. Stops at `limit`. */
   count(options?: { readonly limit?: number | undefined } & Options): Promise<number>;
-  /** Returns the count, sums, minima and maxima of each group, in the order of the groups' values. */
+  /**
+   * Returns the count, sums, minima and maxima of each group, in the order of the groups' values.
+   * @example
+   * ```ts
+   * const books = await synod.collection('books', { key: ['id'] });
+   * const totals = await books.find({ year: gte(1800) }).aggregate({ by: ['author'], sum: ['pages'], max: ['year'] });
+   * for (const { group, count, sum, max } of totals) console.log(group.author, count, sum.pages, max.year);
+   * ```
+   */
   aggregate<
-    By extends FieldPath<T> = never,
-    Sum extends FieldPath<T> = never,
-    Min extends FieldPath<T> = never,
-    Max extends FieldPath<T> = never,
+    By extends QueryPath<Whole> = never,
+    Sum extends QueryPath<Whole, number | bigint> = never,
+    Min extends QueryPath<Whole> = never,
+    Max extends QueryPath<Whole> = never,
   >(
     options?: AggregateOptions<By, Sum, Min, Max> & Options,
-  ): Promise<GroupTotals<T, By, Sum, Min, Max>[]>;
-  /** Returns the plan of the query, and reads no record. */
+  ): Promise<GroupTotals<Whole, By, Sum, Min, Max>[]>;
+  /**
+   * Returns the plan of the query, and reads no record.
+   * @example
+   * ```ts
+   * const books = await synod.collection('books', { key: ['id'] });
+   * const { reads, advice } = await books.find({ author: 'Austen' }).explain();
+   * console.log(reads, advice);
+   * ```
+   */
   explain(options?: Options): Promise<QueryPlan>;
   /** Yields the records with their versions and deadlines. */
   entries(options?: Pick<RecordPageOptions, 'reverse'> & Options): AsyncIterable<RecordEntry<T>>;
@@ -191,12 +223,12 @@ export interface UpdateManyOptions extends BulkOptions {
 }
 
 /** Query outside a transaction. */
-export interface Query<T, Input = T> extends RecordQuery<T, CallOptions> {
+export interface Query<T, Input = T, Whole = T> extends RecordQuery<T, CallOptions, Whole> {
   /** Yields a page at once, and again whenever it has changed. A slow reader skips to the newest. The signal ends the loop without an error. */
   live(options?: RecordPageOptions & CallOptions): AsyncIterable<RecordPage<T>>;
   /** Updates the records that match at the start, and still match at their turn. Each batch is a transaction. */
   updateMany(
-    change: Partial<Input> | ((record: T) => Input | undefined | Promise<Input | undefined>),
+    change: Partial<Input> | ((record: Whole) => Input | undefined | Promise<Input | undefined>),
     options?: UpdateManyOptions,
   ): Promise<BulkProgress>;
   /** Deletes the records that match at the start, and still match at their turn. A query without a condition needs `all`. */
@@ -205,7 +237,7 @@ export interface Query<T, Input = T> extends RecordQuery<T, CallOptions> {
 
 /** Reads of a collection in a snapshot or transaction. */
 export interface RecordReads<T, K extends readonly string[], I, Options = unknown> {
-  get(key: RecordKey<T, K>, options?: Options): Promise<T | undefined>;
+  get(key: KeyArgument<T, K>, options?: Options): Promise<T | undefined>;
   /**
    * Returns up to 10,000 records from one snapshot, in the order of the keys, with undefined for each missing one.
    * @example
@@ -215,25 +247,33 @@ export interface RecordReads<T, K extends readonly string[], I, Options = unknow
    * console.log(author, reviewer);
    * ```
    */
-  getMany(keys: readonly RecordKey<T, K>[], options?: Options): Promise<(T | undefined)[]>;
-  getEntry(key: RecordKey<T, K>, options?: Options): Promise<RecordEntry<T> | undefined>;
+  getMany(keys: readonly KeyArgument<T, K>[], options?: Options): Promise<(T | undefined)[]>;
+  getEntry(key: KeyArgument<T, K>, options?: Options): Promise<RecordEntry<T> | undefined>;
   /**
-   * Returns the record with these values in a unique index or in the key. The values may come straight from a request.
-   * @throws {SynodError} `invalid-argument` if a value is an object, an array, null or undefined; `failed-precondition` without such an index
+   * Returns the first record that matches. A condition without an operator must have the values of a unique index or of the key, so it may
+   * come straight from a request.
+   * @throws {SynodError} `invalid-argument` if a value is an object, an array or undefined, or null unless a unique index decides the result;
+   * `failed-precondition` without such an index
    * @example
    * ```ts
    * const indexes = { byToken: { fields: ['token'], unique: true } } as const;
    * const sessions = await synod.collection('sessions', { key: ['id'], indexes });
    * console.log(await sessions.findOne({ token: 'secret' }));
+   * console.log(await sessions.findOne(anyOf({ token: 'secret' }, { id: 7 })));
    * ```
    */
   findOne(values: UniqueValues<T, K, I> | RecordCondition<T>, options?: Omit<Options, 'lock'>): Promise<T | undefined>;
   /** Returns a query of the records that match a condition. Nothing is read yet. */
-  find(condition: RecordCondition<T>, options?: FindOptions<T, I, never>): RecordQuery<T>;
-  find<Selected extends keyof T & string>(
-    condition: RecordCondition<T>,
-    options: FindOptions<T, I, Selected>,
-  ): RecordQuery<Pick<T, Selected>>;
+  find<Selected extends string = never, Given extends PropertyKey = never, Call = unknown>(
+    condition: CheckedCondition<T, Given, Call>,
+    options?: FindOptions<T, I, Selected>,
+  ): RecordQuery<SelectedRecord<T, Selected>, unknown, T>;
+}
+
+// The compiler tries the overload of a second declaration first, and explains the failure of the one that it tried last. So an error names
+// the mistake in a condition, while `Parameters` and `ReturnType` still see the overload of release 0.3.0.
+/** They include queries by the name of an index. */
+export interface RecordReads<T, K extends readonly string[], I> {
   /** Returns a query of an index, or of `key`. Nothing is read yet. */
   find<Name extends (keyof I & string) | 'key'>(index: Name, where?: Where<T, IndexFields<K, I, Name>>): RecordQuery<T>;
 }
@@ -272,17 +312,19 @@ export interface Collection<
 >
   extends RecordReads<T, K, I, CallOptions>, RecordWrites<T, K, Input, CallOptions> {
   readonly name: string;
-  /** Returns a query of the records that match a condition. Nothing is read yet. */
-  find(condition: RecordCondition<T>, options?: FindOptions<T, I, never>): Query<T, Input>;
-  find<Selected extends keyof T & string>(
-    condition: RecordCondition<T>,
-    options: FindOptions<T, I, Selected>,
-  ): Query<Pick<T, Selected>, Input>;
-  /** Returns a query of an index, or of `key`. Nothing is read yet. */
-  find<Name extends (keyof I & string) | 'key'>(
-    index: Name,
-    where?: Where<T, IndexFields<K, I, Name>>,
-  ): Query<T, Input>;
+  /**
+   * Returns a query of the records that match a condition. Nothing is read yet.
+   * @example
+   * ```ts
+   * const books = await synod.collection('books', { key: ['id'] });
+   * const query = books.find({ author: 'Austen', year: gte(1813) }, { sort: { year: 'desc' }, select: ['title'] });
+   * console.log(await query.toArray());
+   * ```
+   */
+  find<Selected extends string = never, Given extends PropertyKey = never, Call = unknown>(
+    condition: CheckedCondition<T, Given, Call>,
+    options?: FindOptions<T, I, Selected>,
+  ): Query<SelectedRecord<T, Selected>, Input, T>;
   /** Returns the collection's calls in a transaction. Await each of them, also the writes. */
   in(tx: Transaction): RecordReads<T, K, I, ReadOptions> & RecordWrites<T, K, Input>;
   in(snapshot: Snapshot): RecordReads<T, K, I>;
@@ -310,6 +352,16 @@ export interface Collection<
   drop(options?: CallOptions): Promise<void>;
 }
 
+// A second declaration, as for `RecordReads`.
+/** It also takes queries by the name of an index. */
+export interface Collection<T, K extends readonly string[], I, Input> {
+  /** Returns a query of an index, or of `key`. Nothing is read yet. */
+  find<Name extends (keyof I & string) | 'key'>(
+    index: Name,
+    where?: Where<T, IndexFields<K, I, Name>>,
+  ): Query<T, Input>;
+}
+
 /** Calls of `Synod` that open collections. */
 export interface Collections {
   /**
@@ -319,6 +371,9 @@ export interface Collections {
   collection(name: string, declaration?: undefined, options?: CallOptions): Promise<Collection>;
   /**
    * Declares a collection: creates it if it is missing, and builds the indexes that it lacks. Drops nothing.
+   *
+   * With `collection<User>(…)`, the compiler checks records and conditions. To check keys and the names of indexes too, pass
+   * `schema: recordType<User>()` instead.
    * @throws {SynodError} `failed-precondition` if the key or an index contradicts the stored one; `already-exists` if a new unique index
    * meets duplicates
    * @example
@@ -331,11 +386,16 @@ export interface Collections {
   collection<
     T = AnyRecord,
     const K extends readonly (keyof T & string)[] = readonly (keyof T & string)[],
-    const I extends IndexDeclarations<FieldPath<T>> = Record<never, never>,
+    const I extends IndexDeclarations<FieldPath<T>, RecordCondition<T>> = number extends K['length']
+      ? IndexDeclarations<FieldPath<T>, RecordCondition<T>>
+      : Record<never, never>,
     Input = T,
+    Given extends PropertyKey = never,
   >(
     name: string,
-    declaration: CollectionDeclaration<T, K, I, Input>,
+    declaration: CollectionDeclaration<T, K, I, Input> & {
+      readonly indexes?: IndexDeclarations<string, KnownFields<T, Given>>;
+    },
     options?: CollectionOptions,
   ): Promise<Collection<T, K, I, Input>>;
   /** Lists the collections that the user may read. */

@@ -1,18 +1,38 @@
 /** Value that a key or an index can sort. */
 export type Sortable = string | number | bigint | boolean | Date | Uint8Array;
 
+/** Name of a field at the top of a record. In a union of records, one member must have the field. */
+export type FieldName<T> = T extends unknown ? keyof T & string : never;
+
 /** Name of a field that an index can sort. Dots lead into nested objects, as in `address.city`. */
 export type FieldPath<T, Depth extends unknown[] = []> = Depth['length'] extends 4
   ? never
-  : {
-      [F in keyof T & string]: unknown extends T[F]
-        ? F | `${F}.${string}`
-        : NonNullable<T[F]> extends Sortable | readonly (Sortable | null)[]
-          ? F
-          : NonNullable<T[F]> extends readonly unknown[]
-            ? never
-            : `${F}.${FieldPath<NonNullable<T[F]>, [...Depth, F]>}`;
-    }[keyof T & string];
+  : T extends Sortable
+    ? never
+    : {
+        [F in keyof T & string]: unknown extends T[F]
+          ? F | `${F}.${string}`
+          : NonNullable<T[F]> extends Sortable | readonly (Sortable | null)[]
+            ? F
+            : NonNullable<T[F]> extends readonly unknown[]
+              ? never
+              : `${F}.${FieldPath<NonNullable<T[F]>, [...Depth, F]>}`;
+      }[keyof T & string];
+
+/** Name of a field that can hold a `V`, also as an element. Unlike the path of an index, it may lead through arrays, as in `lines.price`. */
+export type QueryPath<T, V = Sortable, Depth extends unknown[] = []> = Depth['length'] extends 4
+  ? never
+  : T extends Sortable | readonly unknown[] | null | undefined
+    ? never
+    : {
+        [F in keyof T & string]: unknown extends FieldElement<T[F]>
+          ? F | `${F}.${string}`
+          : | ([Extract<FieldElement<T[F]>, string extends F ? NonNullable<V> : V>] extends [never] ? never : F)
+            | `${F}.${QueryPath<FieldElement<T[F]>, V, [...Depth, F]>}`;
+      }[keyof T & string];
+
+/** Element of an array, or a single value itself. A missing value and an empty array count as null. */
+export type FieldElement<V> = V extends readonly (infer Element)[] ? Element | null : V extends undefined ? null : V;
 
 /** Value by which a query finds a field: an element if the field is an array, and null if it is missing or empty. */
 export type FieldValue<T, Path> = unknown extends T
@@ -20,26 +40,93 @@ export type FieldValue<T, Path> = unknown extends T
   : T extends null | undefined
     ? null
     : Path extends ''
-      ? T extends readonly (infer Element)[]
-        ? Element | null
-        : T
+      ? FieldElement<T>
       : Path extends keyof T
-        ? FieldValue<T[Path], ''>
+        ? | FieldValue<T[Path], ''>
+          | (string extends keyof T
+              ? Path extends `${string}.${infer Rest}`
+                ? FieldValue<T[Path], Rest>
+                : null
+              : never)
         : Path extends `${infer Head extends keyof T & string}.${infer Rest}`
-          ? FieldValue<T[Head], Rest>
+          ? FieldValue<FieldElement<T[Head]>, Rest>
           : null;
 
-/** Result of an operator such as `gte(1)`. `V` is the type of its operands. JSON cannot express it, so no request can contain one. */
-export interface Operator<V> {
-  readonly 'synod.operator': () => readonly [name: string, operands: readonly V[]];
+/** Value of a field that a query can compare or total. A field of an unknown type may have any. */
+export type QueryValue<T, Path> = string extends Path
+  ? Sortable | null
+  : unknown extends FieldValue<T, Path>
+    ? Sortable | null
+    : Extract<FieldValue<T, Path>, Sortable | null>;
+
+/**
+ * Result of `equals`, `oneOf`, `not`, `anyOf` or `allOf`. JSON cannot express it, so no request can contain one.
+ * `V` is the type of the operands. `Field` repeats the names of their fields, so that the compiler finds a misspelt one.
+ */
+export interface Operator<V, Field = never> {
+  readonly 'synod.operator': () => readonly [
+    name: 'equals' | 'oneOf' | 'not' | 'anyOf' | 'allOf',
+    operands: readonly V[],
+    field?: Field,
+  ];
 }
 
-/** Value that a field must have, or an operator. */
-export type FieldCondition<V> = V | Operator<FieldCondition<V>>;
+/** Result of an operator such as `gte(1)`, whose operand need not be a value that the field can have. */
+export interface Comparison<V> {
+  readonly 'synod.operator': () => readonly [
+    name: 'gt' | 'gte' | 'lt' | 'lte' | 'between' | 'startsWith' | 'contains',
+    operands: readonly V[],
+  ];
+}
 
-/** Object whose fields must all match, or a combination of such objects by `anyOf`, `allOf` and `not`. */
-export type RecordCondition<T> =
-  { readonly [F in FieldPath<T>]?: FieldCondition<FieldValue<T, F>> } | Operator<RecordCondition<T>>;
+/** Names of the fields in an operand of `not`, `anyOf` or `allOf`. */
+export type OperandField<V> = V extends Sortable | null | { readonly 'synod.operator': unknown }
+  ? never
+  : keyof V & string;
+
+/** Type of the bounds for values of the type `V`, such as `string` for `'new' | 'open'`. */
+export type BoundType<V, Type = Sortable> = Type extends unknown ? (V extends Type ? Type : never) : never;
+
+/** Value that a field must have, or an operator. */
+export type FieldCondition<V> = V | Comparison<BoundType<V>> | Operator<FieldCondition<V>>;
+
+/** Fields that must all match. A field with objects can only be compared with null. */
+export type FieldConditions<T> = {
+  readonly [F in QueryPath<T, Sortable | null>]?: FieldCondition<QueryValue<T, F>>;
+};
+
+/**
+ * Object whose fields must all match, or a combination of such objects by `anyOf`, `allOf` and `not`. A field that is `undefined` is refused,
+ * so write an optional filter as `...(owner !== undefined && { owner })`.
+ */
+export type RecordCondition<T> = FieldConditions<T> | Operator<RecordCondition<T>, QueryPath<T, Sortable | null>>;
+
+/**
+ * `RecordCondition<T>` as a parameter, which also refuses a misspelt field in a spread. The compiler infers `Given` and `Call` from the
+ * argument. An argument with a `Call` is an operator or a declared `RecordCondition`, and needs no further check.
+ */
+export type CheckedCondition<T, Given extends PropertyKey, Call> = Call extends () => unknown
+  ? RecordCondition<T>
+  : [UnknownField<T, Given>] extends [never]
+    ? RecordCondition<T>
+    : FieldConditions<T> & KnownFields<T, Given> & { readonly 'synod.operator'?: Call };
+
+/** Object with the fields `Given`, in which a field that `T` lacks accepts no value. */
+export type KnownFields<T, Given extends PropertyKey> = {
+  readonly [F in Given]?: F extends UnknownField<T, F> ? NoSuchField<F> : unknown;
+};
+
+/** Names that are no fields of `T`. A computed name cannot be checked. */
+export type UnknownField<T, Name> = Name extends QueryPath<T, Sortable | null> | 'synod.operator' | number
+  ? never
+  : string extends Name
+    ? never
+    : Name;
+
+/** Type that no value has. Its name tells the mistake in the compiler's error. */
+export interface NoSuchField<Name> {
+  readonly 'synod.noSuchField': Name;
+}
 
 /** Options of a comparison of texts. */
 export interface CaseOptions {

@@ -4,6 +4,10 @@ import type { ExpiryOptions } from './transactions';
 /** Key fields of a record. A whole record serves too. */
 export type RecordKey<T, K extends readonly string[]> = { readonly [F in K[number]]: T[F & keyof T] };
 
+/** Key that a call takes. After `collection<User>(…)`, the compiler does not know the key's fields, and leaves that check to the call. */
+export type KeyArgument<T, K extends readonly string[]> =
+  RecordKey<T, K> | (number extends K['length'] ? Partial<RecordKey<T, K>> : never);
+
 /** Condition of a write. */
 export interface VersionOptions {
   /** Version that the record must have, from `getEntry`. Otherwise the write fails with `failed-precondition`. */
@@ -72,7 +76,7 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    * @throws {SynodError} `not-found`
    */
   update(
-    key: RecordKey<T, K>,
+    key: KeyArgument<T, K>,
     change: Partial<Input> | ((record: T) => Input),
     options?: ExpiryOptions & VersionOptions & ConditionOptions<T> & Options,
   ): Promise<T>;
@@ -86,7 +90,7 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    * ```
    */
   upsert(
-    key: RecordKey<T, K>,
+    key: KeyArgument<T, K>,
     change: (record: T | undefined) => WithoutKey<Input, K>,
     options?: ExpiryOptions & Options,
   ): Promise<T>;
@@ -101,7 +105,7 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    * console.log(await stock.increment({ id: 'tea' }, { left: -1, sold: 1 }, { if: { left: gte(1) } }));
    * ```
    */
-  increment(key: RecordKey<T, K>, amounts: RecordAmounts<T, K>, options?: ConditionOptions<T> & Options): Promise<T>;
+  increment(key: KeyArgument<T, K>, amounts: RecordAmounts<T, K>, options?: ConditionOptions<T> & Options): Promise<T>;
   /** Deletes a record, and reports whether it existed. */
-  delete(key: RecordKey<T, K>, options?: VersionOptions & ConditionOptions<T> & Options): Promise<boolean>;
+  delete(key: KeyArgument<T, K>, options?: VersionOptions & ConditionOptions<T> & Options): Promise<boolean>;
 }

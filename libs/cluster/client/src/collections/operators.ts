@@ -1,45 +1,131 @@
 import { Operator as Call, type OperatorName } from '@synod/records';
-import type { CaseOptions, Operator, Sortable } from '../api/conditions';
+import type { CaseOptions, Comparison, OperandField, Operator, Sortable } from '../api/conditions';
 
-/** Matches a value. Unlike the bare value, it can ignore letter case. */
+/**
+ * Matches a value. Unlike the bare value, it can ignore letter case.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ title: equals('emma', { ignoreCase: true }) }).toArray());
+ * ```
+ */
 export const equals: <const V extends Sortable | null>(value: V, options?: CaseOptions) => Operator<V> =
   operator('equals');
 
-/** Matches any of some values. An empty array matches nothing. */
+/**
+ * Matches any of some values. An empty array matches nothing.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ language: oneOf(['en', 'fr']) }).toArray());
+ * ```
+ */
 export const oneOf: <const V extends Sortable | null>(values: readonly V[], options?: CaseOptions) => Operator<V> =
   operator('oneOf');
 
-/** Matches greater values of the same type. */
-export const gt: <const V extends Sortable>(bound: V, options?: CaseOptions) => Operator<V> = operator('gt');
+/**
+ * Matches greater values of the same type.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ pages: gt(500) }).toArray());
+ * ```
+ */
+export const gt: <const V extends Sortable>(bound: V, options?: CaseOptions) => Comparison<V> = operator('gt');
 
-/** Matches greater or equal values of the same type. */
-export const gte: <const V extends Sortable>(bound: V, options?: CaseOptions) => Operator<V> = operator('gte');
+/**
+ * Matches greater or equal values of the same type.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ addedAt: gte(new Date('2030-01-01')) }).toArray());
+ * ```
+ */
+export const gte: <const V extends Sortable>(bound: V, options?: CaseOptions) => Comparison<V> = operator('gte');
 
-/** Matches lower values of the same type, and so never null. */
-export const lt: <const V extends Sortable>(bound: V, options?: CaseOptions) => Operator<V> = operator('lt');
+/**
+ * Matches lower values of the same type, and so never null.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ dueAt: lt(new Date()) }).toArray());
+ * ```
+ */
+export const lt: <const V extends Sortable>(bound: V, options?: CaseOptions) => Comparison<V> = operator('lt');
 
-/** Matches lower or equal values of the same type, and so never null. */
-export const lte: <const V extends Sortable>(bound: V, options?: CaseOptions) => Operator<V> = operator('lte');
+/**
+ * Matches lower or equal values of the same type, and so never null.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ price: lte(20) }).toArray());
+ * ```
+ */
+export const lte: <const V extends Sortable>(bound: V, options?: CaseOptions) => Comparison<V> = operator('lte');
 
-/** Matches the values from `low` to `high`, including both. */
-export const between: <const V extends Sortable>(low: V, high: V, options?: CaseOptions) => Operator<V> =
+/**
+ * Matches the values from `low` to `high`, including both.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ year: between(1800, 1899) }).toArray());
+ * ```
+ */
+export const between: <const V extends Sortable>(low: V, high: V, options?: CaseOptions) => Comparison<V> =
   operator('between');
 
-/** Matches texts with a beginning. */
-export const startsWith: (text: string, options?: CaseOptions) => Operator<string> = operator('startsWith');
+/**
+ * Matches texts with a beginning.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ title: startsWith('The ') }).toArray());
+ * ```
+ */
+export const startsWith: (text: string, options?: CaseOptions) => Comparison<string> = operator('startsWith');
 
-/** Matches texts with a part. No character is a wildcard. */
-export const contains: (text: string, options?: CaseOptions) => Operator<string> = operator('contains');
+/**
+ * Matches texts with a part. No character is a wildcard.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ title: contains('sea', { ignoreCase: true }) }).toArray());
+ * ```
+ */
+export const contains: (text: string, options?: CaseOptions) => Comparison<string> = operator('contains');
 
-/** Matches exactly the records that its argument does not match, including those that lack the field. */
-export const not: <const V>(part: V) => Operator<V> = operator('not');
+/**
+ * Matches exactly the records that its argument does not match, including those that lack the field.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ borrower: not(null), language: not(oneOf(['en', 'fr'])) }).toArray());
+ * ```
+ */
+export const not: <const V>(part: V) => Operator<V, OperandField<V>> = operator('not');
 
-/** Matches if at least one argument does. */
-export const anyOf: <const V extends readonly unknown[]>(...parts: V) => Operator<V[number]> = operator('anyOf');
+/**
+ * Matches if at least one argument does.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find(anyOf({ author: 'Austen' }, { year: lt(1800) })).toArray());
+ * ```
+ */
+export const anyOf: <const V extends readonly unknown[]>(...parts: V) => Operator<V[number], OperandField<V[number]>> =
+  operator('anyOf');
 
-/** Matches if every argument does. */
-export const allOf: <const V extends readonly unknown[]>(...parts: V) => Operator<V[number]> = operator('allOf');
+/**
+ * Matches if every argument does.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ tags: allOf('novel', 'sea'), year: allOf(gte(1800), lt(1900)) }).toArray());
+ * ```
+ */
+export const allOf: <const V extends readonly unknown[]>(...parts: V) => Operator<V[number], OperandField<V[number]>> =
+  operator('allOf');
 
-function operator(name: OperatorName): (...operands: readonly unknown[]) => Operator<never> {
+function operator(name: OperatorName): (...operands: readonly unknown[]) => never {
   return (...operands) => new Call(name, operands) as never;
 }
