@@ -12,7 +12,7 @@ import {
   parseStored,
   planWrite,
 } from '@synod/records';
-import { allEnded, type BufferedTransaction, type StoreClient, TransactionRows } from '@synod/routing';
+import { type BufferedTransaction, type StoreClient, TransactionRows } from '@synod/routing';
 import { type Clock, SynodError } from '@synod/runtime';
 import { BATCH_US, CURSOR_BYTES_MAX } from './fenced-sink';
 import { Rewrite } from './rewrite';
@@ -169,7 +169,10 @@ export class CollectionSink implements ResultSink {
     // The edits find their records in this read, which is divided if they are too large for one answer.
     const [definitionRow] = await rows.read([layout.prefix, ...keys()]);
     definitionIn(reader, definitionRow);
-    await allEnded(Array.from(latest.values(), (draft) => this.replace(rows, draft)));
+    const written = [...latest.values()];
+    const ends = await Promise.allSettled(written.map((draft) => this.replace(rows, draft)));
+    // A record may take the unique value that an earlier one gives up, so only a refusal in their order counts.
+    for (const [at, draft] of written.entries()) if (ends[at]?.status === 'rejected') await this.replace(rows, draft);
     return changed?.map((place) => Buffer.from(layout.keyText(declared.key, place)));
   }
 

@@ -191,3 +191,18 @@ it(
     expect(await out.check()).toEqual({ records: 2, entries: 5, problems: [] });
   }),
 );
+
+it(
+  'the records of one call may each take the unique value that the one before gives up',
+  onCluster(async ({ synod }) => {
+    const out = await prepared(
+      synod,
+      range(4).map((id) => ({ id, mail: id })),
+    );
+    const sink = await open(synod);
+    const shifted = range(4).map((id) => ({ id, mail: id - 1 }));
+    for (const record of shifted) sink.add(NO_KEY, bytesOf(record));
+    await write(sink, []);
+    expect(await out.find({}).toArray()).toEqual(shifted);
+  }),
+);
