@@ -25,7 +25,18 @@ beforeAll(() => installed.start());
 afterAll(() => installed.remove());
 
 it('no page with TypeScript lacks a test', () => {
-  const here = ['collections', 'guide', 'job-inputs', 'jobs', 'modelling', 'queues', 'sdk', 'watches', 'writing-jobs'];
+  const here = [
+    'collections',
+    'guide',
+    'job-inputs',
+    'jobs',
+    'modelling',
+    'queries',
+    'queues',
+    'sdk',
+    'watches',
+    'writing-jobs',
+  ];
   // apps/cli/e2e/first-cluster.e2e.spec.ts follows the first of these. The tutorials show toys, which use no part of Synod.
   const elsewhere = ['first-cluster', 'tutorial', 'tutorial.zh-CN'];
   const withCode = readdirSync(path.join(folder, 'node_modules/synod/docs'))
@@ -101,6 +112,12 @@ it('the examples in "Collections" compile strictly, and find their records', asy
   await typeCheck(file, accounts);
   expect(await runProgram(accounts)).toBe("{ id: 2, mail: 'Ada@example.com' }\n");
   expect(await runProgram(file)).toMatch(/title: 'Slow',\s+status: 'closed',.*\] undefined 1\n$/s);
+});
+
+it('the example in "Queries" compiles strictly, and prints a page, totals and a plan', async () => {
+  const file = program('queries.ts', codeIn(page('queries')).join(''));
+  await typeCheck(file);
+  expect(await runProgram(file)).toMatch(/status: 'open'.*count: 1, sum: \{ hours: 3 \}.*index: 'byStatus'/s);
 });
 
 it('the example in "Watches of the store" compiles strictly, and renders each state', async () => {

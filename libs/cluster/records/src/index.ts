@@ -45,6 +45,7 @@ export {
   isOperator,
   Operator,
   OPERATOR_NAMES,
+  operatorName,
   type OperatorName,
 } from './conditions/operators';
 export { parseCondition, parseOperators } from './conditions/condition-json';

@@ -1,5 +1,5 @@
 import { inMemory, numbered } from '../testing/memory-collections';
-import { allOf, anyOf, between, contains, gt, gte, lt, not, oneOf, startsWith } from './operators';
+import { allOf, anyOf, between, contains, equals, gt, gte, lt, not, oneOf, startsWith } from './operators';
 
 const nested = (depth: number, wrap: (part: unknown) => unknown) =>
   Array.from({ length: depth }).reduce(wrap, { n: 1 });
@@ -81,7 +81,8 @@ it(
     expect(await users.findOne({ mail: 'a', gone: null })).toMatchObject({ id: 2 });
     await expect(users.findOne(anyOf({ mail: 'b' }, { phone: null }))).rejects.toThrow('the field "phone" is null');
     await expect(users.findOne({ id: 2, token: null })).rejects.toThrow('the field "token" is null');
-    await expect(users.findOne({ mail: 'a' })).rejects.toThrow('{ mail } with {"gone":null}');
+    for (const mail of ['a', equals('a')])
+      await expect(users.findOne({ mail })).rejects.toThrow('{ mail } with {"gone":null}');
   }),
 );
 

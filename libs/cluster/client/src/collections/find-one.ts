@@ -6,6 +6,7 @@ import {
   isOperator,
   type Layout,
   NULL,
+  operatorName,
   type Plan,
   queryOf,
   readFirst,
@@ -22,13 +23,13 @@ export function findOne(context: Context, scope: Scope, given: unknown, options?
   return scope.run(async () => {
     const call = begin(context, options);
     const query = queryOf(layout, given);
-    // Without an operator, the whole object may be a request's body.
-    const isFromProgram = query.condition !== EVERYTHING && [given, ...Object.values(given as Fields)].some(isOperator);
+    // Mere values need a unique index, because the whole object may be a request's body.
+    const isSearch = query.condition !== EVERYTHING && [given, ...Object.values(given as Fields)].some(searches);
     const { view, close } = await scope.open(() => call);
     const found = reader.run(view, query, (queryScope, plan) => {
       for (const { isUnique, condition, index } of plan.sources) {
         refuseNull(layout, condition, index);
-        if (!isUnique && !isFromProgram) throw notUnique(layout, plan, Object.keys(given as Fields));
+        if (!isUnique && !isSearch) throw notUnique(layout, plan, Object.keys(given as Fields));
       }
       return readFirst(queryScope, plan, { reverse: false });
     });
@@ -37,11 +38,16 @@ export function findOne(context: Context, scope: Scope, given: unknown, options?
   });
 }
 
+function searches(value: unknown): boolean {
+  return isOperator(value) && operatorName(value) !== 'equals';
+}
+
 /** A null in place of a token would match whoever has none. Only the `where` of the index shows that the program means it. */
 function refuseNull(layout: Layout, condition: Condition, index: Index | undefined): void {
   const field = nullFields(condition).find((each) => !nullFields(whereOf(index)).includes(each));
   if (field === undefined) return;
-  const rule = 'findOne takes null only for the where of a partial index; otherwise use find(…).first()';
+  const rule =
+    'findOne takes null only for the where of the partial index that it reads; otherwise use find(…).first()';
   throw layout.error('invalid-argument', `the field ${JSON.stringify(field)} is null: ${rule}`);
 }
 

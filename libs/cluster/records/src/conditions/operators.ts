@@ -51,13 +51,17 @@ export class Operator {
   }
 
   toJSON(): never {
-    throw new QueryError(`JSON cannot express the operator ${this[CALL]()[0]}`);
+    throw new QueryError(`JSON cannot express the operator ${operatorName(this)}`);
   }
 }
 
 /** Reports whether a value is an operator, also one of another copy of the package. */
 export function isOperator(value: unknown): value is Operator {
   return typeof (value as Partial<Operator> | undefined)?.[CALL] === 'function' && !isPlain(value);
+}
+
+export function operatorName(operator: Operator): OperatorName {
+  return operator[CALL]()[0];
 }
 
 /**
