@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { serviceDefinition } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
-import { type Collection, connect, type Synod } from '@synod/sdk';
+import { type Collection, connect, oneOf, type Synod } from '@synod/sdk';
 import { Place, type ReadyLine, REPLICATED_STORE } from './test-cluster';
 
-const { List, Get, Find } = serviceDefinition('synod.collections.v1.Collections');
+const { List, Get, Find, Query } = serviceDefinition('synod.collections.v1.Collections');
 const DEADLINE = { deadlineMs: 60_000 };
 const COUNT = 1_200;
 const orderOf = (id: number) => ({ id, cents: BigInt(id), at: new Date(Date.UTC(2030 + (id % 2), 0)) });
@@ -73,6 +73,84 @@ it('synod collection lists, finds and checks', async () => {
   expect(await printed('find', 'orders', 'byTime', LATE, '--limit', '1', '--reverse')).toContain(jsonOf(COUNT - 1));
   expect(await printed('find', 'orders', 'byTime', LATE, '--count')).toBe('600\n');
   expect(await printed('check', 'orders')).toBe('1200 records and 1200 index rows agree\n');
+});
+
+describe('a condition on any field', () => {
+  const SOME = '{"id":{"$oneOf":[1,2,3,4,5]}}';
+  const find = (...args: string[]): Promise<string> => printed('find', 'orders', ...args);
+  const query = (request: object) =>
+    channels.callUnary(ready.storage[0] as string, Query, { collection: 'orders', ...request }, DEADLINE);
+
+  it('synod collection find sorts, selects, and pages in both directions', async () => {
+    const args = [SOME, '--sort', 'at:desc,id', '--select', 'id', '--limit', '2'];
+    const first = JSON.parse(await find(...args, '--json')) as { records: unknown; cursor: string };
+    expect(first.records).toEqual([{ id: 1 }, { id: 3 }]);
+    const second = await find(...args, '--after', first.cursor);
+    expect(second.match(/^\{.*/gm)).toEqual(['{"id":5}', '{"id":2}']);
+    expect(JSON.parse(await find(...args, '--json', '--before', /--before (\S+)/.exec(second)?.[1] ?? ''))).toEqual(
+      first,
+    );
+  });
+
+  it('synod collection find prints counts, totals and plans', async () => {
+    expect(await find(SOME, '--count')).toBe('5\n');
+    expect(await find(SOME, '--by', 'at', '--sum', 'id')).toMatch(
+      /^at +COUNT +SUM\(id\)\n.*2030\S+ +2 +6\n.*2031\S+ +3 +9\n$/,
+    );
+    expect(JSON.parse(await find(SOME, '--sum', 'cents', '--min', 'id', '--max', 'id', '--json'))).toEqual([
+      { group: {}, count: 5, sum: { cents: { $bigint: '15' } }, min: { id: 1 }, max: { id: 5 } },
+    ]);
+    const late = LATE.replace('gte', '$gte');
+    expect(await find(late, '--sort', 'cents', '--explain')).toMatch(
+      /^index +byTime\n +range +at >= 2031.*\nsort +in memory, by cents, id\n/,
+    );
+    expect(JSON.parse(await find(late, '--index', 'key', '--explain', '--json'))).toMatchObject({
+      reads: [{ index: 'key', ranges: [] }],
+    });
+    expect(await find('{"id":{"$gt":1}}', '--sort', 'at', '--explain')).toMatch(/^advice +pass --index byTime$/m);
+  });
+
+  it.each([
+    [[LATE], '"gte" is no operator'],
+    [['{"id":1e-999}'], 'would become 0'],
+    [[SOME, '{"id":1}'], 'pass one condition'],
+    [['byTime', LATE, '--sort', 'id'], 'name an index with --index'],
+    [[SOME, '--sum', 'id', '--limit', '1'], 'cannot be used with'],
+  ])('synod collection find refuses %j', async (args, message) => {
+    expect(await find(...args)).toContain(message);
+  });
+
+  it('gRPC sorts, selects, and pages in both directions from a cursor of the SDK', async () => {
+    const { cursor } = await orders
+      .find({ id: oneOf([1, 2, 3, 4, 5]) }, { sort: { cents: 'desc' } })
+      .page({ limit: 3 });
+    const request = { condition: SOME, sort: [{ field: 'cents', descending: true }], select: ['id'], limit: 2 };
+    const last = await query({ ...request, after: cursor });
+    expect(last).toMatchObject({ records: [{ json: '{"id":2}' }, { json: '{"id":1}' }], cursor: '' });
+    expect((await query({ ...request, before: last.previous })).records).toMatchObject([
+      { json: '{"id":4}', version: String((await orders.getEntry({ id: 4 }))?.version) },
+      { json: '{"id":3}' },
+    ]);
+    expect((await query({ sort: [{ field: 'at' }], limit: 200 })).records).toHaveLength(200);
+    expect((await query({ sort: request.sort, limit: 200 })).records).toHaveLength(100);
+    await expect(query({ ...request, after: cursor, before: cursor })).rejects.toThrow('not both');
+    await expect(query({ condition: LATE })).rejects.toMatchObject({ kind: 'invalid-argument' });
+    await expect(query({ index: 'byNothing' })).rejects.toMatchObject({ kind: 'not-found' });
+  });
+
+  it('a wasteful query names the flag or the field that allows it', async () => {
+    const logs = await synod.collection('logs', { key: ['id'] });
+    for (let from = 0; from < 11_000; from += 1_000)
+      await synod.transaction((tx) =>
+        Promise.all(Array.from({ length: 1_000 }, (_, at) => logs.in(tx).put({ id: from + at, n: from + at }))),
+      );
+    const condition = '{"n":10999}';
+    expect(await find(condition)).toMatch(/^warning: .*1000 or more.*or pass --scan\n$/);
+    expect(await printed('find', 'logs', condition)).toMatch(/examines over 10000.*byN.*or pass --scan/);
+    expect(await printed('find', 'logs', condition, '--scan')).toBe('{"id":10999,"n":10999}\n');
+    await expect(query({ collection: 'logs', condition })).rejects.toThrow('or set scan');
+    expect((await query({ collection: 'logs', condition, scan: true })).records).toHaveLength(1);
+  });
 });
 
 it('an export imports whole, and a file with one bad line writes nothing', async () => {

@@ -141,9 +141,10 @@ function endpointText({ endpoints }: { readonly endpoints?: string | undefined }
 export async function withClient<T>(
   options: EndpointOptions,
   work: (client: Client, target: Target) => Promise<T>,
+  warnings?: { readonly warn: (text: string) => void },
 ): Promise<T> {
   const target = await targetOf(options);
-  const client = await openClient(target);
+  const client = await openClient({ ...target, ...warnings });
   try {
     return await work(client, target);
   } catch (error) {

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { stripVTControlCharacters } from 'node:util';
 import { readableText } from '@synod/service-kit';
 import { SingleBar } from 'cli-progress';
@@ -92,6 +93,11 @@ export function progressBar(stream: NodeJS.WriteStream, firstText: string): Prog
 export function withProgress<T>(firstText: string, work: (update: ProgressBar['update']) => Promise<T>): Promise<T> {
   const bar = progressBar(process.stderr, firstText);
   return work((share, text) => bar.update(share, text)).finally(() => bar.stop());
+}
+
+/** Writes to standard output, and waits for a slow reader. */
+export async function print(text: string): Promise<void> {
+  if (!process.stdout.write(text)) await once(process.stdout, 'drain');
 }
 
 export function warn(text: string): void {

@@ -302,7 +302,12 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
     },
     'synod.collections.v1.Collections': {
       at: 'storage-shard',
-      methods: { List: root({}), Get: root({ collection: absent, key: '{}' }), Find: root({ collection: absent }) },
+      methods: {
+        List: root({}),
+        Get: root({ collection: absent, key: '{}' }),
+        Find: root({ collection: absent }),
+        Query: root({ collection: absent }),
+      },
     },
     'synod.txn.v1.TransactionCoordinator': {
       at: 'txn-coordinator',

@@ -1,39 +1,21 @@
-import { once } from 'node:events';
-import { parseRecord, stringifyRecord } from '@synod/records';
 import type { Collection, CollectionInfo } from '@synod/sdk';
-import { UsageError } from '@synod/service-kit';
 import { Command } from 'commander';
-import { lossIn } from '../exact-values';
 import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
-import { SYNOD, warn } from '../terminal';
+import { print, SYNOD, warn } from '../terminal';
 import { countText } from '../units';
 import { dropCollection, dropIndex } from './drop';
 import { formatDeclaration, formatRecordLine } from './export-lines';
+import { defineFind } from './find';
 import { importRecords } from './import/import';
 import { parseNames, withFileOptions } from './import/options';
-
-interface FindOptions extends EndpointOptions {
-  readonly limit?: string;
-  readonly reverse?: boolean;
-  readonly after?: string;
-  readonly count?: boolean;
-}
 
 export function collectionCommand(): Command {
   const collection = new Command('collection').description('Query, export, import, check and drop collections.');
   const subcommand = (name: string, description: string): Command =>
     withEndpoints(collection.command(name)).description(description);
   subcommand('list', 'Show the collections with their keys and indexes.').option('--json', 'print JSON').action(list);
-  subcommand('find', 'Print a page of records as JSON lines.')
-    .argument('<name>')
-    .argument('[index]', 'index to read', 'key')
-    .argument('[condition]', 'JSON such as {"project":"web","number":{"gte":7}}', '{}')
-    .option('--limit <count>', 'number of records (default: 100)')
-    .option('--reverse', 'begin with the last record')
-    .option('--after <cursor>', 'continue after an earlier page')
-    .option('--count', 'print only the number of records')
-    .action(find);
+  defineFind(subcommand('find', 'Print a page of records as JSON lines, or their count, totals or plan.'));
   subcommand('export', 'Print all records as JSON lines, with their deadlines, from one snapshot.')
     .argument('<name>')
     .option('--declaration', 'begin with the key and the indexes, which an import then declares')
@@ -74,25 +56,6 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
   await print(table([['COLLECTION', 'INDEX', 'FIELDS', 'UNIQUE', 'STATE'], ...collections.flatMap(rowsOf)]));
 }
 
-async function find(name: string, index: string, condition: string, options: FindOptions): Promise<void> {
-  const { reverse, after, count = false } = options;
-  if (index.startsWith('{')) throw new UsageError('name an index, or key, before the condition');
-  if (!/^[1-9]\d*$/.test(options.limit ?? '1')) throw new UsageError('--limit takes a positive integer');
-  if (count && after !== undefined) throw new UsageError('--count counts from the first record, and takes no --after');
-  const limit = options.limit === undefined ? undefined : Number(options.limit);
-  const where = parseRecord(condition, 'the condition');
-  const loss = lossIn(condition);
-  if (loss !== undefined) throw new UsageError(`in the condition, ${loss}`);
-  if (count && reverse === true) warn('--reverse has no effect on --count');
-  await withCollection(name, options, async (collection) => {
-    const query = collection.find(index, where);
-    if (count) return print(`${await query.count({ limit })}\n`);
-    const { records, cursor } = await query.page({ limit, reverse, after });
-    for (const record of records) await print(`${stringifyRecord(record)}\n`);
-    if (cursor !== undefined) process.stderr.write(`more records follow: --after ${cursor}\n`);
-  });
-}
-
 function exportRecords(name: string, options: EndpointOptions & { readonly declaration?: boolean }): Promise<void> {
   return withCollection(name, options, async (collection) => {
     if (options.declaration === true) {
@@ -124,8 +87,4 @@ function withCollection(
   work: (collection: Collection) => Promise<void>,
 ): Promise<void> {
   return withClient(options, async (synod) => work(await synod.collection(name)));
-}
-
-async function print(text: string): Promise<void> {
-  if (!process.stdout.write(text)) await once(process.stdout, 'drain');
 }

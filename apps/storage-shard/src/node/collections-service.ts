@@ -5,11 +5,17 @@ import {
   namedQueryOf,
   jsonOf,
   Layout,
+  type OptionWords,
   PAGE_RECORDS,
+  parseOperators,
   parseRecord,
+  queryOf,
   readDefinitions,
   type RowView,
   readPage,
+  sortOptionOf,
+  sortsInMemory,
+  withAdviceIn,
 } from '@synod/records';
 import { OrderedSpan, PresentView, rangeOf, SnapshotReader } from '@synod/routing';
 import type { ServiceHandlers } from '@synod/rpc';
@@ -21,6 +27,9 @@ export const COLLECTIONS_SERVICE = 'synod.collections.v1.Collections';
 const TIMEOUT_US_MAX = 10_000_000;
 /** With one more record, a page stays below the 4 MiB that gRPC clients accept by default. */
 const PAGE_BYTES_MAX = 2 << 20;
+/** A sort in memory holds a whole page of records at this node, whatever their size. */
+const SORTED_PAGE_RECORDS_MAX = 100;
+const REQUEST_FIELDS: OptionWords = { scan: 'set scan', index: (name) => `set index to ${name}` };
 
 /** Returns the gRPC handlers that read collections. The node reads the shards as any client does. */
 export function collectionsService(
@@ -82,11 +91,9 @@ export function collectionsService(
       admits: ['store-user'],
       handle: async ({ collection, index, where, limit, reverse, cursor }, { remainingMs }, permit) => {
         const [layout, view] = await open(collection, remainingMs, permit);
-        if (limit > PAGE_RECORDS.max)
-          throw new SynodError('invalid-argument', `limit is ${limit}: at most ${PAGE_RECORDS.max}`);
         const query = namedQueryOf(layout, index || 'key', parseRecord(where || '{}', 'where'));
         const request = {
-          limit: limit || PAGE_RECORDS.default,
+          limit: limitOf(limit),
           reverse,
           after: cursor || undefined,
           bytesMax: PAGE_BYTES_MAX,
@@ -97,7 +104,38 @@ export function collectionsService(
         return { records: page.rows.map(recordToWire), cursor: page.cursor ?? '' };
       },
     },
+    Query: {
+      admits: ['store-user'],
+      handle: async (request, { remainingMs }, permit) => {
+        const { condition, sort, select, scan, index, reverse, after, before } = request;
+        const [layout, view] = await open(request.collection, remainingMs, permit);
+        if (after !== '' && before !== '') throw new SynodError('invalid-argument', 'set after or before, not both');
+        const limit = limitOf(request.limit);
+        const query = queryOf(layout, parseOperators(condition || '{}'), {
+          sort: sortOptionOf(sort.map(({ field, descending }) => ({ field, isDescending: descending }))),
+          select: select.length > 0 ? select : undefined,
+          scan,
+          index: index || undefined,
+        });
+        const reading = new CollectionReader(layout).run(view, query, (scope, plan) =>
+          readPage(scope, plan, {
+            limit: sortsInMemory(plan) ? Math.min(limit, SORTED_PAGE_RECORDS_MAX) : limit,
+            reverse,
+            after: after || undefined,
+            before: before || undefined,
+            bytesMax: PAGE_BYTES_MAX,
+          }),
+        );
+        const { rows, cursor = '', previous = '' } = await withAdviceIn(REQUEST_FIELDS, reading);
+        return { records: rows.map(recordToWire), cursor, previous };
+      },
+    },
   });
+}
+
+function limitOf(limit: number): number {
+  if (limit <= PAGE_RECORDS.max) return limit || PAGE_RECORDS.default;
+  throw new SynodError('invalid-argument', `limit is ${limit}: at most ${PAGE_RECORDS.max}`);
 }
 
 function recordToWire(row: Row): { json: string; version: string; deadline?: string } {

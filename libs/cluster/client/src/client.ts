@@ -53,11 +53,11 @@ const PAGE_ROWS = 1_000;
 
 /** Connects a client with real ports. Throws the errors of `dialCluster`. */
 export async function openClient(
-  options: DialOptions & Pick<ClientOptions, 'cacheBytes'>,
+  options: DialOptions & Pick<ClientOptions, 'cacheBytes' | 'warn'>,
   call?: Call,
 ): Promise<Client> {
   const link = await dialCluster(options, call);
-  return createClient(link.ports, { ...link, cacheBytes: options.cacheBytes });
+  return createClient(link.ports, { ...link, cacheBytes: options.cacheBytes, warn: options.warn ?? warnProcess });
 }
 
 /** Assembles a client. Its functions need no `this`, so an application may destructure it. */

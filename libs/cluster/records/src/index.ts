@@ -1,5 +1,5 @@
 // Values.
-export { type Fields, isPlain, parseRecord, parseStored, stringifyRecord } from './record-json';
+export { type Fields, isPlain, parseRecord, parseStored, stringifyRecord, stringifyValue } from './record-json';
 export { HIGHEST, NULL, packed } from './tuple';
 export { describe, FieldError, naming } from './field-error';
 
@@ -55,7 +55,7 @@ export { restrictionOf } from './conditions/implication';
 // Plans.
 export { ALL_RECORDS, type Query, queryOf } from './plans/query';
 export { namedQueryOf } from './plans/named-query';
-export { type Choice, chosenPlan, hasFilter, keepsPositions, type Plan, planOf } from './plans/planner';
+export { type Choice, chosenPlan, hasFilter, keepsPositions, type Plan, planOf, sortsInMemory } from './plans/planner';
 export { type Position, positionIn } from './plans/positions';
 export { explain, type Explanation } from './plans/explain';
 
@@ -84,6 +84,9 @@ export {
   type Replacement,
   type WritePlan,
 } from './write-plan';
+
+// Queries outside the SDK.
+export { type OptionWords, parseSort, rewordAdvice, sortOptionOf, withAdviceIn } from './query-text';
 
 // Rows and spans of shards, for people.
 export { type Bound, boundAt, rowText, spanText } from './bounds';

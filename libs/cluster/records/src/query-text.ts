@@ -1,0 +1,63 @@
+// Parts of a query that the command line, the console and gRPC share. Their conditions are in conditions/condition-json.ts.
+import { SynodError } from '@synod/runtime';
+import type { SortField } from './plans/query';
+
+export type SortOption = Record<string, 'asc' | 'desc'>;
+
+/** Words that tell a person how to set an option of `find` outside the SDK. */
+export interface OptionWords {
+  readonly scan: string;
+  readonly index: (name: string) => string;
+}
+
+/**
+ * Converts a text such as `status,createdAt:desc` into the option `sort`.
+ * @throws {SynodError} `invalid-argument`
+ */
+export function parseSort(text: string): SortOption {
+  const fields = text.split(',').map((part): SortField => {
+    const [, name = '', direction] = /^(.*?)(?::(asc|desc))?$/s.exec(part.trim()) ?? [];
+    // No record has a field such as "-at" or "at desc", so another tool's notation would silently sort by the key.
+    const isUnclear = name === '' || (direction === undefined && /^[-+{["']|[\s:=]/.test(name));
+    if (isUnclear)
+      throw invalid(`cannot sort by ${JSON.stringify(part)}: write the fields as in status,createdAt:desc`);
+    return { field: name.trim(), isDescending: direction === 'desc' };
+  });
+  return sortOptionOf(fields);
+}
+
+/**
+ * Converts a list of fields into the option `sort`.
+ * @throws {SynodError} `invalid-argument` if an object cannot hold the fields in this order
+ */
+export function sortOptionOf(fields: readonly SortField[]): SortOption {
+  const sort: SortOption = Object.fromEntries(fields.map((each) => [each.field, each.isDescending ? 'desc' : 'asc']));
+  const names = Object.keys(sort);
+  if (names.length < fields.length) throw invalid('the sort names a field twice');
+  if (names.some((name, at) => name !== fields[at]?.field))
+    throw invalid('in a sort, fields whose names are integers must come first, the lowest first');
+  return sort;
+}
+
+/** Replaces the SDK's notation of options in an error, a warning or a plan's advice. */
+export function rewordAdvice(text: string, words: OptionWords): string {
+  return text
+    .replace('pass { scan: true } to find', words.scan)
+    .replace(/pass \{ index: '([^']+)' \} to find/, (_, name: string) => words.index(name))
+    .replaceAll('await ready() for', 'wait for')
+    .replace('await ready() first', 'wait until it is ready');
+}
+
+/** Waits for the result of a query, and rewords the advice in its error. */
+export async function withAdviceIn<T>(words: OptionWords, result: Promise<T>): Promise<T> {
+  try {
+    return await result;
+  } catch (error) {
+    if (!(error instanceof SynodError) || error.kind !== 'failed-precondition') throw error;
+    throw new SynodError(error.kind, rewordAdvice(error.message, words), error.details);
+  }
+}
+
+function invalid(message: string): SynodError {
+  return new SynodError('invalid-argument', message);
+}
