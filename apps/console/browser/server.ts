@@ -94,12 +94,14 @@ export function useLive<Name extends CallName>(
           ...answer,
           question,
         }));
-      const restMs = failure === undefined && name !== 'cluster' ? REST_FACTOR * (performance.now() - startedMs) : 0;
+      // A query that examines too many records fails only after that work.
+      const hasWorked = failure === undefined || failure.kind === 'failed-precondition';
+      const restMs = hasWorked && name !== 'cluster' ? REST_FACTOR * (performance.now() - startedMs) : 0;
       const pauseMs =
         failure?.kind === 'permission-denied' ? REFUSED_MS : Math.max(everyMs, Math.min(restMs, REST_MS_MAX));
       // Only a login can help, and the login repeats the call.
       if (name === 'cluster' && failure?.kind === 'unauthenticated') return;
-      timer = setTimeout(() => void refresh(), pauseMs);
+      timer = setTimeout(() => void refresh(), answer === undefined ? REFRESH_MS : pauseMs);
     };
     void refresh();
     return () => {

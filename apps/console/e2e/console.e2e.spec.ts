@@ -252,13 +252,101 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.value', 'This record does not exist.');
   });
 
-  it('a user who may read one collection sees only that one in the list', async () => {
+  it('queries a collection by a condition and a sort, shows the plan, and scans only if allowed', async () => {
+    const { page } = visitor;
+    const ask = async (condition: string, sort: string): Promise<void> => {
+      await page.getByLabel('Condition').fill(condition);
+      await page.getByLabel('Sort').fill(sort);
+      await visitor.button('Show').click();
+    };
+    await visitor.open('collections?name=issues');
+    await page.getByRole('link', { name: 'Next page' }).click();
+    await ask('{"status":{"$oneOf":["open","<img src=x>"]},"id":{"$lt":7}}', 'id:desc');
+    await visitor.sees('.found', /^3 records/);
+    expect(await page.locator('tbody a').allTextContents()).toEqual(['6', '4', '2']);
+    await visitor.sees('.plan', /byStatus.*"<img src=x>".*Filters afterwards.*\$lt.*Sorts in memoryid/);
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    await page.getByLabel('Index').selectOption('key');
+    await ask('{"status":"open"}', '');
+    await visitor.sees('.plan', /key.*the whole index/);
+    await ask('{"id":{"$in":[1]}}', '');
+    await visitor.sees('.collection .invalid-argument', '"$in" is no operator');
+
+    const logs = await cluster.client.collection('logs', { key: ['id'] });
+    for (let from = 0; from < 11_000; from += 1_000)
+      await cluster.client.transaction((tx) =>
+        Promise.all(Array.from({ length: 1_000 }, (_, at) => logs.in(tx).put({ id: from + at, n: from + at }))),
+      );
+    await visitor.open('collections?name=logs&condition={"n":10999}');
+    await visitor.sees('.collection .notice', 'or tick "Allow a scan"');
+    await visitor.sees('.plan', 'declare the index byN');
+    await page.getByLabel('Allow a scan').check();
+    await visitor.button('Show').click();
+    await visitor.sees('.found', /^1 record/);
+  });
+
+  it('edits a record of a collection without losing its types, its deadline or a concurrent change', async () => {
+    const indexes = { byMail: { fields: ['mail'], unique: true } };
+    const people = await cluster.client.collection('people', { key: ['id'], indexes });
+    const key = { id: 2n ** 64n + 1n };
+    const kept = {
+      ...key,
+      at: new Date(1),
+      bytes: [Buffer.from([255]), new Uint8Array([0])],
+      text: '</textarea>\r\n\\x41\u202e\u200d\u{e0001}\ud800',
+      other: [-0, 1e20, { $date: 'no date' }],
+    };
+    await people.insert({ mail: 'ada', gone: 1, ...kept }, { ttlMs: 1e9 });
+    await people.insert({ id: 2, mail: 'bob', long: 'x'.repeat(50_000) });
+    const before = await people.getEntry(key);
+    const editor = visitor.page.getByLabel('New value');
+    await visitor.open('collections?name=people&record={"id":2}');
+    await visitor.sees('.value', 'too large for the editor');
+    await visitor.page.getByRole('link', { name: `${key.id}n` }).click();
+    await visitor.button('Edit').click();
+    await visitor.sees('.value', 'No schema checks this edit');
+    const draft = await editor.inputValue();
+    const save = async (old: string | RegExp, text: string): Promise<void> => {
+      await editor.fill(draft.replace(old, text));
+      await visitor.button('Save').click();
+    };
+    await save('ada', 'bob');
+    await visitor.sees('.value .notice', /Another record has this value.*byMail/);
+    await save(String(key.id), '3');
+    await visitor.sees('.value .notice', 'cannot change the key');
+    await save('"ada"', 'ada');
+    await visitor.sees('.value .notice', 'is not JSON');
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    await save(/ada",\s+"gone": 1/, 'eve"');
+    await visitor.sees('.value pre', '"eve"');
+    expect(await people.findOne({ mail: 'eve' })).toStrictEqual({ mail: 'eve', ...kept });
+    expect((await people.getEntry(key))?.expiresAt).toEqual(before?.expiresAt);
+
+    await visitor.button('Edit').click();
+    await people.update(key, { mail: 'theirs' });
+    await visitor.sees('.value pre', 'theirs');
+    await save('ada', 'mine');
+    await visitor.sees('.value .conflict', 'nothing was written');
+    expect(await editor.inputValue()).toContain('mine');
+    expect(await people.get(key)).toMatchObject({ mail: 'theirs' });
+    const version = String((await people.getEntry(key))?.version);
+    await people.delete(key);
+    const late = { collection: 'people', key: `{"id":{"$bigint":"${key.id}"}}`, version, text: draft };
+    expect(await answerTo('saveRecord', late)).toEqual({ result: { done: false } });
+  });
+
+  it('a user who may read one collection sees only that one in the list, and cannot edit it', async () => {
     const hidden = await cluster.client.collection('salaries', { key: ['id'] });
     await addUser('ida', { kind: 'store', prefix: collectionPrefix('issues'), use: 'read' });
     await switchTo('ida');
     await visitor.open('collections');
     await visitor.sees('.found', '29 records');
     expect(await visitor.page.locator('.collection-list a').allTextContents()).toEqual(['issues']);
+    await visitor.open('collections?name=issues&record={"id":1}');
+    await visitor.button('Edit').click();
+    await visitor.page.getByLabel('New value').fill('{"id":1}');
+    await visitor.button('Save').click();
+    await visitor.sees('.value .notice', 'You lack the right');
     await hidden.drop();
     await switchTo('admin');
   });
@@ -366,6 +454,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
       rates: { rangeMs: 60_000 },
       watches: {},
       records: { collection: 'issues', index: 'key', where: [], reverse: false, from: '' },
+      recordPlan: { collection: 'issues', index: '', condition: '', sort: '', scan: false },
       queues: {},
       messages: { queue: 'mail', state: 'dead' },
       pauseQueue: { queue: 'mail', paused: true },

@@ -28,8 +28,11 @@ export interface Calls {
   collections: [object, string[]];
   collection: [{ collection: string }, CollectionShape];
   records: [RecordQuery & { reverse: boolean; from: string }, RecordTable];
+  recordPlan: [RecordQuery, RecordPlan];
   recordCount: [RecordQuery, { count: number }];
   record: [{ collection: string; key: string }, { record?: ChosenRecord }];
+  /** Replaces a record and keeps its deadline. `done` is false if the record no longer has this version. */
+  saveRecord: [{ collection: string; key: string; version: string; text: string }, { done: boolean }];
   shards: [{ order: ShardOrder; skip: number }, { count: number; shards: ListedShard[] }];
   activity: [object, { hotKeys: HotKey[]; inDoubt: InDoubt[]; inDoubtCount: number } & Partly];
   queues: [object, QueueCounts[]];
@@ -273,7 +276,25 @@ export interface CollectionShape {
   indexes: readonly { name: string; fields: readonly string[]; unique: boolean; state: string }[];
 }
 
-export interface RecordQuery {
+export type RecordQuery = ConditionQuery | IndexQuery;
+
+/** Query on any fields, in the notation of `synod collection find`. An empty text stands for the default. */
+export interface ConditionQuery {
+  collection: string;
+  condition: string;
+  sort: string;
+  scan: boolean;
+  index: string;
+}
+
+export interface RecordPlan {
+  reads: { index: string; ranges: string[]; filter: string | undefined }[];
+  sortedInMemory: string[];
+  advice: string | undefined;
+}
+
+/** Query by the leading fields of an index. */
+export interface IndexQuery {
   collection: string;
   index: string;
   /** Conditions as the visitor has typed them; see condition-text.ts. */
@@ -284,8 +305,6 @@ export interface RecordQuery {
 export const COUNTED_RECORDS_MAX = 10_000;
 
 export interface RecordTable extends Page<RecordRow> {
-  /** Query in the words of the SDK. It shows the visitor which type each condition was given. */
-  call: string;
   /** Fields of the key, and then the other fields of this page's records. */
   columns: string[];
   hiddenColumns: number;
@@ -304,6 +323,9 @@ export interface Cell {
 
 export interface ChosenRecord {
   value: Shown;
+  /** JSON for the editor; undefined if the record is too large. */
+  draft: string | undefined;
+  version: string;
   writtenMs: number;
   expiresAtMs?: number | undefined;
 }

@@ -16,7 +16,7 @@ import type { Target } from './connection';
 import { isKind } from './failure';
 import type { LocalCluster } from './local-cluster';
 import { Sessions } from './sessions';
-import { countRecords, listRecords, readRecord } from './views/collections';
+import { countRecords, explainRecords, listRecords, readRecord, saveRecord } from './views/collections';
 import { keyHistory, listKeys, listLeases, listLocks, listWatches } from './views/coordination';
 import { listJobs, readJob, readJobLogs } from './views/jobs';
 import { listPrefixes } from './views/prefixes';
@@ -45,7 +45,10 @@ const limits = z.object({ concurrency: amount, rate: z.object({ max: z.number(),
 const nothing = z.object({});
 const listing = z.object({ prefix: text, from: text });
 const versioned = z.object({ key: text, version: text.regex(/^\d{1,19}$/) });
-const recordQuery = z.object({ collection: text, index: text, where: z.array(z.tuple([text, text])) });
+const recordQuery = z.union([
+  z.object({ collection: text, index: text, condition: text, sort: text, scan: z.boolean() }),
+  z.object({ collection: text, index: text, where: z.array(z.tuple([text, text])) }),
+]);
 const rangeMs = z.number().min(SLOT_MS).max(HOUR_MS);
 
 const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
@@ -70,9 +73,11 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   deleteRow: versioned,
   collections: nothing,
   collection: z.object({ collection: text }),
-  records: recordQuery.extend({ reverse: z.boolean(), from: text }),
+  records: recordQuery.and(z.object({ reverse: z.boolean(), from: text })),
+  recordPlan: recordQuery,
   recordCount: recordQuery,
   record: z.object({ collection: text, key: text }),
+  saveRecord: versioned.extend({ collection: text, text }),
   shards: z.object({ order: z.enum(SHARD_ORDERS), skip: z.number().int().min(0) }),
   activity: nothing,
   queues: nothing,
@@ -202,8 +207,10 @@ export class Calls {
       collections: async (_, token) => (await (await client(token)).collections()).map(({ name }) => name),
       collection: async ({ collection }, token) => (await (await client(token)).collection(collection)).describe(),
       records: async (request, token) => listRecords(await client(token), request),
+      recordPlan: async (request, token) => explainRecords(await client(token), request),
       recordCount: async (request, token) => countRecords(await client(token), request),
       record: async (request, token) => readRecord(await client(token), request),
+      saveRecord: async (request, token) => saveRecord(await client(token), request),
       activity: (_, token) => readActivity(this.observer(token)),
       queues: async (_, token) => listQueues(await queues(token)),
       schedules: async (_, token) => listSchedules(await queues(token)),

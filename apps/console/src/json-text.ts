@@ -31,6 +31,12 @@ export function indentedJson(value: Buffer): string | undefined {
   return readableText(Buffer.from(indented), '\n\\');
 }
 
+/** Indents compact JSON for an editor. Invisible characters become `\uNNNN`, so the text parses to the same value. */
+export function editableJson(json: string): string | undefined {
+  const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return indentedJson(Buffer.from(json.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (found) => found.replace(/./gs, escape))));
+}
+
 function isStructure(text: string): boolean {
   try {
     const parsed: unknown = JSON.parse(text);

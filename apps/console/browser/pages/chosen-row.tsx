@@ -8,12 +8,13 @@ import { Value } from '../parts/table';
 import { call, useLive } from '../server';
 
 /** Value in the editor, with the version from which the edit began. */
-interface Edit extends Draft {
+export interface Edit extends Draft {
   readonly version: string;
-  readonly wasJson: boolean;
+  /** Whether the editor asks before it saves a text that is not JSON. */
+  readonly wasJson?: boolean;
 }
 
-interface ChosenRowProps {
+export interface ChosenRowProps {
   readonly name: string;
   /** Link that closes the panel. */
   readonly closed: string;
@@ -72,6 +73,7 @@ export function ChosenRow({ name: key, closed, writes, written }: ChosenRowProps
       {edit && (
         <Editor
           edit={edit}
+          hint={edit.escaped ? words.escaped : undefined}
           save={(text) => call('saveRow', { key, ...edit, text }).then(conclude)}
           cancel={() => switchTo(undefined)}
         />
@@ -106,14 +108,21 @@ function Facts({ row: { value, writtenMs, expiry, version } }: { row: Row }) {
   );
 }
 
-function Editor({ edit, save, cancel }: { edit: Edit; save: (text: string) => Promise<void>; cancel: () => void }) {
+interface EditorProps {
+  readonly edit: Edit;
+  readonly hint: string | undefined;
+  readonly save: (text: string) => Promise<void>;
+  readonly cancel: () => void;
+}
+
+export function Editor({ edit, hint, save, cancel }: EditorProps) {
   const all = useWords();
   const words = all.store;
   const [text, setText] = useState(edit.text);
   const [isSent, setSent] = useState(false);
   const field = useRef<HTMLTextAreaElement>(null);
   useEffect(() => field.current?.focus(), []);
-  const breaksJson = edit.wasJson && !edit.escaped && !isJson(text);
+  const breaksJson = edit.wasJson === true && !edit.escaped && !isJson(text);
   const submit = (event: Event): void => {
     event.preventDefault();
     setSent(true);
@@ -130,7 +139,7 @@ function Editor({ edit, save, cancel }: { edit: Edit; save: (text: string) => Pr
         autocapitalize="off"
         spellcheck={false}
       />
-      {edit.escaped && <p class="hint">{words.escaped}</p>}
+      {hint && <p class="hint">{hint}</p>}
       {breaksJson && <p class="notice">{words.noLongerJson}</p>}
       <p class="buttons">
         {breaksJson ? (

@@ -1,26 +1,45 @@
+import { useState } from 'preact/hooks';
 import {
   type Cell,
   type CollectionShape,
+  type ConditionQuery,
   COUNTED_RECORDS_MAX,
+  type IndexQuery,
+  type RecordPlan,
   type RecordQuery,
   type RecordRow,
   type ResultOf,
 } from '../../src/api';
 import { type PageProps, useWords } from '../context';
-import { bytesText, numberText, timeText } from '../format';
+import { numberText } from '../format';
 import { Choices, Pager } from '../parts/browse';
 import { Loaded, Panel } from '../parts/panel';
-import { type Column, Table, Value } from '../parts/table';
+import { type Column, Table } from '../parts/table';
 import { linkTo, type Place } from '../place';
 import { useLive } from '../server';
+import { ChosenRecord } from './chosen-record';
 
-/** Parameters of the page: `name`, `index`, `order`, `from`, `record`, and `where.FIELD` for each condition. */
+/**
+ * Parameters of the page: `name`, `order`, `from` and `record`. A query on any fields has `condition`, `sort`, `scan`, and `read` for its
+ * index. A query by the fields of an index has `index`, and `where.FIELD` for each condition.
+ */
 type Query = Place['query'];
+
+interface QueryProps {
+  readonly query: Query;
+  /** Number whose change reads the records again at once. */
+  readonly version: number;
+}
+
+/** Pause between the reads of a query that may scan the whole collection. */
+const SCAN_EVERY_MS = 60_000;
 
 export function Collections({ query }: PageProps) {
   const words = useWords().collections;
   const listed = useLive('collections', {}, { everyMs: 5_000 });
   const { name = listed.result?.[0], record } = query;
+  const [version, setVersion] = useState(0);
+  const refresh = (): void => setVersion((old) => old + 1);
   return (
     <div class="grid">
       <Panel name="collection-list" title={words.list}>
@@ -41,28 +60,42 @@ export function Collections({ query }: PageProps) {
       </Panel>
       {name !== undefined && (
         <div class={record === undefined ? 'grid' : 'grid halves'}>
-          <Collection key={name} name={name} query={{ ...query, name }} />
-          {record !== undefined && <ChosenRecord collection={name} name={record} query={query} />}
+          <Collection key={name} name={name} query={{ ...query, name }} version={version} refresh={refresh} />
+          {record !== undefined && (
+            <ChosenRecord
+              key={name + record}
+              collection={name}
+              name={record}
+              closed={linkTo('collections', { ...query, record: '' })}
+              writes={version}
+              written={refresh}
+            />
+          )}
         </div>
       )}
     </div>
   );
 }
 
-/** Opens the view whose parameters are `query` and the fields of a submitted form. */
-function showForm(event: Event, query: Query): void {
-  event.preventDefault();
-  const typed = Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Query;
-  location.hash = linkTo('collections', { ...query, ...typed });
-}
-
-function Collection({ name, query }: { name: string; query: Query }) {
+function Collection({ name, query, version, refresh }: QueryProps & { name: string; refresh: () => void }) {
   const words = useWords().collections;
   const live = useLive('collection', { collection: name }, { everyMs: 5_000 });
-  const { index = 'key', order } = query;
+  const { index = '', order, condition = '', sort = '', read = '', scan } = query;
+  const show = (event: Event): void => {
+    event.preventDefault();
+    const typed = Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Query;
+    const isSame = Object.entries({ scan: '', ...typed }).every(([field, text]) => text === (query[field] ?? ''));
+    if (isSame) refresh();
+    // A sort has its own directions.
+    location.hash = linkTo('collections', { name, index, order: typed['sort'] ? '' : order, ...typed });
+  };
   const contentOf = ({ key, indexes }: CollectionShape) => {
     const fields = indexes.find((each) => each.name === index)?.fields ?? key;
     const where = fields.map((field): [string, string] => [field, query[`where.${field}`] ?? '']);
+    const asked: RecordQuery =
+      index === ''
+        ? { collection: name, condition, sort, index: read, scan: scan === 'on' }
+        : { collection: name, index, where: where.filter(([, typed]) => typed.trim() !== '') };
     const labels = indexes.map(({ name, unique, state }): [string, string] => [
       name,
       [name, unique && words.unique, state === 'building' && words.building].filter(Boolean).join(' '),
@@ -70,20 +103,18 @@ function Collection({ name, query }: { name: string; query: Query }) {
     return (
       <>
         <div class="indexes">
-          <h3>{words.index}</h3>
+          <h3>{words.findBy}</h3>
           <Choices
             page="collections"
             query={{ name, index, order }}
             name="index"
-            choices={{ key: 'key', ...Object.fromEntries(labels) }}
+            choices={{ '': words.anyField, key: 'key', ...Object.fromEntries(labels) }}
           />
         </div>
-        <Conditions key={JSON.stringify(where)} where={where} query={{ name, index, order }} />
-        <Records
-          asked={{ collection: name, index, where: where.filter(([, typed]) => typed.trim() !== '') }}
-          keyLength={key.length}
-          query={query}
-        />
+        <form key={JSON.stringify(asked)} class="conditions" onSubmit={show}>
+          {'where' in asked ? <IndexFields where={where} /> : <ConditionFields asked={asked} labels={labels} />}
+        </form>
+        <Records asked={asked} keyLength={key.length} query={query} version={version} />
       </>
     );
   };
@@ -91,37 +122,100 @@ function Collection({ name, query }: { name: string; query: Query }) {
     <Panel
       name="collection"
       title={name}
-      aside={<Choices page="collections" query={query} name="order" choices={words.orders} />}
+      aside={sort === '' && <Choices page="collections" query={query} name="order" choices={words.orders} />}
     >
       <Loaded live={live}>{contentOf}</Loaded>
     </Panel>
   );
 }
 
+function TextField({ label, name, typed }: { label: string; name: string; typed: string }) {
+  return (
+    <label>
+      {label}
+      <input type="search" name={name} defaultValue={typed} autocapitalize="off" spellcheck={false} />
+    </label>
+  );
+}
+
 /** Shows an input for each field of the chosen index. */
-function Conditions({ where, query }: { where: RecordQuery['where']; query: Query }) {
+function IndexFields({ where }: Pick<IndexQuery, 'where'>) {
   const all = useWords();
   return (
     <>
-      <form class="conditions" onSubmit={(event) => showForm(event, query)}>
-        {where.map(([field, typed]) => (
-          <label>
-            {field}
-            <input type="search" name={`where.${field}`} defaultValue={typed} autocapitalize="off" spellcheck={false} />
-          </label>
-        ))}
-        <button>{all.show}</button>
-      </form>
+      {where.map(([field, typed]) => (
+        <TextField label={field} name={`where.${field}`} typed={typed} />
+      ))}
+      <button>{all.show}</button>
       <p class="hint">{all.collections.conditions}</p>
     </>
   );
 }
 
-function Records({ asked, keyLength, query }: { asked: RecordQuery; keyLength: number; query: Query }) {
+function ConditionFields({ asked, labels }: { asked: ConditionQuery; labels: [index: string, label: string][] }) {
+  const { collections: words, show } = useWords();
+  const [index, setIndex] = useState(asked.index);
+  return (
+    <>
+      <TextField label={words.condition} name="condition" typed={asked.condition} />
+      <TextField label={words.sort} name="sort" typed={asked.sort} />
+      <label>
+        {words.index}
+        <select name="read" value={index} onChange={({ currentTarget }) => setIndex(currentTarget.value)}>
+          {[['', words.automatic], ['key', 'key'], ...labels].map(([value, label]) => (
+            <option value={value}>{label}</option>
+          ))}
+        </select>
+      </label>
+      <label class="scan">
+        <input type="checkbox" name="scan" defaultChecked={asked.scan} />
+        {words.scan}
+      </label>
+      <button>{show}</button>
+      <p class="hint">{words.examples}</p>
+    </>
+  );
+}
+
+function Plan({ plan: { reads, sortedInMemory, advice } }: { plan: RecordPlan }) {
+  const words = useWords().collections;
+  const fact = (name: string, text: string | undefined) =>
+    text && (
+      <div>
+        <dt>{name}</dt>
+        <dd>
+          <code>{text}</code>
+        </dd>
+      </div>
+    );
+  return (
+    <div class="plan">
+      {reads.map(({ index, ranges, filter }) => (
+        <dl>
+          {fact(words.reads, index)}
+          {fact(words.ranges, ranges.join('; ') || words.wholeIndex)}
+          {fact(words.filter, filter)}
+        </dl>
+      ))}
+      {(sortedInMemory.length > 0 || advice !== undefined) && (
+        <dl>
+          {fact(words.sortedInMemory, sortedInMemory.join(', '))}
+          {fact(words.advice, advice)}
+        </dl>
+      )}
+    </div>
+  );
+}
+
+function Records({ asked, keyLength, query, version }: QueryProps & { asked: RecordQuery; keyLength: number }) {
   const words = useWords().collections;
   const { from = '', order, record } = query;
-  const live = useLive('records', { ...asked, from, reverse: order === 'descending' }, { everyMs: 2_000 });
-  const count = useLive('recordCount', asked, { everyMs: 10_000 }).result?.count;
+  const every = (ms: number) => ({ everyMs: 'scan' in asked && asked.scan ? SCAN_EVERY_MS : ms, version });
+  const live = useLive('records', { ...asked, from, reverse: order === 'descending' }, every(2_000));
+  const counted = useLive('recordCount', asked, every(10_000));
+  const count = counted.failure ? undefined : counted.result?.count;
+  // The plan has a call of its own, because it matters most when the query fails.
+  const plan = useLive('recordPlan', asked, { everyMs: 10_000, version }).result;
   const columnsOf = ({ columns, rows }: ResultOf<'records'>) =>
     columns.map((field, at): Column<RecordRow> => [
       field,
@@ -131,27 +225,30 @@ function Records({ asked, keyLength, query }: { asked: RecordQuery; keyLength: n
       rows.some(({ cells }) => cells[at]?.kind === 'number') ? 'number' : '',
     ]);
   return (
-    <Loaded live={live}>
-      {(page) => (
-        <>
-          <p class="found">
-            <b>{count !== undefined && words.count(numberText(count) + (count < COUNTED_RECORDS_MAX ? '' : '+'))}</b>
-            <code class="faint">{page.call}</code>
-          </p>
-          <div class="scrolled">
-            <Table
-              rows={page.rows}
-              nameOf={({ key }) => key}
-              chosen={record}
-              empty={words.noRecords}
-              columns={columnsOf(page)}
-            />
-          </div>
-          {page.hiddenColumns > 0 && <p class="hint">{words.hiddenColumns(page.hiddenColumns)}</p>}
-          <Pager page="collections" query={query} next={page.next} />
-        </>
-      )}
-    </Loaded>
+    <>
+      {plan && <Plan plan={plan} />}
+      <Loaded live={live}>
+        {(page) => (
+          <>
+            <p class="found">
+              <b>{count !== undefined && words.count(numberText(count) + (count < COUNTED_RECORDS_MAX ? '' : '+'))}</b>
+              {counted.failure?.kind === 'failed-precondition' && <span class="faint">{words.notCounted}</span>}
+            </p>
+            <div class="scrolled">
+              <Table
+                rows={page.rows}
+                nameOf={({ key }) => key}
+                chosen={record}
+                empty={words.noRecords}
+                columns={columnsOf(page)}
+              />
+            </div>
+            {page.hiddenColumns > 0 && <p class="hint">{words.hiddenColumns(page.hiddenColumns)}</p>}
+            <Pager page="collections" query={query} next={page.next} />
+          </>
+        )}
+      </Loaded>
+    </>
   );
 }
 
@@ -165,44 +262,5 @@ function Field({ cell, href }: { cell: Cell | undefined; href: string | undefine
     <a class="line" title={cell?.text} href={href}>
       {content}
     </a>
-  );
-}
-
-function ChosenRecord({ collection, name, query }: { collection: string; name: string; query: Query }) {
-  const { collections: words, store, close } = useWords();
-  const live = useLive('record', { collection, key: name });
-  return (
-    <Panel
-      name="value chosen-record"
-      title={words.record}
-      chosen={name}
-      aside={<a href={linkTo('collections', { ...query, record: '' })}>{close}</a>}
-    >
-      <Loaded live={live}>
-        {({ record }) =>
-          record === undefined ? (
-            <p class="empty">{words.noSuchRecord}</p>
-          ) : (
-            <>
-              <dl>
-                <div>
-                  <dt>{store.size}</dt>
-                  <dd>{bytesText(record.value.bytes)}</dd>
-                </div>
-                <div>
-                  <dt>{store.written}</dt>
-                  <dd>{timeText(record.writtenMs)}</dd>
-                </div>
-                <div>
-                  <dt>{store.expires}</dt>
-                  <dd>{record.expiresAtMs === undefined ? store.never : timeText(record.expiresAtMs)}</dd>
-                </div>
-              </dl>
-              <Value of={record.value} />
-            </>
-          )
-        }
-      </Loaded>
-    </Panel>
   );
 }

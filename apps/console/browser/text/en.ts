@@ -157,9 +157,30 @@ export const EN = {
     conditions:
       'Fill in from the left. The last condition may be a range: >= 7, < 2030-01-31 or abc*. Quotes make a text: "7".',
     count: (count: string) => `${count} ${count === '1' ? 'record' : 'records'}`,
+    findBy: 'Find by',
+    anyField: 'any field',
+    condition: 'Condition',
+    sort: 'Sort',
+    automatic: 'automatic',
+    scan: 'Allow a scan',
+    examples:
+      'A condition is JSON: {"status":{"$oneOf":["new","open"]},"hours":{"$gte":2}}. A sort lists fields: status,createdAt:desc.',
+    reads: 'Reads the index',
+    ranges: 'Ranges',
+    wholeIndex: 'the whole index',
+    filter: 'Filters afterwards',
+    sortedInMemory: 'Sorts in memory',
+    advice: 'Advice',
+    notCounted: 'To count these records, allow a scan.',
     noRecords: 'No record matches.',
     hiddenColumns: (count: number) => `Open a record to see ${counted(count, 'more field', 'more fields')}.`,
     record: 'Record',
+    unchecked:
+      'No schema checks this edit, so keep the types that the application expects. The key and the deadline stay.',
+    changed:
+      'The record has changed in the meantime, so nothing was written. Look at its present state, cancel, and begin again.',
+    duplicate: 'Another record has this value in a unique index, so nothing was written.',
+    tooLarge: 'This record is too large for the editor. Replace it with: synod collection import',
     noSuchRecord: 'This record does not exist.',
   },
   store: {

@@ -1,27 +1,43 @@
 import { inspect } from 'node:util';
 import type { Client } from '@synod/client';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { type Fields, parseRecord, stringifyRecord } from '@synod/records';
+import {
+  type Fields,
+  type OptionWords,
+  parseOperators,
+  parseRecord,
+  parseSort,
+  rewordAdvice,
+  stringifyRecord,
+  withAdviceIn,
+} from '@synod/records';
+import type { Collection, Query, RecordCondition } from '@synod/sdk';
 import { type Cell, COUNTED_RECORDS_MAX, PAGE_ROWS, type RecordQuery, type RequestOf, type ResultOf } from '../api';
 import { shownValue } from '../byte-text';
 import { conditionOf, quotedIfUnclear } from '../condition-text';
-import { indentedJson } from '../json-text';
+import { isKind } from '../failure';
+import { editableJson } from '../json-text';
 
 const COLUMNS_MAX = 30;
 const CELL_CHARACTERS = 120;
 const RECORD_SHOWN_BYTES = 65_536;
+/** Size of the editor's text. Quoting at most doubles the text, which then still fits the body of a call. */
+const DRAFT_BYTES_MAX = 48 << 10;
+/** Time limit of a query, so that a scan ends before the page stops waiting for it. */
+const QUERY_MS = 30_000;
+const FORM_FIELDS: OptionWords = { scan: 'tick "Allow a scan"', index: (name) => `choose the index ${name}` };
 
 export async function listRecords(synod: Client, request: RequestOf<'records'>): Promise<ResultOf<'records'>> {
   const collection = await synod.collection(request.collection);
-  const where = whereOf(request);
+  const query = queryOf(collection, request);
+  const page = { limit: PAGE_ROWS, reverse: request.reverse, after: request.from, timeoutMs: QUERY_MS };
   const [{ key }, { records, cursor }] = await Promise.all([
     collection.describe(),
-    collection.find(request.index, where).page({ limit: PAGE_ROWS, reverse: request.reverse, after: request.from }),
+    withAdviceIn(FORM_FIELDS, query.page(page)),
   ]);
   const fields = [...new Set([...key, ...records.flatMap((record) => Object.keys(record))])];
   const columns = fields.slice(0, COLUMNS_MAX);
   return {
-    call: `find(${oneLine(request.index)}, ${oneLine(where)})`,
     columns: columns.map(shortened),
     hiddenColumns: fields.length - columns.length,
     rows: records.map((record) => ({
@@ -34,23 +50,70 @@ export async function listRecords(synod: Client, request: RequestOf<'records'>):
 
 export async function countRecords(synod: Client, request: RecordQuery): Promise<ResultOf<'recordCount'>> {
   const collection = await synod.collection(request.collection);
-  return { count: await collection.find(request.index, whereOf(request)).count({ limit: COUNTED_RECORDS_MAX }) };
+  return { count: await queryOf(collection, request).count({ limit: COUNTED_RECORDS_MAX, timeoutMs: QUERY_MS }) };
+}
+
+export async function explainRecords(synod: Client, request: RecordQuery): Promise<ResultOf<'recordPlan'>> {
+  const { reads, sortedInMemory, advice } = await queryOf(
+    await synod.collection(request.collection),
+    request,
+  ).explain();
+  return {
+    reads: reads.map(({ index, ranges, filter }) => ({
+      index,
+      ranges: ranges.map(readable),
+      filter: filter && readable(filter),
+    })),
+    sortedInMemory: sortedInMemory.map(readable),
+    advice: advice && readable(rewordAdvice(advice, FORM_FIELDS)),
+  };
 }
 
 export async function readRecord(synod: Client, request: RequestOf<'record'>): Promise<ResultOf<'record'>> {
   const collection = await synod.collection(request.collection);
   const entry = await collection.getEntry(parseRecord(request.key));
   if (entry === undefined) return {};
-  const json = Buffer.from(stringifyRecord(entry.record));
-  const shown = shownValue(json, RECORD_SHOWN_BYTES);
-  const value = { ...shown, text: (shown.cut ? undefined : indentedJson(json)) ?? shown.text };
+  const json = stringifyRecord(entry.record);
+  const shown = shownValue(Buffer.from(json), RECORD_SHOWN_BYTES);
+  const whole = shown.cut ? undefined : editableJson(json);
   return {
-    record: { value, writtenMs: Number(entry.version >> LOGICAL_BITS), expiresAtMs: entry.expiresAt?.getTime() },
+    record: {
+      value: { ...shown, text: whole ?? shown.text },
+      draft: Buffer.byteLength(whole ?? '') <= DRAFT_BYTES_MAX ? whole : undefined,
+      version: String(entry.version),
+      writtenMs: Number(entry.version >> LOGICAL_BITS),
+      expiresAtMs: entry.expiresAt?.getTime(),
+    },
   };
 }
 
-function whereOf({ where }: RecordQuery): Fields {
-  return Object.fromEntries(where.map(([field, typed]) => [field, conditionOf(typed)]));
+/** Replaces a record through `update`, which keeps the deadline and refuses another key. */
+export async function saveRecord(synod: Client, request: RequestOf<'saveRecord'>): Promise<ResultOf<'saveRecord'>> {
+  const [key, record] = [parseRecord(request.key, 'the key'), parseRecord(request.text)];
+  const ifVersion = BigInt(request.version);
+  const collection = await synod.collection(request.collection);
+  try {
+    await collection.update(key, () => record, { ifVersion });
+    return { done: true };
+  } catch (error) {
+    // Both kinds also have other causes, such as a restore of the collection.
+    const mayHaveChanged = isKind(error, 'failed-precondition') || isKind(error, 'not-found');
+    if (mayHaveChanged && (await collection.getEntry(key))?.version !== ifVersion) return { done: false };
+    throw error;
+  }
+}
+
+function queryOf(collection: Collection, request: RecordQuery): Query<Fields> {
+  if ('where' in request) {
+    const where: Fields = Object.fromEntries(request.where.map(([field, typed]) => [field, conditionOf(typed)]));
+    return collection.find(request.index, where);
+  }
+  const { condition, sort, scan, index } = request;
+  return collection.find(parseOperators(condition.trim() || '{}') as RecordCondition<Fields>, {
+    sort: sort.trim() === '' ? undefined : parseSort(sort),
+    scan,
+    index: index || undefined,
+  });
 }
 
 function cellOf(value: unknown): Cell {
@@ -66,5 +129,9 @@ function oneLine(value: unknown): string {
 
 function shortened(text: string): string {
   const start = text.length > CELL_CHARACTERS ? `${text.slice(0, CELL_CHARACTERS).replace(/\p{Cs}$/u, '')}…` : text;
-  return shownValue(Buffer.from(start), Infinity).text;
+  return readable(start);
+}
+
+function readable(text: string): string {
+  return shownValue(Buffer.from(text), Infinity).text;
 }

@@ -1,0 +1,98 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { ChosenRecord as ShownRecord, Failure } from '../../src/api';
+import { useWords } from '../context';
+import { bytesText, timeText } from '../format';
+import { Loaded, Notice, Panel } from '../parts/panel';
+import { Value } from '../parts/table';
+import { call, useLive } from '../server';
+import { type ChosenRowProps, type Edit, Editor } from './chosen-row';
+
+/** Shows one record of a collection, and lets the visitor edit it. */
+export function ChosenRecord({
+  collection,
+  name: key,
+  closed,
+  writes,
+  written,
+}: ChosenRowProps & { collection: string }) {
+  const { collections: words, store, close, notDone } = useWords();
+  const live = useLive('record', { collection, key }, { version: writes });
+  const [edit, setEdit] = useState<Edit>();
+  const [problem, setProblem] = useState<Failure>();
+  const notice = useRef<HTMLDivElement>(null);
+  useEffect(() => void notice.current?.scrollIntoView({ block: 'nearest' }), [problem]);
+  const switchTo = (next: Edit | undefined): void => {
+    setProblem(undefined);
+    setEdit(next);
+  };
+  const save = async ({ version }: Edit, text: string): Promise<void> => {
+    const answer = await call('saveRecord', { collection, key, version, text });
+    if ('failure' in answer) setProblem(answer.failure);
+    else if (answer.result.done) switchTo(undefined);
+    else setProblem({ kind: 'conflict', message: '' });
+    written();
+  };
+  const sentences: Readonly<Record<string, string>> = {
+    conflict: words.changed,
+    'already-exists': words.duplicate,
+    unavailable: notDone,
+  };
+  const buttonOf = ({ draft, version }: ShownRecord) =>
+    draft === undefined ? (
+      <p class="hint">{words.tooLarge}</p>
+    ) : (
+      <p class="buttons">
+        <button onClick={() => switchTo({ text: draft, escaped: false, version })}>{store.edit}</button>
+      </p>
+    );
+  return (
+    <Panel name="value chosen-record" title={words.record} chosen={key} aside={<a href={closed}>{close}</a>}>
+      <Loaded live={live}>
+        {({ record }) =>
+          record === undefined ? (
+            <p class="empty">{words.noSuchRecord}</p>
+          ) : (
+            <>
+              <Facts record={record} />
+              {record.version !== edit?.version && <Value of={record.value} />}
+              {edit === undefined && buttonOf(record)}
+            </>
+          )
+        }
+      </Loaded>
+      {edit && (
+        <Editor
+          edit={edit}
+          hint={words.unchecked}
+          save={(text) => save(edit, text)}
+          cancel={() => switchTo(undefined)}
+        />
+      )}
+      {problem && (
+        <div ref={notice}>
+          <Notice failure={problem} sentence={sentences[problem.kind]} />
+        </div>
+      )}
+    </Panel>
+  );
+}
+
+function Facts({ record: { value, writtenMs, expiresAtMs, version } }: { record: ShownRecord }) {
+  const words = useWords().store;
+  const facts = [
+    [words.size, bytesText(value.bytes)],
+    [words.written, timeText(writtenMs)],
+    [words.expires, expiresAtMs === undefined ? words.never : timeText(expiresAtMs)],
+    [words.version, version],
+  ];
+  return (
+    <dl>
+      {facts.map(([name, text]) => (
+        <div>
+          <dt>{name}</dt>
+          <dd>{text}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
