@@ -6,8 +6,9 @@
 //   POST  /issues               {"title":"Slow","priority":"high","labels":["web"]}
 //   PATCH /issues/7             {"status":"closed"}
 //   POST  /close                {"label":"web"}
-//   GET   /issues?label=web     also status, assignee and after
+//   GET   /issues?label=web     also status, assignee, priority, text and after
 //   GET   /live?label=web       the same and the counts, as server-sent events
+//   GET   /totals?label=web     the matching issues of each assignee
 //   GET   /me
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -56,6 +57,8 @@ async function answer(request: IncomingMessage, signal: AbortSignal): Promise<ob
       return tracker.list(user, Filter.parse(body), after);
     case 'GET /live':
       return [tracker.follow(user, Filter.parse(body), { after, signal }), tracker.followCounts(user, signal)];
+    case 'GET /totals':
+      return { totals: await tracker.totals(user, Filter.parse(body)) };
     case 'GET /me':
       return user;
     default:

@@ -36,7 +36,8 @@ const open = (user: User, title: string, ...labels: string[]) => tracker.open(us
 const titles = ({ records }: RecordPage<Issue>) => records.map(({ title }) => title);
 
 void test('a start migrates and indexes the issues of the first version', async () => {
-  const found = model.issues.find('byLabel', { tenant: 'old', status: 'open', labels: 'web' });
+  const found = model.issues.find({ tenant: 'old', status: 'open', labels: 'web' });
+  assert.equal((await found.explain()).reads[0]?.index, 'byLabel');
   assert.deepEqual(await found.toArray(), [{ ...OLD, priority: 'high' }]);
 });
 
@@ -78,6 +79,22 @@ void test('pages, filters and counts follow each change', async () => {
   assert.equal(await tracker.closeAll(ada, 'web'), 3);
   assert.deepEqual(await tracker.counts(ada), { open: 19, closed: 3 });
   assert.deepEqual((await model.issues.check()).problems, []);
+});
+
+void test('filters combine, and totals count the matches of each assignee', async () => {
+  const ada = await signUp();
+  const first = await open(ada, 'Slow page', 'web');
+  const second = await open(ada, 'Ugly page', 'web');
+  await open(ada, 'Too slow', 'api');
+  await open(ada, 'Wrong link', 'web');
+  for (const number of [2, 3]) await tracker.change(ada, number, { assignee: ADA, priority: 'high' });
+  assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, label: 'web', assignee: ADA })), ['Ugly page']);
+  assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, text: 'SLOW' })), ['Too slow', 'Slow page']);
+  assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, text: 'slow', priority: 'low' })), ['Slow page']);
+  assert.deepEqual(await tracker.totals(ada, { ...OPEN, label: 'web' }), [
+    { assignee: null, count: 2, oldest: first.createdAt },
+    { assignee: ADA, count: 1, oldest: second.createdAt },
+  ]);
 });
 
 void test('a live page gains a new issue, and loses a closed one', async ({ signal }) => {

@@ -1,6 +1,6 @@
 // What the users of the tracker can do. A mail is enqueued in the transaction that it reports, so there is never one without the other.
 import { randomUUID } from 'node:crypto';
-import type { Query, Synod, Transaction } from 'synod';
+import { contains, type Query, type Synod, type Transaction } from 'synod';
 import * as z from 'zod';
 import { Email, Issue, type Model, Status, type User } from './model.js';
 
@@ -12,14 +12,25 @@ export const Change = Issue.pick({
   labels: true,
   assignee: true,
 }).exactPartial();
-export const Filter = z
-  .object({ status: Status.default('open'), label: z.string().optional(), assignee: Email.optional() })
-  .refine(({ label, assignee }) => label === undefined || assignee === undefined, 'filter by label or by assignee');
+export const Filter = z.object({
+  status: Status.default('open'),
+  label: z.string().optional(),
+  assignee: Email.optional(),
+  priority: Issue.shape.priority.optional(),
+  /** Part of the title, in any letter case. */
+  text: z.string().max(200).optional(),
+});
 export type Filter = z.infer<typeof Filter>;
 
 export interface Mail {
   readonly to: string;
   readonly text: string;
+}
+
+export interface Total {
+  readonly assignee: string | null;
+  readonly count: number;
+  readonly oldest: Date | null;
 }
 
 /** Request that the tracker refuses, with its HTTP status. */
@@ -32,7 +43,7 @@ export class Refusal extends Error {
   }
 }
 
-const NEWEST = { limit: 20, reverse: true };
+const PAGE_ISSUES = 20;
 /** A count reads the entries that it counts, so the page says "1000+" from here on. */
 const COUNT_MAX = 1_000;
 
@@ -94,12 +105,18 @@ export class Tracker {
   }
 
   list(user: User, filter: Filter, after?: string | null) {
-    return this.query(user, filter).page({ ...NEWEST, after });
+    return this.query(user, filter).page({ limit: PAGE_ISSUES, after });
   }
 
   /** Yields a page now, and again whenever any server has changed it. */
   follow(user: User, filter: Filter, options: { after?: string | null; signal: AbortSignal }) {
-    return this.query(user, filter).live({ ...NEWEST, ...options });
+    return this.query(user, filter).live({ limit: PAGE_ISSUES, ...options });
+  }
+
+  /** Returns each assignee's number of matching issues, and the time of the oldest. The storage nodes add them up. */
+  async totals(user: User, filter: Filter): Promise<Total[]> {
+    const groups = await this.query(user, filter).aggregate({ by: ['assignee'], min: ['createdAt'] });
+    return groups.map(({ group, count, min }) => ({ assignee: group.assignee, count, oldest: min.createdAt }));
   }
 
   /** Counts in one snapshot, so that an issue which is being closed counts once. */
@@ -107,7 +124,7 @@ export class Tracker {
     return this.synod.snapshot(
       async (now) => {
         const count = (status: Issue['status']) =>
-          this.model.issues.in(now).find('byStatus', { tenant, status }).count({ limit: COUNT_MAX });
+          this.model.issues.in(now).find({ tenant, status }).count({ limit: COUNT_MAX });
         const [open, closed] = await Promise.all([count('open'), count('closed')]);
         return { open, closed };
       },
@@ -121,11 +138,19 @@ export class Tracker {
       yield this.counts(user, timestamp);
   }
 
-  private query({ tenant }: User, { status, label, assignee }: Filter): Query<Issue> {
-    const { issues } = this.model;
-    if (label !== undefined) return issues.find('byLabel', { tenant, status, labels: label });
-    if (assignee !== undefined) return issues.find('byAssignee', { tenant, status, assignee });
-    return issues.find('byStatus', { tenant, status });
+  /** Combines the filters that are set. A condition refuses `undefined`, so the others are left out. */
+  private query({ tenant }: User, { status, label, assignee, priority, text }: Filter): Query<Issue> {
+    return this.model.issues.find(
+      {
+        tenant,
+        status,
+        ...(label !== undefined && { labels: label }),
+        ...(assignee !== undefined && { assignee }),
+        ...(priority !== undefined && { priority }),
+        ...(text !== undefined && { title: contains(text, { ignoreCase: true }) }),
+      },
+      { sort: { createdAt: 'desc' } },
+    );
   }
 
   private async addUser(tx: Transaction, tenant: string, email: string): Promise<User> {

@@ -363,7 +363,7 @@ describe('the examples', () => {
       '--test-reporter=tap',
       'examples/issue-tracker/tracker.test.js',
     ]);
-    expect(output).toMatch(/^# pass 7\n# fail 0$/m);
+    expect(output).toMatch(/^# pass 8\n# fail 0$/m);
   });
 
   whereInstalled('chromium', 'issue-tracker in a browser', () => {
@@ -389,6 +389,12 @@ describe('the examples', () => {
       await submit('Add', { Title: '<b>Slow', Labels: 'web bug' });
       await bob.page.getByText('#1 <b>Slow').waitFor();
       expect([ada.complaints, bob.complaints, await bob.inaccessible()]).toEqual([[], [], []]);
+      await submit('Show', { 'With label': 'web', Search: 'fast' });
+      await ada.page.getByText('#1 <b>Slow').waitFor({ state: 'detached' });
+      await submit('Show', { Search: 'SLOW' });
+      await ada.page.getByText('#1 <b>Slow').waitFor();
+      await ada.button('Totals').click();
+      await ada.page.getByText('unassigned: 1, the oldest').waitFor();
       await bob.button('Close #1').click();
       await ada.page.getByText('0 open, 1 closed').waitFor();
       await server.logged('mail to ada@example.org: "bob@example.org changed #1');
