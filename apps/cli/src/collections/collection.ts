@@ -1,3 +1,4 @@
+import type { DeclaredIndex } from '@synod/records';
 import type { Collection, CollectionInfo } from '@synod/sdk';
 import { Command } from 'commander';
 import { table } from '../format';
@@ -49,7 +50,7 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
     [{ name: 'key', fields: key, unique: true, state: 'ready' }, ...indexes].map((index) => [
       name,
       index.name,
-      index.fields.join(', '),
+      fieldsText(index),
       index.unique ? 'yes' : 'no',
       restoring ? 'restoring' : index.state,
     ]);
@@ -87,4 +88,9 @@ function withCollection(
   work: (collection: Collection) => Promise<void>,
 ): Promise<void> {
   return withClient(options, async (synod) => work(await synod.collection(name)));
+}
+
+function fieldsText({ fields, ignoreCase, where }: DeclaredIndex): string {
+  const names = fields.map((field) => (ignoreCase?.includes(field) === true ? `${field} in any case` : field));
+  return names.join(', ') + (where === undefined ? '' : ` where ${where}`);
 }

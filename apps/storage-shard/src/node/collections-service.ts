@@ -67,10 +67,12 @@ export function collectionsService(
           ([name, { key, indexes, restoring }]) => ({
             name,
             key: [...key],
-            indexes: indexes.map(({ name, fields, unique, state }) => ({
+            indexes: indexes.map(({ name, fields, unique, state, where = '', ignoreCase = [] }) => ({
               name,
               fields: [...fields],
               unique,
+              where,
+              ignoreCase: [...ignoreCase],
               ready: state === 'ready' && !restoring,
             })),
           }),

@@ -152,9 +152,10 @@ export class Execution {
   }
 
   private remedy(cost: 'filter' | 'sort'): string {
-    const advice =
-      adviceFor(this.scope.layout, this.plan, cost) ??
-      'the planner knows no index that would help, so narrow the condition';
+    const { index } = this.plan.query;
+    const lack =
+      index === undefined ? 'the planner knows no index that would help' : `the query names the index ${index} itself`;
+    const advice = adviceFor(this.scope.layout, this.plan, cost) ?? `${lack}, so narrow the condition`;
     return `${advice}, or pass { scan: true } to find`;
   }
 }
