@@ -16,6 +16,7 @@ const ITERATIONS: Record<string, Open> = {
   'a quiet kv.watch': ({ kv }, _, options) => kv.watch('k', { progress: true, ...options }),
   'collection.watch': (_, things, options) => things.watch({}, { snapshot: true, ...options }),
   'query.live': (_, things, options) => things.find('key').live(options),
+  'query.liveCount': (_, things, options) => things.find('key').liveCount(options),
   'query.entries': (_, things, options) => things.find('key').entries(options),
   'a query': (_, things) => things.find('key'),
 };

@@ -226,6 +226,13 @@ export interface UpdateManyOptions extends BulkOptions {
 export interface Query<T, Input = T, Whole = T> extends RecordQuery<T, CallOptions, Whole> {
   /** Yields a page at once, and again whenever it has changed. A slow reader skips to the newest. The signal ends the loop without an error. */
   live(options?: RecordPageOptions & CallOptions): AsyncIterable<RecordPage<T>>;
+  /**
+   * Yields the number of records at once, and again whenever it has changed. Stops counting at `limit`. Ends as `live` does.
+   * @example
+   * for await (const count of issues.find({ status: 'open' }).liveCount({ limit: 100, signal }))
+   *   console.log(count === 100 ? '99+' : count);
+   */
+  liveCount(options?: { readonly limit?: number | undefined } & CallOptions): AsyncIterable<number>;
   /** Updates the records that match at the start, and still match at their turn. Each batch is a transaction. */
   updateMany(
     change: Partial<Input> | ((record: Whole) => Input | undefined | Promise<Input | undefined>),

@@ -21,8 +21,9 @@ import type {
 } from '../api/collections';
 import type { CallOptions } from '../api/options';
 import { checkFunction } from '../arguments';
-import { livePages, watchRecords } from './changes';
+import { watchRecords } from './changes';
 import { type Context, hasKind, inSnapshot, warnOnce } from './context';
+import { liveCounts, livePages } from './live';
 import { begin, beginSteps, flagOf } from './options';
 import { ScopedQuery } from './query';
 import { ScopedRecords } from './records';
@@ -117,6 +118,10 @@ export class StoredCollection extends ScopedRecords implements Collection {
 class StoredQuery extends ScopedQuery implements Query<Fields> {
   live(options?: CallOptions): AsyncIterable<RecordPage<Fields>> {
     return livePages(this.context, this.query, options);
+  }
+
+  liveCount(options?: CallOptions): AsyncIterable<number> {
+    return liveCounts(this.context, this.query, options);
   }
 
   async updateMany(change: unknown, options?: BulkOptions): Promise<BulkProgress> {

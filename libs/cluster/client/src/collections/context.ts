@@ -4,6 +4,7 @@ import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
 import type { RecordSchema } from '../api/collections';
 import type { Calls } from '../calls';
 import type { OutsideWrites } from '../store/outside-writes';
+import type { Shares } from './live/shares';
 
 /** Parts of a client that its collections use. */
 export interface ClientParts {
@@ -11,6 +12,7 @@ export interface ClientParts {
   readonly calls: Calls;
   readonly outside: OutsideWrites;
   readonly waits: WaitPorts;
+  readonly shares: Shares;
   /** Number of rows that an iteration fetches at a time. */
   readonly pageRows: number;
   readonly warn: (text: string) => void;

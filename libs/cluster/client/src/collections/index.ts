@@ -1,6 +1,7 @@
 // Collections, from the application down:
 //   collection, records, query, changes   the public calls
 //   scope                                 runs a call by itself, or in a transaction
+//   live/                                 pages and counts that follow the changes
 //   upkeep/                               definitions, index builds and migrations
 //   writes/                               a record with its index entries
 //   schema/                               the schema's part in an update
@@ -19,11 +20,13 @@ import type { Collection, CollectionOptions, Collections } from '../api/collecti
 import { infoOf, StoredCollection } from './collection';
 import { type ClientParts, type Context, inSnapshot } from './context';
 import { declarationOf } from './declaration';
+import { Shares } from './live/shares';
 import { begin, flagOf } from './options';
 import { declare } from './upkeep/definitions';
 import { newestRow } from './writes/single-write';
 
-export function openCollections(parts: ClientParts): Collections {
+export function openCollections(client: Omit<ClientParts, 'shares'>): Collections {
+  const parts = { ...client, shares: new Shares() };
   const collection = async (name: string, declaration?: unknown, options?: CollectionOptions): Promise<Collection> => {
     const layout = new Layout(name);
     return declaration === undefined

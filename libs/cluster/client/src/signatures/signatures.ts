@@ -238,6 +238,7 @@ const queryReads = {
 const QUERY = surface<Query<unknown>>('query', {
   ...queryReads,
   live: sync(lenient('options')),
+  liveCount: sync(strict('options')),
   updateMany: strict('change options'),
   deleteMany: strict('options'),
 });

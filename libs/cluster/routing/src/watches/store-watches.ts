@@ -46,6 +46,8 @@ export interface OpenWatch {
   readonly batches: AsyncGenerator<WatchBatch, void>;
   /** Makes the watch read up to the present. With `progress`, it then yields a batch even if nothing has changed. */
   readonly askForProgress: () => void;
+  /** Returns the time since which the started watch waits for an answer of the cluster; Infinity if it awaits none. */
+  readonly waitingSinceUs: () => number;
 }
 
 interface Parts {
@@ -84,12 +86,18 @@ export class StoreWatches {
     const started = watch.start();
     const ready = started.then(() => undefined);
     ready.catch(() => undefined);
-    return { ready, batches: watch.batches(started), askForProgress: () => watch.wake(undefined) };
+    return {
+      ready,
+      batches: watch.batches(started),
+      askForProgress: () => watch.wake(undefined),
+      waitingSinceUs: () => watch.waitingSinceUs,
+    };
   }
 }
 
 /** One watch. It reads only when its caller asks for a batch, and between reads remembers no more than how far to read. */
 class Watch {
+  waitingSinceUs = Infinity;
   /** Highest timestamp that a notice has named. */
   private noticedTs = 0n;
   private wantsPresent = false;
@@ -235,9 +243,12 @@ class Watch {
     const { clock, log } = this.ports;
     const { timeoutUs, signal } = this.options;
     const call = timeoutUs === undefined ? { ...UNLIMITED, signal } : callWithin(clock, timeoutUs, signal);
+    this.waitingSinceUs = clock.monotonicUs();
     for (const backoff = new Backoff(this.parts.router.waits); ;) {
       try {
-        return await read(call);
+        const answer = await read(call);
+        this.waitingSinceUs = Infinity;
+        return answer;
       } catch (error) {
         if (!(error instanceof SynodError) || (error.kind !== 'unavailable' && error.kind !== 'overloaded'))
           throw error;

@@ -1,0 +1,115 @@
+// Live queries, from the application down:
+//   subscriber      one loop, with its own signal, time limit and pace
+//   shared-query    the result of all equal loops of a connection; `results` says what a change does to a page and to a count
+//   change-router   one watch for all queries below a key prefix; it parses a change once, and finds its queries in `lookup`
+// Invariant `live-results-are-snapshots`: each value is the query's result at one timestamp. The timestamps of a loop increase, and the
+// first is not before the loop's start.
+import { conditionText, type DeclaredIndex, type Fields, packed, type Query } from '@synod/records';
+import { onAbort } from '@synod/runtime';
+import type { RecordPage } from '../../api/collections';
+import type { CallOptions } from '../../api/options';
+import { checkInteger } from '../../arguments';
+import { endable, type Ending } from '../../iteration';
+import { prefixOf } from '../changes';
+import type { Context } from '../context';
+import { begin, PAGE_OPTIONS, pageRequestOf } from '../options';
+import { recordPageOf } from '../query';
+import { ChangeRouter } from './change-router';
+import { countQuestion, pageQuestion, type Question } from './results';
+import { SharedQuery } from './shared-query';
+import { Subscriber } from './subscriber';
+
+/** Arguments of one loop. */
+interface Loop<V, T> {
+  readonly query: Query;
+  readonly options: CallOptions;
+  readonly optionNames: readonly string[];
+  /** Checks the options. */
+  readonly ask: () => Question<V>;
+  /** Returns an object that the application may change. */
+  readonly copy: (value: V) => T;
+}
+
+/** Implements `Query.live`. */
+export function livePages(
+  context: Context,
+  query: Query,
+  options: CallOptions = {},
+): AsyncIterable<RecordPage<Fields>> {
+  return endable((ending) =>
+    follow(context, ending, {
+      query,
+      options,
+      optionNames: PAGE_OPTIONS,
+      ask: () => pageQuestion(pageRequestOf(options)),
+      copy: recordPageOf,
+    }),
+  );
+}
+
+/** Implements `Query.liveCount`. */
+export function liveCounts(
+  context: Context,
+  found: Query,
+  options: CallOptions & { readonly limit?: number | undefined } = {},
+): AsyncIterable<number> {
+  const query = { ...found, sort: [], select: undefined };
+  const ask = (): Question<number> => {
+    const limit = options.limit ?? Infinity;
+    if (limit !== Infinity) checkInteger(limit, 'limit', 1);
+    return countQuestion(limit);
+  };
+  return endable((ending) => follow(context, ending, { query, options, optionNames: ['limit'], ask, copy: Number }));
+}
+
+async function* follow<V, T>(context: Context, ending: Ending, loop: Loop<V, T>): AsyncGenerator<T, void> {
+  const { calls } = context;
+  calls.checkOpen();
+  if (ending.isLeft || (loop.options as CallOptions | null)?.signal?.aborted === true) return;
+  const { signal, timeoutUs } = ending.join(begin(context, loop.options, loop.optionNames));
+  const question = loop.ask();
+  for (let attempt = 1; ; attempt++) {
+    const user = new AbortController();
+    const subscriber = new Subscriber(context, share(context, loop.query, question, user), user.signal, timeoutUs);
+    // An abort releases everything, even if the application never asks for another value.
+    for (const end of [signal, calls.closed]) {
+      const cancel = onAbort(end, () => user.abort(end.reason));
+      onAbort(user.signal, cancel);
+    }
+    try {
+      for (;;) yield loop.copy(await subscriber.next());
+    } catch (error) {
+      if (signal.aborted || calls.closed.aborted) return;
+      // The shared read may have failed on a snapshot from before this loop, as when its index was not ready yet.
+      const mayBeOld = user.signal.aborted && subscriber.isCatchingUp && attempt === 1;
+      if (!mayBeOld) throw error;
+    } finally {
+      user.abort();
+    }
+  }
+}
+
+function share<V>(context: Context, query: Query, question: Question<V>, user: AbortController): SharedQuery<V> {
+  const { shares, declared } = context;
+  const index = query.named && declared.indexes.find(({ name }) => name === query.index);
+  const prefix = prefixOf(context, query.condition, exactKeyFields(context, query, index));
+  const { condition, sort, select, scan, named } = query;
+  const asked = [conditionText(condition), sort, select, scan, query.index, named && [...named.fields.keys()].sort()];
+  // Each read checks these parts of its handle's declaration.
+  const expected = [declared.key, index?.fields, index?.unique, index?.where, index?.ignoreCase];
+  return shares.use(`${question.name} ${JSON.stringify([packed(prefix), asked, expected])}`, user, (life) => {
+    const router = shares.use(`records ${packed(prefix)}`, life, (own) => new ChangeRouter(context, prefix, own));
+    return new SharedQuery(context, query, question, router, life);
+  });
+}
+
+/** Returns the leading key fields that can narrow the watch. The index of a query by name may match a value in any letter case. */
+function exactKeyFields(
+  { declared: { key } }: Context,
+  query: Query,
+  index: DeclaredIndex | undefined,
+): readonly string[] {
+  if (query.named === undefined || query.index === 'key') return key;
+  const at = key.findIndex((field) => index === undefined || index.ignoreCase?.includes(field) === true);
+  return at < 0 ? key : key.slice(0, at);
+}
