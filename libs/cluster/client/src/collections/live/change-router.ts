@@ -1,5 +1,4 @@
 import type { Change } from '@synod/messages';
-import { SnapshotView } from '@synod/routing';
 import { onAbort, UNLIMITED } from '@synod/runtime';
 import type { Context } from '../context';
 import { LastingWatch } from './lasting-watch';
@@ -76,13 +75,13 @@ export class ChangeRouter {
   }
 
   private async changed(changes: readonly Change[], beforeTs: bigint): Promise<void> {
-    const { layout, store } = this.context;
+    const { layout } = this.context;
     const transitions = changes.map((change) => transitionOf(layout, change));
     const lastTs = lastVersionOf(changes);
     // A count that is added after this check reads a snapshot that includes these changes.
     if (this.needingOldRecords.size > 0) {
-      const view = new SnapshotView(store.reader, beforeTs, () => ({ ...UNLIMITED, signal: this.life.signal }));
-      if (!(await addOldRecords(layout, view, transitions)))
+      const call = { ...UNLIMITED, signal: this.life.signal };
+      if (!(await addOldRecords(this.context, transitions, beforeTs, call)))
         for (const recipient of this.needingOldRecords) recipient.outdate(lastTs);
     }
     const bytes = transitions.reduce((sum, transition) => sum + transition.bytes, 0);

@@ -1,5 +1,7 @@
-import type { Change } from '@synod/messages';
-import { type Fields, type Layout, type Place, recordOf, type RowView } from '@synod/records';
+import { BATCH_OPERATIONS_MAX, type Change } from '@synod/messages';
+import { type Fields, type Layout, type Place, recordOf } from '@synod/records';
+import type { Call } from '@synod/runtime';
+import { type Context, hasKind } from '../context';
 
 /** Parsed change of one record. All live queries see the same objects, so no application may get them. */
 export interface Transition {
@@ -14,8 +16,9 @@ export interface Transition {
 }
 
 const OVERHEAD_BYTES = 256;
-/** Limits for the old records of one batch of a watch. A small batch of deletions can name many large records. */
-const OLD = { firstRows: 128, rowsMax: 2_000, bytesMax: 32 << 20 } as const;
+/** Limit for the old records of one batch of a watch. A small batch of deletions can name many large records. */
+const OLD_BYTES_MAX = 16 << 20;
+const READ_TIMEOUT_US = 30_000_000;
 
 export function transitionOf(layout: Layout, { key, value, version }: Change): Transition {
   const bytes = OVERHEAD_BYTES + key.length + (value?.length ?? 0);
@@ -24,13 +27,14 @@ export function transitionOf(layout: Layout, { key, value, version }: Change): T
 
 /**
  * Sets `before`, which a watch does not report.
- * @param view snapshot from just before the first transition
+ * @param beforeTs snapshot from just before the first transition
  * @returns false if the old records are too large to hold
  */
 export async function addOldRecords(
-  layout: Layout,
-  view: Pick<RowView, 'read'>,
+  { layout, store }: Context,
   transitions: readonly Transition[],
+  beforeTs: bigint,
+  call: Call,
 ): Promise<boolean> {
   const latest = new Map<Place, Transition>();
   const unknown: Transition[] = [];
@@ -41,16 +45,23 @@ export async function addOldRecords(
     latest.set(transition.place, transition);
   }
   let bytes = 0;
-  for (let count: number = OLD.firstRows; unknown.length > 0; count = Math.min(2 * count, OLD.rowsMax)) {
-    const part = unknown.splice(0, count);
-    const rows = await view.read(part.map(({ place }) => layout.keyAt(place)));
+  while (unknown.length > 0) {
+    const part = unknown.splice(0, BATCH_OPERATIONS_MAX);
+    const keys = part.map(({ place }) => layout.keyAt(place));
+    const rows = await store.reader
+      .read(keys, beforeTs, { call, timeoutUs: READ_TIMEOUT_US })
+      .catch((error: unknown) => {
+        // A shard refuses a read whose answer is too large.
+        if (!hasKind(error, 'invalid-argument')) throw error;
+      });
+    if (rows === undefined) return false;
     for (const [at, transition] of part.entries()) {
-      const row = rows[at];
-      if (row === undefined) continue;
-      bytes += row.value.length;
-      if (bytes > OLD.bytesMax) return false;
-      transition.before = recordOf(row);
-      transition.bytes += row.value.length;
+      const value = rows[at]?.value;
+      if (value === undefined) continue;
+      bytes += value.length;
+      if (bytes > OLD_BYTES_MAX) return false;
+      transition.before = recordOf({ key: keys[at] as Buffer, value });
+      transition.bytes += value.length;
     }
   }
   return true;
