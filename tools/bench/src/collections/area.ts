@@ -5,6 +5,7 @@ import { startMongo } from '../mongodb';
 import { Comparison } from '../store/comparison';
 import { fill, uniform } from '../store/keys';
 import { startSynod } from '../store/synod-cluster';
+import { liveQueryTables } from './live-queries';
 
 interface Issue {
   readonly _id: number;
@@ -73,7 +74,7 @@ export async function collectionsArea(say: (text: string) => void, only: RegExp,
         { ...ours, name: whole(deleted), operation: () => fullPage(ours.issues, EMPTIED_PROJECT) },
       ]);
     }
-    return comparison.toString();
+    return [comparison.toString(), ...(await liveQueryTables(cluster.synod, only))].join('\n\n');
   } finally {
     await Promise.all([cluster.remove(), mongo?.remove()]);
   }
