@@ -11,6 +11,7 @@ import { SimulatedCluster } from '../simulated-cluster';
 import { CounterUsers } from './counter-users';
 import { ItemUsers } from './item-users';
 import { JobWriters } from './job-writers';
+import { LiveViewers } from './live-viewers';
 
 /** Length of the phase in which applications work and faults are injected. */
 const WORK_US = 10_000_000;
@@ -45,6 +46,7 @@ class CollectionsArea {
   private readonly nemesis: Nemesis;
   private readonly machines: readonly SimNode<Application>[];
   private readonly users: ItemUsers | CounterUsers;
+  private readonly viewers: LiveViewers | undefined;
   private readonly run: SeedRun<Application>;
 
   constructor(options: SeedOptions, work: 'items' | 'counters') {
@@ -73,6 +75,7 @@ class CollectionsArea {
       ),
     );
     this.users = new (work === 'items' ? ItemUsers : CounterUsers)(world, () => this.apps());
+    if (this.users instanceof ItemUsers) this.viewers = new LiveViewers(world, () => this.apps(), this.users.replay);
     this.run = new SeedRun({
       world,
       nemesis: this.nemesis,
@@ -80,6 +83,7 @@ class CollectionsArea {
       workloads: [
         this.users,
         ...(work === 'items' ? [new FilterUsers(world, () => this.apps()), new JobWriters(world)] : []),
+        ...(this.viewers ? [this.viewers] : []),
         ...splitsOf(this.cluster, options.splits),
       ],
       thinkUsMax: 250_000,
@@ -108,6 +112,8 @@ class CollectionsArea {
     await run.finish(apps[0]);
     await run.until('live-pages-catch-up', () => this.users.hasCaughtUp);
     run.checkHistories();
+    await run.until('live-results-catch-up', () => this.viewers?.hasCaughtUp ?? true);
+    this.viewers?.check();
     await run.finished('no-handle-left', async () => void (await Promise.all(apps.map((app) => app.reconnect()))));
     run.checkFloor();
   }

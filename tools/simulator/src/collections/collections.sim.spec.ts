@@ -424,7 +424,7 @@ describe('changes', () => {
       requests.length = 0;
       await things.delete(await things.insert({ id: 9, n: 9 }));
       await sleep(500);
-      expect(requests).not.toContain('list');
+      expect(requests).not.toContain('query');
       for (const write of [
         () => things.update({ id: 1 }, { note: '!' }),
         () => things.delete({ id: 2 }),

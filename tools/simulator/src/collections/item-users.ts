@@ -20,7 +20,7 @@ const LIVE_LIMIT = 4;
 export class ItemUsers implements Workload<Application> {
   readonly name = 'items';
   readonly clients = 11;
-  private readonly replay: Replay;
+  readonly replay: Replay;
   private readonly handles = new Map<Application, Items>();
   private readonly outcomes = new Map<string, 'yes' | 'no' | 'unknown'>();
   /** Results of queries for the items with a tag from `b` on. */

@@ -37,6 +37,12 @@ export class Replay {
     return this.states.findLast((state) => state.ts <= ts)?.items ?? [];
   }
 
+  /** Returns the state at `fromTs`, and each later one up to `toTs`. */
+  statesBetween(fromTs: bigint, toTs?: bigint): (readonly Item[])[] {
+    const later = this.states.filter(({ ts }) => ts > fromTs && ts <= (toTs ?? ts));
+    return [this.itemsAt(fromTs), ...later.map(({ items }) => items)];
+  }
+
   private write({ keyBytes, bytes }: KeyChange): void {
     const [key, value] = [Buffer.from(keyBytes), bytes && Buffer.from(bytes)];
     const place = this.layout.placeOf(key);

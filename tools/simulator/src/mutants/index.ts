@@ -12,6 +12,7 @@ import { HEALING_MUTANTS } from './healing';
 import { IDLE_MUTANTS } from './idle';
 import { JOBS_MUTANTS } from './jobs';
 import { JOINT_MUTANTS } from './joint';
+import { LIVE_QUERY_MUTANTS } from './live-queries';
 import type { Mutant } from './mutant';
 import { OVERLOAD_MUTANTS } from './overload';
 import { QUEUE_MUTANTS } from './queues';
@@ -49,6 +50,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COLLECTION_MUTANTS,
   ...QUERY_MUTANTS,
   ...INCREMENT_MUTANTS,
+  ...LIVE_QUERY_MUTANTS,
 ];
 
 /** Mutant of each area that many seeds catch. The gate plants these, to show that the area's checks are alive. */
