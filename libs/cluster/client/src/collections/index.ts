@@ -5,7 +5,7 @@
 //   upkeep/                               definitions, index builds and migrations
 //   writes/                               a record with its index entries
 //   schema/                               the schema's part in an update
-// @synod/records has the stored formats, reads the pages and plans the writes.
+// @synod/records has the stored formats, plans and runs the queries, and plans the writes.
 import { ORDERED_PREFIX } from '@synod/messages';
 import {
   checkSameKey,
