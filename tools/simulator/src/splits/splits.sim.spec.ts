@@ -98,8 +98,11 @@ it(
       expect(pages.flat()).toEqual(reverse ? range(30).reverse() : range(30));
     }
     process.requests.length = 0;
+    const hosts = process.cluster.storage.flatMap(({ host }) => [...(host?.replicas.hosts.values() ?? [])]);
+    const reads = hosts.map((host) => jest.spyOn(host.reads, 'range'));
     await things.find('key').page({ limit: 3, reverse: true });
-    expect(process.requests.filter((kind) => kind === 'list')).toHaveLength(2);
+    expect(process.requests.filter((kind) => kind === 'query')).toHaveLength(1);
+    expect(reads.flatMap(({ mock }) => mock.calls)).toHaveLength(2);
   }),
 );
 
