@@ -3,6 +3,7 @@ import type { MergingCursor } from './merging-cursor';
 import { OlderRecords } from './older-records';
 import { Pacer } from './pacer';
 import { HEADER_BYTES, isRemoval, NONE, recordEnd, valueStart } from './record';
+import { ResidentData } from './resident-data';
 import type { Run } from './run';
 import type { TableSizes } from './sizes';
 import type { Table } from './table';
@@ -128,7 +129,9 @@ export class RunWriter {
     this.writtenBytes += image.data.length;
     // A merge of a range commits late, and must not keep all its tables in memory until then.
     const resident =
-      2 * this.writtenBytes <= this.context.sizes.residentBytes || this.tables.length === 0 ? image.data : undefined;
+      2 * this.writtenBytes <= this.context.sizes.residentBytes || this.tables.length === 0
+        ? new ResidentData(image.data, image.hashes)
+        : undefined;
     this.writing = folder.write(image, resident).then((table) => void this.tables.push(table));
     // The next wait for the disk reports a failure.
     this.writing.catch(() => undefined);

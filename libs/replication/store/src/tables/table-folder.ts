@@ -3,6 +3,7 @@ import { BlockCache } from './block-cache';
 import { type Faults, isMissing } from './faults';
 import { decodeManifest, encodeManifest, MANIFEST, type RunEntry } from './manifest';
 import type { Prefetcher } from './prefetcher';
+import type { ResidentData } from './resident-data';
 import { ALL_KEYS, type Bounds } from './record';
 import { Run } from './run';
 import type { TableSizes } from './sizes';
@@ -137,7 +138,7 @@ export class TableFolder {
    * Writes and syncs a new table. The table joins the store with a `commit`.
    * @param resident see `Table.resident`
    */
-  async write({ data, summary, seal }: TableImage, resident: Buffer | undefined): Promise<Table> {
+  async write({ data, summary, seal }: TableImage, resident: ResidentData | undefined): Promise<Table> {
     const entry = { ...seal, number: ++this.lastNumber };
     const path = this.pathOf(tableName(entry.number));
     const file = await this.disk.open(path, { create: true });

@@ -62,6 +62,8 @@ export interface TableImage {
   readonly data: Buffer;
   readonly summary: Buffer;
   readonly seal: Seal;
+  /** Hashes of the keys, in their order. */
+  readonly hashes: readonly number[];
 }
 
 /** Builds one table in memory, from records in ascending order. */
@@ -127,7 +129,12 @@ export class TableBuilder {
       .blob(this.indexOf(data))
       .blob(encodeShadows(this.marks.map(({ at, bytes }): ShadowMark => ({ key: keyView(data, at), bytes }))))
       .finish();
-    return { data, summary, seal: { dataBytes: data.length, summaryBytes: summary.length, checksum: crc32(summary) } };
+    return {
+      data,
+      summary,
+      hashes: this.hashes,
+      seal: { dataBytes: data.length, summaryBytes: summary.length, checksum: crc32(summary) },
+    };
   }
 
   private markShadow(bytes: number): void {

@@ -9,11 +9,13 @@ import {
   copyValue,
   countBelow,
   keyView,
+  NONE,
   recordOffsets,
   seekInBlock,
   type Span,
   valueStart,
 } from './record';
+import type { ResidentData } from './resident-data';
 import { areShadows, encodeShadows, Shadows } from './shadows';
 import { decodeSummary, INDEX_VALUE, type Seal, type Summary } from './table-format';
 
@@ -73,7 +75,7 @@ export class Table {
   /** Offset of the last record in the index, which has the table's last key. */
   readonly lastEntry: number;
   /** Blocks of a table that this process has written, while they stay in memory. They never were on the disk, so they need no check. */
-  resident: Buffer | undefined;
+  resident: ResidentData | undefined;
   /** Offset of each block's record in the index. */
   private readonly entries: Int32Array;
   /** Flag for each block whose record lengths are checked. On later reads, the checksum proves that they are the same. */
@@ -121,6 +123,10 @@ export class Table {
    * through the table, the blocks ahead are fetched together.
    */
   get(key: Uint8Array, hash: number, reader?: symbol): Buffer | null | undefined {
+    const { resident } = this;
+    const found = resident?.find(key, hash);
+    if (resident !== undefined && found !== undefined)
+      return found === NONE ? undefined : copyValue(resident.bytes, found);
     const block = this.blockWith(key, hash);
     if (block === undefined) return undefined;
     const bytes = this.readBlock(block, reader);
@@ -176,7 +182,8 @@ export class Table {
    * @throws {SynodError} `corrupt` if a block is damaged; `unavailable` if the disk fails
    */
   read(blocks: Blocks, room?: Buffer): Buffer {
-    if (this.resident !== undefined) return this.resident.subarray(this.startOf(blocks.low), this.startOf(blocks.high));
+    if (this.resident !== undefined)
+      return this.resident.bytes.subarray(this.startOf(blocks.low), this.startOf(blocks.high));
     const size = this.bytesOf(blocks);
     const target = room !== undefined && size <= room.length ? room.subarray(0, size) : Buffer.allocUnsafe(size);
     let filled: number;
