@@ -25,8 +25,8 @@ export interface KeyRange extends ForwardRange {
 
 /** Entries whose values record a deletion at or before some time. */
 export interface Deletions {
-  /** Returns the time of the deletion that a value records, if any. Must be pure, and the same function object in all reads. */
-  readonly timeOf: (value: Buffer) => bigint | undefined;
+  /** Returns the time of the deletion that the value at `start` records, if any. Must be pure, and the same function in all reads. */
+  readonly timeOf: (bytes: Buffer, start: number, end: number) => bigint | undefined;
   readonly through: bigint;
 }
 

@@ -2,6 +2,7 @@ import {
   checkTimestamp,
   definitionKeyOf,
   isJobRowKey,
+  isOrderedKey,
   type Row,
   type ListRequest,
   type ShardLead,
@@ -58,7 +59,8 @@ export async function listAtNode(
   const { entries, resume } = await readPage(reads, { start, end, reverse }, work, ([first, ...others]) =>
     first.pageWith(others, { start, end, timestamp: readTs, limit, reverse, keysOnly }),
   );
-  const rows = isJobRowKey(start) ? entries : entries.filter(({ key }) => !isJobRowKey(key));
+  const showsAll = isJobRowKey(start) || (isOrderedKey(start) && isOrderedKey(request.end));
+  const rows = showsAll ? entries : entries.filter(({ key }) => !isJobRowKey(key));
   const linked = request.withLinked && (await readLinked(hosts.get(shard), request, rows, work, leads));
   return { kind: 'listed', rows, linked, resume, skippedShards: otherShards.filter((each) => !reads.has(each)), leads };
 }

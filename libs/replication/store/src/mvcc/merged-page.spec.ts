@@ -1,8 +1,13 @@
-import type { Entry, KeyRange, PointStore } from '@synod/runtime';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Entry, type KeyRange, openDisk, type PointStore, systemTimers } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import fc from 'fast-check';
+import { DEFAULT_SIZES } from '../tables/sizes';
+import { TableStore } from '../tables/table-store';
 import { mergedPage, type MergedPageOptions } from './merged-page';
-import { Versions } from './versions';
+import { type ScanPage, Versions } from './versions';
 
 const SOURCES = [1, 2, 3].map((prefix) => new Versions(Buffer.of(prefix)));
 const ALL: MergedPageOptions = {
@@ -102,5 +107,36 @@ it.each([false, true])(
     expect(counts).toEqual({ rows: 23, gets: 20 });
     await mergedPage(store, SOURCES, { ...ALL, reverse, keysOnly: true });
     expect(counts).toEqual({ rows: 46, gets: 20 });
+  },
+);
+
+it.each([0, 1 << 20])(
+  'pages of tables equal those of a model, also after later writes and merges (resident: %d)',
+  async (residentBytes) => {
+    const root = mkdtempSync(join(tmpdir(), 'synod-pages-'));
+    const sizes = { ...DEFAULT_SIZES, blockBytes: 512, tableBytes: 4_096, stepBytes: 4_096, residentBytes };
+    const tables = await TableStore.open({ disk: openDisk(root), timers: systemTimers, folder: 't', sizes });
+    const [actual, expected]: [ScanPage[], ScanPage[]] = [[], []];
+    try {
+      for (const [store, pages] of [
+        [tables, actual],
+        [new MemoryStore(), expected],
+      ] as const)
+        for (let time = 1; time <= 3_000; time++) {
+          const key = (time * 37) % 701;
+          const value = time % 5 === 0 ? undefined : Buffer.alloc(time % 13 === 0 ? 600 : time % 20, time);
+          const deadline = value !== undefined && time % 7 === 0 ? 9_999n : undefined;
+          store.transaction((to) => SOURCES[key % 3]?.put(to, keyOf(key), BigInt(time), value, deadline));
+          if (time % 11 === 0) store.transaction((to) => to.remove((SOURCES[key % 3] as Versions).rowOf(keyOf(key))));
+          if (time % 400 === 0) await store.flush();
+          if (time % 75 !== 0) continue;
+          const range = { start: keyOf(key >> 1), end: keyOf(key), reverse: time % 2 === 0 };
+          pages.push(await mergedPage(store, SOURCES, { ...ALL, ...range, timestamp: BigInt(time - 50), limit: 150 }));
+        }
+    } finally {
+      await tables.close();
+      rmSync(root, { recursive: true });
+    }
+    expect(actual).toEqual(expected);
   },
 );

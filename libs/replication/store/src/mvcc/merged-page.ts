@@ -1,4 +1,5 @@
-import { compareBytes, type Entry, type PointReader, type PointStore, withSnapshot } from '@synod/runtime';
+import { compareBytes, type PointReader, type PointStore, withSnapshot } from '@synod/runtime';
+import { cursorOver, type EntryCursor } from '../tables/entry-cursor';
 import { HISTORY_VISITS, type PageOptions, type ScanEntry, type ScanPage, type Versions, VISITS_MAX } from './versions';
 
 export interface MergedPageOptions extends PageOptions {
@@ -11,9 +12,8 @@ export interface MergedPageOptions extends PageOptions {
 /** Next row of one source. */
 interface Head {
   readonly versions: Versions;
-  readonly rows: AsyncIterator<Entry> | Iterator<Entry>;
-  readonly row: Buffer;
-  readonly key: Buffer;
+  readonly rows: EntryCursor;
+  key: Buffer;
 }
 
 const EMPTY = Buffer.alloc(0);
@@ -22,6 +22,7 @@ const NO_VALUES: PointReader = { get: () => EMPTY };
 /**
  * Returns one page of the keys that had a value at `timestamp` in any of the sources, in order. Reads the rows that it returns, the
  * deletions between them that no earlier read has passed, and one more row of each source. Writes after this call do not change the page.
+ * Its keys and values share memory with the store, so the caller must not change them, nor keep them after its request.
  * @param sources versions in `store` that have no key in common
  * @returns a page whose `resume` is the first key of the next page, in either direction
  */
@@ -34,24 +35,23 @@ export function mergedPage(
   const direction = reverse ? -1 : 1;
   /** Heads of the sources that have rows left. The next key stands last. */
   const heads: Head[] = [];
-  const place = (versions: Versions, rows: Head['rows'], next: IteratorResult<Entry>): void => {
-    if (next.done === true) return;
-    const key = versions.keyOf(next.value);
+  const place = (head: Head): void => {
+    const key = (head.key = head.versions.keyAt(head.rows));
     let at = heads.length;
     for (; at > 0 && direction * compareBytes((heads[at - 1] as Head).key, key) < 0; at--)
       heads[at] = heads[at - 1] as Head;
-    heads[at] = { versions, rows, row: next.value.value, key };
+    heads[at] = head;
   };
   return withSnapshot(store, async (snapshot) => {
     for (const versions of sources) {
-      const rows = iteratorOf(versions.newestRows(snapshot, options));
-      place(versions, rows, await rows.next());
+      const rows = cursorOver(versions.newestRows(snapshot, options));
+      if (await rows.next()) place({ versions, rows, key: EMPTY });
     }
     const entries: ScanEntry[] = [];
     let [bytes, visits] = [0, 0];
     const endAt = (head: Head): ScanPage => {
       // The store remembers the deleted keys that a read has passed once the read ends.
-      for (const { rows } of [head, ...heads]) void rows.return?.();
+      for (const { rows } of [head, ...heads]) rows.end();
       return { entries, resume: head.key };
     };
     for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
@@ -68,13 +68,9 @@ export function mergedPage(
         entries.push({ key, value, version: found.version, deadline: found.deadline });
         bytes += key.length + value.length;
       }
-      place(versions, rows, await rows.next());
+      const moved = rows.next();
+      if (moved === true || (await moved)) place(head);
     }
     return { entries, resume: undefined };
   });
-}
-
-/** Prefers the asynchronous iterator, which lets other work run during a long read. */
-function iteratorOf(rows: AsyncIterable<Entry> | Iterable<Entry>): Head['rows'] {
-  return Symbol.asyncIterator in rows ? rows[Symbol.asyncIterator]() : rows[Symbol.iterator]();
 }

@@ -22,7 +22,12 @@ export interface VersionRow {
  * Sources: Chang et al., "Bigtable", OSDI 2006, §2 (history); Lu et al., "WiscKey", FAST 2016, §3.2 (separate values).
  */
 export class VersionKeys {
-  constructor(private readonly prefix: Uint8Array) {}
+  /** Offset of the client's key in a store key of the table `newest`. */
+  readonly keyOffset: number;
+
+  constructor(private readonly prefix: Uint8Array) {
+    this.keyOffset = prefix.length + 1;
+  }
 
   newest(key: Uint8Array): ByteWriter {
     return this.start(TABLE.newest).raw(key);
@@ -38,7 +43,7 @@ export class VersionKeys {
 
   /** Returns the client's key for a row of the table `newest`. */
   keyOfNewest(stored: Buffer): Buffer {
-    return stored.subarray(this.prefix.length + 1);
+    return stored.subarray(this.keyOffset);
   }
 
   /** Returns the client's key for a row of the table `history`. */

@@ -10,6 +10,7 @@ import {
   SynodError,
   withSnapshot,
 } from '@synod/runtime';
+import type { EntryCursor } from '../tables/entry-cursor';
 import { HEADER_BYTES as RECORD_HEADER_BYTES } from '../tables/record';
 import { bisect, joinPieces, type Piece, totalBytes } from './pieces';
 import { VersionKeys, type VersionRow } from './version-keys';
@@ -105,6 +106,7 @@ const TAG = { deleted: 0, inline: 1, separate: 2 } as const;
 const HAS_DEADLINE = 0x80;
 const TIMESTAMP_BYTES = 8;
 const HEADER_BYTES = TIMESTAMP_BYTES + 1;
+const timestampBits = new DataView(new ArrayBuffer(TIMESTAMP_BYTES));
 /**
  * Maximum size of a value that is stored inline, in the version's row. An inline value must be copied when its key is overwritten. A
  * separately stored value costs one more row and one more read.
@@ -266,8 +268,8 @@ export class Versions {
   }
 
   /**
-   * Returns the rows of the newest versions in a range, in order. `keyOf` and `versionAt` read such an entry. Keys that were deleted at or
-   * before `timestamp` may be missing.
+   * Returns the rows of the newest versions in a range, in order.
+   * Keys that were deleted at or before `timestamp` may be missing.
    */
   newestRows(
     snapshot: PointSnapshot,
@@ -286,19 +288,26 @@ export class Versions {
     return this.keys.keyOfNewest(newest.key);
   }
 
+  /** Returns the key at a cursor over `newestRows`. */
+  keyAt(rows: EntryCursor): Buffer {
+    return rows.keyFrom(this.keys.keyOffset);
+  }
+
   /**
-   * Returns the version that a key had at `timestamp`, given its newest row. Returns a promise only if the key has changed since.
+   * Returns the version that a key had at `timestamp`, given a cursor at its newest row. Returns a promise only if the key has changed since.
    * @param values source of the values that are stored apart from their rows
    */
   versionAt(
     snapshot: PointSnapshot,
     values: PointReader,
-    { key, row }: { readonly key: Buffer; readonly row: Buffer },
+    { key, rows }: { readonly key: Buffer; readonly rows: EntryCursor },
     timestamp: bigint,
   ): Version | Promise<Version | undefined> {
-    const version = row.readBigInt64BE();
-    if (version <= timestamp) return this.decode(values, key, row, version);
-    return this.readHistory(snapshot, key, timestamp, values);
+    const { bytes, valueStart: start, valueEnd: end } = rows;
+    const version = timestampIn(bytes, start, end);
+    if (version > timestamp) return this.readHistory(snapshot, key, timestamp, values);
+    if (bytes[start + TIMESTAMP_BYTES] !== TAG.inline) return this.decode(values, key, rows.valueFrom(0), version);
+    return { value: rows.valueFrom(HEADER_BYTES), version, deadline: undefined };
   }
 
   /**
@@ -497,7 +506,12 @@ export class Versions {
     return undefined;
   }
 
-  private decode(reader: PointReader, key: Uint8Array, row: Buffer, version = row.readBigInt64BE()): Version {
+  private decode(
+    reader: PointReader,
+    key: Uint8Array,
+    row: Buffer,
+    version = timestampIn(row, 0, row.length),
+  ): Version {
     const deadline = deadlineOf(row);
     const end = deadline === undefined ? row.length : row.length - TIMESTAMP_BYTES;
     if (tagOf(row) === TAG.inline) return { value: row.subarray(HEADER_BYTES, end), version, deadline };
@@ -508,8 +522,16 @@ export class Versions {
   }
 }
 
-function deletionTime(row: Buffer): bigint | undefined {
-  return row[TIMESTAMP_BYTES] === TAG.deleted ? row.readBigInt64BE() : undefined;
+/** Returns the timestamp of the row from `start` to `end`. `readBigInt64BE` would allocate four bigints. */
+function timestampIn(bytes: Buffer, start: number, end: number): bigint {
+  if (end - start < HEADER_BYTES) throw new RangeError('the row of a version is cut off');
+  for (let at = 0; at < TIMESTAMP_BYTES; at++) timestampBits.setUint8(at, bytes[start + at] as number);
+  return timestampBits.getBigInt64(0);
+}
+
+function deletionTime(bytes: Buffer, start: number, end: number): bigint | undefined {
+  const isDeletion = end - start >= HEADER_BYTES && bytes[start + TIMESTAMP_BYTES] === TAG.deleted;
+  return isDeletion ? timestampIn(bytes, start, end) : undefined;
 }
 
 function tagOf(row: Buffer): number {

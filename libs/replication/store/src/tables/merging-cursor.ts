@@ -20,10 +20,13 @@ export class MergingCursor implements Cursor {
    */
   private readonly queue: Source[] = [];
   private readonly direction: number;
+  /** Length of the prefix that all keys of the span have. */
+  private readonly shared: number;
 
   /** @param cursors cursors over `span`, newest first */
   constructor(cursors: readonly Cursor[], span: Span) {
     this.direction = span.reverse === true ? -1 : 1;
+    this.shared = sharedLength(span);
     cursors.forEach((cursor, age) => this.enqueue({ cursor, age }));
     this.show();
   }
@@ -50,7 +53,8 @@ export class MergingCursor implements Cursor {
     for (; place > 0 && source.cursor.at !== NONE; place--) {
       const other = queue[place - 1] as Source;
       const order =
-        direction * compareRecords(source.cursor.bytes, source.cursor.at, other.cursor.bytes, other.cursor.at);
+        direction *
+        compareRecords(source.cursor.bytes, source.cursor.at, other.cursor.bytes, other.cursor.at, this.shared);
       if (order < 0) break;
       if (order > 0) continue;
       // The newer record keeps the place. The older source skips its record, and looks for a later place.
@@ -76,4 +80,10 @@ export class MergingCursor implements Cursor {
     this.bytes = cursor.bytes;
     this.at = cursor.at;
   }
+}
+
+function sharedLength({ start, end }: Span): number {
+  let length = 0;
+  while (length < start.length && start[length] === end?.[length]) length++;
+  return length;
 }

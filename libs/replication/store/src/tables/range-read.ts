@@ -1,13 +1,31 @@
 import { compareBytes, type Entry, type KeyRange, successor } from '@synod/runtime';
+import type { EntryCursor } from './entry-cursor';
 import type { Gaps } from './gaps';
 import type { MergingCursor } from './merging-cursor';
 import type { Pacer } from './pacer';
-import { type Bounds, copyKey, copyValue, keyView, NONE, type Span } from './record';
+import {
+  type Bounds,
+  copyKey,
+  copyOf,
+  HEADER_BYTES,
+  isRemoval,
+  keyView,
+  NONE,
+  recordEnd,
+  type Span,
+  valueStart,
+} from './record';
 import type { View } from './view';
 
 /** Number of deleted keys after which a long streak is recorded, so that other reads profit before this one ends. */
 const STREAK_KEYS_MAX = 8_192;
 const NO_BYTES = Buffer.alloc(0);
+/** Constructor that `subarray` calls. */
+const BufferView = Reflect.get(Buffer, Symbol.species) as new (
+  buffer: ArrayBufferLike,
+  offset: number,
+  length: number,
+) => Buffer;
 
 /** Parts of the store that a range read uses. */
 export interface ReadContext {
@@ -39,7 +57,7 @@ export class RangeRead implements Iterable<Entry>, AsyncIterable<Entry> {
   [Symbol.iterator](): Iterator<Entry> {
     const walk = new Walk(this.range, this.held, this.context);
     const next = (): IteratorResult<Entry> => {
-      while (walk.step()) if (walk.entry !== undefined) return { done: false, value: walk.entry };
+      while (walk.step()) if (walk.isAtEntry) return { done: false, value: walk.entry() };
       return walk.end();
     };
     return { next, return: () => walk.end() };
@@ -48,15 +66,15 @@ export class RangeRead implements Iterable<Entry>, AsyncIterable<Entry> {
   // An async generator would cost several promises for each entry.
   [Symbol.asyncIterator](): AsyncIterator<Entry> {
     const walk = new Walk(this.range, this.held, this.context);
-    const { pacer } = this.context;
     const next = async (): Promise<IteratorResult<Entry>> => {
-      while (walk.step()) {
-        if (pacer.count(walk.stepBytes)) await pacer.pause();
-        if (walk.entry !== undefined) return { done: false, value: walk.entry };
-      }
-      return walk.end();
+      const moved = walk.next();
+      return moved === true || (await moved) ? { done: false, value: walk.entry() } : walk.end();
     };
     return { next, return: () => Promise.resolve(walk.end()) };
+  }
+
+  cursor(): EntryCursor {
+    return new Walk(this.range, this.held, this.context);
   }
 }
 
@@ -76,18 +94,22 @@ interface Streak {
 }
 
 /** One pass over a range. It jumps over the known gaps, and reports the new ones. */
-class Walk {
-  /** Entry of the latest step; undefined for a tombstone. */
-  entry: Entry | undefined;
+class Walk implements EntryCursor {
+  /** Whether the latest step has found an entry, and no tombstone. */
+  isAtEntry = false;
+  valueStart = 0;
+  valueEnd = 0;
   /** Size of the records that the latest step has read. */
-  stepBytes = 0;
+  private stepBytes = 0;
   private view!: View;
   private cursor: MergingCursor | undefined;
   /** Bound at which the cursor began. */
   private origin: Uint8Array;
   /** Latest record that the cursor has shown. */
-  private bytes: Buffer = NO_BYTES;
+  bytes: Buffer = NO_BYTES;
   private at = NONE;
+  /** Location of the latest `bytes` of which a view was made. Asking a buffer for it costs as much as the view. */
+  private memory: { readonly bytes: Buffer; readonly buffer: ArrayBufferLike; readonly offset: number } | undefined;
   private streak: Streak | undefined;
   private entryCount = 0;
   private tombstoneCount = 0;
@@ -101,15 +123,39 @@ class Walk {
     this.origin = range.reverse ? range.end : range.start;
   }
 
+  entry(): Entry {
+    return { key: copyKey(this.bytes, this.at), value: copyOf(this.bytes, this.valueStart, this.valueEnd) };
+  }
+
+  keyFrom(offset: number): Buffer {
+    return this.viewOf(this.at + HEADER_BYTES + offset, this.valueStart);
+  }
+
+  valueFrom(offset: number): Buffer {
+    return this.viewOf(this.valueStart + offset, this.valueEnd);
+  }
+
+  next(): boolean | Promise<boolean> {
+    const { pacer } = this.context;
+    while (this.step()) {
+      if (pacer.count(this.stepBytes)) return pacer.pause().then(() => this.isAtEntry || this.next());
+      if (this.isAtEntry) return true;
+    }
+    this.end();
+    return false;
+  }
+
   /** Moves to the next key. Returns false at the end. */
   step(): boolean {
     if (this.hasEnded || this.entryCount >= this.range.limit) return false;
     const cursor = this.advance();
     const { bytes, at } = cursor;
     if (at === NONE) return false;
-    const value = copyValue(bytes, at);
+    this.isAtEntry = !isRemoval(bytes, at);
+    this.valueStart = valueStart(bytes, at);
+    this.valueEnd = recordEnd(bytes, at);
     const { omit } = this.range;
-    const deletedAt = value === null ? 0n : omit?.timeOf(value);
+    const deletedAt = this.isAtEntry ? omit?.timeOf(bytes, this.valueStart, this.valueEnd) : 0n;
     if (deletedAt === undefined || deletedAt > (omit?.through ?? 0n)) this.endStreak(this.context.gapKeysMin);
     else {
       const streak = (this.streak ??= { from: this.position(), count: 0, time: 0n });
@@ -118,10 +164,9 @@ class Walk {
     }
     this.bytes = bytes;
     this.at = at;
-    this.entry = value === null ? undefined : { key: copyKey(bytes, at), value };
-    this.stepBytes = cursor.hiddenBytes + (value?.length ?? 0);
-    if (value === null) this.tombstoneCount++;
-    else this.entryCount++;
+    this.stepBytes = cursor.hiddenBytes + this.valueEnd - this.valueStart;
+    if (this.isAtEntry) this.entryCount++;
+    else this.tombstoneCount++;
     return true;
   }
 
@@ -132,6 +177,12 @@ class Walk {
       context.foundTombstones(this.passedSince(range.reverse ? range.end : range.start), tombstoneCount);
     this.hasEnded = true;
     return { done: true, value: undefined };
+  }
+
+  private viewOf(start: number, end: number): Buffer {
+    const { bytes } = this;
+    if (this.memory?.bytes !== bytes) this.memory = { bytes, buffer: bytes.buffer, offset: bytes.byteOffset };
+    return new BufferView(this.memory.buffer, this.memory.offset + start, end - start);
   }
 
   private advance(): MergingCursor {

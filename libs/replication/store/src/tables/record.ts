@@ -95,11 +95,14 @@ export function compareKey(bytes: Buffer, at: number, key: Uint8Array): number {
   return length - key.length;
 }
 
-/** Compares the keys of two records, like `compareKey`. */
-export function compareRecords(a: Buffer, atA: number, b: Buffer, atB: number): number {
+/**
+ * Compares the keys of two records, like `compareKey`.
+ * @param shared number of leading bytes that are known to be equal
+ */
+export function compareRecords(a: Buffer, atA: number, b: Buffer, atB: number, shared = 0): number {
   const lengthA = keyLength(a, atA);
   const lengthB = keyLength(b, atB);
-  for (let i = HEADER_BYTES, end = HEADER_BYTES + Math.min(lengthA, lengthB); i < end; i++) {
+  for (let i = HEADER_BYTES + shared, end = HEADER_BYTES + Math.min(lengthA, lengthB); i < end; i++) {
     const difference = (a[atA + i] as number) - (b[atB + i] as number);
     if (difference !== 0) return difference;
   }
@@ -162,7 +165,7 @@ function valueField(bytes: Buffer, at: number): number {
   return low | ((bytes[at + 4] as number) << 16) | ((bytes[at + 5] as number) << 24);
 }
 
-function copyOf(bytes: Buffer, start: number, end: number): Buffer {
+export function copyOf(bytes: Buffer, start: number, end: number): Buffer {
   const copy = Buffer.allocUnsafe(end - start);
   copyBytes(bytes, start, end, copy, 0);
   return copy;

@@ -143,6 +143,8 @@ export function firstBlocks(table: Table, among: Blocks & { readonly bytesMax: n
 
 /** Reader of the blocks of a span, in the span's direction. */
 class Chunks {
+  /** Size of the part of the latest blocks that certainly lies below the end of a forward span. */
+  insideBytes = 0;
   private table: Table | undefined;
   /** Blocks of `table` that are not read yet: from `low` up to, but excluding, `high`. */
   private low = 0;
@@ -169,6 +171,7 @@ class Chunks {
     if (span.reverse === true) this.high = blocks.low;
     else this.low = blocks.high;
     const bytes = bytesMax === 0 ? table.readCached(blocks.low) : table.read(blocks);
+    this.insideBytes = table.bytesOf({ low: blocks.low, high: Math.min(blocks.high, high - 1) });
     this.bytesMax = Math.min(READ_BYTES_MAX, 4 * bytes.length);
     return bytes;
   }
@@ -206,7 +209,8 @@ class ForwardCursor implements Cursor {
 
   private checkEnd(): void {
     const { end } = this.span;
-    if (end !== undefined && this.at !== NONE && compareKey(this.bytes, this.at, end) >= 0) this.at = NONE;
+    if (end !== undefined && this.at >= this.chunks.insideBytes && compareKey(this.bytes, this.at, end) >= 0)
+      this.at = NONE;
   }
 }
 
