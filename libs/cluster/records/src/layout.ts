@@ -67,7 +67,12 @@ export function linkedKey(
   { key, value }: { readonly key: Buffer; readonly value: Buffer },
 ): Buffer | undefined {
   const size = key[prefix.length] === ENTRIES.charCodeAt(0) && value.length > 2 ? value.readUInt16BE() : Infinity;
-  return prefix.length + size > KEY_BYTES_MAX ? undefined : Buffer.concat([prefix, value.subarray(2, 2 + size)]);
+  if (prefix.length + size > KEY_BYTES_MAX) return undefined;
+  const end = Math.min(2 + size, value.length);
+  const linked = Buffer.allocUnsafe(prefix.length + end - 2);
+  linked.set(prefix);
+  for (let from = 2, to = prefix.length; from < end; from++, to++) linked[to] = value[from] as number;
+  return linked;
 }
 
 /** Returns the JSON in the row of a record. */

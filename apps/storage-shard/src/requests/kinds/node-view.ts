@@ -28,6 +28,8 @@ const SLICE_ROWS = 1_000;
 export class NodeView implements RowView {
   private readonly confirmed = new Set<ShardId>();
   private readonly options: { readonly call: Call };
+  /** Whether the latest slice has listed a page here, and has read no records yet. */
+  private hasListed = false;
 
   /** @param leads present if the client asks an attester for `request.shard` */
   constructor(
@@ -77,7 +79,15 @@ export class NodeView implements RowView {
   }
 
   pause(): Promise<void> | undefined {
+    this.hasListed = false;
     return this.work.slice();
+  }
+
+  /** A page of entries shares its slice with the first read of its records. Otherwise every waiting step would hold a page. */
+  private sliceForRead(): Promise<void> | undefined {
+    if (!this.hasListed) return this.work.slice();
+    this.hasListed = false;
+    return undefined;
   }
 
   /** Every shard of a collection has a copy of its definition. */
@@ -104,7 +114,10 @@ export class NodeView implements RowView {
   private readAt(shard: ShardId, keys: readonly Buffer[]): Promise<AnswerTo<'read'>> {
     const { readTs } = this.request;
     return this.send({ kind: 'read', shard, keys, readTs }, async (host, attested) => {
-      const answer = await host.reads.read({ kind: 'read', shard, keys, readTs, attested }, this.work);
+      const answer = await host.reads.read(
+        { kind: 'read', shard, keys, readTs, attested },
+        { slice: () => this.sliceForRead() },
+      );
       this.confirm(shard, answer.lead && { shard, ...answer.lead });
       return answer;
     });
@@ -115,6 +128,7 @@ export class NodeView implements RowView {
       const limit = Math.min(request.limit, SLICE_ROWS);
       const answer = await listAtNode(new Map([[request.shard, host]]), { ...request, limit, attested }, this.work);
       this.confirm(request.shard, answer.leads?.[0]);
+      this.hasListed = true;
       return answer;
     });
   }

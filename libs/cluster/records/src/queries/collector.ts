@@ -1,9 +1,10 @@
 import type { Row } from '@synod/messages';
 import { FieldError, QueryError } from '../field-error';
-import { type Layout, recordOf } from '../layout';
+import type { Layout } from '../layout';
 import { type Plan, sortsInMemory } from '../plans/planner';
 import { sortedPosition, unsortedPosition } from '../plans/positions';
 import { type Fields, stringifyRecord } from '../record-json';
+import { FieldPicker } from './field-picker';
 import type { Entry } from './merged-entries';
 import { type Goal, type Match, sizeOf, sortMatches } from './step';
 import { Totals } from './totals';
@@ -21,6 +22,7 @@ export class Collector {
   readonly sorted = { latest: 0, largest: 0 };
   private group = '';
   private bytes = 0;
+  private readonly picker: FieldPicker;
 
   constructor(
     private readonly layout: Layout,
@@ -28,6 +30,10 @@ export class Collector {
     private readonly goal: Goal,
   ) {
     this.totals = typeof goal.output === 'object' ? new Totals(goal.output, 3 * RESULT_BYTES) : undefined;
+    this.picker = new FieldPicker([
+      ...(typeof goal.output === 'object' ? Object.values(goal.output).flat() : (plan.query.select ?? [])),
+      ...(sortsInMemory(plan) ? plan.order.map(({ field }) => field) : []),
+    ]);
   }
 
   get isFull(): boolean {
@@ -37,9 +43,9 @@ export class Collector {
   /** @param parsed the record, if the caller has parsed it already */
   add(entry: Entry, row: Row, parsed: Fields | undefined): void {
     const { layout, plan, goal } = this;
-    if (sortsInMemory(plan)) return this.addUnsorted(entry, row, parsed ?? recordOf(row));
+    if (sortsInMemory(plan)) return this.addUnsorted(entry, row, parsed ?? this.picker.pick(row));
     this.count++;
-    if (this.totals !== undefined) return this.addToTotals(this.totals, row, parsed ?? recordOf(row));
+    if (this.totals !== undefined) return this.addToTotals(this.totals, row, parsed ?? this.picker.pick(row));
     if (goal.output === 'count') return;
     const position =
       plan.order.length > 0
@@ -90,7 +96,7 @@ export class Collector {
     const { select } = this.plan.query;
     if (this.goal.output === 'keys') return { key: row.key, value: EMPTY, version: 0n };
     if (select === undefined) return row;
-    const record = parsed ?? recordOf(row);
+    const record = parsed ?? this.picker.pick(row);
     const chosen = select.filter((field) => Object.hasOwn(record, field)).map((field) => [field, record[field]]);
     return { ...row, value: this.layout.recordValue(stringifyRecord(Object.fromEntries(chosen)), []) };
   }

@@ -8,12 +8,24 @@ import { type Course, type Run, runsOf } from '../plans/runs';
 import type { RowView } from '../row-view';
 
 /** Row that lists a record: an entry of an index, or the record's own row. */
-export interface Entry {
-  readonly run: Run;
-  readonly group: Position;
-  readonly row: Row;
-  /** Knowledge about the record: `row` is it; it exists; or nobody has looked for it yet. */
-  readonly record: 'loaded' | 'listed' | 'unknown';
+export class Entry {
+  private knownGroup: Position | undefined;
+
+  constructor(
+    private readonly scope: { readonly layout: Layout; readonly plan: Plan },
+    readonly run: Run,
+    readonly row: Row,
+    /** Knowledge about the record: `row` is it; it exists; or nobody has looked for it yet. */
+    readonly record: 'loaded' | 'listed' | 'unknown',
+  ) {}
+
+  /** Group of the record. It is computed at its first use, because most entries that a filter rejects need none. */
+  get group(): Position {
+    const { plan, layout } = this.scope;
+    if (plan.presortedCount === 0) return '';
+    const { key, value } = this.row;
+    return (this.knownGroup ??= groupOf(plan, this.run.source, layout.placeOf(key), () => decodeEntry(value).record));
+  }
 }
 
 /** Progress in one run. */
@@ -44,8 +56,8 @@ export class MergedEntries {
   /** @param needs `records` if the caller will read each record that is listed */
   constructor(
     private readonly view: RowView,
-    private readonly layout: Layout,
-    private readonly plan: Plan,
+    readonly layout: Layout,
+    readonly plan: Plan,
     private readonly course: Course,
     private readonly needs: 'records' | 'keys',
   ) {
@@ -83,6 +95,7 @@ export class MergedEntries {
     const { heads } = this;
     const next = reading.entries[reading.taken];
     if (next === undefined) {
+      reading.entries = [];
       if (reading.ahead.length > 0) this.empty.push(reading);
       return;
     }
@@ -137,9 +150,11 @@ export class MergedEntries {
   private async lookUp(run: Run, ranges: readonly Range[]): Promise<Entry[]> {
     const keys = ranges.map(({ start }) => this.layout.keyAt(start));
     if (run.source.index === undefined)
-      return keys.map((key) => this.entryOf(run, { key, value: EMPTY, version: 0n }, 'unknown'));
+      return keys.map((key) => new Entry(this, run, { key, value: EMPTY, version: 0n }, 'unknown'));
     // A transaction may read far more keys than ranges. Its commit checks a missing key too.
-    return (await this.view.read(keys)).flatMap((row) => (row === undefined ? [] : this.entryOf(run, row, 'listed')));
+    return (await this.view.read(keys)).flatMap((row) =>
+      row === undefined ? [] : new Entry(this, run, row, 'listed'),
+    );
   }
 
   private async scan(run: Run, range: Range, limit: number, record: Entry['record']): Promise<(Range | Entry[])[]> {
@@ -150,21 +165,10 @@ export class MergedEntries {
       { start: layout.keyAt(range.start), end: layout.keyAt(range.end), reverse, keysOnly },
       limit,
     );
-    const entries = page.rows.map((row) => this.entryOf(run, row, record));
+    const entries = page.rows.map((row) => new Entry(this, run, row, record));
     if (page.after === undefined) return [entries];
     const last = layout.placeOf(page.after);
     const rest = { start: reverse ? range.start : `${last}\0`, end: reverse ? last : range.end, isPoint: false };
     return rest.start < rest.end ? [entries, rest] : [entries];
-  }
-
-  private entryOf(run: Run, row: Row, record: Entry['record']): Entry {
-    const { plan, layout } = this;
-    if (plan.presortedCount === 0) return { run, group: '', row, record };
-    return {
-      run,
-      group: groupOf(plan, run.source, layout.placeOf(row.key), () => decodeEntry(row.value).record),
-      row,
-      record,
-    };
   }
 }

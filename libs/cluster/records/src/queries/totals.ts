@@ -30,11 +30,14 @@ export class Totals {
   /** Approximate size of the subtotals. */
   bytes = 0;
   private readonly groups = new Map<Packed, Subtotal>();
+  private readonly columns: readonly { measure: Measure; at: number; field: string }[];
 
   constructor(
     private readonly fields: Aggregation,
     private readonly bytesMax = Infinity,
-  ) {}
+  ) {
+    this.columns = MEASURES.flatMap((measure) => fields[measure].map((field, at) => ({ measure, at, field })));
+  }
 
   get size(): number {
     return this.groups.size;
@@ -43,13 +46,8 @@ export class Totals {
   /** @throws {FieldError} for a value that cannot be added or compared */
   add(record: Fields): void {
     const { fields } = this;
-    for (const by of this.groupsOf(record)) {
-      const subtotal = this.subtotalOf(by);
-      subtotal.count++;
-      for (const measure of MEASURES)
-        for (const [at, field] of fields[measure].entries())
-          for (const value of valuesAt(record, field)) this.include(subtotal, measure, at, value);
-    }
+    if (fields.by.length === 0) return this.addTo(this.subtotalOf([]), record);
+    for (const by of this.groupsOf(record)) this.addTo(this.subtotalOf(by), record);
   }
 
   merge(other: Subtotal): void {
@@ -77,6 +75,12 @@ export class Totals {
         count: subtotal.count,
         ...Object.fromEntries(asked.map((measure) => [measure, named(subtotal, measure)])),
       }));
+  }
+
+  private addTo(subtotal: Subtotal, record: Fields): void {
+    subtotal.count++;
+    for (const { measure, at, field } of this.columns)
+      for (const value of valuesAt(record, field)) this.include(subtotal, measure, at, value);
   }
 
   private groupsOf(record: Fields): unknown[][] {

@@ -10,18 +10,24 @@ import type { Source } from '../plans/source';
 import type { Fields } from '../record-json';
 import type { RowView } from '../row-view';
 import { Collector } from './collector';
+import { FieldPicker } from './field-picker';
 import { type Entry, MergedEntries } from './merged-entries';
 import type { Goal, StepLimits, StepResult } from './step';
 
-/** What an entry tells without its record: the record matches here; it counts at another entry; or only the record can tell. */
-type Verdict = 'matches' | 'repeats' | 'unsure';
+/**
+ * Knowledge that an entry gives without its record. The record `matches` here; counts here if it passes the filter (`untested`); counts at
+ * another entry (`repeats`); or only the whole record can tell (`unsure`).
+ */
+type Verdict = 'matches' | 'untested' | 'repeats' | 'unsure';
 
 /** Units of work: an entry has a fixed cost, and a record costs its bytes for the parser and for each test. */
-const WORK = { entry: 256, record: 1_024, slice: 1 << 20, step: 32 << 20 } as const;
+const WORK = { entry: 256, record: 1_024, slice: 1_500_000, step: 32 << 20 } as const;
 /** Number of entries that a step takes at a time, if it needs no record. */
 const ENTRIES_MAX = 10_000;
 /** Number of records in the first read, and limits of the later ones, which know the records' size. */
 const READ = { firstRows: 128, rowsMax: 2_000, bytes: 1 << 20 } as const;
+/** Factor by which a batch overestimates the entries that will not match. A few more rows cost less than another read. */
+const WASTE_MARGIN = 1.1;
 
 /** Runs the steps of a plan over the rows of a view. Nodes and writing transactions use the same class. */
 export class Walk {
@@ -29,8 +35,10 @@ export class Walk {
   private readonly needsRecords: boolean;
   private readonly readsRecords: boolean;
   private readonly workPerByte: number;
-  /** For each source: whether a record that it lists needs no test. */
-  private readonly isExact: readonly boolean[];
+  /** For each source: the verdict at a record's first entry in its ranges. */
+  private readonly firstVerdicts: readonly Verdict[];
+  /** For each source: the parser of the fields that its filter tests. */
+  private readonly pickers: readonly FieldPicker[];
   private readonly places: (readonly Range[] | undefined)[] = [];
   /** Entries that were taken, and the number of the next one to examine. */
   private batch: Entry[] = [];
@@ -45,9 +53,12 @@ export class Walk {
     private mark: Mark | undefined,
   ) {
     const { output, reverse } = goal;
-    this.isExact = plan.sources.map((source, at) => at === 0 && !hasFilter(source) && !restrictsBeyondRanges(source));
+    this.firstVerdicts = plan.sources.map((source, at) =>
+      at > 0 || restrictsBeyondRanges(source) ? 'unsure' : hasFilter(source) ? 'untested' : 'matches',
+    );
+    this.pickers = plan.sources.map(({ filter }) => new FieldPicker(testsOf(filter).map(({ field }) => field)));
     this.needsRecords = output !== 'count' && output !== 'keys';
-    this.readsRecords = this.needsRecords || this.isExact.includes(false);
+    this.readsRecords = this.needsRecords || this.firstVerdicts.some((verdict) => verdict !== 'matches');
     this.workPerByte = 1 + testsOf(plan.query.condition).length / 4;
     this.entries = new MergedEntries(
       view,
@@ -68,12 +79,11 @@ export class Walk {
       hasGroups && this.next < this.batch.length && this.batch[this.next]?.group === (last ?? this.mark)?.group;
     const isDone = (): boolean =>
       work >= WORK.step || rejected > rejectedMax || collector.isFull || (collector.count >= wanted && !isGroupOpen());
-    for (;;) {
-      const count = this.batchSize(wanted - collector.count, collector.count, examined);
-      // Only the next entry shows whether a group is complete.
-      if (this.next === this.batch.length && (hasGroups || !isDone()))
-        [this.batch, this.next] = [await this.entries.take(count), 0];
-      if (this.next === this.batch.length || isDone()) break;
+    const pause = (): Promise<void> | undefined => {
+      pausedAt = work;
+      return view.pause?.();
+    };
+    const examineNext = async (count: number): Promise<void> => {
       for (const row of await this.rowsOf(this.batch.slice(this.next, this.next + count))) {
         last = this.batch[this.next++] as Entry;
         examined++;
@@ -82,10 +92,20 @@ export class Walk {
         if (row !== undefined && view.hides?.(row) !== true && this.examine(last, row, collector) === 'rejected')
           rejected++;
         if (isDone()) break;
-        if (work - pausedAt < WORK.slice) continue;
-        pausedAt = work;
-        await view.pause?.();
+        if (work - pausedAt >= WORK.slice) await pause();
       }
+    };
+    for (;;) {
+      const count = this.batchSize(wanted - collector.count, collector.count, examined);
+      // Only the next entry shows whether a group is complete.
+      if (this.next === this.batch.length && (hasGroups || !isDone())) {
+        // The garbage collector copies all rows that are held during a wait. So this is also the best time for a pause.
+        [this.batch, this.next] = [[], 0];
+        if (2 * (work - pausedAt) >= WORK.slice) await pause();
+        this.batch = await this.entries.take(count);
+      }
+      if (this.next === this.batch.length || isDone()) break;
+      await examineNext(count);
     }
     collector.trim();
     if (last !== undefined)
@@ -103,7 +123,8 @@ export class Walk {
 
   /** Estimates the number of entries that give the missing matches, from the share that has matched so far. */
   private batchSize(missing: number, matched: number, examined: number): number {
-    const estimate = missing > 0 ? Math.ceil((missing * (examined + 1)) / (matched + 1)) : examined + 1;
+    const wastePerMatch = (WASTE_MARGIN * (examined - matched)) / Math.max(1, matched);
+    const estimate = missing > 0 ? Math.ceil(missing * (1 + wastePerMatch)) : examined + 1;
     return Math.min(estimate, this.readsRecords ? this.readRows : ENTRIES_MAX);
   }
 
@@ -115,7 +136,7 @@ export class Walk {
       const verdict = this.verdictOf(entry);
       if (verdict === 'repeats') return undefined;
       const needsRow =
-        entry.record !== 'loaded' && (this.needsRecords || verdict === 'unsure' || entry.record === 'unknown');
+        entry.record !== 'loaded' && (this.needsRecords || verdict !== 'matches' || entry.record === 'unknown');
       if (needsRow) missing.push(at);
       return this.goal.output === 'keys' ? { ...entry.row, key: this.recordKey(entry) } : entry.row;
     });
@@ -145,7 +166,7 @@ export class Walk {
 
   /** Each entry names its record's previous one, so an array mostly counts once without a read of the record. */
   private verdictOf({ run: { source, sourceNumber }, row }: Entry): Verdict {
-    const first = this.isExact[sourceNumber] === true ? 'matches' : 'unsure';
+    const first = this.firstVerdicts[sourceNumber] as Verdict;
     if (source.index === undefined || isFirstEntry(row.value) || restrictsBeyondRanges(source)) return first;
     const places = (this.places[sourceNumber] ??= placesOf(source));
     const { previous } = decodeEntry(row.value);
@@ -154,9 +175,12 @@ export class Walk {
   }
 
   private examine(entry: Entry, row: Row, collector: Collector): 'rejected' | void {
-    if (this.verdictOf(entry) === 'matches') return collector.add(entry, row, undefined);
+    const verdict = this.verdictOf(entry);
+    if (verdict === 'matches') return collector.add(entry, row, undefined);
+    const { source, sourceNumber } = entry.run;
+    if (!matches(source.filter, (this.pickers[sourceNumber] as FieldPicker).pick(row))) return 'rejected';
+    if (verdict === 'untested') return collector.add(entry, row, undefined);
     const record = recordOf(row);
-    if (!matches(entry.run.source.filter, record)) return 'rejected';
     if (this.countsAt(entry, row, record)) collector.add(entry, row, record);
   }
 

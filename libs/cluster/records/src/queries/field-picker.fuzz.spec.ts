@@ -1,0 +1,77 @@
+import { isDeepStrictEqual } from 'node:util';
+import { fuzz, JSON_TOKENS, ofKind } from '@synod/harness';
+import fc from 'fast-check';
+import { valuesAt } from '../conditions/field-values';
+import { Layout, recordOf } from '../layout';
+import { stringifyRecord } from '../record-json';
+import { FieldPicker } from './field-picker';
+
+const layout = new Layout('things');
+const key = layout.keyAt('r');
+const name = fc.constantFrom(
+  'a',
+  'b',
+  'ab',
+  'a.b',
+  '',
+  '"',
+  '\\',
+  'é',
+  '\ud800',
+  '$date',
+  '$$date',
+  '__proto__',
+  'toString',
+);
+const text = fc
+  .array(fc.constantFrom('"', '\\', ',', '{', '}', '[', ']', '"a":', '\n', '😀', 'x'.repeat(15), 'x'.repeat(31)))
+  .map((parts) => parts.join(''));
+const { record } = fc.letrec<{ record: object; value: unknown }>((tie) => ({
+  record: fc.array(fc.tuple(name, tie('value')), { maxLength: 8 }).map((fields) => Object.fromEntries(fields)),
+  value: fc.oneof(
+    { maxDepth: 3 },
+    text,
+    fc.oneof(
+      fc.nat(),
+      fc.maxSafeNat().map((number) => number * 999),
+      fc.double({ noNaN: true, noDefaultInfinity: true }),
+    ),
+    fc.constantFrom(null, true, -0, 7n, new Date(0), Buffer.of(1)),
+    fc.array(tie('value'), { maxLength: 3 }),
+    tie('record'),
+  ),
+}));
+
+it('picked fields have the values that JSON.parse gives', () => {
+  const dependents = fc.constantFrom([], ['i{"a":1}']);
+  fc.assert(
+    fc.property(record, fc.array(name), dependents, (fields, paths, places) => {
+      const row = { key, value: layout.recordValue(stringifyRecord(fields), places) };
+      const [picked, whole] = [new FieldPicker(paths).pick(row), recordOf(row)];
+      return paths.every((path) => isDeepStrictEqual(valuesAt(picked, path), valuesAt(whole, path)));
+    }),
+    { numRuns: 5_000 },
+  );
+});
+
+it('no other field is parsed, whatever it holds', () => {
+  fc.assert(
+    fc.property(record, (fields) => {
+      const value = layout.recordValue(stringifyRecord({ ...fields, last: 1 }), []);
+      expect(new FieldPicker(['last', 'missing']).pick({ key, value })).toEqual({ last: 1 });
+    }),
+    { numRuns: 2_000 },
+  );
+});
+
+it('a changed record is read or corrupt', () =>
+  fuzz({
+    samples: [layout.recordValue(stringifyRecord({ b: [{ a: `${'x'.repeat(40)}"\\` }], a: new Date(0), n: 12 }), [])],
+    tokens: JSON_TOKENS,
+    parse: (value) => new FieldPicker(['a', 'n']).pick({ key, value }),
+    isOwnError: ofKind('corrupt'),
+  }));
+
+it.each(['', '{"a":1', '{"a":}', '{"b":"x', '{"b":[1,"a":2}'])('the record %j is corrupt', (json) => {
+  expect(() => new FieldPicker(['a']).pick({ key, value: layout.recordValue(json, []) })).toThrow('malformed');
+});

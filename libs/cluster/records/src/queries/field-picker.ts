@@ -1,0 +1,124 @@
+import { decodeDependents, type Row } from '@synod/messages';
+import { recordOf } from '../layout';
+import { type Fields, parseStored, stringifyName } from '../record-json';
+
+interface Name {
+  readonly text: string;
+  /** Stored form, with its quotes. */
+  readonly json: Buffer;
+}
+
+const QUOTE = 0x22;
+const COMMA = 0x2c;
+const ZERO = 0x30;
+const COLON = 0x3a;
+const OPEN_BRACKET = 0x5b;
+const BACKSLASH = 0x5c;
+const CLOSE_BRACKET = 0x5d;
+const OPEN_BRACE = 0x7b;
+const CLOSE_BRACE = 0x7d;
+/** Number of names above which the whole record is parsed, because each field is compared with each name. */
+const NAMES_MAX = 8;
+/** Number of digits that a double always holds exactly. */
+const DIGITS_MAX = 15;
+/** Length up to which a loop finds the end of a string faster than `indexOf`. */
+const LOOP_BYTES_MAX = 32;
+
+/**
+ * Parses a few fields of stored records, and skips the others without checking them. It relies on `stringifyRecord`, which writes each
+ * name once and in one spelling.
+ */
+export class FieldPicker {
+  private readonly names: readonly Name[] | undefined;
+
+  constructor(paths: readonly string[]) {
+    // A path with dots may also be the name of one field.
+    const names = new Set(paths.flatMap((path) => [path, path.split('.', 1)[0] as string]));
+    if (names.size <= NAMES_MAX && !names.has('__proto__'))
+      this.names = [...names].map((text) => ({ text, json: Buffer.from(stringifyName(text)) }));
+  }
+
+  /**
+   * Returns a record that has the same values at the paths as the stored one.
+   * @throws {SynodError} `corrupt`
+   */
+  pick(row: Pick<Row, 'key' | 'value'>): Fields {
+    const { key, value } = row;
+    const start = value[0] === 0 ? 1 : value.length - decodeDependents(key, value).rest.length;
+    return (this.names && pickFrom(value, start, this.names)) ?? recordOf(row);
+  }
+}
+
+/** Returns undefined for a text that it cannot follow. */
+function pickFrom(json: Buffer, start: number, names: readonly Name[]): Fields | undefined {
+  if (json[start] !== OPEN_BRACE) return undefined;
+  const fields: Fields = {};
+  for (let at = start + 1, missing = names.length; json[at] === QUOTE;) {
+    const colon = closingQuote(json, at) + 1;
+    const end = valueEnd(json, colon + 1);
+    if (json[colon] !== COLON || end >= json.length) return undefined;
+    const name = nameIn(json, at, colon, names);
+    if (name !== undefined) {
+      fields[name] = integerIn(json, colon + 1, end) ?? parseStored(json.toString('utf8', colon + 1, end));
+      missing--;
+    }
+    if (missing === 0 || json[end] !== COMMA) return fields;
+    at = end + 1;
+  }
+  return undefined;
+}
+
+function nameIn(json: Buffer, start: number, end: number, names: readonly Name[]): string | undefined {
+  for (const name of names) {
+    if (name.json.length !== end - start) continue;
+    let at = start;
+    while (at < end && json[at] === name.json[at - start]) at++;
+    if (at === end) return name.text;
+  }
+  return undefined;
+}
+
+/** Returns the offset of the comma or brace after a value; at least the text's length if there is none. */
+function valueEnd(json: Buffer, start: number): number {
+  const { length } = json;
+  let at = start;
+  for (let depth = 0; at < length; at++) {
+    const byte = json[at];
+    if (byte === QUOTE) at = closingQuote(json, at);
+    else if (depth === 0 && (byte === COMMA || byte === CLOSE_BRACE)) break;
+    else if (byte === OPEN_BRACE || byte === OPEN_BRACKET) depth++;
+    else if (byte === CLOSE_BRACE || byte === CLOSE_BRACKET) depth--;
+  }
+  return at;
+}
+
+/** Returns the offset of the quote that ends a string; the text's length if there is none. */
+function closingQuote(json: Buffer, opening: number): number {
+  const { length } = json;
+  for (let at = opening + 1; at < length;) {
+    for (const stop = Math.min(length, at + LOOP_BYTES_MAX); at < stop; at++) {
+      const byte = json[at];
+      if (byte === QUOTE) return at;
+      if (byte === BACKSLASH) at++;
+    }
+    const quote = json.indexOf(QUOTE, at);
+    if (quote < 0) break;
+    let backslashes = 0;
+    while (json[quote - 1 - backslashes] === BACKSLASH) backslashes++;
+    if (backslashes % 2 === 0) return quote;
+    at = quote + 1;
+  }
+  return length;
+}
+
+/** Returns the value of a short run of digits; undefined for any other text. */
+function integerIn(json: Buffer, start: number, end: number): number | undefined {
+  if (end === start || end - start > DIGITS_MAX) return undefined;
+  let value = 0;
+  for (let at = start; at < end; at++) {
+    const digit = (json[at] as number) - ZERO;
+    if (digit < 0 || digit > 9) return undefined;
+    value = 10 * value + digit;
+  }
+  return value;
+}
