@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { type Client, openClient } from '@synod/client';
 import { eventually } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
@@ -5,10 +6,12 @@ import { readStoreState } from '@synod/metadata';
 import { indexPlace, Layout } from '@synod/records';
 import { recordType, type Synod } from '@synod/sdk';
 import type { MongoClient } from 'mongodb';
+import { isolated, missing } from '../../../storm/src/machines/isolation';
 import { startMongo } from '../mongodb';
 import { Comparison } from '../store/comparison';
 import { fill, uniform } from '../store/keys';
 import { startSynod } from '../store/synod-cluster';
+import { DISTANCE_MS } from './increments';
 
 interface Task {
   readonly _id: number;
@@ -34,21 +37,23 @@ const ROWS = {
   page: { title: 'page of 20 that keeps one in ten', expected: PAGE },
   sum: { title: 'sum over 10,000', expected: HOURS * PROJECT_TASKS },
 };
+const LAYOUTS = ['whole', 'split'];
+
+export const anyProject = uniform(PROJECTS);
 
 /** Benchmarks filters, counts and sums against MongoDB: on one shard, and after the collection has split. */
 export async function queryRows(say: (text: string) => void, only: RegExp): Promise<string> {
-  const rows = ['whole', 'split']
-    .flatMap((layout) =>
-      (['count', 'page', 'sum'] as const).flatMap((call) =>
-        [1, 16].map((inflight) => ({
-          layout,
-          call,
-          inflight,
-          name: `query, ${layout}, ${ROWS[call].title}, ${inflight} in flight`,
-        })),
-      ),
-    )
-    .filter(({ name }) => only.test(name));
+  if (distantRows(only).length > 0) await printDistantRows(say, only);
+  const rows = LAYOUTS.flatMap((layout) =>
+    (['count', 'page', 'sum'] as const).flatMap((call) =>
+      [1, 16].map((inflight) => ({
+        layout,
+        call,
+        inflight,
+        name: `query, ${layout}, ${ROWS[call].title}, ${inflight} in flight`,
+      })),
+    ),
+  ).filter(({ name }) => only.test(name));
   if (rows.length === 0) return '';
   const comparison = new Comparison(say, only, { rounds: 3, seconds: 2 });
   const [mongo, cluster] = [await startMongo(), await startSynod(say)];
@@ -56,7 +61,6 @@ export async function queryRows(say: (text: string) => void, only: RegExp): Prom
   try {
     const ours = { name: 'synod', system: cluster, tasks: await synodTasks(client) };
     const sides = mongo ? [{ name: 'MongoDB', system: mongo, tasks: await mongoTasks(mongo.client) }, ours] : [ours];
-    const anyProject = uniform(PROJECTS);
     for (const { name, layout, call, inflight } of rows) {
       if (layout === 'split') say(await splitTasks(client));
       await comparison.run(
@@ -70,6 +74,20 @@ export async function queryRows(say: (text: string) => void, only: RegExp): Prom
     await client.close();
     await Promise.all([cluster.remove(), mongo?.remove()]);
   }
+}
+
+export function distantRows(only: RegExp): { layout: string; name: string }[] {
+  const title = `${ROWS.count.title} at ${DISTANCE_MS} ms, in round trips`;
+  return LAYOUTS.map((layout) => ({ layout, name: `query, ${layout}, ${title}` })).filter(({ name }) =>
+    only.test(name),
+  );
+}
+
+async function printDistantRows(say: (text: string) => void, only: RegExp): Promise<void> {
+  const lack = missing();
+  if (lack !== undefined) say(`without counts at ${DISTANCE_MS} ms: needs ${lack}`);
+  else if ((await isolated(path.join(__dirname, 'distant-count-main.js'), [only.source])) !== 0)
+    throw new Error('the benchmark of distant counts has failed');
 }
 
 export async function checked(tasks: Tasks, call: keyof Tasks, project: number): Promise<void> {
