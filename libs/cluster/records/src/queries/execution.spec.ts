@@ -116,6 +116,16 @@ it('a record counts once, whatever number of its entries and branches match', as
     expect(await countMatches(things, things.plan(where))).toBe(1);
 });
 
+it('a rejected record with many entries counts once towards the limit', async () => {
+  const tags = Array.from({ length: 20 }, (_, tag) => tag);
+  const things = new ArrayCollection(
+    { byTags: ['tags', 'n'] },
+    records(600, (n) => ({ tags, n })),
+  );
+  expect(await countMatches(things, things.plan({ tags: { $gte: 0 }, n: { $gte: 590 } }))).toBe(10);
+  expect(things.warnings).toEqual([]);
+});
+
 it('a value that is too long for an index matches nothing, and still works as a bound', async () => {
   const things = new ArrayCollection({ byA: ['a'] }, [
     { id: 0, a: 'x' },

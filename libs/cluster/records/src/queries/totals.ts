@@ -47,7 +47,12 @@ export class Totals {
   add(record: Fields): void {
     const { fields } = this;
     if (fields.by.length === 0) return this.addTo(this.subtotalOf([]), record);
-    for (const by of this.groupsOf(record)) this.addTo(this.subtotalOf(by), record);
+    const groups = this.groupsOf(record);
+    if (groups.length === 1) return this.addTo(this.subtotalOf(groups[0] as unknown[]), record);
+    // Each group would otherwise pass through all elements of a measured array.
+    const own = new Totals({ ...fields, by: [] });
+    own.add(record);
+    for (const by of groups) this.merge({ ...own.subtotalOf([]), by });
   }
 
   merge(other: Subtotal): void {

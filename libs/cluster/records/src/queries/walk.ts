@@ -59,7 +59,8 @@ export class Walk {
     this.pickers = plan.sources.map(({ filter }) => new FieldPicker(testsOf(filter).map(({ field }) => field)));
     this.needsRecords = output !== 'count' && output !== 'keys';
     this.readsRecords = this.needsRecords || this.firstVerdicts.some((verdict) => verdict !== 'matches');
-    this.workPerByte = 1 + testsOf(plan.query.condition).length / 4;
+    const measured = typeof output === 'object' ? Object.values(output).flat() : [];
+    this.workPerByte = 1 + (testsOf(plan.query.condition).length + measured.length) / 4;
     this.entries = new MergedEntries(
       view,
       layout,
@@ -164,13 +165,18 @@ export class Walk {
     return run.source.index === undefined ? row.key : (linkedKey(this.layout.prefix, row) as Buffer);
   }
 
-  /** Each entry names its record's previous one, so an array mostly counts once without a read of the record. */
-  private verdictOf({ run: { source, sourceNumber }, row }: Entry): Verdict {
-    const first = this.firstVerdicts[sourceNumber] as Verdict;
-    if (source.index === undefined || isFirstEntry(row.value) || restrictsBeyondRanges(source)) return first;
+  private verdictOf(entry: Entry): Verdict {
+    const standing = this.standingOf(entry);
+    const isPlain = standing === 'first' || restrictsBeyondRanges(entry.run.source);
+    return isPlain ? (this.firstVerdicts[entry.run.sourceNumber] as Verdict) : standing;
+  }
+
+  /** Reports whether an entry is its record's first in the ranges. Each entry names the previous one, so this mostly needs no record. */
+  private standingOf({ run: { source, sourceNumber }, row }: Entry): 'first' | 'repeats' | 'unsure' {
+    if (source.index === undefined || isFirstEntry(row.value)) return 'first';
     const places = (this.places[sourceNumber] ??= placesOf(source));
     const { previous } = decodeEntry(row.value);
-    if (previous < (places[0] as Range).start) return first;
+    if (previous < (places[0] as Range).start) return 'first';
     return rangeWith(places, previous) === undefined ? 'unsure' : 'repeats';
   }
 
@@ -178,7 +184,8 @@ export class Walk {
     const verdict = this.verdictOf(entry);
     if (verdict === 'matches') return collector.add(entry, row, undefined);
     const { source, sourceNumber } = entry.run;
-    if (!matches(source.filter, (this.pickers[sourceNumber] as FieldPicker).pick(row))) return 'rejected';
+    if (!matches(source.filter, (this.pickers[sourceNumber] as FieldPicker).pick(row)))
+      return verdict === 'unsure' && this.standingOf(entry) === 'repeats' ? undefined : 'rejected';
     if (verdict === 'untested') return collector.add(entry, row, undefined);
     const record = recordOf(row);
     if (this.countsAt(entry, row, record)) collector.add(entry, row, record);
