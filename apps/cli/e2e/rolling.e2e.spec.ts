@@ -1,8 +1,7 @@
-import { IN_CAMPAIGN } from '@synod/harness';
 import type { Synod } from '@synod/sdk';
 import { operating, type Release } from './elastic/operated-cluster';
 
-const PREVIOUS: readonly Release[] = IN_CAMPAIGN ? ['version-5', 'version-4'] : ['version-5'];
+const PREVIOUS: readonly Release[] = ['version-5', 'version-4'];
 
 /** Adds a record, and reads all through an index, with the calls that release 0.3.0 has. */
 async function addNote(synod: Pick<Synod, 'collection'>, id: number): Promise<void> {
