@@ -50,7 +50,11 @@ it('gRPC lists, gets and finds, and continues at a cursor of the SDK', async () 
   const node = ready.storage[0] as string;
   expect(await channels.callUnary(node, List, {}, DEADLINE)).toEqual({
     collections: [
-      { name: 'orders', key: ['id'], indexes: [{ name: 'byTime', fields: ['at'], unique: false, ready: true }] },
+      {
+        name: 'orders',
+        key: ['id'],
+        indexes: [{ name: 'byTime', fields: ['at'], unique: false, ready: true, where: '', ignoreCase: [] }],
+      },
     ],
   });
   const get = (collection: string, key: string) => channels.callUnary(node, Get, { collection, key }, DEADLINE);

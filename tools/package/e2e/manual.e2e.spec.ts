@@ -105,11 +105,12 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
 it('the examples in "Collections" compile strictly, and find their records', async () => {
   mkdirSync(path.join(folder, 'collections/node_modules'), { recursive: true });
   symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'collections/node_modules/zod'));
-  const [file = '', accounts = '', ...rest] = codeIn(page('collections')).map((code, at) =>
-    program(`collections/${at}.ts`, code),
-  );
+  const [first = '', live = '', liveCount = '', partial = '', ...rest] = codeIn(page('collections'));
+  const [file, accounts] = [program('collections/issues.ts', first), program('collections/accounts.ts', partial)];
+  // The loops never end, so they are only compiled.
+  const loops = program('collections/live.ts', `${first}declare const signal: AbortSignal;\n${live}${liveCount}`);
   expect(rest).toEqual([]);
-  await typeCheck(file, accounts);
+  await typeCheck(file, accounts, loops);
   expect(await runProgram(accounts)).toBe("{ id: 2, mail: 'Ada@example.com' }\n");
   expect(await runProgram(file)).toMatch(/title: 'Slow',\s+status: 'closed',.*\] undefined 1\n$/s);
 });

@@ -307,6 +307,10 @@ it('every exported name is documented, and the examples in the documentation com
   expect(examples.length).toBeGreaterThanOrEqual(7);
   const operators = 'allOf, anyOf, between, contains, equals, gt, gte, lt, lte, not, oneOf, startsWith';
   const source = examples.map((code) => `{\n${code}}\n`).join('');
+  program(
+    'totals.ts',
+    `import { defineJob } from 'synod/jobs';\nexport default defineJob({ map: ({ data, emit }) => emit(data.customer, data.cents), reduce: 'sum' });`,
+  );
   const file = program(
     'documented.ts',
     `import { connect, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,

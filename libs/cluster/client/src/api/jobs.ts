@@ -5,8 +5,11 @@ import type { CallOptions } from './options';
  * Records of a collection as the input of a job. If the program has a condition too, a record must match both.
  * @example
  * ```ts
+ * const sales = await synod.collection('sales', { key: ['id'] });
+ * await sales.put({ id: 1, customer: 'ada', cents: 500, status: 'paid' });
+ * await synod.collection('totals', { key: ['customer'] });
  * const job = await synod.jobs.run('totals.ts', {
- *   input: { collection: 'orders', where: { status: 'paid' } },
+ *   input: { collection: 'sales', where: { status: 'paid' } },
  *   output: { collection: 'totals', fields: ['customer', 'cents'] },
  * });
  * await job.done();
