@@ -288,6 +288,8 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
           ...only(['root'], batch({ survey: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1 } })),
           ...only(['storage', 'root'], batch({ changes: { shard, key } })),
           ...only(['storage', 'root'], batch({ changes: { shard, key: Buffer.from('ann'), isPrefix: true } })),
+          ...only(['storage', 'root'], batch({ query: { shard, collection: absent, readTs } })),
+          ...only(['root'], batch({ increment: { shard, session: readTs, sequence: 2, increments: [{ key }] } })),
           ...only(['root'], batch({ foundSpan: { key } })),
           ...only(['storage'], batch({ raiseFloor: {} })),
           ...only(['storage'], batch({ inherit: { shard } })),
