@@ -153,9 +153,13 @@ export class Execution {
 
   private remedy(cost: 'filter' | 'sort'): string {
     const { index } = this.plan.query;
-    const lack =
-      index === undefined ? 'the planner knows no index that would help' : `the query names the index ${index} itself`;
-    const advice = adviceFor(this.scope.layout, this.plan, cost) ?? `${lack}, so narrow the condition`;
+    const general =
+      cost === 'filter'
+        ? 'declare a partial index with the filter as its where'
+        : 'sort by fields of one index, in one direction';
+    const advice =
+      adviceFor(this.scope.layout, this.plan, cost) ??
+      `narrow the condition, ${index === undefined ? general : `try another index than ${index}`}`;
     return `${advice}, or pass { scan: true } to find`;
   }
 }
