@@ -221,6 +221,7 @@ function administrationProbes() {
 
 function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
   const keys = [key];
+  const increments = [{ key }];
   const written = { key, value };
   const mutations = [{ key, put: value }];
   const handleOf = (user: string) => ({ id: ownedTxnId('1'.repeat(32), user), anchor: shard });
@@ -289,7 +290,7 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
           ...only(['storage', 'root'], batch({ changes: { shard, key } })),
           ...only(['storage', 'root'], batch({ changes: { shard, key: Buffer.from('ann'), isPrefix: true } })),
           ...only(['storage', 'root'], batch({ query: { shard, collection: absent, readTs } })),
-          ...only(['root'], batch({ increment: { shard, session: readTs, sequence: 2, increments: [{ key }] } })),
+          ...only(['root'], batch({ increment: { shard, session: readTs, sequence: 2, increments } })),
           ...only(['root'], batch({ foundSpan: { key } })),
           ...only(['storage'], batch({ raiseFloor: {} })),
           ...only(['storage'], batch({ inherit: { shard } })),
