@@ -21,7 +21,12 @@ const response = (members) => message({ id: plain, body: oneof(members) });
 const txn = field({ of: message({ id: plain, anchor: plain }) });
 const work = {
   attempt: field({ of: message({ txn, attempt: plain, priority: plain }) }),
-  reads: field({ of: message({ key: plain, version: plain }) }),
+  reads: field({
+    of: variants(
+      message({ key: plain, version: plain, live: rare }),
+      message({ key: field({ from: 'liveKey' }), version: plain, live: constant(true) }),
+    ),
+  }),
   ranges: constant([]),
   epochs: rare,
   writes: field({ of: message({ key: plain, value: nullable, by: rare, ttlMs: rare, deadline: rare }) }),

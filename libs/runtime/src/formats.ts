@@ -103,7 +103,11 @@ export const STORE_VERSIONS = [
     ],
   },
   { version: 5, peerProtocol: 7, features: ['ordered-span', 'ranges-across-shards', 'dispatchers', 'splits'] },
-  { version: 6, peerProtocol: 8, features: ['queries', 'record-increments', 'partial-indexes'] },
+  {
+    version: 6,
+    peerProtocol: 8,
+    features: ['queries', 'record-increments', 'partial-indexes', 'live-checks', 'chains'],
+  },
 ] as const;
 
 export type StoreFeature = (typeof STORE_VERSIONS)[number]['features'][number];

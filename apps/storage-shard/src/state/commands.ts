@@ -10,7 +10,7 @@ import type {
 } from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import type { VersionId } from '@synod/store';
-import type { Decision, Key, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
+import type { Decision, Key, Read, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
 import type { Protection } from './rows/gc-limits';
 import { keyBytes, keyText } from './rows/key-text';
 import {
@@ -126,6 +126,10 @@ const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4, r
 const VERSION_KINDS = ['linked', 'plain', 'copy'] as const;
 /** Tag byte that precedes an encoded mutation with a time to live. */
 const TTL_KIND = 5;
+/** Tag byte that precedes an encoded conditional write with `follows` (store version 6). */
+const FOLLOWS_KIND = 13;
+/** Bit in the length of a read's key that marks a live check (store version 6). No key is that long. */
+const LIVE_BIT = 0x8000;
 /**
  * Offset of the mutations in an encoded `mutate` command. The mutations come after the tag byte, three timestamps and the sequence number.
  */
@@ -301,6 +305,7 @@ function readCommand(from: ByteReader): ShardCommand {
 
 function writeMutation(to: ByteWriter, mutation: Mutation): ByteWriter {
   if (mutation.ttlMs !== undefined) to.byte(TTL_KIND).int64(BigInt(mutation.ttlMs));
+  if (mutation.kind === 'conditional' && mutation.follows) to.byte(FOLLOWS_KIND);
   to.byte(MUTATION_KIND[mutation.kind]).blob(mutation.key);
   switch (mutation.kind) {
     case 'put':
@@ -321,6 +326,7 @@ function writeMutation(to: ByteWriter, mutation: Mutation): ByteWriter {
 function readMutation(from: ByteReader): Mutation {
   const kind = from.byte();
   if (kind === TTL_KIND) return { ttlMs: Number(from.int64()), ...(readMutation(from) as KeyMutation) };
+  if (kind === FOLLOWS_KIND) return { ...(readMutation(from) as ConditionalWrite), follows: true };
   const key = from.blob();
   switch (kind) {
     case MUTATION_KIND.put:
@@ -384,7 +390,10 @@ function readVersionId(from: ByteReader): VersionId {
 function writeWork(to: ByteWriter, work: Work<Update>): void {
   writeAttempt(to, work.attempt);
   to.uint32(work.reads.length);
-  for (const { key, version } of work.reads) to.uint16(key.length).raw(keyBytes(key)).int64(version);
+  for (const { key, version, live } of work.reads)
+    to.uint16(key.length | (live ? LIVE_BIT : 0))
+      .raw(keyBytes(key))
+      .int64(version);
   to.uint32(work.writes.length);
   for (const { key, value } of work.writes) writeUpdate(to.uint16(key.length).raw(keyBytes(key)), value);
 }
@@ -392,7 +401,13 @@ function writeWork(to: ByteWriter, work: Work<Update>): void {
 function readWork(from: ByteReader): Work<Update> {
   const attempt = readAttempt(from);
   const key = (): string => keyText(from.raw(from.uint16()));
-  const reads = Array.from({ length: from.uint32() }, () => ({ key: key(), version: from.int64() }));
+  const reads = Array.from({ length: from.uint32() }, () => readRead(from));
   const writes = Array.from({ length: from.uint32() }, () => ({ key: key(), value: readUpdate(from) }));
   return { attempt, reads, writes };
+}
+
+function readRead(from: ByteReader): Read {
+  const length = from.uint16();
+  const [key, version] = [keyText(from.raw(length & ~LIVE_BIT)), from.int64()];
+  return length & LIVE_BIT ? { key, version, live: true } : { key, version };
 }

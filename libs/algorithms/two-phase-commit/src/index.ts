@@ -33,6 +33,7 @@ export {
   prepare,
   resolve,
   type PrepareOutcome,
+  type Read,
   type Refusal,
   type Transition,
   type Work,

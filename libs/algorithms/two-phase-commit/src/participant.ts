@@ -14,11 +14,19 @@ import {
   type TxnHandle,
 } from './types';
 
+/** Version that a key must have when a shard votes. */
+export interface Read {
+  readonly key: Key;
+  /** Commit timestamp of the observed write, or 0 for a key that was never written. */
+  readonly version: Timestamp;
+  /** Mark of a live check, whose version comes from no snapshot. It is that of the key's value, and 0 for a deleted key too. */
+  readonly live?: true;
+}
+
 /** Keys that a commit attempt reads and writes on one shard. */
 export interface Work<V> {
   readonly attempt: TxnAttempt;
-  /** Read set of the transaction. Each `version` is the commit timestamp of the observed write, or 0 for a key that was never written. */
-  readonly reads: readonly { readonly key: Key; readonly version: Timestamp }[];
+  readonly reads: readonly Read[];
   readonly writes: readonly { readonly key: Key; readonly value: V }[];
   /**
    * Key ranges that the transaction has scanned. `prepare` locks these ranges. Afterwards, the shard's leader validates the rows in them.
@@ -32,6 +40,8 @@ export type Refusal =
   | { readonly kind: 'changed'; readonly key: Key }
   /** The transaction has read a version that this replica has not applied. */
   | { readonly kind: 'unknown-version'; readonly key: Key }
+  /** A live check has failed. A later copy of the request may pass it, such as after the key's deletion. */
+  | { readonly kind: 'mismatch'; readonly key: Key }
   | { readonly kind: 'locked'; readonly key: Key; readonly holder: Lock }
   /** An earlier attempt of this transaction is still in doubt on this shard and must be resolved first. */
   | { readonly kind: 'earlier-attempt'; readonly earlier: Lock }
@@ -102,7 +112,12 @@ function ownState(view: ShardView, { txn, attempt }: TxnAttempt): PrepareOutcome
 
 /** Checks whether the attempt conflicts with other transactions. */
 function conflict<V>(view: ShardView, { attempt, reads, writes, ranges = [] }: Work<V>): PrepareOutcome | undefined {
-  for (const { key, version } of reads) {
+  for (const { key, version, live } of reads) {
+    if (live) {
+      // Invariant `live-checks-are-exact`: the version may be of any age, so a missing row may be a value that was deleted and collected.
+      if (view.valueVersion(key) !== version) return refused({ kind: 'mismatch', key });
+      continue;
+    }
     // Read validation: the version that the transaction has read must still be the newest (Kung & Robinson, "On Optimistic Methods for
     // Concurrency Control", TODS 1981).
     const newest = view.newestVersion(key);

@@ -46,6 +46,8 @@ export interface ShardView {
   decision(txn: TxnHandle): DecisionRecord;
   /** Returns the commit timestamp of a key's newest version, or 0 if the key has no version. A deletion also counts as a version. */
   newestVersion(key: Key): Timestamp;
+  /** Returns the commit timestamp of a key's value, or 0 if the key is missing or deleted. */
+  valueVersion(key: Key): Timestamp;
   intent(key: Key): Lock | undefined;
   keysWithIntents(): Iterable<Key>;
   /** Returns the locks of all attempts that have read the key or have scanned a range that contains the key. */

@@ -56,7 +56,9 @@ const write = mostly(
 );
 const work = {
   attempt: fc.record({ txn, attempt: uint32, priority: uint64 }),
-  reads: few(fc.record({ key: bytes, version: uint64 })),
+  reads: few(
+    fc.record({ key: bytes, version: uint64, live: fc.constant(true as const) }, { requiredKeys: ['key', 'version'] }),
+  ),
   writes: few(write),
   ranges: mostly(fc.constant([]), few(fc.record({ start: bytes, end: bytes, readTs: uint64, rowCount: uint32 }))),
 };

@@ -33,7 +33,10 @@ function changeToWire(mutation: Mutation): storageV1.Mutation {
         ranges: [],
         writes: mutation.writes,
       });
-      return { key, conditional: { checks: reads, writes } };
+      return {
+        key,
+        conditional: mutation.follows ? { checks: reads, writes, follows: true } : { checks: reads, writes },
+      };
     }
   }
 }
@@ -68,9 +71,10 @@ function changeFromWire(message: storageV1.Mutation__Output, index: number): Mut
     case 'renew':
       return { kind: 'renew', key };
     case 'conditional': {
-      const { checks, writes } = required(message.conditional, 'conditional');
+      const { checks, writes, follows } = required(message.conditional, 'conditional');
       const footprint = footprintFromWire({ reads: checks, ranges: [], writes });
-      return { kind: 'conditional', key, checks: footprint.reads, writes: footprint.writes };
+      const write = { kind: 'conditional', key, checks: footprint.reads, writes: footprint.writes } as const;
+      return follows ? { ...write, follows } : write;
     }
     default:
       throw new SynodError(

@@ -13,6 +13,8 @@ export interface ConditionalWrite {
   /** Versions that keys must have. The version 0 means that the key does not exist, whether or not it was deleted. */
   readonly checks: readonly ReadVersion[];
   readonly writes: readonly Write[];
+  /** Mark of a write that runs only if the mutation directly before it in its batch was written. Needs store version 6. */
+  readonly follows?: true;
   /** Each write has an expiry of its own. */
   readonly ttlMs?: undefined;
 }

@@ -24,7 +24,9 @@ export function attemptFromWire(message: storageV1.TxnAttempt__Output | null | u
 
 export function footprintToWire({ reads, ranges, writes }: Footprint): Pick<storageV1.PrepareRequest, keyof Footprint> {
   return {
-    reads: reads.map(({ key, version }) => ({ key, version: wireInt64(version) })),
+    reads: reads.map(({ key, version, live }) =>
+      live ? { liveKey: key, version: wireInt64(version) } : { key, version: wireInt64(version) },
+    ),
     ranges: ranges.map((range) => ({ ...range, readTs: wireInt64(range.readTs) })),
     writes: writes.map(writeToWire),
   };
@@ -59,7 +61,11 @@ export function expiryFromWire({
 
 export function footprintFromWire(message: Pick<storageV1.PrepareRequest__Output, keyof Footprint>): Footprint {
   return {
-    reads: message.reads.map(({ key, version }) => ({ key, version: BigInt(version) })),
+    reads: message.reads.map(({ key, version, liveKey }) =>
+      liveKey === undefined
+        ? { key, version: BigInt(version) }
+        : { key: liveKey, version: BigInt(version), live: true },
+    ),
     ranges: message.ranges.map(({ start, end, readTs, rowCount }) => ({
       start,
       end,

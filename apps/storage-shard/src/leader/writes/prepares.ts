@@ -181,7 +181,7 @@ function workOf({ attempt, reads, ranges, writes, epochs }: Prepare): ShardWork 
   return {
     epoch: epochs?.[0],
     attempt,
-    reads: reads.map(({ key, version }) => ({ key: keyText(key), version })),
+    reads: reads.map((read) => ({ ...read, key: keyText(read.key) })),
     ranges: ranges.map(({ start, end }) => ({ start: keyText(start), end: keyText(end) })),
     writes: writes.map((write) => ({ key: keyText(write.key), value: updateOf(write) })),
   };
@@ -218,6 +218,8 @@ function reasonOf(refusal: Refusal): string {
       return `${keyName(refusal.key)} has changed since it was read`;
     case 'unknown-version':
       return `${keyName(refusal.key)} does not have the version that was read`;
+    case 'mismatch':
+      return `${keyName(refusal.key)} does not have the expected version`;
     case 'locked':
       return `${keyName(refusal.key)} is held by another transaction`;
     case 'earlier-attempt':

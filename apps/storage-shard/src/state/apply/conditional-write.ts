@@ -30,3 +30,15 @@ export function writeConditionally(
   for (const write of writes) rows.putVersion(write.key, ts, write.value, deadlineAt(ts, write));
   return WRITTEN;
 }
+
+/**
+ * Returns the result of a write that follows one without an effect; undefined if the write may run. Invariant `chains-have-no-gap`: a
+ * follower was computed from the write before it, and has no check of its own that would notice its absence.
+ */
+export function breakOfChain(
+  { follows }: ConditionalWrite,
+  before: MutationResult | undefined,
+): MutationResult | undefined {
+  if (follows === undefined || before?.outcome === 'written') return undefined;
+  return before?.outcome === 'locked' ? LOCKED : { outcome: 'mismatch', number: 0 };
+}

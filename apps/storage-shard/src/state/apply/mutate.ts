@@ -5,7 +5,7 @@ import { keyText } from '../rows/key-text';
 import type { LockTable } from '../rows/lock-table';
 import type { Value } from '../rows/row-codec';
 import type { ShardRowsWriter } from '../rows/shard-rows';
-import { writeConditionally } from './conditional-write';
+import { breakOfChain, writeConditionally } from './conditional-write';
 
 /**
  * Maximum number of bytes that a mutation batch may read. The limit also bounds the bytes that appends write, because an append reads the
@@ -59,7 +59,7 @@ export function mutate(
   for (const mutation of mutations) {
     const ts = firstTs + BigInt(results.length);
     if (mutation.kind === 'conditional') {
-      results.push(writeConditionally(rows, locks, mutation, ts, claimed));
+      results.push(breakOfChain(mutation, results.at(-1)) ?? writeConditionally(rows, locks, mutation, ts, claimed));
       continue;
     }
     const { result, value, deadline } = run(mutation, ts);

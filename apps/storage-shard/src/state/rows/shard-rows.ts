@@ -229,6 +229,10 @@ export class ShardRows implements ShardView {
     return row === undefined ? undefined : decodeStoredDecision(row);
   }
 
+  valueVersion(key: Key): Timestamp {
+    return this.liveVersion(keyBytes(key));
+  }
+
   newestVersion(key: Key): Timestamp {
     return this.keys.versions.newestTimestamp(this.reader, keyBytes(key)) ?? 0n;
   }

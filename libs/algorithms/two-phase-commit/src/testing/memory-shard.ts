@@ -31,6 +31,10 @@ export class MemoryShard<V> implements ShardView {
     return this.versions(key)[0]?.commitTs ?? 0n;
   }
 
+  valueVersion(key: Key): Timestamp {
+    return this.versions(key)[0]?.value === undefined ? 0n : this.newestVersion(key);
+  }
+
   intent(key: Key): Lock | undefined {
     return this.intents.get(key)?.lock;
   }

@@ -1,4 +1,3 @@
-import { ownedTxnId } from '@synod/access';
 import { invariant } from '@synod/invariant';
 import { checkTransaction, type Footprint, type Write } from '@synod/messages';
 import { rowText } from '@synod/records';
@@ -12,11 +11,12 @@ import {
   waitFor,
   type WaitPorts,
 } from '@synod/runtime';
-import { datedTxnId, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
+import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { divide } from '../pipeline/divide/footprint-parts';
 import type { SnapshotHold } from '../snapshot-holds';
 import { type Abort, afterAbort, isLastRun, type NextAttempt } from './after-abort';
 import type { AttemptOutcome } from './committer';
+import { newHandle } from './handle';
 import { commitAtAnchor } from './one-shard-commit';
 import { OutcomeUnknownError } from './outcome-unknown-error';
 import { awaitDeletion, checkNotOutdated, OutdatedRun } from './outdated-run';
@@ -129,16 +129,9 @@ export class Attempts<T> {
     }
   }
 
-  private async chooseHandle({ writes }: Footprint): Promise<TxnHandle> {
-    const { parts } = this;
-    const { ports, router } = parts;
-    const call = this.time.limit;
-    await router.ready({ call });
-    const anchor = router.routing.shardOf(anchorKeyOf(writes));
-    if (ports.tokens !== undefined)
-      parts.user ??= (await router.send({ kind: 'identify', shard: anchor }, { call })).user;
-    const id = datedTxnId(this.hold.ts, ports.random.bytes(4).toString('hex'));
-    return { id: ownedTxnId(id, this.options.owner ?? parts.user), anchor };
+  private chooseHandle({ writes }: Footprint): Promise<TxnHandle> {
+    const name = { anchorKey: anchorKeyOf(writes), beginTs: this.hold.ts, owner: this.options.owner };
+    return newHandle(this.parts, name, this.time.limit);
   }
 
   private tryCommit(attempt: TxnAttempt, { footprint, transaction }: Run<T>): AttemptOutcome | Promise<AttemptOutcome> {

@@ -4,20 +4,22 @@ import { expires, type Footprint } from '../transaction';
 import type { Need } from './declaration';
 
 export const COLLECTION: Need = { feature: 'ordered-span', name: 'a collection' };
+const CHAIN: Need = { feature: 'chains', name: 'a chain of writes' };
 const RENEWAL: Need = { feature: 'key-deadlines', name: 'a renewal' };
 const TIME_TO_LIVE: Need = { feature: 'time-to-live', name: 'a time to live' };
 
 export function needOfMutations({ mutations }: { readonly mutations: readonly Mutation[] }): Need | undefined {
   let need: Need | undefined;
   for (const { kind, ttlMs } of mutations) {
-    if (kind === 'conditional') return COLLECTION;
+    if (kind === 'conditional') return mutations.some((each) => 'follows' in each) ? CHAIN : COLLECTION;
     if (kind === 'renew') need = RENEWAL;
     else if (ttlMs !== undefined) need ??= TIME_TO_LIVE;
   }
   return need;
 }
 
-export function needOfFootprint({ ranges, writes }: Footprint): Need | undefined {
+export function needOfFootprint({ reads, ranges, writes }: Footprint): Need | undefined {
+  if (reads.some(({ live }) => live)) return { feature: 'live-checks', name: 'a live check' };
   if (!ranges.every(isWithinOneTag))
     return { feature: 'ranges-across-shards', name: 'a scan beyond one hash tag in a transaction that writes' };
   if (writes.some(({ by }) => by !== undefined))
