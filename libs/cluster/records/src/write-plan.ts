@@ -116,6 +116,7 @@ export function mutationOf(
 /** Joins results of `mutationOf` with one definition. Returns undefined if they are too large together, or compete for a unique entry. */
 export function joinMutations(parts: readonly (ConditionalWrite | undefined)[]): ConditionalWrite | undefined {
   const [first] = parts;
+  if (parts.length === 1) return first;
   if (first === undefined || !parts.every((part) => part !== undefined)) return undefined;
   const checks = parts.flatMap((part) => (part === first ? part.checks : part.checks.slice(1)));
   const joined = { ...first, checks, writes: parts.flatMap(({ writes }) => writes) };

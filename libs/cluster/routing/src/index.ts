@@ -6,8 +6,8 @@ export type { ClientPorts } from './ports';
 
 // Routes to shards and to the timestamp oracle.
 export { Routing } from './routing/routing';
-export { writeConditionally } from './transactions/conditional';
-export { divide } from './pipeline/divide/footprint-parts';
+export { writeConditionally } from './spread/conditional';
+export { divide, shardOfMutation } from './pipeline/divide/footprint-parts';
 export { OrderedSpan } from './ordered-span';
 export { FailoverClient } from './pipeline/send/failover-client';
 export { ShardRouter } from './pipeline/shard-router';
@@ -18,7 +18,8 @@ export { noSpace } from './no-space';
 
 // Single keys and ranges.
 export type { Bytes } from './limits';
-export { DirectClient, type Mutated } from './key-value/direct-client';
+export { following, isFollower } from './key-value/followers';
+export { DirectClient, MUTATE_TIMEOUT_US, type Mutated } from './key-value/direct-client';
 export { RecentReader } from './key-value/recent-reader';
 export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
 export { scanRoot, scanShards } from './key-value/scan';

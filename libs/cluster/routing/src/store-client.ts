@@ -19,6 +19,7 @@ import { readTimestamp } from './read-timestamp';
 import { Routing } from './routing/routing';
 import { emptyRead, ShardRouter } from './pipeline/shard-router';
 import { SnapshotHolds } from './snapshot-holds';
+import { SpreadWrites } from './spread/spread-writes';
 import { SnapshotReader } from './transactions/snapshot-reader';
 import { TimestampClient } from './timestamp-client';
 import { TransactionClient } from './transactions/transaction-client';
@@ -78,6 +79,7 @@ export class StoreClient<C extends Coordination = Coordination> {
   readonly router: ShardRouter;
   readonly timestamps: TimestampClient;
   readonly direct: DirectClient;
+  readonly spread: SpreadWrites;
   readonly recent: RecentReader;
   readonly holds: SnapshotHolds;
   readonly reader: SnapshotReader;
@@ -107,6 +109,7 @@ export class StoreClient<C extends Coordination = Coordination> {
     const direct = new DirectClient(ports, router, timestamps);
     this.direct = direct;
     this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer, holds, direct });
+    this.spread = new SpreadWrites({ ports, router, timestamps, committer, holds, direct });
     this.recent = new RecentReader(ports, router, options);
     this.spans = new OrderedSpan(router);
     this.watches = new StoreWatches(ports, { router, timestamps, holds });

@@ -5,6 +5,7 @@ import type { RecordSchema } from '../api/collections';
 import type { Calls } from '../calls';
 import type { OutsideWrites } from '../store/outside-writes';
 import type { Shares } from './live/shares';
+import type { RecordTurns } from './turns/record-turns';
 
 /** Parts of a client that its collections use. */
 export interface ClientParts {
@@ -13,6 +14,8 @@ export interface ClientParts {
   readonly outside: OutsideWrites;
   readonly waits: WaitPorts;
   readonly shares: Shares;
+  /** Turns at the records that are being written, by the keys of their rows. */
+  readonly turns: Map<string, RecordTurns>;
   /** Number of rows that an iteration fetches at a time. */
   readonly pageRows: number;
   readonly warn: (text: string) => void;

@@ -4,6 +4,7 @@
 //   live/                                 pages and counts that follow the changes
 //   upkeep/                               definitions, index builds and migrations
 //   writes/                               a record with its index entries
+//   turns/                                concurrent writes of one record
 //   schema/                               the schema's part in an update
 // @synod/records has the stored formats, plans and runs the queries, and plans the writes.
 import { ORDERED_PREFIX } from '@synod/messages';
@@ -25,8 +26,8 @@ import { begin, flagOf } from './options';
 import { declare } from './upkeep/definitions';
 import { newestRow } from './writes/single-write';
 
-export function openCollections(client: Omit<ClientParts, 'shares'>): Collections {
-  const parts = { ...client, shares: new Shares() };
+export function openCollections(client: Omit<ClientParts, 'shares' | 'turns'>): Collections {
+  const parts: ClientParts = { ...client, shares: new Shares(), turns: new Map() };
   const collection = async (name: string, declaration?: unknown, options?: CollectionOptions): Promise<Collection> => {
     const layout = new Layout(name);
     return declaration === undefined

@@ -80,7 +80,7 @@ export class ScopedRecords
       const call = begin(context, options, INSERT_OPTIONS);
       const expiry = expiryIn(options) ?? {};
       const draft = await draftOf(context, record);
-      await scope.edit(this.insertOf(draft, expiry), call);
+      await scope.insertMany([this.insertOf(draft, expiry)], call);
       return draft.record;
     });
   }

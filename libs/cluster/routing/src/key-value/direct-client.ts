@@ -14,15 +14,16 @@ import {
 import { type Call, orWithin, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
-import { type Batch, ShardBatcher } from '../pipeline/batch/shard-batcher';
+import { type Batch, type Deferred, ShardBatcher } from '../pipeline/batch/shard-batcher';
 import type { ShardRouter } from '../pipeline/shard-router';
 import { shardOfMutation } from '../pipeline/divide/footprint-parts';
+import { isFollower, withoutOrphans } from './followers';
 import type { VersionedValue } from './versioned-value';
 import type { TimestampClient } from '../timestamp-client';
 
 /** Result of a mutation, with the timestamp at which the shard ran it. */
 export interface Mutated extends Omit<MutationResult, 'outcome'> {
-  /** `spread` means that a conditional write has not run, because its keys lie on several shards. It needs a transaction. */
+  /** `spread` means that a conditional write has not run, because its keys lie on several shards. See `SpreadWrites`. */
   readonly outcome: MutationResult['outcome'] | 'spread';
   readonly ts: Timestamp;
 }
@@ -39,12 +40,13 @@ interface Session {
 }
 
 const SPREAD = { result: { outcome: 'spread', number: 0, ts: 0n } } as const;
+const ORPHAN: Mutated = { outcome: 'mismatch', number: 0, ts: 0n };
 const SEQUENCE_MAX = 0xffff_ffff;
 /** Number of session ids that one request to the oracle fetches. Each further batch in flight would otherwise cost a round trip. */
 const SESSION_IDS = 256;
 /** Time limits for calls that have none. */
 export const GET_TIMEOUT_US = 10_000_000;
-const MUTATE_TIMEOUT_US = 30_000_000;
+export const MUTATE_TIMEOUT_US = 30_000_000;
 
 /** Sends single-key operations straight to the leaders of their shards, without a transaction coordinator. */
 export class DirectClient {
@@ -63,7 +65,7 @@ export class DirectClient {
   ) {
     this.gets = new ShardBatcher(ports, router, { send: (batch) => this.sendGets(batch) });
     this.mutations = new ShardBatcher<Mutation, Mutated>(ports, router, {
-      send: (batch) => this.sendMutations(batch),
+      send: (batch) => (batch.operations.some(isFollower) ? this.sendChains(batch) : this.sendMutations(batch)),
       needs: (mutation) => STORAGE_REQUESTS.mutate.needs({ mutations: [mutation] }),
       place: (mutation) => shardOfMutation(router.routing.map, mutation) ?? SPREAD,
       addsData,
@@ -117,6 +119,13 @@ export class DirectClient {
       (session, sequence) => this.router.send({ kind: 'mutate', shard, session, sequence, mutations, wait }, batch),
       ({ outcome, number }, ts) => (outcome === 'locked' ? outcome : { outcome, number, ts }),
     );
+  }
+
+  private async sendChains(batch: Batch<Mutation>): Promise<(Mutated | Deferred)[]> {
+    const operations = withoutOrphans(batch.operations);
+    const results = operations.length === 0 ? [] : await this.sendMutations({ ...batch, operations });
+    let sent = 0;
+    return batch.operations.map((mutation) => (mutation === operations[sent] ? (results[sent++] ?? 'again') : ORPHAN));
   }
 
   private sendIncrements(batch: Batch<RecordIncrement>): Promise<(Incremented | 'locked')[]> {

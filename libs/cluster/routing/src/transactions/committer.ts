@@ -5,7 +5,7 @@ import {
   type CoordinatorResponse,
   type Footprint,
 } from '@synod/messages';
-import type { Call, Target } from '@synod/runtime';
+import type { Call, Delivery, Target } from '@synod/runtime';
 import type { Decision, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { ShardRouter } from '../pipeline/shard-router';
@@ -48,10 +48,10 @@ export class Committer {
    * @throws {SynodError} `outcome-unknown` if the attempt may have committed; the caller must then ask for the result with `outcome`. Any
    * other error means that the commit did not start.
    */
-  async commit(attempt: TxnAttempt, footprint: Footprint, call: Call): Promise<AttemptOutcome> {
+  async commit(attempt: TxnAttempt, footprint: Footprint, call: Call, delivery?: Delivery): Promise<AttemptOutcome> {
     const request = { kind: 'commit', attempt, ...footprint } as const;
     await this.router.admit(COORDINATOR_REQUESTS.commit.needs(request), call);
-    return this.failover.ask(this.near(attempt.txn), request, call, { tryTimeoutUs: COMMIT_TRY_US });
+    return this.failover.ask(this.near(attempt.txn), request, call, { tryTimeoutUs: COMMIT_TRY_US, delivery });
   }
 
   /**

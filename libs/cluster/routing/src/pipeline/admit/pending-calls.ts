@@ -41,6 +41,7 @@ export class PendingCalls {
   constructor(
     private readonly ports: WaitPorts,
     private readonly expired: () => void,
+    private readonly receiver?: string,
   ) {
     onAbort(ports.closed, () => this.alarm?.cancel());
   }
@@ -63,7 +64,8 @@ export class PendingCalls {
 
   /** Reports whether the caller still waits. Fails the call if its deadline has passed. */
   isLive(pending: PendingCall, nowUs: number): boolean {
-    if (pending.call.deadlineUs <= nowUs) this.end(pending)?.reject(timedOut(pending));
+    if (pending.call.deadlineUs <= nowUs)
+      this.end(pending)?.reject(timedOut(pending, this.receiver ?? `shard ${pending.shard}`));
     return !pending.hasEnded;
   }
 
@@ -100,14 +102,14 @@ export class PendingCalls {
   }
 }
 
-function timedOut({ shard, key, call, delivery, wasLocked }: PendingCall): SynodError {
+function timedOut({ key, call, delivery, wasLocked }: PendingCall, name: string): SynodError {
   const lock = `a transaction kept ${rowText(key) ?? JSON.stringify(key.toString())} locked until the time limit`;
   if (delivery?.inDoubt === true) {
-    const cause = wasLocked ? lock : gaveUp({ name: `shard ${shard}` }, call, delivery.failure).message;
+    const cause = wasLocked ? lock : gaveUp({ name }, call, delivery.failure).message;
     return new SynodError('outcome-unknown', `${cause}; the call may have taken effect`);
   }
   if (wasLocked) return new SynodError('unavailable', `${lock}; the call had no effect, try again`);
-  return gaveUp({ name: `shard ${shard}` }, call, delivery?.failure);
+  return gaveUp({ name }, call, delivery?.failure);
 }
 
 function tooManyCalls(): SynodError {

@@ -2,6 +2,7 @@ import { BATCH_OPERATIONS_MAX, type Need } from '@synod/messages';
 import {
   AdmissionWindow,
   type Call,
+  type Cancel,
   type Delivery,
   pipelineDepth,
   SynodError,
@@ -25,16 +26,23 @@ export interface Batch<Op> {
   readonly delivery: Delivery;
 }
 
+/** Answer for an operation that has not run. It goes to the queue of its key, or `again` to the head of its own. */
+export type Deferred = 'locked' | 'again';
+
 /** Facts about the operations of one batcher. */
 export interface BatchKind<Op, Result> {
   /** Sends a batch and returns its results in order. If there are fewer results than operations, the remaining operations did not run. */
-  readonly send: (batch: Batch<Op>) => Promise<readonly (Result | 'locked')[]>;
+  readonly send: (batch: Batch<Op>) => Promise<readonly (Result | Deferred)[]>;
   /** Returns the feature that an operation needs. Without it, the operation fails before it can spoil a batch. */
   readonly needs?: (operation: Op) => Need | undefined;
   /** Returns the shard of an operation, or its result if no single shard can run it. By default, its key decides. */
   readonly place?: (operation: Op) => ShardId | { readonly result: Result };
   /** Reports whether an operation needs free disk space. */
   readonly addsData?: (operation: Op) => boolean;
+  /** Name of the receiver in error messages, if that is not the shard. */
+  readonly receiver?: string;
+  /** Time after which a batch no longer holds up the next. Needed if a batch may wait for a lock. */
+  readonly patienceUs?: () => number;
 }
 
 interface Entry<Op, Result> extends PendingCall, Traced {
@@ -50,12 +58,16 @@ interface Queue<Op, Result> {
   readonly shard: ShardId;
   entries: Entry<Op, Result>[];
   inflight: number;
+  /** Number of those batches for which the next does not wait. */
+  late: number;
   /** Whether the next batch waits for the end of the event-loop turn, or for its wave. */
   isForming: boolean;
 }
 
 /** Size at which a batch is closed. It shrinks in an overload, because a refused batch must travel again, and a late one was in vain. */
 const BATCH_BYTES = { min: 16 << 10, max: 512 << 10, growth: (): number => 2 << 10 };
+/** Number of late batches that others may overtake. It bounds the work that a client sends to an overloaded cluster. */
+const LATE_BATCHES_MAX = 16;
 /** Estimated memory overhead per call in bytes, excluding its key and values. */
 const CALL_BYTES = 256;
 /**
@@ -83,9 +95,13 @@ export class ShardBatcher<Op, Result> {
     private readonly kind: BatchKind<Op, Result>,
   ) {
     this.waves = new Waves(ports, router.roundTripUs);
-    this.pending = new PendingCalls(router.waits, () => {
-      for (const queue of this.queues.values()) queue.entries = queue.entries.filter(({ hasEnded }) => !hasEnded);
-    });
+    this.pending = new PendingCalls(
+      router.waits,
+      () => {
+        for (const queue of this.queues.values()) queue.entries = queue.entries.filter(({ hasEnded }) => !hasEnded);
+      },
+      kind.receiver,
+    );
   }
 
   /**
@@ -123,7 +139,10 @@ export class ShardBatcher<Op, Result> {
   private enqueue(name: QueueName, entry: Entry<Op, Result>): void {
     let queue = this.queues.get(name);
     if (queue === undefined)
-      this.queues.set(name, (queue = { name, shard: entry.shard, entries: [], inflight: 0, isForming: false }));
+      this.queues.set(
+        name,
+        (queue = { name, shard: entry.shard, entries: [], inflight: 0, late: 0, isForming: false }),
+      );
     queue.entries.push(entry);
     if (!queue.isForming) this.formBatch(queue);
   }
@@ -132,7 +151,11 @@ export class ShardBatcher<Op, Result> {
   private formBatch(queue: Queue<Op, Result>): void {
     if (queue.isForming || queue.entries.length === 0) return;
     const locked = queue.name !== queue.shard;
-    if (queue.inflight > 0 && (locked || queue.inflight >= pipelineDepth(this.router.roundTripUs()))) return;
+    if (
+      queue.inflight > 0 &&
+      (locked || queue.inflight - Math.min(queue.late, LATE_BATCHES_MAX) >= pipelineDepth(this.router.roundTripUs()))
+    )
+      return;
     queue.isForming = true;
     const inWaves = (): boolean => this.pending.count >= BUSY_CALLS && !locked;
     const send = (): Promise<void> => this.sendBatch(queue, locked);
@@ -146,11 +169,23 @@ export class ShardBatcher<Op, Result> {
     queue.isForming = false;
     queue.inflight++;
     this.formBatch(queue);
+    const cancel = this.kind.patienceUs && this.overtakeAfter(this.kind.patienceUs(), queue);
     const unsent = await this.exchange(queue.shard, taken, locked);
+    cancel?.();
     queue.entries.unshift(...unsent);
     queue.inflight--;
     this.formBatch(queue);
     if (queue.inflight === 0 && !queue.isForming) this.queues.delete(queue.name);
+  }
+
+  /** Counts a batch in flight as late once `delayUs` have passed, until the returned function is called. */
+  private overtakeAfter(delayUs: number, queue: Queue<Op, Result>): Cancel {
+    let end = this.ports.timers.after(delayUs, () => {
+      queue.late++;
+      end = () => void queue.late--;
+      this.formBatch(queue);
+    });
+    return () => end();
   }
 
   /** Takes a batch from a queue. While more calls wait than fit, refuses those that can no longer finish. */
@@ -197,7 +232,7 @@ export class ShardBatcher<Op, Result> {
     try {
       const results = await (ports.tracer?.shared(entries, () => this.kind.send(batch)) ?? this.kind.send(batch));
       for (const [index, result] of results.entries()) this.settle(entries[index] as Entry<Op, Result>, result);
-      return entries.slice(results.length);
+      return entries.filter((_, index) => (results[index] ?? 'again') === 'again');
     } catch (error) {
       failure = error;
     } finally {
@@ -209,7 +244,8 @@ export class ShardBatcher<Op, Result> {
     return isWithdrawn ? entries : this.afterFailure(failure, batch, entries);
   }
 
-  private settle(entry: Entry<Op, Result>, result: Result | 'locked'): void {
+  private settle(entry: Entry<Op, Result>, result: Result | Deferred): void {
+    if (result === 'again') return;
     if (result !== 'locked') return this.pending.end(entry)?.resolve(result);
     entry.wasLocked = true;
     this.enqueue(entry.key.toString('latin1'), entry);

@@ -1,0 +1,127 @@
+// A conditional write whose keys lie on several shards commits in two phases, without reading anything.
+//
+//   1. batch    collects the concurrent writes of a client, and ends each call at its own deadline   shard-batcher.ts
+//   2. group    joins those that share no key                                                        write-group.ts
+//   3. commit   sends their checks as live checks, under a timestamp that the client already has     begin-timestamps.ts
+//   4. sort     after an abort, refuses the members that have caused it, and sends the others again
+//
+// A refusal says nothing about the rows. The caller then runs a transaction, which finds the reason.
+import { type ConditionalWrite, definitionKeyOf, type Footprint, mutationBytes, type Write } from '@synod/messages';
+import { packed } from '@synod/records';
+import { type Call, callWithin, orWithin, SynodError } from '@synod/runtime';
+import { type DirectClient, MUTATE_TIMEOUT_US } from '../key-value/direct-client';
+import { type Batch, ShardBatcher } from '../pipeline/batch/shard-batcher';
+import type { AttemptOutcome } from '../transactions/committer';
+import { newHandle } from '../transactions/handle';
+import { OutcomeUnknownError } from '../transactions/outcome-unknown-error';
+import type { SharedParts } from '../transactions/parts';
+import { BeginTimestamps } from './begin-timestamps';
+import { WriteGroup } from './write-group';
+
+interface Parts extends Pick<SharedParts, 'ports' | 'router' | 'timestamps' | 'committer' | 'holds' | 'user'> {
+  readonly direct: Pick<DirectClient, 'get'>;
+}
+
+interface Member {
+  readonly write: ConditionalWrite;
+  /** Number of its groups that have aborted. */
+  aborts: number;
+}
+
+type Result = 'written' | 'refused';
+
+const ABORTS_MAX = 3;
+/** Time for which a group holds up the next, beyond its round trips. It may be waiting for a lock, or for a shard without a leader. */
+const PATIENCE_US = 100_000;
+const COMMIT_ROUND_TRIPS = 5;
+/** Time limit for finding the failed checks of a group. */
+const SORT_US = 1_000_000;
+
+/** Commits conditional writes across shards, in groups. */
+export class SpreadWrites {
+  private readonly batcher: ShardBatcher<Member, Result>;
+  private readonly beginnings: BeginTimestamps;
+
+  constructor(private readonly parts: Parts) {
+    const { ports, router, timestamps } = parts;
+    this.beginnings = new BeginTimestamps(ports.clock, timestamps, router.routing.store);
+    this.batcher = new ShardBatcher<Member, Result>(ports, router, {
+      send: (batch) => this.send(batch),
+      // The writes of a collection share one queue.
+      place: ({ write: { key } }) => router.routing.shardOf(definitionKeyOf(key) ?? key),
+      receiver: 'the transaction coordinator',
+      patienceUs: () => PATIENCE_US + COMMIT_ROUND_TRIPS * router.roundTripUs(),
+    });
+  }
+
+  /**
+   * Commits a write that `DirectClient.mutate` has found to be `spread`.
+   * @returns `spread` again until the upgrade is finalized
+   * @throws {SynodError} `outcome-unknown` if the write may have taken effect; any other error kind means that it had no effect
+   */
+  commit(write: ConditionalWrite, call: Call): Promise<Result | 'spread'> {
+    const { ports, router } = this.parts;
+    if (!router.routing.store.supports('live-checks')) return Promise.resolve('spread');
+    const limited = orWithin(call, ports.clock, MUTATE_TIMEOUT_US);
+    return this.batcher.run(write.key, { write, aborts: 0 }, mutationBytes(write), limited);
+  }
+
+  private async send(batch: Batch<Member>): Promise<(Result | 'again')[]> {
+    const group = new WriteGroup();
+    // A write that competes with a member leaves a gap.
+    const members: (Member | undefined)[] = [];
+    for (const member of batch.operations) {
+      if (!group.hasRoomFor(member.write)) break;
+      members.push(group.add(member.write) ? member : undefined);
+    }
+    const footprint = group.footprint();
+    const ended = await this.commitGroup(footprint, batch);
+    if (ended?.outcome.state === 'committed') return members.map((member) => (member ? 'written' : 'refused'));
+    batch.delivery.inDoubt = false;
+    if (ended?.key === undefined || members.length === 1) return members.map(() => 'refused');
+    const causes = (await this.failedChecks(footprint)).add(packed(ended.key));
+    return members.map((member) =>
+      member && !touches(member.write, causes) && ++member.aborts < ABORTS_MAX ? 'again' : 'refused',
+    );
+  }
+
+  /** Returns undefined if the commit was rejected for a reason that may concern only some members, such as a missing right. */
+  private async commitGroup(
+    footprint: Footprint,
+    { call, delivery }: Batch<Member>,
+  ): Promise<AttemptOutcome | undefined> {
+    const { committer, holds } = this.parts;
+    const beginTs = await this.beginnings.next(call);
+    // The first write is that of a record. The anchor logs no intents, so it should get the largest rows.
+    const txn = await newHandle(this.parts, { anchorKey: (footprint.writes[0] as Write).key, beginTs }, call);
+    // The hold keeps the decision record until the outcome is known.
+    const hold = holds.hold(beginTs);
+    try {
+      return await committer.commit({ txn, attempt: 1, priority: beginTs }, footprint, call, delivery);
+    } catch (error) {
+      if (!(error instanceof SynodError) || error.kind === 'unavailable' || error.kind === 'overloaded') throw error;
+      if (error.kind !== 'outcome-unknown') return undefined;
+      // Invariant `unknown-is-never-reported-as-aborted`: a refused member would be written a second time.
+      return await committer.outcome(txn, 1, call).catch((failure: unknown) => {
+        throw failure instanceof SynodError ? new OutcomeUnknownError(txn, 1, error) : failure;
+      });
+    } finally {
+      hold.release();
+    }
+  }
+
+  /** Returns the keys whose checks fail now, or that cannot be read. An abort names only one, and a repeated import has many. */
+  private async failedChecks({ reads }: Footprint): Promise<Set<string>> {
+    const { direct, ports } = this.parts;
+    const call = callWithin(ports.clock, SORT_US);
+    const found = await Promise.allSettled(
+      reads.map(({ key }) => direct.get(key, call).then(({ value, version }) => (value === undefined ? 0n : version))),
+    );
+    const failed = reads.filter(({ version }, at) => found[at]?.status !== 'fulfilled' || found[at].value !== version);
+    return new Set(failed.map(({ key }) => packed(key)));
+  }
+}
+
+function touches({ checks, writes }: ConditionalWrite, keys: ReadonlySet<string>): boolean {
+  return [...checks, ...writes].some(({ key }) => keys.has(packed(key)));
+}
