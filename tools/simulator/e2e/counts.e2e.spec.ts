@@ -108,6 +108,19 @@ const WITH_LEASE = {
 it('an operation on a collection costs about the same with 36 shards on 9 nodes', () =>
   expectToScale('36 shards on 9 nodes'));
 
+it('writes after a split stay within their round trips', async () => {
+  const { 'writes after a split': counted } = await printed<RoundTripCounts>('writes after a split');
+  const limits = {
+    insert: 5.3,
+    'insert, 16 in flight': 5.3,
+    'indexed update': 6.3,
+    'indexed update, 16 in flight': 6.3,
+    'one record, 16 in flight': 4.3,
+    'failed operations': 0,
+  };
+  expect(Object.entries(limits).filter(([load, limit]) => !(counted![load]! <= limit))).toEqual([]);
+});
+
 describe('the round trips of one operation', () => {
   let counts: Record<string, RoundTripCounts>;
 

@@ -181,3 +181,10 @@ it('a mutation whose keys lie on several shards gets an error, and does not look
   const { results } = await mutate([{ key: Buffer.from('b'), change: 'delete', delete: {} }]);
   expect(results).toMatchObject([{ written: false, error: { kind: 'wrong-shard' } }]);
 });
+
+it('Mutate refuses a write that follows another', async () => {
+  const { mutate } = await served();
+  const key = Buffer.from('b');
+  const conditional = { checks: [], writes: [{ key, value: key, increment: null, expiringPut: null }], follows: true };
+  await expect(mutate([{ key, change: 'conditional', conditional }])).rejects.toThrow('conditional.follows is set');
+});

@@ -113,3 +113,18 @@ describe('commands', () => {
     expect(decodeCommand(Buffer.from(prepare).fill(1, 0, 1))).toEqual(decodeCommand(prepare));
   });
 });
+
+it('a live check and a follower have these bytes in storage folder 7', () => {
+  const attempt = { txn: { id: '0'.repeat(32), anchor: 7 }, attempt: 1, priority: 3n };
+  const work = { attempt, reads: [{ key: 'r', version: 2n, live: true }], writes: [], ranges: [] } as const;
+  const follower = { kind: 'conditional', key: Buffer.from('k'), checks: [], writes: [], follows: true } as const;
+  const batch = { session: 1n, sequence: 2, mutations: [follower] };
+  const commands = [
+    { kind: 'prepare', work },
+    { kind: 'mutate', batch, firstTs: 4n, sessionExpiryTs: 3n },
+  ] as const;
+  const encoded = commands.map(encodeCommand);
+  expect(encoded[0]?.toString('hex')).toContain('00000001' + '8001' + '72' + '0000000000000002');
+  expect(encoded[1]?.toString('hex')).toContain('00000002' + '01' + '0d' + '0c' + '016b' + '0000');
+  expect(encoded.map(decodeCommand)).toEqual(commands);
+});

@@ -1,6 +1,6 @@
 import { InvariantViolation } from '@synod/invariant';
 import { MemoryShard } from './testing/memory-shard';
-import type { Work } from './participant';
+import { isFinal, type Work } from './participant';
 import type { Decision } from './decision';
 
 const ANCHOR = 0;
@@ -238,5 +238,35 @@ describe('on resolve, a participant', () => {
     expect(() => shard.resolve(handle('u'), committed(2, 9n))).toThrow('decision-never-changes');
     shard.resolve(handle('u'), committed(3, 9n));
     expect(shard.participation(handle('u'))).toEqual({ phase: 'committed', attempt: 3, commitTs: 9n });
+  });
+});
+
+describe('a live check', () => {
+  const checking = (version: bigint): Work<string> => ({
+    ...work('t', { writes: { b: 'x' }, priority: 20n }),
+    reads: [{ key: 'a', version, live: true }],
+  });
+  const MISMATCH = { kind: 'refused', refusal: { kind: 'mismatch', key: 'a' } } as const;
+
+  it('fails for a value that was deleted and collected', () => {
+    const shard = new MemoryShard(1);
+    shard.safePoint = 10n;
+    expect(shard.prepare(checking(5n), 30n)).toEqual(MISMATCH);
+  });
+
+  it('passes after the deletion of its key, so its refusal is not final', () => {
+    const shard = new MemoryShard(1);
+    shard.write('a', 25n, 'x');
+    expect(shard.prepare(checking(0n), 30n)).toEqual(MISMATCH);
+    shard.write('a', 26n, undefined);
+    expect(shard.prepare(checking(0n), 30n).kind).toBe('prepared');
+    expect(isFinal(MISMATCH.refusal)).toBe(false);
+  });
+
+  it.each([0n, 5n])('of version %d waits for an intent', (version) => {
+    const shard = new MemoryShard(1);
+    shard.write('a', 5n, 'x');
+    shard.prepare(work('u', { writes: { a: 'y' } }), 6n);
+    expect(shard.prepare(checking(version), 30n)).toMatchObject({ refusal: { kind: 'locked' } });
   });
 });

@@ -115,8 +115,10 @@ function conflict<V>(view: ShardView, { attempt, reads, writes, ranges = [] }: W
   for (const { key, version, live } of reads) {
     if (live) {
       // Invariant `live-checks-are-exact`: the version may be of any age, so a missing row may be a value that was deleted and collected.
-      if (view.valueVersion(key) !== version) return refused({ kind: 'mismatch', key });
-      continue;
+      if (view.valueVersion(key) === version) continue;
+      // The intent may be a deletion that its client already knows to be committed.
+      const holder = view.intent(key);
+      return refused(holder === undefined ? { kind: 'mismatch', key } : { kind: 'locked', key, holder });
     }
     // Read validation: the version that the transaction has read must still be the newest (Kung & Robinson, "On Optimistic Methods for
     // Concurrency Control", TODS 1981).

@@ -35,6 +35,8 @@ const DECLARATION = {
 type Counters = Collection<Counter, typeof DECLARATION.key, typeof DECLARATION.indexes>;
 
 const IDS = [0, 1, 2];
+/** Number of the first clients, which mostly increment. The others update, and so form chains and groups. */
+const INCREMENTERS = 10;
 const EXPIRING_ID = 1;
 const DAY_MS = 86_400_000;
 
@@ -43,7 +45,7 @@ export const INCREMENT_STATES = ['increment-repeated', 'increment-sold-out', 'in
 /** Increments of a few records, beside updates, transactions and builds of an index. */
 export class CounterUsers implements Workload<Application> {
   readonly name = 'counters';
-  readonly clients = 10;
+  readonly clients = INCREMENTERS + 3;
   private readonly handles = new Map<Application, Counters>();
   private readonly histories: readonly History[] = IDS.map(() => ({ attempts: new Map(), states: [] }));
   private finalStates: (Counter | undefined)[] = [];
@@ -76,7 +78,9 @@ export class CounterUsers implements Workload<Application> {
 
   async step(app: Application, client: number): Promise<void> {
     if (client === 0) return this.rebuildIndex(app);
-    await Promise.all(Array.from({ length: 1 + app.random.below(4) }, () => this.write(app)));
+    if (client >= INCREMENTERS) return this.updateInBurst(app);
+    const id = (): number => app.random.below(2) * app.random.below(IDS.length);
+    await Promise.all(Array.from({ length: 1 + app.random.below(4) }, () => this.write(app, id(), 'any')));
   }
 
   async finish(app: Application): Promise<void> {
@@ -95,16 +99,23 @@ export class CounterUsers implements Workload<Application> {
     return [];
   }
 
-  private async write(app: Application): Promise<void> {
+  /** Updates one record several times, or moves the index entries of all records. */
+  private async updateInBurst(app: Application): Promise<void> {
+    const id = app.random.below(IDS.length + 1);
+    if (id === IDS.length) await Promise.all(IDS.map((each) => this.write(app, each, 'move')));
+    else await Promise.all(Array.from({ length: 2 + app.random.below(5) }, () => this.write(app, id, 'update')));
+  }
+
+  private async write(app: Application, id: number, way: 'any' | 'update' | 'move'): Promise<void> {
     const { random, synod } = app;
     const { world } = this;
     const counters = this.handles.get(app) as Counters;
-    const key = { id: random.below(2) * random.below(IDS.length) };
+    const key = { id };
     const { attempts } = this.histories[key.id] as History;
     const amounts = {
       marks: 1n << BigInt(attempts.size),
       left: random.below(5) < 3 ? -1 : 1,
-      seat: [1, -1][random.below(12)] ?? 0,
+      seat: [1, -1][random.below(way === 'move' ? 2 : 12)] ?? 0,
     };
     const guard = amounts.left < 0 ? { if: { left: gte(1) } } : {};
     const attempt: Attempt = { amounts, startUs: world.now };
@@ -119,7 +130,8 @@ export class CounterUsers implements Workload<Application> {
         }, options),
     ];
     const outcome = await app.call(
-      rivals[random.below(16)] ?? ((options) => counters.increment(key, amounts, { ...options, ...guard })),
+      rivals[way === 'any' ? random.below(16) : 0] ??
+        ((options) => counters.increment(key, amounts, { ...options, ...guard })),
     );
     attempt.end = { us: world.now, outcome };
     if (isSoldOut(outcome)) world.probes.sometimes('increment-sold-out');

@@ -1,36 +1,14 @@
-import { placeOfKey } from '@synod/messages';
-import { orderSplit } from '@synod/metadata';
-import { Layout, RECORDS } from '@synod/records';
-import { type AnyRecord, type Collection, gte, not, recordType } from '@synod/sdk';
+import { type AnyRecord, gte, not, recordType } from '@synod/sdk';
 import { z } from 'zod';
-import { onCluster, type TestProcess } from './quiet-cluster';
+import { onCluster } from './quiet-cluster';
+import { INDEXES, onLayout, open } from './stock';
 
 const KEY = { id: 1 };
-const INDEXES = { bySeat: { fields: ['seat'], unique: true } } as const;
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 const failure = (kind: string, text = ''): object => ({ kind, message: expect.stringContaining(text) as unknown });
 
-async function open({ synod, asOperator, sleep }: TestProcess, layout = 'whole'): Promise<Collection> {
-  await synod.collection('stock', { key: ['id'], indexes: INDEXES });
-  if (layout === 'split') {
-    const { routing } = synod.store;
-    const cut = new Layout('stock').keyAt(RECORDS);
-    const child = await orderSplit(asOperator(), routing.shardOf(cut), placeOfKey(cut));
-    while (routing.map.spanOf(child.shard) === undefined) await sleep(10);
-  }
-  return synod.collection('stock');
-}
-
 describe.each(['whole', 'split', 'not upgraded'])('a collection that is %s', (layout) => {
-  const onStock = (test: (stock: Collection, process: TestProcess) => Promise<void>): (() => Promise<void>) =>
-    onCluster(
-      async (process) => {
-        const stock = await open(process, layout);
-        await test(stock, process);
-        expect((await stock.check()).problems).toEqual([]);
-      },
-      layout === 'not upgraded' ? { initialStoreVersion: 5 } : {},
-    );
+  const onStock = onLayout.bind(undefined, layout);
 
   it(
     'sells each piece once, and reads nothing if the leader can add',

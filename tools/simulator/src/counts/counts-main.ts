@@ -2,6 +2,7 @@ import { calmBut } from '@synod/simulation';
 import { CodeCounts, type CodeWork, isProduct } from './code-counts';
 import { CountingWorld, noWork, type Work } from './counting-world';
 import { coordinationPut, get, KEYS, type Load, put, run, startCluster, transferAmong } from './operations';
+import { countRecordWrites } from './record-writes';
 import { countRoundTrips, LAYOUTS, type RoundTripCounts } from './round-trips';
 import { countScale, type ScaleCounts, SCALES } from './scale';
 
@@ -47,6 +48,7 @@ async function main(only: RegExp): Promise<void> {
   const counts: Record<string, Counts | RoundTripCounts | ScaleCounts> = loads.length > 0 ? await countWork(loads) : {};
   for (const [name, layout] of Object.entries(LAYOUTS))
     if (only.test(name)) counts[name] = await countRoundTrips(layout);
+  if (only.test('writes after a split')) counts['writes after a split'] = await countRecordWrites();
   for (const [name, scale] of Object.entries(SCALES)) if (only.test(name)) counts[name] = await countScale(scale);
   process.stdout.write(`${JSON.stringify(counts, undefined, 2)}\n`);
 }

@@ -17,6 +17,7 @@ import type { Mutant } from './mutant';
 import { OVERLOAD_MUTANTS } from './overload';
 import { QUEUE_MUTANTS } from './queues';
 import { SDK_MUTANTS } from './sdk';
+import { SHARED_WRITE_MUTANTS } from './shared-writes';
 import { SPANS_MUTANTS } from './spans';
 import { SPLITS_MUTANTS } from './splits';
 import { STORE_MUTANTS } from './store';
@@ -50,6 +51,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COLLECTION_MUTANTS,
   ...QUERY_MUTANTS,
   ...INCREMENT_MUTANTS,
+  ...SHARED_WRITE_MUTANTS,
   ...LIVE_QUERY_MUTANTS,
 ];
 

@@ -52,6 +52,16 @@ describe('a conditional write', () => {
     expect(await bench.ask(batch)).toEqual(answer);
   });
 
+  it('follows only a write that has taken effect', async () => {
+    const insert = conditional([put('a')], { '': 0n, a: 0n });
+    const follower = { ...conditional([put('a')]), follows: true } as const;
+    const outcomes = ['mismatch', 'written', 'written', 'mismatch', 'mismatch', 'mismatch'];
+    expect(await bench.ask(batchOf(follower, insert, follower, insert, follower, follower))).toMatchObject({
+      firstTs: versionOf('a') - 2n,
+      results: outcomes.map((outcome) => ({ outcome })),
+    });
+  });
+
   it('is not lost between two increments of its key in one batch', async () => {
     const key = Buffer.from('1/counter');
     const increment: Mutation = { kind: 'increment', key, by: 1 };

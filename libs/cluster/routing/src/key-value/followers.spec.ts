@@ -1,0 +1,19 @@
+import type { ConditionalWrite } from '@synod/messages';
+import { following, withoutOrphans } from './followers';
+
+const writeOf = (name: string): ConditionalWrite => ({
+  kind: 'conditional',
+  key: Buffer.from(name),
+  checks: [],
+  writes: [],
+});
+
+it('a follower travels only directly behind its predecessor', () => {
+  const [first, other] = [writeOf('first'), writeOf('other')];
+  const second = following(first, writeOf('second'));
+  const third = following(second, writeOf('third'));
+  expect(withoutOrphans([other, first, second, third])).toEqual([other, first, second, third]);
+  expect(withoutOrphans([first, third, other])).toEqual([first, other]);
+  expect(withoutOrphans([other, second, third])).toEqual([other]);
+  expect(withoutOrphans([second, third])).toEqual([]);
+});
