@@ -3,7 +3,7 @@ import {
   coversAllKeys,
   deleteKeys,
   type DirectClient,
-  isFollower,
+  isSuccessor,
   type Mutated,
   rangeOf,
   type RangeOptions,
@@ -83,7 +83,7 @@ export function storageService(
         for (const key of checkedKeysOf(mutations)) permit.checkKey('read', key);
         authorizeWrites(writesOf(mutations), permit);
         checkMutations(mutations);
-        if (mutations.some(isFollower)) throw invalid('conditional.follows is set, but these mutations have no order');
+        if (mutations.some(isSuccessor)) throw invalid('conditional.follows is set, but these mutations have no order');
         const call = callWithin(clock, timeoutUs(remainingMs));
         const running = mutations.map((mutation) => node.direct.mutate(mutation, call));
         return { results: (await Promise.allSettled(running)).map(mutationResult) };

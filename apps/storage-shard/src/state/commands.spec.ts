@@ -114,11 +114,11 @@ describe('commands', () => {
   });
 });
 
-it('a live check and a follower have these bytes in storage folder 7', () => {
+it('a live check and a successor have these bytes in storage folder 7', () => {
   const attempt = { txn: { id: '0'.repeat(32), anchor: 7 }, attempt: 1, priority: 3n };
   const work = { attempt, reads: [{ key: 'r', version: 2n, live: true }], writes: [], ranges: [] } as const;
-  const follower = { kind: 'conditional', key: Buffer.from('k'), checks: [], writes: [], follows: true } as const;
-  const batch = { session: 1n, sequence: 2, mutations: [follower] };
+  const successor = { kind: 'conditional', key: Buffer.from('k'), checks: [], writes: [], follows: true } as const;
+  const batch = { session: 1n, sequence: 2, mutations: [successor] };
   const commands = [
     { kind: 'prepare', work },
     { kind: 'mutate', batch, firstTs: 4n, sessionExpiryTs: 3n },

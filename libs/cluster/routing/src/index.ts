@@ -18,7 +18,7 @@ export { noSpace } from './no-space';
 
 // Single keys and ranges.
 export type { Bytes } from './limits';
-export { following, isFollower } from './key-value/followers';
+export { following, isSuccessor } from './key-value/successors';
 export { DirectClient, MUTATE_TIMEOUT_US, type Mutated } from './key-value/direct-client';
 export { RecentReader } from './key-value/recent-reader';
 export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';

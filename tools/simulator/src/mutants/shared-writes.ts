@@ -111,9 +111,9 @@ export const SHARED_WRITE_MUTANTS: readonly Mutant[] = [
     },
   },
   {
-    name: 'follower-ignores-its-predecessor',
+    name: 'successor-ignores-its-predecessor',
     area: 'increments',
-    breaks: 'A follower runs only after a write that took effect.',
+    breaks: 'A successor runs only after a write that took effect.',
     file: 'apps/storage-shard/src/state/apply/conditional-write.ts',
     find: "before?.outcome === 'written'",
     replace: 'true',
@@ -121,13 +121,13 @@ export const SHARED_WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'orphan-is-sent',
     area: 'increments',
-    breaks: 'A follower travels only directly behind its predecessor.',
-    file: 'libs/cluster/routing/src/key-value/followers.ts',
+    breaks: 'A successor travels only directly behind its predecessor.',
+    file: 'libs/cluster/routing/src/key-value/successors.ts',
     find: 'predecessors.get(mutation) === kept.at(-1)',
     replace: 'true',
     test: {
-      file: 'libs/cluster/routing/src/key-value/followers.spec.ts',
-      title: 'a follower travels only directly behind its predecessor',
+      file: 'libs/cluster/routing/src/key-value/successors.spec.ts',
+      title: 'a successor travels only directly behind its predecessor',
     },
   },
   {

@@ -54,9 +54,9 @@ describe('a conditional write', () => {
 
   it('follows only a write that has taken effect', async () => {
     const insert = conditional([put('a')], { '': 0n, a: 0n });
-    const follower = { ...conditional([put('a')]), follows: true } as const;
+    const successor = { ...conditional([put('a')]), follows: true } as const;
     const outcomes = ['mismatch', 'written', 'written', 'mismatch', 'mismatch', 'mismatch'];
-    expect(await bench.ask(batchOf(follower, insert, follower, insert, follower, follower))).toMatchObject({
+    expect(await bench.ask(batchOf(successor, insert, successor, insert, successor, successor))).toMatchObject({
       firstTs: versionOf('a') - 2n,
       results: outcomes.map((outcome) => ({ outcome })),
     });

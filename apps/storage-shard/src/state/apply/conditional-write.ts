@@ -33,7 +33,7 @@ export function writeConditionally(
 
 /**
  * Returns the result of a write that follows one without an effect; undefined if the write may run. Invariant `chains-have-no-gap`: a
- * follower was computed from the write before it, and has no check of its own that would notice its absence.
+ * successor was computed from the write before it, and has no check of its own that would notice its absence.
  */
 export function breakOfChain(
   { follows }: ConditionalWrite,

@@ -17,7 +17,7 @@ import type { ClientPorts } from '../ports';
 import { type Batch, type Deferred, ShardBatcher } from '../pipeline/batch/shard-batcher';
 import type { ShardRouter } from '../pipeline/shard-router';
 import { shardOfMutation } from '../pipeline/divide/footprint-parts';
-import { isFollower, withoutOrphans } from './followers';
+import { isSuccessor, withoutOrphans } from './successors';
 import type { VersionedValue } from './versioned-value';
 import type { TimestampClient } from '../timestamp-client';
 
@@ -65,7 +65,7 @@ export class DirectClient {
   ) {
     this.gets = new ShardBatcher(ports, router, { send: (batch) => this.sendGets(batch) });
     this.mutations = new ShardBatcher<Mutation, Mutated>(ports, router, {
-      send: (batch) => (batch.operations.some(isFollower) ? this.sendChains(batch) : this.sendMutations(batch)),
+      send: (batch) => (batch.operations.some(isSuccessor) ? this.sendChains(batch) : this.sendMutations(batch)),
       needs: (mutation) => STORAGE_REQUESTS.mutate.needs({ mutations: [mutation] }),
       place: (mutation) => shardOfMutation(router.routing.map, mutation) ?? SPREAD,
       addsData,

@@ -88,7 +88,7 @@ export class RecordTurns {
   /** Ends the present turn. The next writer builds on the chain, or the chain leaves. */
   pass(round: Round): void {
     const { chain } = round;
-    const next = (round.holder = round === this.round ? this.successorIn(round) : undefined);
+    const next = (round.holder = round === this.round ? this.nextIn(round) : undefined);
     if (next === undefined) {
       round.cancelClose?.();
       return chain?.send();
@@ -108,7 +108,7 @@ export class RecordTurns {
     this.release(writer);
   }
 
-  private successorIn({ chain, busy, candidates, tickets, closesUs }: Round): Writer | undefined {
+  private nextIn({ chain, busy, candidates, tickets, closesUs }: Round): Writer | undefined {
     const next = firstWaiting(candidates);
     if (next === undefined || chain?.isOpen !== true) return undefined;
     if (busy.size >= this.lengthMax || this.ports.clock.monotonicUs() > closesUs) return undefined;

@@ -1,5 +1,5 @@
 import type { ConditionalWrite } from '@synod/messages';
-import { following, withoutOrphans } from './followers';
+import { following, withoutOrphans } from './successors';
 
 const writeOf = (name: string): ConditionalWrite => ({
   kind: 'conditional',
@@ -8,7 +8,7 @@ const writeOf = (name: string): ConditionalWrite => ({
   writes: [],
 });
 
-it('a follower travels only directly behind its predecessor', () => {
+it('a successor travels only directly behind its predecessor', () => {
   const [first, other] = [writeOf('first'), writeOf('other')];
   const second = following(first, writeOf('second'));
   const third = following(second, writeOf('third'));
