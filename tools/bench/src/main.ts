@@ -3,6 +3,7 @@ import { backupArea } from './backup/area';
 import { collectionsArea } from './collections/area';
 import { incrementRows } from './collections/increments';
 import { queryRows } from './collections/queries';
+import { writeRows } from './collections/writes';
 import { consensusArea } from './consensus/area';
 import { jobsArea } from './jobs/area';
 import { overloadArea } from './overload/area';
@@ -40,8 +41,9 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   queue: (say, rows) => queueArea(say, new RegExp(rows), keyCount()),
   collections: async (say, rows) => {
     const only = new RegExp(rows);
-    const others = /^(query|increment)[^|]*$/.test(rows) ? '' : await collectionsArea(say, only, keyCount());
-    return [others, await queryRows(say, only), await incrementRows(say, only)].filter(Boolean).join('\n\n');
+    const others = /^(query|increment|write)[^|]*$/.test(rows) ? '' : await collectionsArea(say, only, keyCount());
+    const tables = [others, await writeRows(say, only), await queryRows(say, only), await incrementRows(say, only)];
+    return tables.filter(Boolean).join('\n\n');
   },
   backup: (say, rows) => backupArea(say, new RegExp(rows)),
   watch: watchArea,

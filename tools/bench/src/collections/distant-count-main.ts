@@ -1,9 +1,8 @@
 import { openClient } from '@synod/client';
-import { createNetwork, roundTripMs } from '../../../storm/src/machines/network';
-import { closedLoop, inTurns, median, table } from '../measure';
+import { closedLoop, inTurns, table } from '../measure';
 import { startSynod, SYNOD_ENDPOINTS } from '../zones/hosts';
 import { runIsolated } from '../zones/isolated-program';
-import { DISTANCE_MS } from './increments';
+import { createDistance } from './distance';
 import { anyProject, checked, distantRows, splitTasks, synodTasks } from './queries';
 
 const WARM_UP = { inflight: 16, seconds: 3 };
@@ -11,10 +10,7 @@ const WARM_UP = { inflight: 16, seconds: 3 };
 /** Measures a count on three distant machines, from a client on a fourth. Runs in namespaces of its own. */
 async function main(folder: string): Promise<string> {
   const say = (text: string): unknown => process.stderr.write(`${text}\n`);
-  await createNetwork(DISTANCE_MS);
-  const probesMs: number[] = [];
-  while (probesMs.length < 9) probesMs.push((await roundTripMs('m1')) ?? NaN);
-  const unitMs = median(probesMs);
+  const unitMs = await createDistance();
   await (await startSynod(folder, undefined)).close();
   const client = await openClient({ endpoints: SYNOD_ENDPOINTS });
   const tasks = await synodTasks(client);

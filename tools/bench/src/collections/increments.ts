@@ -1,16 +1,15 @@
 import { randomBytes } from 'node:crypto';
-import path from 'node:path';
 import { type Client, openClient } from '@synod/client';
 import { eventually } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
 import { readStoreState, splitLimitsOf } from '@synod/metadata';
 import { Layout, RECORDS } from '@synod/records';
-import { isolated, missing } from '../../../storm/src/machines/isolation';
-import { type ReplicaSet, startMongo } from '../mongodb';
+import { startMongo } from '../mongodb';
 import { ClientProcesses } from '../store/client-processes';
 import { Comparison, type Side } from '../store/comparison';
 import { fill } from '../store/keys';
-import { startSynod, type SynodCluster } from '../store/synod-cluster';
+import { startSynod } from '../store/synod-cluster';
+import { DISTANCE_MS, runDistant, type Systems } from './distance';
 
 /** Message that makes a client process increment a record. */
 export interface IncrementOrder {
@@ -23,8 +22,6 @@ export interface IncrementOrder {
   readonly seconds: number;
 }
 
-/** Round trip between any two hosts of the distant rows. The emulated cables allow only even numbers. */
-export const DISTANCE_MS = 36;
 const PROCESSES = 8;
 const WARM_UP = { inflight: 128, seconds: 4 };
 const RECORD = { _id: 1_000_000, name: 'tea', left: 1e9, rank: 1e9, text: 'x'.repeat(100) };
@@ -38,12 +35,7 @@ const LOADS = [
 
 /** Benchmarks increments of one record from several processes against MongoDB. The program of the distant rows prints its own table. */
 export async function incrementRows(say: (text: string) => void, only: RegExp): Promise<string> {
-  if (rowsAt(DISTANCE_MS, only).length > 0) {
-    const lack = missing();
-    if (lack !== undefined) say(`without increments at ${DISTANCE_MS} ms: needs ${lack}`);
-    else if ((await isolated(path.join(__dirname, 'distant-increments-main.js'), [only.source])) !== 0)
-      throw new Error('the benchmark of distant increments has failed');
-  }
+  if (rowsAt(DISTANCE_MS, only).length > 0) await runDistant(say, 'increments', [only.source]);
   if (rowsAt(0, only).length === 0) return '';
   const [mongo, cluster] = [await startMongo(), await startSynod(say)];
   try {
@@ -56,11 +48,7 @@ export async function incrementRows(say: (text: string) => void, only: RegExp): 
 export async function compareIncrements(
   say: (text: string) => void,
   only: RegExp,
-  {
-    distanceMs,
-    cluster,
-    mongo,
-  }: { distanceMs: number; cluster: Pick<SynodCluster, 'endpoints' | 'processes'>; mongo: ReplicaSet | undefined },
+  { distanceMs, cluster, mongo }: Systems,
 ): Promise<string> {
   const comparison = new Comparison(say, only, { rounds: 3, seconds: 2 });
   const client = await openClient({ endpoints: cluster.endpoints });

@@ -1,4 +1,3 @@
-import path from 'node:path';
 import { type Client, openClient } from '@synod/client';
 import { eventually } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
@@ -6,12 +5,11 @@ import { readStoreState } from '@synod/metadata';
 import { indexPlace, Layout } from '@synod/records';
 import { recordType, type Synod } from '@synod/sdk';
 import type { MongoClient } from 'mongodb';
-import { isolated, missing } from '../../../storm/src/machines/isolation';
 import { startMongo } from '../mongodb';
 import { Comparison } from '../store/comparison';
 import { fill, uniform } from '../store/keys';
 import { startSynod } from '../store/synod-cluster';
-import { DISTANCE_MS } from './increments';
+import { DISTANCE_MS, runDistant } from './distance';
 
 interface Task {
   readonly _id: number;
@@ -43,7 +41,7 @@ export const anyProject = uniform(PROJECTS);
 
 /** Benchmarks filters, counts and sums against MongoDB: on one shard, and after the collection has split. */
 export async function queryRows(say: (text: string) => void, only: RegExp): Promise<string> {
-  if (distantRows(only).length > 0) await printDistantRows(say, only);
+  if (distantRows(only).length > 0) await runDistant(say, 'count', [only.source]);
   const rows = LAYOUTS.flatMap((layout) =>
     (['count', 'page', 'sum'] as const).flatMap((call) =>
       [1, 16].map((inflight) => ({
@@ -81,13 +79,6 @@ export function distantRows(only: RegExp): { layout: string; name: string }[] {
   return LAYOUTS.map((layout) => ({ layout, name: `query, ${layout}, ${title}` })).filter(({ name }) =>
     only.test(name),
   );
-}
-
-async function printDistantRows(say: (text: string) => void, only: RegExp): Promise<void> {
-  const lack = missing();
-  if (lack !== undefined) say(`without counts at ${DISTANCE_MS} ms: needs ${lack}`);
-  else if ((await isolated(path.join(__dirname, 'distant-count-main.js'), [only.source])) !== 0)
-    throw new Error('the benchmark of distant counts has failed');
 }
 
 export async function checked(tasks: Tasks, call: keyof Tasks, project: number): Promise<void> {

@@ -27,12 +27,13 @@ export class Comparison {
    * Benchmarks one workload on several systems, with the first as the baseline.
    * @param sides systems to compare; an entry is undefined if its system is not installed
    */
-  async run(name: string, inflight: number, sides: readonly (Side | undefined)[]): Promise<void> {
-    if (!this.only.test(name)) return;
+  async run(name: string, inflight: number, sides: readonly (Side | undefined)[]): Promise<Figures[]> {
+    if (!this.only.test(name)) return [];
     this.say(name);
     const meters = sides.filter((side) => side !== undefined).map((side) => new Meter(side, inflight));
     const figures = await inTurns(meters, { ...this.turns, say: this.say });
     this.addRows(name, meters, figures, figures[0]);
+    return figures;
   }
 
   /**
