@@ -190,3 +190,40 @@ describe('after a split, concurrent writes of different records', () => {
     }),
   );
 });
+
+it(
+  'writes that break their chains waste few runs of other functions',
+  onLayout('whole', async (stock) => {
+    await stock.insertMany([KEY, { id: 2, seat: 1 }]);
+    const change = jest.fn(add);
+    await endsOf(range(100).map((at) => stock.update(KEY, (record) => ({ ...change(record), seat: at % 2 }))));
+    expect(await stock.get(KEY)).toMatchObject({ n: 50 });
+    expect(change.mock.calls.length).toBeLessThan(600);
+  }),
+);
+
+it(
+  'a write group waits for a locked record, although its timestamp is older',
+  onLayout('split', async (stock, { other, sleep }) => {
+    await stock.insert({ ...KEY, seat: 1 });
+    const theirs = await other.collection('stock');
+    const locking = other.transaction(async (tx) => {
+      await theirs.in(tx).get(KEY, { lock: true });
+      await sleep(100);
+      return theirs.in(tx).update(KEY, add);
+    });
+    await sleep(40);
+    expect(await endsOf([locking, stock.update(KEY, (record) => ({ ...add(record), seat: 2 }))])).toEqual([1, 2]);
+  }),
+);
+
+it(
+  'a write that needs no coordinator passes many that wait for one',
+  onLayout('split', async (stock, { cluster }) => {
+    await stock.insert(KEY);
+    cluster.world.node('coordinator-1').kill('power');
+    const stuck = endsOf(range(20).map((seat) => stock.update(KEY, { seat }, { timeoutMs: 3_000 })));
+    expect(await stock.update(KEY, add, { timeoutMs: 1_000 })).toMatchObject({ n: 1 });
+    await stuck;
+  }),
+);

@@ -95,9 +95,12 @@ export class ShardClaims {
   }
 
   /** Returns a key that an attempt writes and an older transaction has claimed. */
-  blocking({ attempt, writes }: Work<unknown>): Key | undefined {
+  blocking({ attempt, reads, writes }: Work<unknown>): Key | undefined {
     if (this.queues.isEmpty) return undefined;
-    return writes.find(({ key }) => this.queues.obstacle(key, attempt.priority) !== undefined)?.key;
+    // A write group yields to every claim, as a plain write does. Its timestamp is older than its calls.
+    const isPlain = attempt.attempt === 1 && reads.length > 0 && reads.every(({ live }) => live);
+    return writes.find(({ key }) => this.queues.obstacle(key, isPlain ? undefined : attempt.priority) !== undefined)
+      ?.key;
   }
 
   /** Makes later claims wait for a vote that is on its way to the log. */

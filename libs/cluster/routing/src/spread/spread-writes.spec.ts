@@ -26,8 +26,11 @@ function writeOf(name: string, versions: Record<string, bigint> = { [name]: 0n }
 }
 
 /** Returns a client whose coordinator gives these answers, and then commits everything. The keys that begin with `old` exist. */
-async function clientOf(...answers: Answer[]) {
-  const cluster = new MemoryCluster(1);
+function clientOf(...answers: Answer[]) {
+  return clientIn(new MemoryCluster(1), answers);
+}
+
+async function clientIn(cluster: MemoryCluster, answers: Answer[]) {
   const { time } = cluster;
   const { routing, router, timestamps, holds } = cluster.client();
   await time.until(routing.ready());
@@ -61,7 +64,7 @@ async function clientOf(...answers: Answer[]) {
       .catch((error: unknown) => (error as SynodError).kind);
   const commit = (...writes: (ConditionalWrite | string)[]) =>
     time.until(Promise.all(writes.map((each) => start(each))));
-  return { cluster, time, clock: ports.clock, groups, beginnings, start, commit };
+  return { spread, routing, cluster, time, clock: ports.clock, groups, beginnings, start, commit };
 }
 
 it('concurrent writes share a commit, unless one depends on another', async () => {
@@ -131,4 +134,25 @@ it('each group has a timestamp of its own, and a new one after a long rest', asy
   const restedTs = cluster.nextTs();
   await commit('a');
   expect(beginnings.at(-1)).toBeGreaterThan(restedTs);
+});
+
+it('writes of different shards share a group only while these shards answer', async () => {
+  const answers = [COMMITTED, COMMITTED, { afterUs: 3_000_000 }];
+  const { commit, start, time, routing, groups } = await clientIn(new MemoryCluster(2), answers);
+  const keys = [0, 1].map((shard) =>
+    'a b c d e f'.split(' ').find((key) => routing.shardOf(Buffer.from(key)) === shard)!,
+  );
+  await commit(...keys);
+  for (const key of keys) void start(key);
+  await time.advance(10_000);
+  await commit(...keys);
+  expect(groups).toEqual([...keys, keys.join(), ...keys]);
+});
+
+it('an unknown outcome names the transaction only to its members', async () => {
+  const { spread, time } = await clientOf(LOST, LOST);
+  const ends = ['a', 'a'].map((key) =>
+    spread.commit(writeOf(key), UNLIMITED).catch((error: unknown) => 'txn' in (error as Error)),
+  );
+  expect(await time.until(Promise.all(ends))).toEqual([true, false]);
 });

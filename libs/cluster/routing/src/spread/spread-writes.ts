@@ -6,15 +6,18 @@
 //   4. sort     after an abort, refuses the members that have caused it, and sends the others again
 //
 // A refusal says nothing about the rows. The caller then runs a transaction, which finds the reason.
-import { type ConditionalWrite, definitionKeyOf, type Footprint, mutationBytes, type Write } from '@synod/messages';
+import { type ConditionalWrite, type Footprint, mutationBytes, type Write } from '@synod/messages';
 import { packed } from '@synod/records';
 import { type Call, callWithin, orWithin, SynodError } from '@synod/runtime';
+import type { ShardId, TxnHandle } from '@synod/two-phase-commit';
 import { type DirectClient, MUTATE_TIMEOUT_US } from '../key-value/direct-client';
 import { type Batch, ShardBatcher } from '../pipeline/batch/shard-batcher';
+import { divide } from '../pipeline/divide/footprint-parts';
 import type { AttemptOutcome } from '../transactions/committer';
 import { newHandle } from '../transactions/handle';
 import { OutcomeUnknownError } from '../transactions/outcome-unknown-error';
 import type { SharedParts } from '../transactions/parts';
+import { AnsweringShards } from './answering-shards';
 import { BeginTimestamps } from './begin-timestamps';
 import { WriteGroup } from './write-group';
 
@@ -24,6 +27,10 @@ interface Parts extends Pick<SharedParts, 'ports' | 'router' | 'timestamps' | 'c
 
 interface Member {
   readonly write: ConditionalWrite;
+  /** Shards of its keys. */
+  readonly shards: readonly ShardId[];
+  /** Transaction of its group, unless that has aborted. */
+  txn: TxnHandle | undefined;
   /** Number of its groups that have aborted. */
   aborts: number;
 }
@@ -33,7 +40,7 @@ type Result = 'written' | 'refused';
 const ABORTS_MAX = 3;
 /** Time for which a group holds up the next, beyond its round trips. It may be waiting for a lock, or for a shard without a leader. */
 const PATIENCE_US = 100_000;
-const COMMIT_ROUND_TRIPS = 5;
+const COMMIT_ROUND_TRIPS = 8;
 /** Time limit for finding the failed checks of a group. */
 const SORT_US = 1_000_000;
 
@@ -41,17 +48,22 @@ const SORT_US = 1_000_000;
 export class SpreadWrites {
   private readonly batcher: ShardBatcher<Member, Result>;
   private readonly beginnings: BeginTimestamps;
+  private readonly answering: AnsweringShards;
 
   constructor(private readonly parts: Parts) {
     const { ports, router, timestamps } = parts;
     this.beginnings = new BeginTimestamps(ports.clock, timestamps, router.routing.store);
+    this.answering = new AnsweringShards(ports.clock);
     this.batcher = new ShardBatcher<Member, Result>(ports, router, {
       send: (batch) => this.send(batch),
-      // The writes of a collection share one queue.
-      place: ({ write: { key } }) => router.routing.shardOf(definitionKeyOf(key) ?? key),
+      queueOf: ({ shards }) => (this.answering.includes(shards) ? 'common' : shards.join()),
       receiver: 'the transaction coordinator',
-      patienceUs: () => PATIENCE_US + COMMIT_ROUND_TRIPS * router.roundTripUs(),
+      patienceUs: () => this.patienceUs,
     });
+  }
+
+  private get patienceUs(): number {
+    return PATIENCE_US + COMMIT_ROUND_TRIPS * this.parts.router.roundTripUs();
   }
 
   /**
@@ -59,11 +71,22 @@ export class SpreadWrites {
    * @returns `spread` again until the upgrade is finalized
    * @throws {SynodError} `outcome-unknown` if the write may have taken effect; any other error kind means that it had no effect
    */
-  commit(write: ConditionalWrite, call: Call): Promise<Result | 'spread'> {
+  async commit(write: ConditionalWrite, call: Call): Promise<Result | 'spread'> {
     const { ports, router } = this.parts;
-    if (!router.routing.store.supports('live-checks')) return Promise.resolve('spread');
-    const limited = orWithin(call, ports.clock, MUTATE_TIMEOUT_US);
-    return this.batcher.run(write.key, { write, aborts: 0 }, mutationBytes(write), limited);
+    if (!router.routing.store.supports('live-checks')) return 'spread';
+    const shards = [...divide(router.routing.map, { reads: write.checks, ranges: [], writes: write.writes }).keys()];
+    const member: Member = { write, shards, txn: undefined, aborts: 0 };
+    try {
+      return await this.batcher.run(
+        write.key,
+        member,
+        mutationBytes(write),
+        orWithin(call, ports.clock, MUTATE_TIMEOUT_US),
+      );
+    } catch (error) {
+      const isUnknown = error instanceof SynodError && error.kind === 'outcome-unknown';
+      throw isUnknown && member.txn !== undefined ? new OutcomeUnknownError(member.txn, 1, error) : error;
+    }
   }
 
   private async send(batch: Batch<Member>): Promise<(Result | 'again')[]> {
@@ -75,9 +98,17 @@ export class SpreadWrites {
       members.push(group.add(member.write) ? member : undefined);
     }
     const footprint = group.footprint();
-    const ended = await this.commitGroup(footprint, batch);
-    if (ended?.outcome.state === 'committed') return members.map((member) => (member ? 'written' : 'refused'));
+    const joined = members.filter((member) => member !== undefined);
+    const shards = new Set(joined.flatMap((member) => member.shards));
+    // The trust must end before the next group overtakes this one.
+    this.answering.asked(shards, 0.9 * this.patienceUs);
+    const ended = await this.commitGroup(joined, footprint, batch);
+    if (ended?.outcome.state === 'committed') {
+      this.answering.answered(shards);
+      return members.map((member) => (member ? 'written' : 'refused'));
+    }
     batch.delivery.inDoubt = false;
+    for (const member of joined) member.txn = undefined;
     if (ended?.key === undefined || members.length === 1) return members.map(() => 'refused');
     const causes = (await this.failedChecks(footprint)).add(packed(ended.key));
     return members.map((member) =>
@@ -87,6 +118,7 @@ export class SpreadWrites {
 
   /** Returns undefined if the commit was rejected for a reason that may concern only some members, such as a missing right. */
   private async commitGroup(
+    members: readonly Member[],
     footprint: Footprint,
     { call, delivery }: Batch<Member>,
   ): Promise<AttemptOutcome | undefined> {
@@ -94,6 +126,7 @@ export class SpreadWrites {
     const beginTs = await this.beginnings.next(call);
     // The first write is that of a record. The anchor logs no intents, so it should get the largest rows.
     const txn = await newHandle(this.parts, { anchorKey: (footprint.writes[0] as Write).key, beginTs }, call);
+    for (const member of members) member.txn = txn;
     // The hold keeps the decision record until the outcome is known.
     const hold = holds.hold(beginTs);
     try {
@@ -103,7 +136,7 @@ export class SpreadWrites {
       if (error.kind !== 'outcome-unknown') return undefined;
       // Invariant `unknown-is-never-reported-as-aborted`: a refused member would be written a second time.
       return await committer.outcome(txn, 1, call).catch((failure: unknown) => {
-        throw failure instanceof SynodError ? new OutcomeUnknownError(txn, 1, error) : failure;
+        throw failure instanceof SynodError ? error : failure;
       });
     } finally {
       hold.release();

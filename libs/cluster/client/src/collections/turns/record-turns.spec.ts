@@ -7,7 +7,7 @@ async function bench() {
   const cluster = new MemoryCluster(1);
   const store = cluster.client();
   await cluster.time.until(store.routing.ready());
-  const turns = new RecordTurns(store.router.waits);
+  const turns = new RecordTurns(store.router.waits, () => 0);
   const first = turns.enter(UNLIMITED);
   return { time: cluster.time, store, turns, first, round: await turns.next(first) };
 }

@@ -28,12 +28,12 @@ export interface Round {
   cancelClose: Cancel | undefined;
 }
 
-/** Number of writers in a round. It shrinks after a lost race, which has wasted the work of all. */
+/** Number of writers in a round. It shrinks after a failed write, which has wasted the work of all behind it. */
 const LENGTH = { min: 2, first: 32, max: 256 };
 /** Time for which the writes of a chain wait for the functions and schemas of later writers. */
 const PLANNING_US = 20_000;
-/** Time after which the next round begins, although a writer is stuck. */
-const ROUND_US_MAX = 2_000_000;
+/** Time after which the next round begins, although a writer is stuck. It halves while no call ends, because many may be stuck alike. */
+const PATIENCE = { firstUs: 250_000, roundTrips: 20, minUs: 10_000 };
 /** Number of writers of one record. Each takes about a kilobyte. */
 const WRITERS_MAX = 1 << 18;
 
@@ -46,9 +46,14 @@ export class RecordTurns {
   private round: Round | undefined;
   private tickets = 0;
   private lengthMax = LENGTH.first;
+  /** Number of rounds that were overtaken since the last success. */
+  private overtaken = 0;
   private cancelOvertake: Cancel | undefined;
 
-  constructor(private readonly ports: WaitPorts) {}
+  constructor(
+    private readonly ports: WaitPorts,
+    private readonly roundTripUs: () => number,
+  ) {}
 
   get isEmpty(): boolean {
     return this.writers.size === 0;
@@ -98,9 +103,11 @@ export class RecordTurns {
     wake(next, round);
   }
 
-  /** Adapts the length of the rounds to the result of a chain's first write. */
+  /** Adapts the rounds to the result of a turn. */
   record(outcome: 'won' | 'lost'): void {
-    this.lengthMax = Math.max(LENGTH.min, Math.min(LENGTH.max, this.lengthMax * (outcome === 'won' ? 4 : 1 / 2)));
+    if (outcome === 'won') this.overtaken = 0;
+    this.lengthMax =
+      outcome === 'won' ? Math.min(LENGTH.max, this.lengthMax + 2) : Math.max(LENGTH.min, this.lengthMax / 2);
   }
 
   leave(writer: Writer): void {
@@ -147,7 +154,11 @@ export class RecordTurns {
   }
 
   private overtakeLater(): void {
-    this.cancelOvertake ??= this.ports.timers.after(ROUND_US_MAX, () => this.beginNext());
+    const us = (PATIENCE.firstUs + PATIENCE.roundTrips * this.roundTripUs()) / 2 ** this.overtaken;
+    this.cancelOvertake ??= this.ports.timers.after(Math.max(PATIENCE.minUs, Math.ceil(us)), () => {
+      this.overtaken++;
+      this.beginNext();
+    });
   }
 }
 

@@ -20,12 +20,14 @@ export interface Insert extends Edit {
 export async function writeAlone(context: Context, edit: Edit, call: Call): Promise<Replacement | undefined> {
   const key = context.layout.keyAt(edit.place);
   const name = packed(key);
-  const turns = context.turns.get(name) ?? new RecordTurns(context.store.router.waits);
+  const { waits, roundTripUs } = context.store.router;
+  const turns = context.turns.get(name) ?? new RecordTurns(waits, roundTripUs);
   const writer = turns.enter(call);
   context.turns.set(name, turns);
   try {
     for (;;) {
       const result = await takeTurn({ context, edit, key, call }, turns, await turns.next(writer));
+      turns.record(result === 'again' ? 'lost' : 'won');
       if (result !== 'again') return result;
     }
   } finally {
@@ -54,15 +56,15 @@ async function takeTurn(
     replacement = await edit.decide(chain.row);
   } catch (error) {
     turns.pass(round);
-    if (await isConfirmed(write, before)) throw error;
-    return 'again';
+    if (!(await isConfirmed(write, before))) return 'again';
+    turns.record('won');
+    throw error;
   }
   const link = replacement && chain.add(context, edit.place, replacement, call);
   turns.pass(round);
   if (replacement === undefined) return (await isConfirmed(write, before)) ? undefined : 'again';
   if (before !== undefined) return (await link?.result)?.outcome === 'written' ? replacement : 'again';
   const outcome = link && (await commit(context, link, call));
-  turns.record(outcome === 'written' ? 'won' : 'lost');
   return outcome === 'written' ? replacement : writeInTransaction(write, { lock: outcome !== 'spread' });
 }
 

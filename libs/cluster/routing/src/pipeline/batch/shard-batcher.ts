@@ -39,6 +39,8 @@ export interface BatchKind<Op, Result> {
   readonly place?: (operation: Op) => ShardId | { readonly result: Result };
   /** Reports whether an operation needs free disk space. */
   readonly addsData?: (operation: Op) => boolean;
+  /** Returns the queue of an operation in place of its shard's. It may change while the operation waits. */
+  readonly queueOf?: (operation: Op) => string;
   /** Name of the receiver in error messages, if that is not the shard. */
   readonly receiver?: string;
   /** Time after which a batch no longer holds up the next. Needed if a batch may wait for a lock. */
@@ -50,7 +52,7 @@ interface Entry<Op, Result> extends PendingCall, Traced {
   readonly resolve: (result: Result) => void;
 }
 
-/** Queue identifier: either a shard number, or a locked key that has its own queue. */
+/** Queue identifier: a shard number, a locked key that has its own queue, or a result of `queueOf`. */
 type QueueName = ShardId | string;
 
 interface Queue<Op, Result> {
@@ -133,7 +135,7 @@ export class ShardBatcher<Op, Result> {
     const place = this.placeOf(entry);
     if (typeof place === 'object') return this.pending.end(entry)?.resolve(place.result);
     entry.shard = place;
-    this.enqueue(place, entry);
+    this.enqueue(this.kind.queueOf?.(entry.operation) ?? place, entry);
   }
 
   private enqueue(name: QueueName, entry: Entry<Op, Result>): void {
@@ -150,7 +152,7 @@ export class ShardBatcher<Op, Result> {
   /** Schedules the next batch of a queue, if it has operations and may have a further batch in flight. */
   private formBatch(queue: Queue<Op, Result>): void {
     if (queue.isForming || queue.entries.length === 0) return;
-    const locked = queue.name !== queue.shard;
+    const locked = queue.name !== queue.shard && this.kind.queueOf === undefined;
     if (
       queue.inflight > 0 &&
       (locked || queue.inflight - Math.min(queue.late, LATE_BATCHES_MAX) >= pipelineDepth(this.router.roundTripUs()))
@@ -165,7 +167,7 @@ export class ShardBatcher<Op, Result> {
   }
 
   private async sendBatch(queue: Queue<Op, Result>, locked: boolean): Promise<void> {
-    const taken = this.nextBatch(queue.entries, this.ports.clock.monotonicUs());
+    const taken = this.staying(queue, this.nextBatch(queue.entries, this.ports.clock.monotonicUs()));
     queue.isForming = false;
     queue.inflight++;
     this.formBatch(queue);
@@ -176,6 +178,17 @@ export class ShardBatcher<Op, Result> {
     queue.inflight--;
     this.formBatch(queue);
     if (queue.inflight === 0 && !queue.isForming) this.queues.delete(queue.name);
+  }
+
+  /** Returns the entries that still belong to their queue, and moves the others. */
+  private staying({ name }: Queue<Op, Result>, entries: Entry<Op, Result>[]): Entry<Op, Result>[] {
+    const { queueOf } = this.kind;
+    if (queueOf === undefined) return entries;
+    return entries.filter((entry) => {
+      const present = queueOf(entry.operation);
+      if (present !== name) this.enqueue(present, entry);
+      return present === name;
+    });
   }
 
   /** Counts a batch in flight as late once `delayUs` have passed, until the returned function is called. */
