@@ -265,7 +265,7 @@ const responseToWire = toWireByKind<StorageResponse, storageV1.Response>({
   read: ({ lead, values }) => ({
     read: {
       ...leadToWire(lead),
-      values: values.map((found) => (found.claimed ? { ...valueToWire(found), claimed: true } : valueToWire(found))),
+      values: values.map(valueToWire),
     },
   }),
   scan: ({ rows, more }) => ({ scan: { rows: rows.map(rowToWire), more } }),
@@ -345,8 +345,13 @@ function valueToWire(found: NewestValue): storageV1.ReadValue {
   if (found === 'locked') return { locked: true };
   const version = wireInt64(found.version);
   const { value, deadline } = found;
-  if (value === undefined) return { version };
-  return deadline === undefined ? { value, version } : { value, version, deadline: wireInt64(deadline) };
+  const message =
+    value === undefined
+      ? { version }
+      : deadline === undefined
+        ? { value, version }
+        : { value, version, deadline: wireInt64(deadline) };
+  return found.claimed ? { ...message, claimed: true } : message;
 }
 
 function newestFromWire(message: storageV1.ReadValue__Output): NewestValue {

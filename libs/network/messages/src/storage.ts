@@ -178,7 +178,12 @@ export type StorageRequest =
 
 /** Latest value and version of a key, or `locked` if the key has an unresolved write intent. */
 export type NewestValue =
-  | { readonly value: Buffer | undefined; readonly version: Timestamp; readonly deadline?: Timestamp | undefined }
+  | {
+      readonly value: Buffer | undefined;
+      readonly version: Timestamp;
+      readonly deadline?: Timestamp | undefined;
+      readonly claimed?: true;
+    }
   | 'locked';
 
 export type StorageResponse =

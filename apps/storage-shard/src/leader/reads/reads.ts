@@ -80,6 +80,10 @@ export class ShardReads {
     const values = this.rows.read({ keys }, ({ rows }) =>
       newestValues(rows, keys, (_, index) => this.gate.intentAtOrBelow(names[index] as Key, horizon) !== undefined),
     );
+    const claimed = this.gate.claims.among(names);
+    if (claimed !== undefined)
+      for (const [index, found] of values.entries())
+        if (found !== 'locked' && claimed.includes(names[index] as Key)) values[index] = { ...found, claimed: true };
     const isDue = (found: NewestValue | undefined): boolean =>
       found !== 'locked' && this.expiry.due.seemsOver(found?.deadline);
     if (!values.some(isDue)) return { kind: 'got', values, lead };

@@ -7,7 +7,7 @@ import {
   type Write,
 } from '@synod/messages';
 import { mutationOf, type OpenCollection, type Place, type Replacement } from '@synod/records';
-import { following, type Mutated, shardOfMutation, type StoreClient } from '@synod/routing';
+import { following, type Mutated, shardOfMutation, type StoreClient, type VersionedValue } from '@synod/routing';
 import type { Call } from '@synod/runtime';
 
 /** Write in a chain. */
@@ -26,6 +26,8 @@ export class Chain {
   /** Record as the writes so far will leave it. */
   row: Row | undefined;
   last: Link | undefined;
+  /** Whether a transaction had its turn at the record when it was read. */
+  readonly isClaimed: boolean;
   isSent = false;
   private isFull = false;
   private bytes = 0;
@@ -35,9 +37,11 @@ export class Chain {
 
   constructor(
     private readonly store: StoreClient,
-    stored: Row | undefined,
+    key: Buffer,
+    { value, version, deadline, claimed }: VersionedValue,
   ) {
-    this.row = stored;
+    this.row = value && { key, value, version, deadline };
+    this.isClaimed = claimed === true;
   }
 
   /** Whether a further edit can build on `row`. */

@@ -3,6 +3,9 @@ import { MemoryCluster } from '@synod/routing/testing';
 import { Chain } from './chain';
 import { RecordTurns } from './record-turns';
 
+const KEY = Buffer.from('k');
+const MISSING = { value: undefined, version: 0n };
+
 async function bench() {
   const cluster = new MemoryCluster(1);
   const store = cluster.client();
@@ -15,11 +18,11 @@ async function bench() {
 it('a read that leads to no write serves only the calls that began before it', async () => {
   const { store, turns, first, round } = await bench();
   const [second, third] = [turns.next(turns.enter(UNLIMITED)), turns.next(turns.enter(UNLIMITED))];
-  turns.open(round, new Chain(store, undefined));
+  turns.open(round, new Chain(store, KEY, MISSING));
   turns.leave(first);
   const next = await second;
   expect(next.chain === undefined).toBe(true);
-  turns.open(next, new Chain(store, undefined));
+  turns.open(next, new Chain(store, KEY, MISSING));
   turns.pass(next);
   expect((await third) === next).toBe(true);
 });

@@ -49,7 +49,8 @@ async function takeTurn(
   round: Round,
 ): Promise<Replacement | undefined | 'again'> {
   const { context, edit, key, call } = write;
-  const chain = round.chain ?? turns.open(round, new Chain(context.store, await newestRow(context, key, call)));
+  const chain =
+    round.chain ?? turns.open(round, new Chain(context.store, key, await context.store.direct.get(key, call)));
   const before = chain.last;
   let replacement: Replacement | undefined;
   try {
@@ -64,6 +65,8 @@ async function takeTurn(
   turns.pass(round);
   if (replacement === undefined) return (await isConfirmed(write, before)) ? undefined : 'again';
   if (before !== undefined) return (await link?.result)?.outcome === 'written' ? replacement : 'again';
+  // A hopeless commit would abort its group, and its locks would delay the holder of the claim.
+  if (chain.isClaimed && (await link?.result)?.outcome === 'spread') return writeInTransaction(write, { lock: true });
   const outcome = link && (await commit(context, link, call));
   return outcome === 'written' ? replacement : writeInTransaction(write, { lock: outcome !== 'spread' });
 }
