@@ -87,7 +87,7 @@ export const FREQUENT_MESSAGES = {
           owner: rare,
         }),
         attest: kind('attest', { shard: constant(0), shards: plain }),
-        read: kind('read', { shard: plain, keys: plain, readTs: plain, attested: nullable }),
+        read: kind('read', { shard: plain, keys: plain, readTs: plain, attested: nullable, newest: nullable }),
         prepare: kind('prepare', vote),
         commitOnePhase: kind('commit-one-phase', { ...vote, afterTs: plain, otherShards: nullable }),
         resolve: kind('resolve', { shard: plain, txn, outcome: field({ of: decision }) }),

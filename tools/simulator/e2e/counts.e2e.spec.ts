@@ -76,6 +76,14 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
     calls: 880,
     closures: 41,
   },
+  // A few conflicts more or less move these counts by a fifth.
+  'order after splits, 16 in flight': {
+    client: [1, 1.4, 1, 3.1, 0, 360, 130],
+    storage: [4.6, 7, 3.2, 12, 1.2, 190, 1000],
+    coordinator: [0.65, 1.1, 0.85, 9.2, 0, 93, 59],
+    calls: 19000,
+    closures: 880,
+  },
 };
 
 /** Round trips that a call may take across three zones. */
@@ -85,8 +93,9 @@ const ROUND_TRIPS = {
   get: 1.1,
   'get, 200 a second': 1.1,
   page: 2.2,
-  transfer: 7.3,
-  'transfer, 40 a second': 7.5,
+  transfer: 6.3,
+  'transfer, 40 a second': 6.5,
+  'order after splits': 6.3,
   'record insert': 3.2,
   'record get': 1.1,
   'page of an index': 2.2,
@@ -101,8 +110,9 @@ const WITH_LEASE = {
   put: 2.2,
   'record insert': 2.2,
   'put, 200 a second': 2.3,
-  transfer: 5.3,
-  'transfer, 40 a second': 5.5,
+  transfer: 4.3,
+  'transfer, 40 a second': 4.5,
+  'order after splits': 4.3,
 };
 
 it('an operation on a collection costs about the same with 36 shards on 9 nodes', () =>

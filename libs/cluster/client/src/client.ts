@@ -82,7 +82,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const snapshot: Synod['snapshot'] = (work, options) => transactions.snapshot(work, options);
   const dispatch = new DispatchClient(ports, store);
   const queuing = openQueues(
-    { kv, executor: new Executor(store), snapshot, transaction: (work, options) => transactions.run(work, options) },
+    { kv, executor: new Executor(store), snapshot, transaction: (...args) => transactions.run(...args) },
     dispatch,
     {
       run: (program, options) => jobs.run(program, options),

@@ -18,6 +18,8 @@ export interface OpenCollection {
 export interface KnownDefinition {
   readonly definition: Definition;
   readonly version: Timestamp;
+  /** Stored form of the definition. */
+  readonly value: Buffer;
 }
 
 /** Kinds of errors that another definition may spare a query. */
@@ -53,7 +55,7 @@ export class CollectionReader {
     if (definition.dropping) throw this.layout.error('not-found', 'it is being dropped; drop() finishes that');
     checkNotRestoring(this.layout.name, definition);
     this.accept?.(definition);
-    this.known = { definition, version: row.version };
+    this.known = { definition, version: row.version, value: Buffer.from(row.value) };
     if (row.version > this.newestVersion) this.newestVersion = row.version;
     return definition;
   }

@@ -26,7 +26,7 @@ export { scanRoot, scanShards } from './key-value/scan';
 export { checkScanBounds, limitOf, rangeOf, type RangeOptions } from './key-value/scan-range';
 
 // Reads and writes of collections.
-export { PresentView, readInParts, SnapshotView } from './collections/row-view';
+export { PresentView, SnapshotView } from './collections/row-view';
 export { allEnded, TransactionRows } from './collections/transaction-rows';
 
 // Watches.
@@ -35,7 +35,7 @@ export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store
 // Transactions.
 export type { VersionedValue } from './key-value/versioned-value';
 export { Committer } from './transactions/committer';
-export { SnapshotReader } from './transactions/snapshot-reader';
+export { readInParts, SnapshotReader } from './transactions/snapshot-reader';
 export { BufferedTransaction, type Transaction, type TransactionRow } from './transactions/transaction';
 export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
 export { TransactionClaims } from './transactions/transaction-claims';

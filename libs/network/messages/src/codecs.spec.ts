@@ -32,6 +32,7 @@ const work = {
 const error = { kind: 'error', error: { kind: 'not-leader', message: 'ask n2', hint: 'n2:1' } } as const;
 
 const storageRequests: StorageRequest[] = [
+  { kind: 'read', shard: 0, keys: [Buffer.from('a')], readTs: TS, newest: true },
   { kind: 'read', shard: 0, keys: [Buffer.from('a'), Buffer.from([0])], readTs: TS },
   {
     kind: 'survey',

@@ -99,7 +99,13 @@ const requestToWire = toWireByKind<StorageRequest, storageV1.Request>({
     mutate: { shard, session: wireInt64(session), sequence, mutations: mutations.map(mutationToWire), wait },
   }),
   read: (body) => ({
-    read: { shard: body.shard, keys: [...body.keys], readTs: wireInt64(body.readTs), ...attestedOf(body) },
+    read: {
+      shard: body.shard,
+      keys: [...body.keys],
+      readTs: wireInt64(body.readTs),
+      ...attestedOf(body),
+      ...(body.newest && { newest: true }),
+    },
   }),
   scan: ({ shard, start, end, limit, readTs, packed = false }) => ({
     scan: { shard, start, end, limit, readTs: readTs.toString(), packed },
@@ -173,6 +179,7 @@ const requestFromWire = fromWireByMember<storageV1.Request__Output, StorageReque
     keys: read.keys,
     readTs: BigInt(read.readTs),
     ...attestedOf(read),
+    ...(read.newest && { newest: true }),
   }),
   scan: ({ shard, start, end, limit, readTs, packed }) => ({
     kind: 'scan',

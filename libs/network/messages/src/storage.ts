@@ -120,7 +120,12 @@ export type StorageRequest =
   /** Adds to fields of records. `wait` has the same meaning as for mutations. */
   | ({ readonly kind: 'increment'; readonly shard: ShardId; readonly wait: boolean } & IncrementBatch)
   /** Reads the values of the keys at the timestamp `readTs`. The shard first waits for transactions that may still change these values. */
-  | ({ readonly kind: 'read'; readonly readTs: Timestamp } & KeysRequest)
+  | ({
+      readonly kind: 'read';
+      readonly readTs: Timestamp;
+      /** Whether to return the newest versions, also those above `readTs`. */
+      readonly newest?: true | undefined;
+    } & KeysRequest)
   /** Reads the keys in `[start, end)` that exist at the timestamp `readTs`, in byte order. Returns at most `limit` rows and about 1 MiB. */
   | {
       readonly kind: 'scan';

@@ -56,6 +56,7 @@ export async function compareWrites(
   const client = await openClient({ endpoints: cluster.endpoints });
   try {
     const ours = { name: 'synod', system: cluster, shop: await synodShop(client) };
+    say('synod has loaded the records');
     const sides = mongo ? [{ name: 'MongoDB', system: mongo, shop: await mongoShop(mongo.client) }, ours] : [ours];
     if (layout === 'split') say(`the collections have split ${await split(client)} times`);
     const trips: string[][] = [];

@@ -22,6 +22,7 @@ const PAGE_ROWS = 6;
 export const COLLECTION_STATES = [
   'build-met-duplicates',
   'filter-compared',
+  'guess-was-wrong',
   'index-built',
   'index-half-built',
   'late-attempt-refused',

@@ -1,8 +1,10 @@
 import { calmBut } from '@synod/simulation';
+import type { SimulatedCluster } from '../simulated-cluster';
 import { CodeCounts, type CodeWork, isProduct } from './code-counts';
 import { CountingWorld, noWork, type Work } from './counting-world';
 import { coordinationPut, get, KEYS, type Load, put, run, startCluster, transferAmong } from './operations';
 import { countRecordWrites } from './record-writes';
+import { prepareOrders } from './orders';
 import { countRoundTrips, LAYOUTS, type RoundTripCounts } from './round-trips';
 import { countScale, type ScaleCounts, SCALES } from './scale';
 
@@ -20,7 +22,10 @@ const SERVICES = ['client', 'storage', 'consensus', 'coordinator'] as const;
 const CLIENTS = 8;
 const FILES_SHOWN = 30;
 
-const LOADS: Readonly<Record<string, Load>> = {
+/** Load, or a function that prepares the cluster for one. */
+type Planned = Load | ((cluster: SimulatedCluster) => Promise<Load>);
+
+const LOADS: Readonly<Record<string, Planned>> = {
   'put, 1 in flight': { operation: put, clients: 1, inflight: 1, periodUs: 1_000_000 },
   'put, 16 in flight': { operation: put, clients: 1, inflight: 16, periodUs: 500_000 },
   'put, 16 in flight, 8 processes': { operation: put, clients: CLIENTS, inflight: 2, periodUs: 500_000 },
@@ -32,9 +37,15 @@ const LOADS: Readonly<Record<string, Load>> = {
     operation: transferAmong(10),
     clients: 1,
     inflight: 32,
-    periodUs: 300_000,
+    periodUs: 3_000_000,
   },
   'coordination.put, 16 in flight': { operation: coordinationPut, clients: 1, inflight: 16, periodUs: 200_000 },
+  'order after splits, 16 in flight': async (cluster) => ({
+    operation: await prepareOrders(cluster),
+    clients: 1,
+    inflight: 16,
+    periodUs: 500_000,
+  }),
 };
 
 /**
@@ -53,13 +64,14 @@ async function main(only: RegExp): Promise<void> {
   process.stdout.write(`${JSON.stringify(counts, undefined, 2)}\n`);
 }
 
-async function countWork(loads: readonly [string, Load][]): Promise<Record<string, Counts>> {
+async function countWork(loads: readonly [string, Planned][]): Promise<Record<string, Counts>> {
   const code = new CodeCounts(__filename);
   const world = new CountingWorld({ seed: 1, shape: calmBut({ codec: true }), traceLines: 0 });
   world.countAllocations();
   const cluster = await startCluster(world, { coordinators: 1, clients: CLIENTS });
   const counts: Record<string, Counts> = {};
-  for (const [name, load] of loads) {
+  for (const [name, planned] of loads) {
+    const load = typeof planned === 'function' ? await planned(cluster) : planned;
     // The warm-up opens connections and sessions.
     await run(cluster, { ...load, periodUs: load.periodUs / 2 });
     world.reset();

@@ -15,6 +15,7 @@ import {
   startCluster,
   transferAmong,
 } from './operations';
+import { prepareOrders } from './orders';
 
 /** Figures of one cluster, by load: the median latency in round trips, or the operations in a second where the name says so. */
 export type RoundTripCounts = Record<string, number>;
@@ -74,7 +75,7 @@ export async function countRoundTrips({ roundTripUs, isLeased }: Layout): Promis
   const host = cluster.clients[0]?.host as ClientHost;
   const counts: RoundTripCounts = {};
   let failed = 0;
-  for (const [name, load] of Object.entries(LOADS)) {
+  const measure = async (name: string, load: Load): Promise<void> => {
     const startUs = world.now;
     const times = await latenciesUs(world, host, load);
     const median = times.sort((a, b) => a - b)[times.length >> 1] ?? NaN;
@@ -83,7 +84,9 @@ export async function countRoundTrips({ roundTripUs, isLeased }: Layout): Promis
       : median / roundTripUs;
     counts[name] = Number(figure.toFixed(2));
     failed += load.count - times.length;
-  }
+  };
+  for (const [name, load] of Object.entries(LOADS)) await measure(name, load);
+  await measure('order after splits', { operation: await prepareOrders(cluster), loops: 1, count: 15 });
   return { ...counts, 'failed operations': failed };
 }
 

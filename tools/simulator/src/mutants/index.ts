@@ -18,6 +18,7 @@ import { OVERLOAD_MUTANTS } from './overload';
 import { QUEUE_MUTANTS } from './queues';
 import { SDK_MUTANTS } from './sdk';
 import { SHARED_WRITE_MUTANTS } from './shared-writes';
+import { SHORTCUT_MUTANTS } from './shortcuts';
 import { SPANS_MUTANTS } from './spans';
 import { SPLITS_MUTANTS } from './splits';
 import { STORE_MUTANTS } from './store';
@@ -49,6 +50,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...QUEUE_MUTANTS,
   ...SDK_MUTANTS,
   ...COLLECTION_MUTANTS,
+  ...SHORTCUT_MUTANTS,
   ...QUERY_MUTANTS,
   ...INCREMENT_MUTANTS,
   ...SHARED_WRITE_MUTANTS,

@@ -104,3 +104,8 @@ export function pause(host: CoordinationClient, maxUs: number): Promise<void> {
 export function sleep({ timers }: CoordinationClient, delayUs: number): Promise<void> {
   return new Promise((resolve) => void timers.after(delayUs, resolve));
 }
+
+/** Gives a transaction's function another source text. A client chooses its shortcuts by the earlier runs of functions with that text. */
+export function withSource<F extends object>(source: string, work: F): F {
+  return Object.assign(work, { toString: () => source });
+}

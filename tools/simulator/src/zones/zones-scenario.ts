@@ -3,11 +3,17 @@ import { drawLogLimits } from '../log-limits';
 import type { Scenario } from '../scenarios';
 import { Watchers } from '../watches/watchers';
 import { Timestamps } from '../workload/timestamps';
+import { EqualPairs } from './equal-pairs';
 import { FreshReads } from './fresh-reads';
 import { SilentCoups } from './silent-coups';
 
 /** Rare states that the runs across zones must reach. */
-export const ZONES_STATES: readonly string[] = ['two-oracles', 'two-shard-leaders', 'read-met-latch'];
+export const ZONES_STATES: readonly string[] = [
+  'two-oracles',
+  'two-shard-leaders',
+  'read-met-latch',
+  'function-began-early',
+];
 
 const RETENTION_MS = 600_000;
 
@@ -32,6 +38,7 @@ export function zonesScenario(seed: number): Scenario {
     turbulent: false,
     workloads: (context, cluster) => [
       new SilentCoups(context, cluster),
+      ...(seed % 2 === 0 ? [new EqualPairs(context, cluster.world.probes)] : []),
       new Timestamps(context, 4),
       seed % 4 === 1 ? new Watchers(context, cluster, RETENTION_MS) : new FreshReads(context),
     ],

@@ -1,5 +1,5 @@
 import { URGENT } from '@synod/runtime';
-import { onePhaseOf } from '../../testing/requests';
+import { committed, handleOf, onePhaseOf, prepareOf, readOf, resolveOf } from '../../testing/requests';
 import { ShardBench } from '../../testing/shard-bench';
 import { readPage } from './reads';
 
@@ -21,6 +21,17 @@ it('a page of two shards waits for a write that has its timestamp at the second 
   await bench.time.advance(SETTLE_US);
   bench.group(1).release();
   expect((await bench.time.until(page)).entries).toMatchObject([{ value: Buffer.from('x') }]);
+});
+
+// Invariant `early-reads-are-one-snapshot`.
+it('a read of the newest versions waits for an intent above its timestamp', async () => {
+  const knownTs = bench.now();
+  await bench.ask(onePhaseOf(1, { txn: 's', writes: { '1/other': 'x' } }));
+  await bench.ask(prepareOf(1, { txn: 't', writes: { '1/a': 'x' } }));
+  const read = bench.host(1).reads.read({ ...readOf(1, ['1/a'], knownTs), newest: true }, URGENT);
+  await bench.time.advance(SETTLE_US);
+  await bench.ask(resolveOf(1, handleOf('t', 0), committed(bench.now())));
+  expect((await bench.time.until(read)).values).toMatchObject([{ value: Buffer.from('x') }]);
 });
 
 // Invariant `disputed-rows-are-not-served`.

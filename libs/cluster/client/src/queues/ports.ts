@@ -13,7 +13,7 @@ export type { StoreTransaction };
 export interface Store extends Pick<Synod, 'snapshot'> {
   readonly kv: KeyValues;
   readonly executor: Executor;
-  transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
+  transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions, source?: string): Promise<T>;
 }
 
 export interface QueuePorts {

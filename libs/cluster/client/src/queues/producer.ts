@@ -88,10 +88,11 @@ export class Producer {
     work: (tx: Transaction) => T | Promise<T>,
     options?: TransactionOptions,
     frame?: Frame,
+    source?: string,
   ): Promise<T> {
     checkFunction(work, 'the work of a transaction');
     const limits = this.calls.steps(options);
-    return this.store.transaction(async (tx) => {
+    const run = async (tx: StoreTransaction): Promise<T> => {
       /** Messages that need reads. `enqueue` returns nothing to await, so they are written before a cancel, or at the end. */
       let deferred: Request[] | undefined = [];
       /** End of the last cancel. Cancels run one at a time, because they may share a group. */
@@ -100,7 +101,7 @@ export class Producer {
       const enqueue = (queue: string, data: unknown, given?: MessageOptions): void => {
         if (deferred === undefined) throw ended();
         const request = this.request(queue, data, given);
-        const plan = planOf(enqueueOf(request, timeOf(tx.timestamp)), []);
+        const plan = planOf(enqueueOf(request, timeOf(tx.buffered.nowTs)), []);
         if (plan === undefined) deferred.push(request);
         else tx.buffered.writeAll(plan.writes);
       };
@@ -129,7 +130,8 @@ export class Producer {
       } finally {
         deferred = undefined;
       }
-    }, options);
+    };
+    return this.store.transaction(run, options, source);
   }
 
   /** Returns a name that no other message has, for `Row.name`. */
@@ -166,7 +168,7 @@ export class Producer {
     for (const request of requests) {
       const { keys, id, replace } = request;
       if (replace && id !== undefined) await new ById(this.store, keys, limits).cancel(tx, id);
-      if (await perform(tx.buffered, enqueueOf(request, timeOf(tx.timestamp)))) count++;
+      if (await perform(tx.buffered, enqueueOf(request, timeOf(tx.buffered.nowTs)))) count++;
     }
     return count;
   }

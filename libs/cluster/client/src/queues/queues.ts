@@ -79,7 +79,13 @@ export function openQueues(
   const background = new Background({ calls, store, dispatch, ports, clock, producer }, jobs);
   return {
     queues: new StoredQueues(background, jobs, calls),
-    transaction: (work, options) => producer.transaction(ports.outside.guarded(work), options),
+    transaction: (work, options) =>
+      producer.transaction(
+        ports.outside.guarded(work),
+        options,
+        undefined,
+        typeof work === 'function' ? String(work) : undefined,
+      ),
     metrics: () => Object.fromEntries([...background.counters].map(([queue, counters]) => [queue, { ...counters }])),
     close: () => background.close(),
   };

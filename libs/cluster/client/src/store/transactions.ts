@@ -40,9 +40,14 @@ export class Transactions {
     private readonly losses: JsonLosses,
   ) {}
 
-  async run<T>(work: (tx: StoreTransaction) => Promise<T>, options: TransactionOptions | undefined): Promise<T> {
+  /** @param source text of the application's function, if the transaction may take shortcuts */
+  async run<T>(
+    work: (tx: StoreTransaction) => Promise<T>,
+    options: TransactionOptions | undefined,
+    source?: string,
+  ): Promise<T> {
     checkFunction(work, 'the work of a transaction');
-    return this.commit(options, async (buffered, call) => {
+    return this.commit(options, source, async (buffered, call) => {
       const tx = this.open(buffered, call);
       const value = await work(tx);
       checkReadsEnded(tx);
@@ -65,7 +70,7 @@ export class Transactions {
   }
 
   async execute(transaction: OneShot, options: TransactionOptions | undefined): Promise<OneShotResult> {
-    const { succeeded, gets } = await this.commit(options, oneShot(copyOneShot(transaction)));
+    const { succeeded, gets } = await this.commit(options, 'execute', oneShot(copyOneShot(transaction)));
     return { succeeded, entries: gets.map(({ key, value }) => value && entryOf(Buffer.from(key), value)) };
   }
 
@@ -77,12 +82,13 @@ export class Transactions {
 
   private async commit<T>(
     options: TransactionOptions | undefined,
+    source: string | undefined,
     work: (buffered: BufferedTransaction, call: Call) => Promise<T>,
   ): Promise<T> {
     const call = this.calls.begin(options);
     const maxAttempts = options?.attemptsMax;
     if (maxAttempts !== undefined && maxAttempts !== Infinity) checkInteger(maxAttempts, 'attemptsMax', 1);
-    return (await this.store.transactions.run((buffered) => work(buffered, call), { call, maxAttempts })).value;
+    return (await this.store.transactions.run((buffered) => work(buffered, call), { call, maxAttempts, source })).value;
   }
 }
 

@@ -171,7 +171,7 @@ it('totals without records have one row, and bigints add up exactly', async () =
 it('a query notices that its guess of the indexes is outdated', async () => {
   const things = new ArrayCollection({ byA: ['a'] }, [{ id: 0, a: 1 }]);
   const reader = new CollectionReader(things.layout);
-  reader.known = { definition: new ArrayCollection({}).definition, version: 0n };
+  reader.known = { definition: new ArrayCollection({}).definition, version: 0n, value: Buffer.alloc(0) };
   const request = { limit: 1, reverse: false, bytesMax: Infinity };
   const { plan } = await reader.run(things.view, things.plan({ a: 1 }).query, (scope, best) =>
     readPage(scope, best, request),

@@ -1,9 +1,9 @@
-import { BATCH_OPERATIONS_MAX, collectionOf, type Row } from '@synod/messages';
+import { collectionOf, type Row } from '@synod/messages';
 import type { RowView, ViewRange } from '@synod/records';
-import { type Call, SynodError } from '@synod/runtime';
+import type { Call } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { isOverdue } from '../key-value/overdue';
-import type { SnapshotReader } from '../transactions/snapshot-reader';
+import { readInParts, type SnapshotReader } from '../transactions/snapshot-reader';
 import type { TransactionPage } from '../transactions/transaction';
 
 /** Time limit for one request of a call that has none. */
@@ -48,18 +48,4 @@ export class SnapshotView implements RowView {
 /** Rows for a query outside any snapshot or transaction. Such a query leaves out overdue records. */
 export class PresentView extends SnapshotView {
   protected override readonly hidesOverdue = true;
-}
-
-/** Reads keys together. A shard refuses a read whose answer is too large, so such a read is repeated in halves. */
-export async function readInParts<T>(
-  keys: readonly Buffer[],
-  read: (keys: readonly Buffer[]) => Promise<T[]>,
-): Promise<T[]> {
-  try {
-    if (keys.length <= BATCH_OPERATIONS_MAX) return await read(keys);
-  } catch (error) {
-    if (!(error instanceof SynodError) || error.kind !== 'invalid-argument' || keys.length < 2) throw error;
-  }
-  const half = keys.length >> 1;
-  return [...(await readInParts(keys.slice(0, half), read)), ...(await readInParts(keys.slice(half), read))];
 }

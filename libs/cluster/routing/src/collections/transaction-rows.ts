@@ -13,13 +13,16 @@ import {
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { BufferedTransaction, ReadOptions } from '../transactions/transaction';
-import { readInParts } from './row-view';
+import { readInParts } from '../transactions/snapshot-reader';
 
 /** Number of edits in a transaction, and for each key the number of the last edit that wrote it. */
 interface EditLog {
   count: number;
   readonly lastEdit: Map<string, number>;
 }
+
+/** Rows by their packed keys. */
+type Rows = ReadonlyMap<string, Row | undefined>;
 
 const logs = new WeakMap<BufferedTransaction, EditLog>();
 
@@ -66,7 +69,8 @@ export class TransactionRows {
     const keys = edits.map(({ place }) => layout.keyAt(place));
     for (;;) {
       const since = this.log.count;
-      const [definitionRow, ...rows] = await this.read([layout.prefix, ...keys]);
+      const expected = edits.every(({ isInsert }) => isInsert) ? await this.rowsOfInserts(edits) : undefined;
+      const [definitionRow, ...rows] = await this.readUnless(expected, [layout.prefix, ...keys]);
       const definition = reader.definitionIn(definitionRow);
       if (this.wasEdited(keys, since)) continue;
       const replacements: (Replacement | undefined)[] = [];
@@ -79,7 +83,7 @@ export class TransactionRows {
       const uniqueKeys = plans
         .flatMap(({ taken, doubtful }) => [...taken, ...doubtful])
         .map(({ place }) => layout.keyAt(place));
-      const entries = (await this.read(uniqueKeys)).filter((entry) => entry !== undefined);
+      const entries = (await this.readUnless(expected, uniqueKeys)).filter((entry) => entry !== undefined);
       if (this.wasEdited([...keys, ...uniqueKeys], since)) continue;
       const owners = new Map(entries.map(({ key, value }) => [layout.placeOf(key), decodeEntry(value).record]));
       const index = violatedIndex(plans, owners);
@@ -109,6 +113,43 @@ export class TransactionRows {
     }
     this.log.count++;
     for (const { key } of writes) this.log.lastEdit.set(packed(key), this.log.count);
+  }
+
+  /**
+   * Returns the rows on which inserts depend by the known definition: the definition, the records and their unique entries. They are read
+   * together, or guessed. Returns undefined if they must be read step by step.
+   */
+  private async rowsOfInserts(edits: readonly Edit[]): Promise<Rows | undefined> {
+    const { layout, reader } = this.context;
+    const { known } = reader;
+    if (known === undefined) return undefined;
+    const unique = known.definition.indexes.filter((index) => index.unique);
+    const places: Place[] = [];
+    try {
+      for (const edit of edits) {
+        const record = (await edit.decide(undefined))?.draft?.record;
+        const entries = record ? unique.flatMap((index) => layout.entriesOf(index, edit.place, record)) : [];
+        places.push(edit.place, ...entries.filter(({ isUnique }) => isUnique).map(({ place }) => place));
+      }
+      const absent = places.map((place) => ({ key: layout.keyAt(place), value: undefined, version: 0n }));
+      const expected = [{ key: layout.prefix, value: known.value, version: known.version }, ...absent];
+      const rows = await allEnded(this.tx.expect(expected));
+      if (rows.some((row, at) => at > 0 && row !== undefined)) this.tx.shortcuts?.noteDuplicate();
+      return new Map(expected.map(({ key }, at) => [packed(key), rows[at]]));
+    } catch (error) {
+      // The rows may be too large for one answer, and the index that refuses a record may have been dropped.
+      if (error instanceof SynodError && error.kind === 'invalid-argument') return undefined;
+      throw error;
+    }
+  }
+
+  /** Reads rows unless all are at hand. */
+  private readUnless(
+    rows: Rows | undefined,
+    keys: readonly Buffer[],
+  ): (Row | undefined)[] | Promise<(Row | undefined)[]> {
+    if (!keys.every((key) => rows?.has(packed(key)))) return this.read(keys);
+    return keys.map((key) => rows?.get(packed(key)));
   }
 
   private wasEdited(keys: readonly Buffer[], since: number): boolean {

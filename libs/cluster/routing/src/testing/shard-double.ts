@@ -108,8 +108,10 @@ export class ShardDouble {
         return { kind: 'identity', user: undefined };
       case 'mutate':
         return this.put(request);
-      case 'read':
-        return { kind: 'read', values: request.keys.map((key) => this.at(key.toString('latin1'), request.readTs)) };
+      case 'read': {
+        const ts = request.newest ? this.nextTs() : request.readTs;
+        return { kind: 'read', values: request.keys.map((key) => this.at(key.toString('latin1'), ts)) };
+      }
       case 'scan':
         return this.scan(request);
       case 'survey':

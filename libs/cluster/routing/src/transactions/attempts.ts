@@ -6,13 +6,15 @@ import {
   type Call,
   type Cancel,
   orWithin,
+  pipelineDepth,
   SynodError,
   UNLIMITED,
   waitFor,
   type WaitPorts,
 } from '@synod/runtime';
-import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import type { Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { divide } from '../pipeline/divide/footprint-parts';
+import type { Routing } from '../routing/routing';
 import type { SnapshotHold } from '../snapshot-holds';
 import { type Abort, afterAbort, isLastRun, type NextAttempt } from './after-abort';
 import type { AttemptOutcome } from './committer';
@@ -20,6 +22,9 @@ import { newHandle } from './handle';
 import { commitAtAnchor } from './one-shard-commit';
 import { OutcomeUnknownError } from './outcome-unknown-error';
 import { awaitDeletion, checkNotOutdated, OutdatedRun } from './outdated-run';
+import type { ReadKeys } from './shortcuts/early-reads';
+import type { Habit } from './shortcuts/habits';
+import { type Beginning, Shortcuts } from './shortcuts/shortcuts';
 import type { TimeUse } from './time-use';
 import type { Pace } from './traffic';
 import { BufferedTransaction } from './transaction';
@@ -28,6 +33,8 @@ import type { Committed, SharedParts, TransactionOptions } from './parts';
 
 /** Default time limit for asking for an outcome. */
 export const SETTLE_US = 30_000_000;
+/** Errors of a commit that has had no effect, and whose content is the cause. */
+const INVALID_COMMIT: readonly SynodError['kind'][] = ['invalid-argument', 'failed-precondition', 'permission-denied'];
 
 /** Result of one run of a transaction's function. */
 interface Run<T> {
@@ -41,7 +48,10 @@ interface Run<T> {
 /** Attempts of one transaction. Each runs the function and commits. A further one begins only if the last is known to have aborted. */
 export class Attempts<T> {
   private readonly call: Call;
-  private readonly claims: TransactionClaims;
+  /** Absent if the transaction takes no shortcuts. */
+  private readonly habit: Habit | undefined;
+  /** Parts that need the first timestamp. */
+  private begun: { readonly hold: SnapshotHold; readonly claims: TransactionClaims } | undefined;
   private readonly backoff: Backoff;
   /** Id and anchor. The first attempt with writes chooses them, and later attempts keep them (invariant `one-record-per-transaction`). */
   private txn: TxnHandle | undefined;
@@ -50,87 +60,161 @@ export class Attempts<T> {
   private settled = 0;
   private leaveTurnstile: Cancel | undefined;
 
-  /** @param hold first snapshot. Its timestamp is the priority of all attempts, and the lower one wins a conflict. */
   constructor(
     private readonly parts: SharedParts,
     private readonly work: (transaction: BufferedTransaction) => Promise<T>,
     private readonly options: TransactionOptions,
-    private readonly hold: SnapshotHold,
     private readonly time: TimeUse,
     private readonly pace: Pace,
   ) {
-    const { ports, routing, router, timestamps, traffic } = parts;
-    const beginWait = (): Call => {
-      traffic.leave(pace);
-      return time.limit;
-    };
-    const claimParts = { clock: ports.clock, routing, router, timestamps, turns: traffic.turns };
-    this.claims = new TransactionClaims(claimParts, hold.ts, beginWait, options.mayClaim);
+    const { source, maxAttempts = Infinity } = options;
+    // A failed shortcut costs a run, and a caller who limits the runs would notice that.
+    const isAllowed = source !== undefined && maxAttempts === Infinity && parts.routing.store.supports('live-checks');
+    this.habit = isAllowed ? parts.habits.of(source) : undefined;
     this.call = options.call ?? UNLIMITED;
-    this.backoff = new Backoff(router.waits);
+    this.backoff = new Backoff(parts.router.waits);
+  }
+
+  /** First snapshot. Its timestamp is the priority of all attempts, and the lower one wins a conflict. */
+  private get hold(): SnapshotHold {
+    invariant(this.begun !== undefined, 'timestamp-before-commit');
+    return this.begun.hold;
+  }
+
+  private get claims(): TransactionClaims {
+    invariant(this.begun !== undefined, 'timestamp-before-commit');
+    return this.begun.claims;
   }
 
   async untilCommitted(): Promise<Committed<T>> {
+    const beginning = { knownTs: this.parts.knownTs, arrival: this.begin(), ts: () => this.begun?.hold.ts };
     let committed: Footprint | undefined;
     try {
+      await this.untilStart(beginning);
       for (let run: Run<T> | undefined; ;) {
-        run ??= await this.runFunction().catch((error: unknown) => this.afterOutdatedRun(error));
+        run ??= await this.runFunction(beginning).catch((error: unknown) => this.afterOutdatedRun(error));
         if (run === undefined) continue;
         const { value, footprint, transaction } = run;
         const attempts = this.claims.attempt;
         // All reads come from one snapshot, so a transaction without writes is already serializable and needs no commit.
-        if (footprint.writes.length === 0) return { value, attempts, ts: transaction.readTs, settled: this.settled };
+        if (footprint.writes.length === 0) return { value, attempts, ts: transaction.nowTs, settled: this.settled };
         if (this.hold.lost) throw outlived();
         const txn = (this.txn ??= await this.chooseHandle(footprint));
-        const ended = await this.tryCommit({ txn, attempt: attempts, priority: this.hold.ts }, run);
-        if (ended.outcome.state === 'aborted') {
-          run = await this.afterRefusal(run, ended);
+        let ended: AttemptOutcome | undefined;
+        try {
+          ended = await this.tryCommit({ txn, attempt: attempts, priority: this.hold.ts }, run);
+        } catch (error) {
+          await this.afterFailedCommit(run, error);
+        }
+        if (ended === undefined || ended.outcome.state === 'aborted') {
+          run = ended && (await this.afterRefusal(run, ended));
           continue;
         }
         // The owner may commit under the same id, so a foreign attempt is bad input and must not stop a coordinator.
         if (this.options.owner !== undefined && ended.outcome.attempt !== attempts) throw idReused();
         invariant(ended.outcome.attempt === attempts, 'one-attempt-commits', () => `${txn.id}: ${attempts}`);
         committed = footprint;
+        this.noteTimestamp(ended.outcome.commitTs);
         this.parts.ports.onWrites?.(footprint.writes);
         return { value, attempts, ts: ended.outcome.commitTs, settled: this.settled, txn };
       }
     } finally {
-      this.claims.release(committed);
+      this.begun?.claims.release(committed);
+      this.begun?.hold.release();
       this.leaveTurnstile?.();
     }
   }
 
-  /** @throws {OutdatedRun} in place of the function's result or error, if it needs a newer snapshot */
-  private async runFunction(): Promise<Run<T>> {
-    const { call, claims, time, hold } = this;
-    const { ports, router, reader, timestamps, traffic, direct } = this.parts;
-    const readTs =
-      claims.attempt === 1
-        ? hold.ts
-        : (claims.readTs ?? (await traffic.send(this.pace, () => timestamps.nextFor(call))));
+  private async begin(): Promise<Timestamp> {
+    const { pace, time } = this;
+    const { ports, routing, router, timestamps, traffic, holds } = this.parts;
+    const ts = await this.nextTimestamp();
+    const beginWait = (): Call => {
+      traffic.leave(pace);
+      return time.limit;
+    };
+    const claimParts = { clock: ports.clock, routing, router, timestamps, turns: traffic.turns };
+    this.begun = {
+      hold: holds.hold(ts),
+      claims: new TransactionClaims(claimParts, ts, beginWait, this.options.mayClaim),
+    };
+    this.noteTimestamp(ts);
+    return ts;
+  }
+
+  /** Waits until the first run may start. Even an early one lets the caller's code go on first. */
+  private untilStart({ arrival }: Beginning): Promise<unknown> {
+    // Near the shards, the wait for the timestamp is too short to risk a second read.
+    const isEarly = pipelineDepth(this.parts.router.roundTripUs()) > 1 && this.habit?.beginsEarly === true;
+    return isEarly ? Promise.race([arrival, Promise.resolve()]) : arrival;
+  }
+
+  private nextTimestamp(): Promise<Timestamp> {
+    return this.parts.traffic.send(this.pace, () => this.parts.timestamps.nextFor(this.call));
+  }
+
+  private noteTimestamp(ts: Timestamp): void {
+    if (ts > this.parts.knownTs) this.parts.knownTs = ts;
+  }
+
+  /**
+   * Runs the function once. Returns undefined if a shortcut has failed.
+   * @throws {OutdatedRun} in place of the function's result or error, if it needs a newer snapshot
+   */
+  private async runFunction(beginning: Beginning): Promise<Run<T> | undefined> {
+    const isFirst = this.begun === undefined || this.claims.attempt === 1;
+    const transaction = this.open(isFirst ? beginning : (this.claims.readTs ?? (await this.nextTimestamp())));
+    const { shortcuts } = transaction;
+    const { ports, router, direct } = this.parts;
     const startUs = ports.clock.monotonicUs();
-    const transaction = new BufferedTransaction(
-      {
-        read: (...args) => time.waitingFor(traffic.send(this.pace, () => reader.read(...args))),
-        scan: (...args) => time.waitingFor(reader.scan(...args)),
-      },
-      readTs,
-      { call, timeoutUs: time.limit.deadlineUs - startUs },
-      { lock: (keys) => time.waitingFor(claims.lock(keys)), holds: (key) => claims.holds(key) },
-    );
-    time.addRuns(1);
+    let run: Run<T> | undefined;
+    let failure: unknown;
+    this.time.addRuns(1);
     try {
       const value = await callFunction(router.waits, this.work, transaction);
-      return { value, transaction, footprint: transaction.footprint(), workUs: ports.clock.monotonicUs() - startUs };
-    } finally {
-      time.addRuns(-1);
-      transaction.end();
-      if (direct !== undefined) checkNotOutdated(transaction, hold.ts);
+      run = { value, transaction, footprint: transaction.footprint(), workUs: ports.clock.monotonicUs() - startUs };
+    } catch (error) {
+      failure = error;
     }
+    this.time.addRuns(-1);
+    transaction.end();
+    if (this.begun === undefined) await beginning.arrival;
+    if (shortcuts?.areTaken === true) {
+      const commits = run !== undefined && run.footprint.writes.length > 0;
+      if (!(await (commits ? shortcuts.mayCommit() : shortcuts.holdsWithoutCommit())))
+        return this.afterFailedShortcut();
+    }
+    if (direct !== undefined) checkNotOutdated(transaction, this.hold.ts);
+    if (run === undefined) throw failure;
+    this.habit?.noteReturn();
+    return run;
+  }
+
+  private open(start: Beginning | Timestamp): BufferedTransaction {
+    const { call, time, habit } = this;
+    const { ports, reader, traffic } = this.parts;
+    const limits = { call, timeoutUs: time.limit.deadlineUs - ports.clock.monotonicUs() };
+    const read: ReadKeys = (keys, ts, newest) =>
+      time.waitingFor(traffic.send(this.pace, () => reader.read(keys, ts, limits, newest)));
+    // An early function that waits for the timestamp is not slow.
+    if (typeof start !== 'bigint' && this.begun === undefined) void time.waitingFor(start.arrival);
+    return new BufferedTransaction(
+      { read: (keys, ts) => read(keys, ts), scan: (...args) => time.waitingFor(reader.scan(...args)) },
+      typeof start === 'bigint' ? start : habit === undefined ? this.hold.ts : new Shortcuts(read, habit, start),
+      limits,
+      {
+        lock: (keys) => time.waitingFor(this.claims.lock(keys)),
+        holds: (key) => this.begun?.claims.holds(key) === true,
+      },
+    );
   }
 
   private chooseHandle({ writes }: Footprint): Promise<TxnHandle> {
-    const name = { anchorKey: anchorKeyOf(writes), beginTs: this.hold.ts, owner: this.options.owner };
+    const name = {
+      anchorKey: anchorKeyOf(anchorWritesOf(this.parts.routing, writes)),
+      beginTs: this.hold.ts,
+      owner: this.options.owner,
+    };
     return newHandle(this.parts, name, this.time.limit);
   }
 
@@ -176,6 +260,18 @@ export class Attempts<T> {
     return next;
   }
 
+  /** Ends the attempt. Only the first takes shortcuts, so its run need not count against the limit. */
+  private afterFailedShortcut(): undefined {
+    this.claims.release();
+  }
+
+  /** @throws `error` unless an invalid commit has followed a wrong guess. The function would then have ended at its insert. */
+  private async afterFailedCommit({ transaction }: Run<T>, error: unknown): Promise<void> {
+    const isInvalid = error instanceof SynodError && INVALID_COMMIT.includes(error.kind);
+    if (!isInvalid || (await transaction.shortcuts?.holdsWithoutCommit()) !== false) throw error;
+    this.afterFailedShortcut();
+  }
+
   /** @throws `error` unless it is an `OutdatedRun` */
   private async afterOutdatedRun(error: unknown): Promise<undefined> {
     const { direct } = this.parts;
@@ -193,6 +289,8 @@ export class Attempts<T> {
     const { attempt } = claims;
     const { action, pauses, queuesAt } = this.abort({ kind: 'refused', footprint: run.footprint, key: ended.key });
     if (action === 'give-up') throw aborted(ended, attempt);
+    this.habit?.pauseEarlyReads();
+    run.transaction.shortcuts?.noteRefusal(ended.key);
     traffic.leave(this.pace);
     if (pauses) await this.backoff.pause(time.limit);
     if (queuesAt !== undefined) {
@@ -228,6 +326,22 @@ export function callFunction<T>(
 export function anchorKeyOf(writes: readonly Write[]): Buffer {
   const [smallest] = writes as readonly [Write];
   return (writes.find(({ by }) => by !== undefined) ?? smallest).key;
+}
+
+/**
+ * Returns the writes among which to choose the anchor. The anchor stores a row once, and the other shards first store an intent. Splits
+ * leave the rows of a transaction in uneven groups, so the largest group is then the cheapest anchor.
+ */
+function anchorWritesOf(routing: Routing, writes: readonly Write[]): readonly Write[] {
+  if (
+    routing.cluster === undefined ||
+    !routing.map.hasSplits ||
+    writes.length < 3 ||
+    writes.some(({ by }) => by !== undefined)
+  )
+    return writes;
+  const parts = [...divide(routing.map, { reads: [], ranges: [], writes }).values()];
+  return parts.reduce((most, part) => (part.writes.length > most.writes.length ? part : most)).writes;
 }
 
 /** Returns the outcome of an attempt that was not sent to any shard. */

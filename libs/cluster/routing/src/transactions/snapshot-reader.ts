@@ -1,5 +1,5 @@
-import type { RequestOf, Row, ScanRange } from '@synod/messages';
-import { UNLIMITED } from '@synod/runtime';
+import { BATCH_OPERATIONS_MAX, type RequestOf, type Row, type ScanRange } from '@synod/messages';
+import { SynodError, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { type ScanLimits, scanShards } from '../key-value/scan';
 import type { ShardRequestOptions, ShardRouter } from '../pipeline/shard-router';
@@ -11,14 +11,20 @@ export class SnapshotReader {
 
   /**
    * Reads several keys.
+   * @param newest whether to return the newest versions, also those above `readTs`
    * @returns the values in the order of `keys`
    * @throws {SynodError} `unavailable`, `overloaded`
    */
-  async read(keys: readonly Buffer[], readTs: Timestamp, options: ShardRequestOptions): Promise<VersionedValue[]> {
+  async read(
+    keys: readonly Buffer[],
+    readTs: Timestamp,
+    options: ShardRequestOptions,
+    newest?: true,
+  ): Promise<VersionedValue[]> {
     const { router } = this;
     await router.ready(options);
     const { values } = await router.divider.byKeys(keys, options, (shard, own) =>
-      router.send({ kind: 'read', shard, keys: own, readTs }, options),
+      router.send({ kind: 'read', shard, keys: own, readTs, newest }, options),
     );
     return values;
   }
@@ -49,4 +55,18 @@ export class SnapshotReader {
     await this.router.ready(options);
     return scanShards(this.router, range, { ...options, limit, readTs });
   }
+}
+
+/** Reads keys together. A shard refuses a read whose answer is too large, so such a read is repeated in halves. */
+export async function readInParts<T>(
+  keys: readonly Buffer[],
+  read: (keys: readonly Buffer[]) => Promise<T[]>,
+): Promise<T[]> {
+  try {
+    if (keys.length <= BATCH_OPERATIONS_MAX) return await read(keys);
+  } catch (error) {
+    if (!(error instanceof SynodError) || error.kind !== 'invalid-argument' || keys.length < 2) throw error;
+  }
+  const half = keys.length >> 1;
+  return [...(await readInParts(keys.slice(0, half), read)), ...(await readInParts(keys.slice(half), read))];
 }

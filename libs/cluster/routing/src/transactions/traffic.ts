@@ -5,7 +5,7 @@ import type { ClientPorts } from '../ports';
 import { LocalTurns } from './local-turns';
 
 /** Number of running transactions at which the client starts to batch their requests (see `Waves`). */
-const BUSY_TRANSACTIONS = 16;
+const BUSY_TRANSACTIONS = 12;
 /** Number of transactions that wait for a local turn at which the client batches the requests of those that have one. */
 const BUSY_WAITERS = 8;
 

@@ -5,6 +5,7 @@ import { readTimestamp } from '../read-timestamp';
 import { Attempts, callFunction, SETTLE_US } from './attempts';
 import type { AttemptOutcome } from './committer';
 import type { Committed, Parts, SharedParts, TransactionOptions } from './parts';
+import { Habits } from './shortcuts/habits';
 import type { SnapshotReader } from './snapshot-reader';
 import { TimeUse } from './time-use';
 import { Traffic } from './traffic';
@@ -17,7 +18,13 @@ export class TransactionClient {
   private readonly parts: SharedParts;
 
   constructor(ports: ClientPorts, parts: Parts) {
-    this.parts = { ...parts, ports, traffic: new Traffic(ports, parts.router) };
+    this.parts = {
+      ...parts,
+      ports,
+      traffic: new Traffic(ports, parts.router),
+      habits: new Habits(ports.clock),
+      knownTs: 0n,
+    };
   }
 
   /**
@@ -30,15 +37,12 @@ export class TransactionClient {
     work: (transaction: BufferedTransaction) => Promise<T>,
     options: TransactionOptions = {},
   ): Promise<Committed<T>> {
-    const { ports, timestamps, holds, traffic } = this.parts;
+    const { ports, traffic } = this.parts;
     const { call = UNLIMITED, timeoutUs = TIMEOUT_US } = options;
     const time = new TimeUse(ports.clock, orWithin(call, ports.clock, timeoutUs));
     const pace = traffic.enter();
     try {
-      const beginTs = await traffic.send(pace, () => timestamps.nextFor(call));
-      return await holds.during(beginTs, (hold) =>
-        new Attempts(this.parts, work, options, hold, time, pace).untilCommitted(),
-      );
+      return await new Attempts(this.parts, work, options, time, pace).untilCommitted();
     } catch (error) {
       throw time.explain(error);
     } finally {

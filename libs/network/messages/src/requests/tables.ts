@@ -44,6 +44,7 @@ export const STORAGE_REQUESTS = {
   read: {
     effect: 'read',
     answers: ['read'],
+    needs: ({ newest }) => newest && { feature: 'live-checks', name: 'a read of the newest versions' },
     accepts: ({ keys }, answer) => 'values' in answer && answer.values.length === keys.length,
     keys: BY_KEYS,
   },
