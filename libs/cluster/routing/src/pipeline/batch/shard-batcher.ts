@@ -245,6 +245,7 @@ export class ShardBatcher<Op, Result> {
     try {
       const results = await (ports.tracer?.shared(entries, () => this.kind.send(batch)) ?? this.kind.send(batch));
       for (const [index, result] of results.entries()) this.settle(entries[index] as Entry<Op, Result>, result);
+      if (!results.includes('again')) return entries.slice(results.length);
       return entries.filter((_, index) => (results[index] ?? 'again') === 'again');
     } catch (error) {
       failure = error;
