@@ -14,6 +14,7 @@ export {
   type PointSnapshot,
   type PointStore,
   type PointTransaction,
+  type SampledEntry,
   readRange,
   withSnapshot,
   withSnapshotOf,

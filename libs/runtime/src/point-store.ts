@@ -46,10 +46,23 @@ export interface PointTransaction extends PointReader {
   remove(key: Uint8Array): void;
 }
 
+/** Entry that stands for its neighbours in an estimate. */
+export interface SampledEntry {
+  readonly key: Buffer;
+  readonly valueBytes: number;
+  /** Estimated number of entries for which it stands. */
+  readonly weight: number;
+}
+
 /** Read-only view of a store at one moment. The caller must release the snapshot, because it keeps old data in memory and on disk. */
 export interface PointSnapshot extends PointReader {
   /** Returns the entries of a range in order. Read them with `for await`. */
   range(range: KeyRange): AsyncIterable<Entry> | Iterable<Entry>;
+  /**
+   * Picks about one entry for each `strideBytes` that a range takes in the store, in any order, and reads little else. Yields undefined for
+   * a pick that has met garbage, so that the caller can pace all the work.
+   */
+  sample?(range: ForwardRange, strideBytes: number): Iterable<SampledEntry | undefined>;
   /** Releases the snapshot. Every later read from the snapshot throws. Repeated calls of `release` do nothing. */
   release(): void;
 }

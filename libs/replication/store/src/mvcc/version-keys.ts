@@ -73,6 +73,11 @@ export class VersionKeys {
     return { start: this.start(TABLE.history).finish(), end: this.start(TABLE.history + 1).finish() };
   }
 
+  /** Returns all rows of the table `values`. */
+  valuesRange(): ForwardRange {
+    return { start: this.start(TABLE.values).finish(), end: this.start(TABLE.values + 1).finish() };
+  }
+
   /** Returns the rows with the newest versions of the keys in `[start, end)`. An undefined `end` sets no upper limit. */
   newestRange(start: Uint8Array, end: Uint8Array | undefined): ForwardRange {
     return {

@@ -1,11 +1,13 @@
 import {
   ByteWriter,
   type Entry,
+  type ForwardRange,
   type PointReader,
   type PointSnapshot,
   type PointStore,
   type PointTransaction,
   readRange,
+  type SampledEntry,
   successor,
   SynodError,
   withSnapshot,
@@ -52,6 +54,14 @@ export interface SurveyOptions {
   /** Maximum number of rows to read. */
   readonly limit: number;
   readonly pieceBytes: number;
+}
+
+/** Live key that stands for others in an estimate. */
+export interface SampledKey {
+  readonly key: Buffer;
+  readonly version: bigint;
+  /** Estimated size of the keys and newest values for which it stands. */
+  readonly bytes: number;
 }
 
 /** Key range `[start, end)`, and the span of time `(afterTs, throughTs]`. */
@@ -373,6 +383,17 @@ export class Versions {
   }
 
   /**
+   * Yields about one live key for each `strideBytes` of keys and newest values, in any order, and each at most once. Yields undefined for a
+   * pick that does not count, such as an old version, a deletion, or a key outside the window.
+   */
+  async *sample(snapshot: PointSnapshot, strideBytes: number): AsyncGenerator<SampledKey | undefined> {
+    // A row does not tell the size of its large value, so such keys are picked by their values.
+    for (const range of [this.shownRange(Buffer.alloc(0), undefined), this.keys.valuesRange()])
+      for await (const entry of snapshot.sample?.(range, strideBytes) ?? everyEntry(snapshot, range))
+        yield entry && this.liveKeyOf(snapshot, entry);
+  }
+
+  /**
    * Yields pages of versions that are safe to delete. Among a key's versions at or below `floor`, only the newest must stay. If that
    * version is a tombstone, it is safe to delete too. Keeps no snapshot open between pages.
    */
@@ -426,6 +447,24 @@ export class Versions {
     // The key may have been written again since the search.
     if (tag === TAG.deleted && this.newestTimestamp(transaction, key) === version)
       transaction.remove(this.keys.newest(key).lend());
+  }
+
+  private liveKeyOf(reader: PointReader, { key: stored, valueBytes, weight }: SampledEntry): SampledKey | undefined {
+    const place = this.keys.parse(stored);
+    if (place === undefined || !this.shows(place.key)) return undefined;
+    const { table, key } = place;
+    const row = reader.get(this.keys.newest(key).lend());
+    if (row === undefined) return undefined;
+    const version = row.readBigInt64BE();
+    if (table === 'values' ? version !== place.version : tagOf(row) !== TAG.inline) return undefined;
+    const size = table === 'values' ? valueBytes : (this.decode(reader, key, row).value as Buffer).length;
+    return { key, version, bytes: weight * (key.length + size) };
+  }
+
+  private shows(key: Buffer): boolean {
+    const { window } = this;
+    if (typeof window !== 'object') return window?.(key) ?? true;
+    return window.start.compare(key) <= 0 && key.compare(window.end) < 0;
   }
 
   /** Returns the newest rows of the keys in `[start, end)`, as far as they lie within the bounds of the window. */
@@ -520,6 +559,11 @@ export class Versions {
     if (value === undefined) throw new SynodError('corrupt', `store: the value of version ${version} is missing`);
     return { value, version, deadline };
   }
+}
+
+/** Stands in for the sample of a store without tables. */
+async function* everyEntry(snapshot: PointSnapshot, range: ForwardRange): AsyncGenerator<SampledEntry> {
+  for await (const { key, value } of snapshot.range(range)) yield { key, valueBytes: value.length, weight: 1 };
 }
 
 /** Returns the timestamp of the row from `start` to `end`. `readBigInt64BE` would allocate four bigints. */

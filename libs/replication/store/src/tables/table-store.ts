@@ -25,6 +25,7 @@ import { RangeRead, type ReadContext } from './range-read';
 import { ALL_KEYS, type Bounds, copyKey, isRemoval, NONE, recordEnd } from './record';
 import { Run } from './run';
 import { RunWriter, type WriterContext } from './run-writer';
+import { sampleOf } from './sample';
 import { scrubFiles } from './scrub';
 import { DEFAULT_SIZES, type TableSizes } from './sizes';
 import { SkipList } from './skip-list';
@@ -228,6 +229,10 @@ export class TableStore implements Store {
       range: (range) => {
         if (bounds !== undefined) checkInside(range, bounds);
         return this.read(range, held);
+      },
+      sample: (range, strideBytes) => {
+        if (bounds !== undefined) checkInside(range, bounds);
+        return sampleOf(held, boundsOf(range), strideBytes);
       },
       release: () => {
         if (view !== undefined && this.folder.release(version) && !this.isReadOnly) this.compactor.released();

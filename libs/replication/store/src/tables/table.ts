@@ -6,6 +6,7 @@ import {
   areRecords,
   compareKey,
   compareRecords,
+  copyKey,
   copyValue,
   countBelow,
   keyView,
@@ -160,6 +161,11 @@ export class Table {
     // The index names the key of a block with one record. So a large value behind the span is not read.
     const isOutside = edge === this.blockCount || this.countOf(edge) === 1 || compareBytes(firstKey, end) >= 0;
     return { low, high: Math.max(low, isOutside ? edge : edge + 1) };
+  }
+
+  /** Returns the key of a block with a single record, without reading the block. */
+  soleKeyOf(block: number): Buffer | undefined {
+    return this.countOf(block) === 1 ? copyKey(this.summary.index, this.entries[block] as number) : undefined;
   }
 
   /** Returns the size of the records below a key, to the precision of a block. */
