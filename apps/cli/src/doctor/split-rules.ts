@@ -12,7 +12,7 @@ const NAMED_MAX = 32;
 export function dueSplits(store: SpannedState): Finding[] {
   const { settings } = store;
   if (!storeSupports(settings.storeVersion, 'splits')) return [];
-  const { splitBytes, splitLoad } = splitLimitsOf(settings);
+  const { splitBytes, splitLoad } = splitLimitsOf(store);
   const hashed = outlineShards(store).filter(({ slots }) => slots !== undefined);
   const splitting = new Set(splitsOf(store).flatMap(({ parent, child }) => [parent, child]));
   const divisible = hashed.filter((each) => widthOf(each) > 1 && !splitting.has(each.shard));

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { readStoreState, splitLimitsOf, type StoreSettings } from '@synod/metadata';
+import { readStoreState, type SplitLimits, splitLimitsOf, type StoreSettings } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { table } from '../format';
 import { withClient } from '../session';
@@ -55,10 +55,10 @@ async function settings(options: SettingsOptions): Promise<void> {
     return readStoreState(coordination);
   });
   if (leaderZone) checkLeaderZone(store, leaderZone);
-  const limits = splitLimitsOf(store.settings);
+  const limits = splitLimitsOf(store);
   if ((splitSize ?? limits.splitBytes) !== limits.splitBytes || (splitLoad ?? limits.splitLoad) !== limits.splitLoad)
     throw new SynodError('failed-precondition', 'a consensus member has ignored the limit; upgrade all members first');
-  show(options, { ...store.settings, ...limits }, settingsText(store.settings));
+  show(options, { ...store.settings, ...limits }, settingsText(store.settings, limits));
 }
 
 function checkLeaderZone(
@@ -76,16 +76,16 @@ function checkLeaderZone(
     );
 }
 
-function settingsText(stored: StoreSettings): string {
+function settingsText(stored: StoreSettings, { splitBytes, splitLoad }: SplitLimits): string {
   const { replicas, graceMs, retentionMs, moveBytesPerSecond, leaderZone = '-' } = stored;
-  const { splitBytes, splitLoad } = splitLimitsOf(stored);
+  const origin = stored.splitBytes === undefined ? ' (default for this number of nodes)' : '';
   return table([
     ['--replicas', String(replicas), MEANINGS.replicas],
     ['--grace', durationText(graceMs), MEANINGS.grace],
     ['--retention', durationText(retentionMs), MEANINGS.retention],
     ['--move-rate', sizeText(moveBytesPerSecond), MEANINGS.moveRate],
     ['--leader-zone', leaderZone, MEANINGS.leaderZone],
-    ['--split-size', sizeText(splitBytes), MEANINGS.splitSize],
+    ['--split-size', sizeText(splitBytes), MEANINGS.splitSize + origin],
     ['--split-load', String(splitLoad), MEANINGS.splitLoad],
   ]);
 }

@@ -54,6 +54,7 @@ export {
 // Changing shape of the store: settings, storage nodes, members of shards, and moves.
 export {
   DEFAULT_SETTINGS,
+  type SplitLimits,
   splitLimitsOf,
   initialReport,
   reportCodec,

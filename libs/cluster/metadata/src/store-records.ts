@@ -37,12 +37,25 @@ export const DEFAULT_SETTINGS: StoreSettings = {
   retentionMs: 600_000,
 };
 
-/** Returns the size and the load at which a shard is due to split. */
-export function splitLimitsOf({ splitBytes = 512 << 20, splitLoad = 10_000 }: StoreSettings): {
+/** Size and load at which a shard is due to split. */
+export interface SplitLimits {
   readonly splitBytes: number;
   readonly splitLoad: number;
-} {
-  return { splitBytes, splitLoad };
+}
+
+/** Default split sizes. While every node holds every shard, a split spreads no data, and only bounds the work of one copy. */
+const SPLIT_BYTES = { everywhere: 4 * 2 ** 30, spread: 512 << 20 } as const;
+
+/** Returns the limits that are in effect: the operator's, or else the defaults for the number of nodes. */
+export function splitLimitsOf({
+  settings: { replicas, splitBytes, splitLoad = 10_000 },
+  nodes,
+}: {
+  readonly settings: StoreSettings;
+  readonly nodes: readonly StoreNode[];
+}): SplitLimits {
+  const holders = nodes.filter(({ state, gone }) => state === 'active' && gone !== true);
+  return { splitBytes: splitBytes ?? SPLIT_BYTES[holders.length > replicas ? 'spread' : 'everywhere'], splitLoad };
 }
 
 /** Identity of a storage node's data folder. A node that loses its disk keeps its node id, but gets a new `incarnation`. */

@@ -27,6 +27,7 @@ export { withIndexOptions } from './index-options';
 export {
   decodeEntry,
   DEFINITION,
+  ENTRIES,
   indexPlace,
   jsonOf,
   Layout,

@@ -96,7 +96,7 @@ async function split(client: Client): Promise<void> {
   const stock = await client.collection('stock');
   await fill(FILLERS.count, (_id) => stock.insert({ _id, bytes: randomBytes(FILLERS.bytes) }), 16);
   const { ChangeSettings } = serviceDefinition('synod.consensus.v1.StoreAdmin');
-  const { splitBytes } = splitLimitsOf((await readStoreState(etcd)).settings);
+  const { splitBytes } = splitLimitsOf(await readStoreState(etcd));
   await etcd.write(ChangeSettings, { splitBytes: FILLERS.splitBytes });
   await eventually('the collection to split', isApart);
   await etcd.write(ChangeSettings, { splitBytes });

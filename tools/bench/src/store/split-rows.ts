@@ -95,7 +95,7 @@ async function timeDuring(work: Promise<unknown>, call: () => Promise<unknown>):
 /** Lowers the split size until a split has ended. */
 async function splitOnce({ etcd }: Client, splitsMs: readonly number[]): Promise<void> {
   const { ChangeSettings } = serviceDefinition('synod.consensus.v1.StoreAdmin');
-  const { splitBytes } = splitLimitsOf((await readStoreState(etcd)).settings);
+  const { splitBytes } = splitLimitsOf(await readStoreState(etcd));
   await etcd.write(ChangeSettings, { splitBytes: FIRST.splitBytes });
   while (splitsMs.length === 0) await pause(NEAR_MS);
   await etcd.write(ChangeSettings, { splitBytes });

@@ -1,17 +1,19 @@
+import { ORDERED_PREFIX, ORDERED_SPAN } from '@synod/messages';
+import { indexPlace } from '@synod/records';
 import { cutByLoad, cutBySize } from './cuts';
 
 const key = (number: number) => String(number).padStart(3, '0');
 const samples = (firstOf: (at: number) => number, lastOf = firstOf) =>
   Array.from({ length: 192 }, (_, at) => ({ first: key(firstOf(at)), last: key(lastOf(at)) }));
 const stretches = (count: number, tsOf: (at: number) => number) =>
-  Array.from({ length: count }, (_, at) => ({ start: key(at), bytes: 10, newestTs: BigInt(tsOf(at)) }));
+  Array.from({ length: count }, (_, at) => ({ start: key(at), bytes: 10, writtenTs: BigInt(tsOf(at)) }));
 
 it.each([
   ['a shard within its size stays whole', stretches(10, (at) => at), undefined],
   ['a shard with writes all over is cut in the middle', stretches(12, (at) => at % 3), '006'],
   ['a shard that grows at its end keeps nine tenths of the size', stretches(12, (at) => at), '009'],
   ['a very large shard is halved, so that no row is copied for each part', stretches(100, (at) => at), '050'],
-  ['a single large key stays whole', [{ start: 'k', bytes: 1_000, newestTs: 1n }], undefined],
+  ['a single large key stays whole', [{ start: 'k', bytes: 1_000, writtenTs: 1n }], undefined],
 ])('%s', (_name, given, cut) => {
   expect(cutBySize(given, 100)).toBe(cut);
 });
@@ -29,5 +31,42 @@ it.each([
     undefined,
   ],
 ])('%s', (_name, given, cut) => {
-  expect(cutByLoad(given)).toBe(cut);
+  expect(cutByLoad(given, ORDERED_SPAN.end)).toBe(cut);
+});
+
+const [FIRST, SECOND] = [`a/${indexPlace(1)}`, `a/${indexPlace(2)}`];
+
+it.each<[string, Record<string, number>, string | undefined]>([
+  ['small collections are cut apart near the middle', { 'a/r': 20, 'b/r': 30, 'c/r': 40, 'd/r': 20 }, 'c/'],
+  ['a collection that just fits stays whole', { [FIRST]: 50, 'a/r': 50, 'b/r': 10 }, 'b/'],
+  ['a tiny collection gets no shard of its own', { 'a/r': 3, 'b/r': 99, 'c/r': 3 }, undefined],
+  ['only the collection that is too large is cut', { 'a/r': 90, 'b/r': 90, 'c/r': 110 }, 'c/r090'],
+  ['indexes that fit a shard stay together', { [FIRST]: 40, [SECOND]: 40, 'a/r': 30 }, 'a/r'],
+  ['indexes that fit no shard are cut', { [FIRST]: 60, [SECOND]: 60, 'a/r': 20 }, `${SECOND}010`],
+  ['growing keys leave room for their index', { [FIRST]: 20, 'a/r': 90 }, 'a/r035'],
+  ['a growing index alone leaves a nearly full shard', { [FIRST]: 110 }, `${FIRST}090`],
+])('%s', (_name, sizes, cut) => {
+  const given = Object.entries(sizes).flatMap(([path, length]) =>
+    Array.from({ length }, (_, at) => ({ start: ORDERED_PREFIX + path + key(at), bytes: 1, writtenTs: BigInt(at) })),
+  );
+  expect(cutBySize(given, 100)).toBe(cut && ORDERED_PREFIX + cut);
+});
+
+it('a single large record stays with its definition', () => {
+  const given = ['a/', 'a/r1'].map((path, at) => ({
+    start: ORDERED_PREFIX + path,
+    bytes: 1 + 200 * at,
+    writtenTs: 1n,
+  }));
+  expect(cutBySize(given, 100)).toBeUndefined();
+});
+
+it.each([
+  ['a load is cut between collections, even if less evenly', ['a/r1', 'b/r1', 'b/r2', 'b/r3'], 'z', 'b/'],
+  ['queries keep an index with its records', [`${FIRST}1`, `${FIRST}2`, 'a/r1', 'a/r2'], 'z', undefined],
+  ['a busy index whose records lie elsewhere is cut', [`${FIRST}1`, `${FIRST}2`], 'a/r', `${FIRST}2`],
+])('%s', (_name, paths, end, cut) => {
+  const keys = Array.from({ length: 192 }, (_, at) => ORDERED_PREFIX + paths[at % paths.length]!);
+  const given = keys.map((first) => ({ first, last: first }));
+  expect(cutByLoad(given, ORDERED_PREFIX + end)).toBe(cut && ORDERED_PREFIX + cut);
 });

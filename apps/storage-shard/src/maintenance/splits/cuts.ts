@@ -1,16 +1,24 @@
+import { definitionKeyOf } from '@synod/messages';
+import { ENTRIES, indexPlace, RECORDS } from '@synod/records';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { Extent } from '../../leader/shard-load';
+import { keyBytes } from '../../state/rows/key-text';
 
 /** Run of neighbouring keys in a shard. */
 export interface Stretch {
   readonly start: Key;
   /** Size of the keys and their newest values. */
-  bytes: number;
-  newestTs: Timestamp;
+  readonly bytes: number;
+  /** Time of the latest write of `start`. */
+  readonly writtenTs: Timestamp;
 }
 
 /** Share of the split size that a shard keeps if its keys only grow. The rest is room for updates. */
 const FULL_SHARE = 0.9;
+/** Share of the split size below which whole collections are not worth a shard. Transactions with their neighbours would pay for nothing. */
+const SHARD_SHARE_MIN = 1 / 16;
+/** Number of parts whose latest writes tell whether keys were written in their order. Concurrent writers mix the order within a part. */
+const AGE_PARTS = 16;
 const SAMPLES_MIN = 64;
 /** Share of the operations that each side of a cut must get. */
 const SIDE_SHARE_MIN = 0.25;
@@ -18,34 +26,85 @@ const SIDE_SHARE_MIN = 0.25;
 const CROSSING_SHARE_MAX = 0.05;
 
 /**
- * Returns the key at which to cut a shard for its size; undefined if the shard is small enough, or has a single stretch. The cut lies in the
- * middle. But if the upper half was written in the order of its keys, the lower part will not grow any more, and stays nearly full.
+ * Returns the key at which to cut a shard for its size; undefined if no cut is due. A write within one collection then still needs only one
+ * shard, unless that collection alone is too large.
  */
 export function cutBySize(stretches: readonly Stretch[], splitBytes: number): Key | undefined {
-  const total = stretches.reduce((sum, { bytes }) => sum + bytes, 0);
+  const total = bytesOf(stretches);
   if (total <= splitBytes) return undefined;
-  const upper = stretches.slice(stretches.length >> 1);
-  const growsAtEnd = upper.every(({ newestTs }, at) => newestTs >= (upper[at - 1]?.newestTs ?? 0n));
-  let room = Math.max(total / 2, growsAtEnd ? FULL_SHARE * splitBytes : 0);
-  return stretches[
-    Math.max(
-      1,
-      stretches.findIndex(({ bytes }) => (room -= bytes) < 0),
-    )
-  ]?.start;
+  const collections = new Map<Key, Stretch[]>();
+  for (const stretch of stretches) {
+    const prefix = prefixOf(stretch.start);
+    if (!collections.has(prefix)) collections.set(prefix, []);
+    collections.get(prefix)?.push(stretch);
+  }
+  let best: { cut: Key; bytes: number } | undefined;
+  let below = 0;
+  for (const [prefix, own] of collections) {
+    const inside = bytesOf(own) > splitBytes ? cutInside(prefix, own, splitBytes) : undefined;
+    if (inside !== undefined) return inside;
+    const bytes = Math.min(below, total - below);
+    if (bytes >= (best?.bytes ?? SHARD_SHARE_MIN * splitBytes)) best = { cut: prefix, bytes };
+    below += bytesOf(own);
+  }
+  return best?.cut;
 }
 
 /**
- * Returns the key that divides sampled operations most evenly; undefined if no cut would divide them, as with one hot key.
- * Source: the load-based splitter of CockroachDB.
- * @param samples oldest first
+ * Returns the cut inside a collection, which is its middle with two exceptions.
+ * - Indexes precede the records, and stay together while they fit a shard. A write then needs at most two shards.
+ * - If keys were written in their order, the lower part will not grow any more, and stays nearly full.
  */
-export function cutByLoad(samples: readonly Extent[]): Key | undefined {
-  if (samples.length < SAMPLES_MIN) return undefined;
+function cutInside(prefix: Key, stretches: readonly Stretch[], splitBytes: number): Key | undefined {
+  const rows = stretches.filter(({ start }) => start > prefix);
+  const [half, full] = [bytesOf(rows) / 2, FULL_SHARE * splitBytes];
+  const indexBytes = bytesOf(rows.filter(({ start }) => start < prefix + RECORDS));
+  if (indexBytes > half && indexBytes <= full && indexBytes < 2 * half) return prefix + RECORDS;
+  let room = Math.max(half, growsAtEnd(prefix, rows) ? full : 0);
+  const at = rows.findIndex(({ bytes }) => (room -= bytes) < 0);
+  return rows[Math.max(1, at)]?.start;
+}
+
+/** Reports whether the upper half was written in the order of its keys, and no index grows below it. */
+function growsAtEnd(prefix: Key, rows: readonly Stretch[]): boolean {
+  const entry = rows.find(({ start }) => start.startsWith(prefix + ENTRIES));
+  const index = entry?.start.slice(0, prefix.length + indexPlace(0).length);
+  if (index !== undefined && rows.at(-1)?.start.startsWith(index) !== true) return false;
+  const upper = rows.slice(rows.length >> 1);
+  const latest = new Array<Timestamp>(Math.min(AGE_PARTS, upper.length)).fill(0n);
+  for (const [at, { writtenTs }] of upper.entries()) {
+    const part = Math.floor((at * latest.length) / upper.length);
+    if (writtenTs > (latest[part] as Timestamp)) latest[part] = writtenTs;
+  }
+  return latest.every((writtenTs, part) => writtenTs >= (latest[part - 1] ?? 0n));
+}
+
+/**
+ * Returns the key that divides sampled operations most evenly, between two collections if possible; undefined if no cut would divide them,
+ * as with one hot key.
+ * Source: the load-based splitter of CockroachDB.
+ * @param sampled oldest first
+ * @param end end of the shard's span
+ */
+export function cutByLoad(sampled: readonly Extent[], end: Key): Key | undefined {
+  if (sampled.length < SAMPLES_MIN) return undefined;
+  const samples = sampled.map((sample) => withRecords(sample, end));
+  const keys = samples.map(({ first }) => first);
+  return evenestCut(samples, new Set(keys.map(prefixOf))) ?? evenestCut(samples, keys);
+}
+
+/** Extends an operation on an index to the records in the same shard. A query reads those next, with requests that are sampled apart. */
+function withRecords({ first, last }: Extent, end: Key): Extent {
+  const prefix = prefixOf(last);
+  const leadsToRecords = last.startsWith(prefix + ENTRIES) && prefix + RECORDS < end;
+  return { first, last: leadsToRecords ? `${prefix}\xff` : last };
+}
+
+function evenestCut(samples: readonly Extent[], cuts: Iterable<Key>): Key | undefined {
   // A load that wanders through the keys, such as that of growing keys, is divided in hindsight only. So the newest samples must agree.
   const newest = samples.slice(-samples.length / 4);
   let best: { cut: Key; share: number } | undefined;
-  for (const { first: cut } of samples) {
+  for (const cut of cuts) {
     const share = Math.min(smallerSide(samples, cut), smallerSide(newest, cut));
     if (share >= (best?.share ?? SIDE_SHARE_MIN)) best = { cut, share };
   }
@@ -57,4 +116,13 @@ function smallerSide(samples: readonly Extent[], cut: Key): number {
   const below = samples.filter(({ last }) => last < cut).length / samples.length;
   const above = samples.filter(({ first }) => first >= cut).length / samples.length;
   return 1 - below - above > CROSSING_SHARE_MAX ? 0 : Math.min(below, above);
+}
+
+/** Returns the prefix of a key's collection, which is the key of its definition; empty for a key outside all collections. */
+function prefixOf(key: Key): Key {
+  return key.slice(0, definitionKeyOf(keyBytes(key))?.length ?? 0);
+}
+
+function bytesOf(stretches: readonly Stretch[]): number {
+  return stretches.reduce((sum, { bytes }) => sum + bytes, 0);
 }

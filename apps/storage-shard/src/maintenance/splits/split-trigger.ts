@@ -1,5 +1,5 @@
 import { slotsOf, type Span } from '@synod/messages';
-import { orderSplit, splitLimitsOf } from '@synod/metadata';
+import { orderSplit } from '@synod/metadata';
 import type { Key } from '@synod/two-phase-commit';
 import type { ShardHost } from '../../leader/shard-host';
 import type { BackgroundTask } from '../background-task';
@@ -9,8 +9,6 @@ import { cutByLoad, cutBySize } from './cuts';
 import { type LedShard, LedShards, writtenBytesOf } from './led-shard';
 import { stretchesOf } from './stretches';
 
-/** Number of stretches into which a shard of the split size is divided. */
-const STRETCHES = 32;
 /** Share of the split size that must be written between two counts of a shard. */
 const RECOUNT_SHARE = 1 / 8;
 
@@ -31,14 +29,14 @@ export class SplitTrigger implements BackgroundTask {
     const { routing, replicas } = this.node;
     const { map, store } = routing;
     if (!map.hasOrderedSpan || store.settings.paused) return;
-    const { splitBytes, splitLoad } = splitLimitsOf(store.settings);
+    const { splitBytes, splitLoad } = store.splitLimits;
     for (const { shard, host } of replicas.activeLeaders()) {
       const span = map.spanOf(shard);
       if (this.runs.running.size > 0) return;
       if (!host.serves || span === undefined || slotsOf(span) !== undefined) continue;
       if (map.pendingChildOf(shard) !== undefined || host.stateMachine.ownership.split !== undefined) continue;
       if (routing.fullNodeOf(shard) !== undefined) continue;
-      const cut = host.load.steadyRate > splitLoad ? cutByLoad(samplesIn(host, span)) : undefined;
+      const cut = host.load.steadyRate > splitLoad ? cutByLoad(samplesIn(host, span), span.end) : undefined;
       if (cut !== undefined) void this.runs.run(host, () => this.order(host, cut, 'load'));
       else if (this.mayExceed(host, splitBytes)) void this.runs.run(host, (led) => this.splitIfLarge(led, splitBytes));
     }
@@ -68,7 +66,7 @@ export class SplitTrigger implements BackgroundTask {
   private async splitIfLarge(led: LedShard, splitBytes: number): Promise<void> {
     const { host } = led;
     const writtenBytes = writtenBytesOf(host);
-    const stretches = await stretchesOf(led, splitBytes / STRETCHES);
+    const stretches = await stretchesOf(led, splitBytes, this.sizes.of(host.parts.shard) ?? 0);
     const cut = cutBySize(stretches, splitBytes);
     if (cut !== undefined) await this.order(host, cut, 'size');
     const kept = stretches.filter(({ start }) => cut === undefined || start < cut);

@@ -18,6 +18,8 @@ import {
   settingsKey,
   type ShardReport,
   type ShardTarget,
+  type SplitLimits,
+  splitLimitsOf,
   type StoreNode,
   storeNodeCodec,
   storeNodeKey,
@@ -51,6 +53,7 @@ export class StoreView {
   private readonly settingsKey = settingsKey();
   /** Settings as of the latest change. Most requests ask for a feature. */
   private current: StoreSettings | undefined;
+  private limits: SplitLimits | undefined;
   private latestChange = ANY_CHANGE;
   private versionRead: Promise<number> | undefined;
 
@@ -65,7 +68,7 @@ export class StoreView {
     this.mirror = new RangeMirror(ports, prefixRange(storePrefix()));
     this.mirror.onChange((keys) => {
       this.current = undefined;
-      this.latestChange = this.changeOf(keys);
+      this.latestChange = this.updateLimits(keys) ? ANY_CHANGE : this.changeOf(keys);
     });
   }
 
@@ -76,6 +79,10 @@ export class StoreView {
 
   get settings(): StoreSettings {
     return (this.current ??= this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? DEFAULT_SETTINGS);
+  }
+
+  get splitLimits(): SplitLimits {
+    return (this.limits ??= splitLimitsOf({ settings: this.settings, nodes: this.nodes() }));
   }
 
   /** Reports whether the cluster's store version allows a feature. False until the records have been read; once true, it stays true. */
@@ -147,6 +154,14 @@ export class StoreView {
 
   close(): void {
     this.mirror.close();
+  }
+
+  /** Reports whether the split size has changed since its last use. A new node can lower it, which concerns resting shards too. */
+  private updateLimits(keys: readonly Buffer[] | undefined): boolean {
+    const before = this.limits;
+    if (before === undefined || keys?.every((key) => KEY_OF_SHARD.test(key.toString('latin1')))) return false;
+    this.limits = undefined;
+    return this.splitLimits.splitBytes !== before.splitBytes;
   }
 
   private changeOf(keys: readonly Buffer[] | undefined): StoreChange {
