@@ -1,6 +1,7 @@
 import { cpus } from 'node:os';
 import { backupArea } from './backup/area';
 import { collectionsArea } from './collections/area';
+import { emptiedShardRows } from './collections/emptied-shards';
 import { incrementRows } from './collections/increments';
 import { queryRows } from './collections/queries';
 import { writeRows } from './collections/writes';
@@ -49,6 +50,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   watch: watchArea,
   elastic: (say, argument) => {
     if (argument === 'idle') return idleReplicasRow(say);
+    if (argument === 'emptied') return emptiedShardRows(say, Number(process.argv[4] ?? 60));
     if (argument === 'splits') return splitRows(say, Number(process.argv[4] ?? 5_000));
     return elasticArea(say, argument === '' ? 1_000 : Number(argument));
   },

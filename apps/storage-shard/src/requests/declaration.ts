@@ -64,7 +64,7 @@ export type Declaration<K extends Kind> = ShardRequest<K> | NodeRequest<K>;
 export interface RequestNode {
   readonly replicas: { readonly hosts: ReadonlyMap<ShardId, RequestHost> };
   readonly groups: ReadonlyMap<ShardId, Pick<Group<unknown>, 'status'>>;
-  readonly router: Pick<ShardRouter, 'send' | 'divider' | 'waits'>;
+  readonly router: Pick<ShardRouter, 'send' | 'listHere' | 'divider' | 'waits'>;
   readonly watches: NodeWatches;
   readonly dispatch: { checkWatch(request: RequestOf<'changes'>): Promise<void> | undefined };
   readonly admission: { readonly pong: AnswerTo<'ping'> };

@@ -159,7 +159,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     this.loadSpan(store.get(this.keys.span));
     this.locks.load(prepared);
     this.sessions = new Sessions(sessions, sessionExpiryTs);
-    this.memory.listener?.replaced();
+    this.memory.replaced();
   }
 
   apply(transaction: PointTransaction, bytes: Uint8Array): ShardResult {
@@ -404,7 +404,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       }
     }
     this.sessions = new Sessions([...sessions.values()], expiryTs);
-    this.memory.listener?.replaced();
+    this.memory.replaced();
   }
 
   /** Writes the changes that a step of two-phase commit has produced. */

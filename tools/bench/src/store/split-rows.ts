@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Client, openClient } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
-import { readStoreState, splitLimitsOf } from '@synod/metadata';
+import { readStoreState } from '@synod/metadata';
 import { closedLoop, median, table, whole } from '../measure';
 import { fill } from './keys';
 import { startSynod } from './synod-cluster';
@@ -14,6 +14,8 @@ const WINDOW_SECONDS = 10;
 const NEAR_MS = 250;
 /** Number of records that split before the load, and a split size that they exceed. */
 const FIRST = { records: 4_000, splitBytes: 48 << 20 };
+/** Split size during the load: the default of a cluster with more nodes than replicas. */
+const SPLIT_BYTES = 512 << 20;
 
 /** Call of the client that measures pauses. */
 interface Timed {
@@ -95,10 +97,9 @@ async function timeDuring(work: Promise<unknown>, call: () => Promise<unknown>):
 /** Lowers the split size until a split has ended. */
 async function splitOnce({ etcd }: Client, splitsMs: readonly number[]): Promise<void> {
   const { ChangeSettings } = serviceDefinition('synod.consensus.v1.StoreAdmin');
-  const { splitBytes } = splitLimitsOf(await readStoreState(etcd));
   await etcd.write(ChangeSettings, { splitBytes: FIRST.splitBytes });
   while (splitsMs.length === 0) await pause(NEAR_MS);
-  await etcd.write(ChangeSettings, { splitBytes });
+  await etcd.write(ChangeSettings, { splitBytes: SPLIT_BYTES });
   await pause(NEAR_MS);
 }
 

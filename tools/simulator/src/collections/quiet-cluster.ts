@@ -26,13 +26,13 @@ const LIMIT_US = 600_000_000;
 /** Returns a test that runs on a small simulated cluster without faults. */
 export function onCluster(
   test: (process: TestProcess) => Promise<void>,
-  { initialStoreVersion = STORE_VERSION } = {},
+  { initialStoreVersion = STORE_VERSION, storage = 1 } = {},
 ): () => Promise<void> {
   return async () => {
     const world = new World({ seed: 1 });
     const shape = {
       consensus: 1,
-      storage: 1,
+      storage,
       coordinators: 1,
       clients: 0,
       shards: 2,

@@ -20,6 +20,7 @@ import { SDK_MUTANTS } from './sdk';
 import { SHARED_WRITE_MUTANTS } from './shared-writes';
 import { SHORTCUT_MUTANTS } from './shortcuts';
 import { SPANS_MUTANTS } from './spans';
+import { SHARD_CONTENTS_MUTANTS } from './shard-contents';
 import { SPLITS_MUTANTS } from './splits';
 import { STORE_MUTANTS } from './store';
 import { USERS_MUTANTS } from './users';
@@ -45,6 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BACKUP_MUTANTS,
   ...SPANS_MUTANTS,
   ...SPLITS_MUTANTS,
+  ...SHARD_CONTENTS_MUTANTS,
   ...FORGETTING_MUTANTS,
   ...JOBS_MUTANTS,
   ...QUEUE_MUTANTS,

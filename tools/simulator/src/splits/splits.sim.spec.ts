@@ -43,6 +43,40 @@ it.each([
   })(),
 );
 
+it(
+  'collections that are too large together are cut apart, and each still writes with one request',
+  onCluster(async ({ synod, asOperator, sleep, requests }) => {
+    const all = await Promise.all(['a', 'b', 'c'].map((name) => synod.collection(name, BY_N)));
+    for (const each of all) await Promise.all(range(40).map((id) => each.insert({ id, n: id, text: 'x'.repeat(950) })));
+    await new StoreAdmin(asOperator()).changeSettings({ splitBytes: 60_000 });
+    await sleep(30_000);
+    const cuts = synod.store.routing.map.descriptors.slice(1).map(({ start }) => start);
+    expect(cuts.sort()).toEqual(['b', 'c'].map((name) => placeOfKey(new Layout(name).prefix)));
+    requests.length = 0;
+    for (const each of all) await each.insert({ id: 40, n: 40 });
+    expect(requests.filter((kind) => kind !== 'attest')).toEqual(['mutate', 'mutate', 'mutate']);
+    await all[1]!.drop();
+    expect(await (await synod.collection('b', BY_N)).find('byN').count()).toBe(0);
+    expect(await all[2]!.find('byN').count()).toBe(41);
+  }),
+);
+
+it(
+  'old versions and deleted records cause no split',
+  onCluster(async ({ synod, asOperator, sleep }) => {
+    await new StoreAdmin(asOperator()).changeSettings({ splitBytes: 100_000 });
+    const things = await synod.collection('things', { key: ['id'] });
+    for (const round of range(12)) {
+      await Promise.all(
+        range(60).map((at) => things.put({ id: 30 * round + at, text: 'x'.repeat(at % 2 ? 400 : 2_000) })),
+      );
+      await sleep(3_000);
+      await Promise.all(range(30).map((at) => things.delete({ id: 30 * round + at })));
+    }
+    expect(synod.store.routing.map.descriptors).toHaveLength(1);
+  }),
+);
+
 it.each([
   ['a load of reads on many keys splits a shard', 50, 2],
   ['one hot key causes no split', 1, 1],

@@ -19,6 +19,7 @@ import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
 import type { ShardHostOptions } from '../options';
 import type { KeyExpiry } from '../writes/key-expiry';
+import { Emptiness } from './emptiness';
 
 /** Size limit for a `get` response, in bytes. The client requests any remaining keys separately. */
 const GET_BYTES_MAX = 1 << 20;
@@ -26,6 +27,7 @@ const GET_BYTES_MAX = 1 << 20;
 /** Time for which a batch of gets waits for the deletion of expired keys. The client then asks for each of these keys alone. */
 const BATCH_WAIT_US = 50_000;
 
+const NO_PAGE: Promise<ScanPage> = Promise.resolve({ entries: [], resume: undefined });
 const NEVER_WRITTEN = { value: undefined, version: 0n } as const;
 
 /** Amount that a read of many keys handles in one slice. It is that of a full `get`. */
@@ -37,12 +39,14 @@ export interface RangeRead {
   catchUp(): Promise<unknown>;
   /** Reports whether this replica has led without a break since the read arrived. */
   isLed(): boolean;
-  /** Returns the rows. The caller must take its snapshot with no `await` in between. */
-  begin(): ShardRowsReader;
+  /** Returns the rows; undefined if the shard is known to be empty. The caller must take its snapshot with no `await` in between. */
+  begin(): ShardRowsReader | undefined;
   /** Checks the part `[from, to)` of the range, which the page covers. Returns false if undecided transactions may change that part. */
   finish(from: Buffer, to: Buffer | undefined): boolean;
   /** Waits for the transactions that `finish` has found. */
   awaitIntents(): Promise<void>;
+  /** Receives the final page. */
+  found(page: ScanPage): void;
 }
 
 /**
@@ -50,16 +54,20 @@ export interface RangeRead {
  * read waits for that write. A read never waits for later writes, so writers cannot starve readers.
  */
 export class ShardReads {
+  private readonly emptiness: Emptiness;
+
   constructor(
     private readonly shard: ShardId,
-    private readonly state: Pick<ShardStateMachine, 'locks' | 'limits'>,
+    private readonly state: Pick<ShardStateMachine, 'locks' | 'limits' | 'memory' | 'rows'>,
     private readonly rows: GuardedRows,
     private readonly leadership: Leadership,
     private readonly gate: Gate,
     private readonly expiry: KeyExpiry,
     private readonly options: ShardHostOptions,
     private readonly ports: { readonly probes: Probes },
-  ) {}
+  ) {
+    this.emptiness = new Emptiness(state);
+  }
 
   /**
    * Reads the newest value of each key. Each key is a separate linearizable read. Only a key that seems to have expired needs the oracle.
@@ -169,6 +177,8 @@ export class ShardReads {
   range(start: Buffer, end: Buffer | undefined, readTs: Timestamp, leads?: ShardLead[], epoch = 0): RangeRead {
     const term = this.leadership.current();
     let undecided: Key[] = [];
+    /** Moment of the search in the shard's rows; undefined if there was none. */
+    let changeCount: number | undefined;
     const page = this.rows.page(epoch);
     return {
       catchUp: async () => {
@@ -180,7 +190,9 @@ export class ShardReads {
         this.leadership.assertStill(term);
         // List the intents before reading. The page would miss a transaction that commits during the read.
         undecided = [...this.state.locks.keysWithIntents()].filter((key) => this.gate.intentAtOrBelow(key, readTs));
-        return page.begin();
+        const rows = page.begin();
+        changeCount = this.emptiness.holdsAt(readTs) ? undefined : this.emptiness.changeCount;
+        return changeCount === undefined ? undefined : rows;
       },
       finish: (from, to) => {
         page.finish(from, to);
@@ -190,6 +202,9 @@ export class ShardReads {
         return undecided.length === 0;
       },
       awaitIntents: () => this.gate.awaitIntents(undecided, readTs),
+      found: (found) => {
+        if (changeCount !== undefined) this.emptiness.learn(found, { start, end }, readTs, changeCount);
+      },
     };
   }
 
@@ -236,16 +251,19 @@ export async function readPage(
     await work.slice();
     for (const [each, read] of reads) if (each !== shard && !read.isLed()) reads.delete(each);
     const readers = [...reads.values()];
-    const [first, ...others] = readers.map((read) => read.begin());
-    if (first === undefined) throw new Error(`shard ${shard} has no host`);
-    const found = await page([first, ...others]).catch((error: unknown) => {
+    const [first, ...others] = readers.map((read) => read.begin()).filter((rows) => rows !== undefined);
+    if (shard === undefined) throw new Error('a page needs a shard');
+    const found = await (first === undefined ? NO_PAGE : page([first, ...others])).catch((error: unknown) => {
       // A disputed row may be unreadable.
       for (const read of readers) read.finish(start, end);
       throw error;
     });
     const { resume } = found;
     const [from, to] = resume === undefined ? [start, end] : reverse ? [successor(resume), end] : [start, resume];
-    if (readers.filter((read) => !read.finish(from, to)).length === 0) return found;
+    if (readers.filter((read) => !read.finish(from, to)).length === 0) {
+      for (const read of readers) read.found(found);
+      return found;
+    }
     await atEach((read) => read.awaitIntents());
   }
 }

@@ -124,6 +124,7 @@ export class NodeView implements RowView {
   }
 
   private list(request: RequestOf<'list'>): Promise<AnswerTo<'list'>> {
+    if (request.otherShards.length > 0) return this.listSeveral(request);
     return this.send(request, async (host, attested) => {
       const limit = Math.min(request.limit, SLICE_ROWS);
       const answer = await listAtNode(new Map([[request.shard, host]]), { ...request, limit, attested }, this.work);
@@ -131,6 +132,19 @@ export class NodeView implements RowView {
       this.hasListed = true;
       return answer;
     });
+  }
+
+  /** Lists shards of one node, most of which are empty. */
+  private async listSeveral(request: RequestOf<'list'>): Promise<AnswerTo<'list'>> {
+    const { router, replicas } = this.node;
+    if (replicas.hosts.get(request.shard)?.serves === true)
+      try {
+        const limit = Math.min(request.limit, SLICE_ROWS);
+        return await router.listHere({ ...request, limit }, (list) => listAtNode(replicas.hosts, list, this.work));
+      } catch (error) {
+        if (!hasKind(error, 'not-leader')) throw error;
+      }
+    return router.send(request, this.options);
   }
 
   private send<const R extends RequestOf<'read' | 'list'>>(

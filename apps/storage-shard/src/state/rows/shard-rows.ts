@@ -190,7 +190,15 @@ export class ShardMemory {
   versionsWritten = 0;
   /** Total size of the written values, in bytes. */
   bytesWritten = 0;
+  /** Number of calls of `replaced`. */
+  replacements = 0;
   listener: VersionListener | undefined;
+
+  /** Records that versions may have changed without being written; see `VersionListener.replaced`. */
+  replaced(): void {
+    this.replacements++;
+    this.listener?.replaced();
+  }
 }
 
 /** Replicated state of one shard, stored as rows in the node's store. Locks are looked up in memory. */

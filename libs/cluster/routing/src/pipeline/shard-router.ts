@@ -10,6 +10,7 @@ import {
   type AnswerTo,
   declarationOf,
   type Need,
+  type RequestOf,
   storageProtocol,
   type StorageRequest,
   type StorageResponse,
@@ -97,6 +98,14 @@ export class ShardRouter {
       if (FREQUENT.has(kind)) attested.measure(shard);
     }
     return failover.ask(target, request, call, rules);
+  }
+
+  /** Runs a list of shards that this very process leads. One attester confirms them all, so that none has to ask its followers. */
+  listHere(
+    request: RequestOf<'list'>,
+    run: (request: RequestOf<'list'>) => Promise<AnswerTo<'list'>>,
+  ): Promise<AnswerTo<'list'>> {
+    return this.attested.read(request, async (read) => run(read as RequestOf<'list'>)) as Promise<AnswerTo<'list'>>;
   }
 
   /**

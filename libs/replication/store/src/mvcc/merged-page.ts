@@ -14,6 +14,8 @@ interface Head {
   readonly versions: Versions;
   readonly rows: EntryCursor;
   key: Buffer;
+  /** Whether all rows so far were deletions at or before the page's timestamp. */
+  isEmpty: boolean;
 }
 
 const EMPTY = Buffer.alloc(0);
@@ -43,16 +45,18 @@ export function mergedPage(
     heads[at] = head;
   };
   return withSnapshot(store, async (snapshot) => {
+    let emptySources: Versions[] | undefined;
     for (const versions of sources) {
       const rows = cursorOver(versions.newestRows(snapshot, options));
-      if (await rows.next()) place({ versions, rows, key: EMPTY });
+      if (await rows.next()) place({ versions, rows, key: EMPTY, isEmpty: true });
+      else (emptySources ??= []).push(versions);
     }
     const entries: ScanEntry[] = [];
     let [bytes, visits] = [0, 0];
     const endAt = (head: Head): ScanPage => {
       // The store remembers the deleted keys that a read has passed once the read ends.
       for (const { rows } of [head, ...heads]) rows.end();
-      return { entries, resume: head.key };
+      return { entries, resume: head.key, emptySources };
     };
     for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
       const { versions, rows, key } = head;
@@ -68,9 +72,11 @@ export function mergedPage(
         entries.push({ key, value, version: found.version, deadline: found.deadline });
         bytes += key.length + value.length;
       }
+      if (version instanceof Promise || found?.value !== undefined) head.isEmpty = false;
       const moved = rows.next();
       if (moved === true || (await moved)) place(head);
+      else if (head.isEmpty) (emptySources ??= []).push(versions);
     }
-    return { entries, resume: undefined };
+    return { entries, resume: undefined, emptySources };
   });
 }

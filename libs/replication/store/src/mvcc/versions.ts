@@ -80,6 +80,8 @@ export interface ScanPage {
   readonly entries: readonly ScanEntry[];
   /** First key of the next page. Undefined if this is the last page. Even an empty page can have a next page. */
   readonly resume: Buffer | undefined;
+  /** Some sources of a merged page that have no live key in the whole range, neither at its timestamp nor later. */
+  readonly emptySources?: readonly Versions[] | undefined;
 }
 
 /** Entry in the history of a key, without the value. */

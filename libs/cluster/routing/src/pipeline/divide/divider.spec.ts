@@ -29,6 +29,7 @@ function shardsWith(prefix: Buffer, given: readonly Event[]) {
   });
   let map = new ShardMap(ROOTS, [{ shard: ROOTS, version: 1, members: [], ...ORDERED_SPAN }]);
   let term = 1;
+  const deleted = new Set<Buffer>();
   const routing = {
     map,
     firstNodeOf: (shard: number) => `node-${shard % 3}`,
@@ -56,7 +57,7 @@ function shardsWith(prefix: Buffer, given: readonly Event[]) {
     if (asked.some((shard, at) => isLed(shard) && (request.epochs?.[at] ?? 0) !== (map.epochsOf([shard])?.[0] ?? 0)))
       throw refusal;
     const skippedShards = asked.filter((shard) => !isLed(shard));
-    const own = rows.filter(({ key }) => asked.filter(isLed).includes(map.shardOf(key)));
+    const own = rows.filter(({ key }) => !deleted.has(key) && asked.filter(isLed).includes(map.shardOf(key)));
     if (request.kind === 'changes') {
       const changes = own
         .filter(({ version }) => request.afterTs < version && version <= request.throughTs)
@@ -66,7 +67,7 @@ function shardsWith(prefix: Buffer, given: readonly Event[]) {
     const found = (request.reverse ? own.reverse() : own).filter(({ key }) => contains(request, key));
     return { kind: 'listed', rows: found.slice(0, 3), resume: found[3]?.key, skippedShards };
   };
-  return { time, routing, keys: rows.map(({ key }) => key), router: routerOver(routing, send, time) };
+  return { time, routing, deleted, splitAt, keys: rows.map(({ key }) => key), router: routerOver(routing, send, time) };
 }
 
 describe.each([
@@ -117,6 +118,24 @@ describe.each([
         expect(found).toEqual(keys.map(String));
       }),
     ));
+});
+
+it('a scan returns each key once while ordered shards empty, fill again, split and change their leaders', () => {
+  const anyKeys = fc.array(fc.nat(KEY_COUNT - 1), { maxLength: 25, size: 'max' });
+  const anyScans = fc.array(fc.tuple(anyKeys, fc.boolean()), { minLength: 3 });
+  return fc.assert(
+    fc.asyncProperty(anyKeys, anyEvents, anyScans, async (cuts, events, scans) => {
+      const prefix = orderedKey('seats/');
+      const { time, router, keys, deleted, splitAt } = shardsWith(prefix, events);
+      for (const at of cuts) splitAt(keys[at]!);
+      for (const [live, reverse] of scans) {
+        keys.forEach((key, at) => (live.includes(at) ? deleted.delete(key) : deleted.add(key)));
+        const scan = new MergedScan(router, rangeOf({ prefix }), { limit: KEY_COUNT, reverse, readTs: 1n });
+        const found = (await time.until(scan.nextPage())).rows.map(({ key }) => String(key));
+        expect(reverse ? found.reverse() : found).toEqual(keys.filter((key) => !deleted.has(key)).map(String));
+      }
+    }),
+  );
 });
 
 it('calls that wait for a stuck split share their reads of the map, and fail at their time limit', async () => {

@@ -1,9 +1,10 @@
-import { type Epochs, isDefinitionKey, ORDERED_SPAN, type ScanRange, type TouchedKeys } from '@synod/messages';
+import { type Epochs, isDefinitionKey, type TouchedKeys } from '@synod/messages';
 import { type Call, pause, SynodError, UNLIMITED, waitFor, type WaitPorts } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { Routing } from '../../routing/routing';
 import type { ShardMap } from '../../routing/shard-map';
 import { callOf, type Limits } from '../admit/limits';
+import { type DirectedRange, type FirstRows, type Listing, OrderedSearch } from './ordered-search';
 
 /** Fields by which a request for a range names its shards. */
 export interface Addressees extends Epochs {
@@ -36,6 +37,8 @@ export class Divider {
   /** Wait for a newer map, which all refused requests share. */
   private waiting: Promise<void> | undefined;
   private mapRead: Promise<unknown> | undefined;
+  /** Ordered shards that are probably empty. */
+  private readonly emptied = new Set<ShardId>();
 
   constructor(
     private readonly ports: WaitPorts,
@@ -94,23 +97,24 @@ export class Divider {
         this.afterSplit(map, options, () => this.byNodes([partOf(shards)], options, ask)),
       );
     const owners = parts.flatMap((part) => heirsOf(part, map));
-    // A node of a release without lists reads one shard for each request.
-    const groups = grouped(owners, (shard) => (routing.store.supports('lists') && routing.firstNodeOf(shard)) || shard);
-    return (await Promise.all(groups.map(([, shards]) => askNode(shards)))).flat();
+    return (await Promise.all(this.byLeader(owners).map(askNode))).flat();
   }
 
-  /** Asks the shard with the first keys of an ordered range, or the last in reverse. Also returns the range beyond that shard, if any. */
-  inOrder<Answer>(
-    range: ScanRange & { readonly reverse: boolean },
+  /** Returns the first rows of an ordered range, or the last in reverse. */
+  inOrder<Answer extends Listing>(
+    range: DirectedRange,
     options: Limits,
     ask: (to: Addressees) => Promise<Answer>,
-  ): Promise<{ readonly answer: Answer; readonly beyond: ScanRange | undefined }> {
+  ): Promise<FirstRows<Answer>> {
     const { map } = this.routing;
-    const { shard, beyond } = firstShardOf(map, range);
-    return ask(addressees(map, [shard])).then(
-      (answer) => ({ answer, beyond }),
-      this.afterSplit(map, options, () => this.inOrder(range, options, ask)),
-    );
+    const afterSplit = this.afterSplit(map, options, () => this.inOrder(range, options, ask));
+    if (!map.hasSplits)
+      return ask(addressees(map, [map.hashedCount])).then((answer) => ({ answer, beyond: undefined }), afterSplit);
+    const search = new OrderedSearch(map, range, this.emptied, {
+      group: (shards) => this.byLeader(shards),
+      ask: (shards) => ask(addressees(map, shards)),
+    });
+    return search.run().catch(afterSplit);
   }
 
   /** Asks a root for all its keys. Returns undefined if they lie on several shards. */
@@ -139,6 +143,13 @@ export class Divider {
     if (moved.length > 0) return { operations: new Set(moved), ready: Promise.resolve() };
     const leaving = operations.filter(({ key }) => map.isLeaving(shard, key));
     return { operations: new Set(leaving.length > 0 ? leaving : operations), ready: this.awaitNewer(map, call) };
+  }
+
+  private byLeader(shards: readonly ShardId[]): ShardId[][] {
+    const { routing } = this;
+    // A node of a release without lists reads one shard for each request.
+    const hasLists = routing.store.supports('lists');
+    return grouped(shards, (shard) => (hasLists && routing.firstNodeOf(shard)) || shard).map(([, group]) => group);
   }
 
   /** Returns the handler for the failure of a request that was divided by `map`. */
@@ -185,21 +196,6 @@ function holderOf(map: ShardMap, key: Buffer, keys: readonly Buffer[]): ShardId 
   return map.shardOf(
     keys.find((other) => other.length > key.length && key.equals(other.subarray(0, key.length))) ?? key,
   );
-}
-
-function firstShardOf(
-  map: ShardMap,
-  { start, end, reverse }: ScanRange & { readonly reverse: boolean },
-): { readonly shard: ShardId; readonly beyond?: ScanRange } {
-  if (!map.hasSplits) return { shard: map.hashedCount };
-  const [from, to] = [start.toString('latin1'), end.toString('latin1') || ORDERED_SPAN.end];
-  const shard = reverse ? map.heirBefore(map.hashedCount, to) : map.heirAt(map.hashedCount, from);
-  const span = map.spanOf(shard) ?? ORDERED_SPAN;
-  if (reverse && span.start > from && span.start > ORDERED_SPAN.start)
-    return { shard, beyond: { start, end: Buffer.from(span.start, 'latin1') } };
-  if (!reverse && span.end < to && span.end < ORDERED_SPAN.end)
-    return { shard, beyond: { start: Buffer.from(span.end, 'latin1'), end } };
-  return { shard };
 }
 
 function grouped<Name, T>(items: Iterable<T>, nameOf: (item: T) => Name): [Name, T[]][] {

@@ -1,0 +1,67 @@
+import { placeOfKey } from '@synod/messages';
+import { orderSplit } from '@synod/metadata';
+import { Layout } from '@synod/records';
+import { Versions } from '@synod/store';
+import { onCluster, type TestProcess } from '../collections/quiet-cluster';
+
+const layout = new Layout('log');
+const keyOf = (id: number): Buffer => layout.keyAt(layout.recordPlace(['id'], { id }));
+const NODES = { storage: 3 };
+
+/** Returns a log with a shard for each id up to `count`. Only the last still has its record. */
+async function emptiedLog({ synod, asOperator, sleep }: TestProcess, count: number) {
+  const { routing } = synod.store;
+  const [log, operator] = [await synod.collection('log', { key: ['id'] }), asOperator()];
+  for (let id = 0; id <= count; id++) await log.insert({ id });
+  for (let id = 1; id <= count; id++) {
+    const { shard } = await orderSplit(operator, routing.shardOf(keyOf(id)), placeOfKey(keyOf(id)));
+    while (routing.map.spanOf(shard) === undefined) await sleep(50);
+    await log.delete({ id: id - 1 });
+  }
+  await sleep(5_000);
+  return log;
+}
+
+afterEach(() => jest.restoreAllMocks());
+
+it(
+  'a query passes emptied shards with one request for each node, and without a search in their tables',
+  onCluster(async (process) => {
+    const log = await emptiedLog(process, 20);
+    const { synod, cluster, requests } = process;
+    expect(await log.find('key').first()).toEqual({ id: 20 });
+    const searches = jest.spyOn(Versions.prototype, 'newestRows');
+    const sends = cluster.storage.map(({ host }) => jest.spyOn(host!.router, 'send'));
+    expect(await log.find('key').first()).toEqual({ id: 20 });
+    expect(searches).toHaveBeenCalledTimes(2);
+    expect(sends.flatMap(({ mock }) => mock.calls).filter(([{ kind }]) => kind === 'list')).toHaveLength(2);
+    const inTransaction = () => synod.transaction((tx) => log.in(tx).find('key').first());
+    await inTransaction();
+    requests.length = 0;
+    expect(await inTransaction()).toEqual({ id: 20 });
+    expect(requests.filter((kind) => kind === 'list')).toHaveLength(4);
+  }, NODES),
+);
+
+it(
+  'an emptied shard shows each snapshot the records of its time',
+  onCluster(async (process) => {
+    const log = await emptiedLog(process, 6);
+    const { timestamps, reader } = process.synod.store;
+    const idsAt = async (readTs: bigint, from = 0, to = 9) => {
+      const { rows } = await reader.scan({ start: keyOf(from), end: keyOf(to) }, 10, readTs, {});
+      return rows.map(({ key }) => layout.keyFields(['id'], layout.placeOf(key))['id']);
+    };
+    const before = await timestamps.next();
+    expect(await idsAt(before)).toEqual([6]);
+    await log.insert({ id: 3.5 });
+    const during = await timestamps.next();
+    expect(await idsAt(before)).toEqual([6]);
+    expect([await idsAt(during, 3.6), await idsAt(during, 0, 3.4)]).toEqual([[6], []]);
+    expect(await idsAt(during)).toEqual([3.5, 6]);
+    expect(await log.find('key').first()).toEqual({ id: 3.5 });
+    await log.delete({ id: 3.5 });
+    expect(await log.find('key').first()).toEqual({ id: 6 });
+    expect(await idsAt(during)).toEqual([3.5, 6]);
+  }, NODES),
+);
