@@ -7,6 +7,7 @@ import { fill } from '../store/keys';
 import { startSynod } from '../store/synod-cluster';
 
 const SPLIT_BYTES = 8_000;
+const WARM_UP_CALLS = 3_000;
 const TEXT = 'x'.repeat(150);
 /** Number of records that exceed the split size. */
 const RECORDS_PER_SHARD = 40;
@@ -40,6 +41,7 @@ export async function emptiedShardRows(say: (text: string) => void, count: numbe
           if ((await query(records))?.['id'] !== firstId) throw new Error('a query has missed the first record');
         },
       }));
+      for (const { operation } of sides) await fill(WARM_UP_CALLS, operation, 16);
       await comparison.run(`${row}, 16 in flight`, 16, sides);
       await comparison.run(`${row}, alone`, 1, sides);
     }

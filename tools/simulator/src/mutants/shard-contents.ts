@@ -1,8 +1,8 @@
 import type { Mutant } from './mutant';
 
 const SNAPSHOTS = {
-  file: 'tools/simulator/src/splits/emptied-shards.sim.spec.ts',
-  title: 'an emptied shard shows each snapshot the records of its time',
+  file: 'apps/storage-shard/src/leader/reads/emptiness.spec.ts',
+  title: 'a shard that was found empty shows each snapshot the rows of its time',
 };
 const SCANS = {
   file: 'libs/cluster/routing/src/pipeline/divide/divider.spec.ts',
@@ -49,7 +49,19 @@ export const SHARD_CONTENTS_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/store/src/mvcc/merged-page.ts',
     find: 'version instanceof Promise || ',
     replace: '',
-    test: SNAPSHOTS,
+    test: {
+      file: 'libs/replication/store/src/mvcc/merged-page.spec.ts',
+      title: 'a source counts as empty only if it has no live key at the time of the page or later',
+    },
+  },
+  {
+    name: 'emptiness-outlives-a-copy',
+    area: 'splits',
+    breaks: 'A shard forgets that it was empty when its rows are replaced.',
+    file: 'apps/storage-shard/src/state/rows/shard-rows.ts',
+    find: 'this.replacements++;',
+    replace: '',
+    test: { ...SNAPSHOTS, title: 'an empty shard is searched again only after its rows were replaced' },
   },
   {
     name: 'skipped-shard-counts-as-empty',

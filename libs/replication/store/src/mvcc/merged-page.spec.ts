@@ -140,3 +140,13 @@ it.each([0, 1 << 20])(
     expect(actual).toEqual(expected);
   },
 );
+
+it('a source counts as empty only if it has no live key at the time of the page or later', async () => {
+  const store = storeWith([
+    [0, 'a'],
+    [1, 'a'],
+    [0, undefined],
+    [2, 'a'],
+  ]);
+  expect((await mergedPage(store, SOURCES, { ...ALL, timestamp: 3n })).emptySources).toEqual([SOURCES[0]]);
+});

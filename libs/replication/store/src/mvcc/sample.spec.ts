@@ -22,7 +22,7 @@ let timestamp = 0n;
 beforeEach(async () => {
   root = mkdtempSync(join(tmpdir(), 'synod-sample-'));
   const sizes = { ...DEFAULT_SIZES, tableBytes: 256 << 10, residentBytes: 0 };
-  store = await TableStore.open({ disk: await openDisk(root), timers: systemTimers, folder: 't', sizes });
+  store = await TableStore.open({ disk: openDisk(root), timers: systemTimers, folder: 't', sizes });
   [versions, model] = [new Versions(Buffer.from('s')), new Map<number, number>()];
 });
 

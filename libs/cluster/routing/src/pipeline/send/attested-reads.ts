@@ -1,4 +1,11 @@
-import { type AnswerTo, confirms, type Lead, type RequestOf, type StorageRequest } from '@synod/messages';
+import {
+  type AnswerTo,
+  type Attestation,
+  confirms,
+  type Lead,
+  type RequestOf,
+  type StorageRequest,
+} from '@synod/messages';
 import { pipelineDepth, SynodError, type Traced } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../../ports';
@@ -20,6 +27,8 @@ interface Inquiry {
   readonly shards: ShardId[];
   /** Undefined until the request is sent. Its value is undefined if the attester has failed. */
   answer?: Promise<Attested | undefined>;
+  /** Contents of the answer, once a read has waited for it. A list may need hundreds of them. */
+  attestations?: ReadonlyMap<ShardId, Attestation>;
 }
 
 const PROBE: RequestOf<'attest'> = { kind: 'attest', shard: 0, shards: [] };
@@ -149,7 +158,12 @@ export class AttestedReads {
     // A leader without a lead has asked its followers itself.
     for (const lead of leadsIn(answer)) {
       const { shard = request.shard } = lead;
-      const attestation = (await byShard.get(shard)?.answer)?.attestations.find((each) => each.shard === shard);
+      const inquiry = byShard.get(shard);
+      if (inquiry !== undefined && inquiry.attestations === undefined) {
+        const attested = await inquiry.answer;
+        inquiry.attestations ??= new Map(attested?.attestations.map((each) => [each.shard, each]));
+      }
+      const attestation = inquiry?.attestations?.get(shard);
       if (attestation !== undefined && confirms(attestation, lead)) continue;
       answer = await this.send(read, read.request);
       break;
