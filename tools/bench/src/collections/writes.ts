@@ -95,7 +95,7 @@ async function split({ etcd }: Client): Promise<number> {
     quiet = now === splits ? quiet + 1 : 0;
     splits = now;
   }
-  await etcd.write(ChangeSettings, { splitBytes: splitLimitsOf(before.settings).splitBytes });
+  await etcd.write(ChangeSettings, { splitBytes: splitLimitsOf(before).splitBytes });
   await sleep(SPLITTING.pollMs);
   return splits;
 }

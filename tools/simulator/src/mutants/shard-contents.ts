@@ -68,8 +68,8 @@ export const SHARD_CONTENTS_MUTANTS: readonly Mutant[] = [
     area: 'splits',
     breaks: 'A shard that a node has skipped is asked at its own leader.',
     file: 'libs/cluster/routing/src/pipeline/divide/ordered-search.ts',
-    find: ' || answer.skippedShards.includes(shard)',
-    replace: '',
+    find: 'answer?.skippedShards ?? shards',
+    replace: 'answer === undefined ? shards : []',
     test: SCANS,
   },
   {

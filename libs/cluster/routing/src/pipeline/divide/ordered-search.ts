@@ -24,7 +24,7 @@ const GROWTH = 4;
  */
 export class OrderedSearch<Answer extends Listing> {
   private readonly bounds: Span;
-  /** Answer to the latest request that names each shard. */
+  /** Answer to the latest request that names each shard; undefined if single requests have replaced that request. */
   private readonly answers = new Map<ShardId, Promise<Answer | undefined>>();
 
   /** @param emptied shards in which the latest search found no row at all. This search updates them. */
@@ -50,9 +50,7 @@ export class OrderedSearch<Answer extends Listing> {
       for (const group of shards.length === 1 ? [shards] : this.nodes.group(shards)) this.ask(group);
       // The answers count in the order of the shards, so a shard that is down delays only the searches that reach it.
       for (const shard of shards) {
-        let answer = await this.answers.get(shard);
-        if (answer === undefined || answer.skippedShards.includes(shard))
-          answer = (await this.answers.get(shard)) as Answer;
+        const answer = ((await this.answers.get(shard)) ?? (await this.answers.get(shard))) as Answer;
         const span = this.spanOf(shard);
         const key = answer.rows[0]?.key ?? answer.resume;
         const hasRows = key !== undefined && (shards.length === 1 || spanOwns(span, key));
