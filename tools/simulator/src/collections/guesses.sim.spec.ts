@@ -60,6 +60,90 @@ it(
   ),
 );
 
+describe('the code after the insert of a duplicate does not run', () => {
+  type Program = (scene: Scene, id: number, effect: () => void) => (tx: Transaction) => Promise<unknown>;
+  const tryInsert = (users: Collection, tx: Transaction, id: number): Promise<boolean> =>
+    users
+      .in(tx)
+      .insert({ id })
+      .then(
+        () => true,
+        () => false,
+      );
+  const plain: Program =
+    ({ users }, id, effect) =>
+    async (tx) => {
+      await users.in(tx).insert({ id });
+      effect();
+    };
+  const programs: Record<string, Program> = {
+    'in the function': plain,
+    'in a bound function': (...args) => plain(...args).bind(undefined),
+    'in a wrapped function':
+      (...args) =>
+      (tx) =>
+        plain(...args)(tx),
+    'if a helper catches the error':
+      ({ users }, id, effect) =>
+      async (tx) => {
+        if (await tryInsert(users, tx, id)) effect();
+        await users.in(tx).insert({ id: id + 100 });
+      },
+    'in a facade that waits': ({ users, sleep }, id, effect) => {
+      const facade = {
+        in: (tx: Transaction) => ({
+          insert: () =>
+            users
+              .in(tx)
+              .insert({ id })
+              .then(effect)
+              .then(() => sleep(1)),
+        }),
+      };
+      return (tx) => facade.in(tx).insert();
+    },
+    'if a facade hides an earlier insert': ({ users }, id, effect) => {
+      const facade = { in: (tx: Transaction) => ({ add: () => tryInsert(users, tx, id) }) };
+      return async (tx) => {
+        if (await facade.in(tx).add()) effect();
+        await users.in(tx).insert({ id: id + 100 });
+      };
+    },
+  };
+
+  it.each(Object.entries(programs))('%s', (_, program) =>
+    scene(async (own) => {
+      const passed: number[] = [];
+      for (const id of [8, 9, ADA.id])
+        await Promise.allSettled([own.synod.transaction(program(own, id, () => void passed.push(id)))]);
+      expect(passed).toEqual([8, 9]);
+    })(),
+  );
+});
+
+it(
+  'an order keeps guessing, also after a new index',
+  scene(async ({ synod, other, users, requests }) => {
+    const order = async (id: number): Promise<string[]> => {
+      requests.length = 0;
+      await synod.transaction(async (tx) => {
+        await Promise.all([1].map((key) => users.in(tx).update({ id: key }, (user) => ({ ...user, last: id }))));
+        await users.in(tx).insert({ id, email: String(id) });
+      });
+      return trips(requests);
+    };
+    expect(await order(2)).toEqual(['read', 'read', 'commit-one-phase']);
+    for (const id of [3, 4]) expect(await order(id)).toEqual(['read', 'commit-one-phase']);
+    const insert = (id: number) => synod.transaction((tx) => users.in(tx).insert({ id }));
+    await insert(5);
+    await other.collection('users', { ...USERS, indexes: { ...USERS.indexes, byAge: ['age'] } });
+    await insert(6);
+    requests.length = 0;
+    await insert(7);
+    expect(trips(requests)).toEqual(['commit-one-phase']);
+  }),
+);
+
 describe.each(DUPLICATES)('a duplicate in $index', ({ index, user }) => {
   const refusal = { kind: 'already-exists', details: { index } };
 
@@ -118,11 +202,14 @@ describe.each(DUPLICATES)('a duplicate in $index', ({ index, user }) => {
 
   it(
     'stops the guesses of its function',
-    scene(async ({ synod, users, requests }) => {
+    scene(async ({ synod, users, requests, sleep }) => {
       const insert = (each: typeof ADA) => synod.transaction((tx) => users.in(tx).insert(each));
       await insert({ id: 8, email: 'eve' });
       requests.length = 0;
-      for (let round = 0; round < 3; round++) await expect(insert(user)).rejects.toMatchObject(refusal);
+      for (let round = 0; round < 3; round++) {
+        await expect(insert(user)).rejects.toMatchObject(refusal);
+        if (round === 0) await sleep(61_000);
+      }
       expect(trips(requests).filter((kind) => kind !== 'read')).toHaveLength(1);
     }),
   );

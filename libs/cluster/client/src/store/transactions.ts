@@ -31,6 +31,9 @@ import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, ver
 /** Transaction of the store. The queues add `enqueue` and `cancel` to it. */
 export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel'> & { readonly buffered: BufferedTransaction };
 
+/** Source text that allows early reads. `execute` runs no code of the application, which could notice them. */
+const EXECUTE_SOURCE = '(tx) => tx.execute()';
+
 /** Implements `Synod.transaction`, `Synod.snapshot` and `Synod.execute`. */
 export class Transactions {
   constructor(
@@ -70,7 +73,7 @@ export class Transactions {
   }
 
   async execute(transaction: OneShot, options: TransactionOptions | undefined): Promise<OneShotResult> {
-    const { succeeded, gets } = await this.commit(options, 'execute', oneShot(copyOneShot(transaction)));
+    const { succeeded, gets } = await this.commit(options, EXECUTE_SOURCE, oneShot(copyOneShot(transaction)));
     return { succeeded, entries: gets.map(({ key, value }) => value && entryOf(Buffer.from(key), value)) };
   }
 

@@ -67,9 +67,10 @@ export class TransactionRows {
   async editAll(edits: readonly Edit[]): Promise<(Replacement | undefined)[]> {
     const { layout, reader } = this.context;
     const keys = edits.map(({ place }) => layout.keyAt(place));
+    const areInserts = edits.every(({ isInsert }) => isInsert);
     for (;;) {
       const since = this.log.count;
-      const expected = edits.every(({ isInsert }) => isInsert) ? await this.rowsOfInserts(edits) : undefined;
+      const expected = areInserts ? await this.rowsOfInserts(edits) : undefined;
       const [definitionRow, ...rows] = await this.readUnless(expected, [layout.prefix, ...keys]);
       const definition = reader.definitionIn(definitionRow);
       if (this.wasEdited(keys, since)) continue;
@@ -100,6 +101,7 @@ export class TransactionRows {
         ...plans.flatMap(({ writes }) => writes),
         ...freed.map(({ place }) => ({ key: layout.keyAt(place), value: undefined })),
       ]);
+      if (areInserts) this.tx.shortcuts?.noteInsert();
       return replacements;
     }
   }

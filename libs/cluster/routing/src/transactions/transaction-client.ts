@@ -22,7 +22,7 @@ export class TransactionClient {
       ...parts,
       ports,
       traffic: new Traffic(ports, parts.router),
-      habits: new Habits(ports.clock),
+      habits: new Habits(ports),
       knownTs: 0n,
     };
   }

@@ -144,7 +144,6 @@ export class BufferedTransaction implements Transaction {
       await this.lock(bytes, this.claims);
       this.checkOpen();
     }
-    if (!this.seen.has(text)) this.shortcuts?.noteRead();
     const { value, version, deadline } = await (this.seen.get(text) ?? this.fetch(bytes, text));
     const row = value && { key: bytes, value, version, deadline };
     return own === undefined ? row : this.rowAfter(own, row);
@@ -240,7 +239,7 @@ export class BufferedTransaction implements Transaction {
   /** Makes all further reads and writes fail. */
   end(): void {
     this.ended = true;
-    this.shortcuts?.noteWait();
+    this.shortcuts?.noteEnd();
   }
 
   /** Returns the transaction's reads and writes so far. The writes are in key order. */

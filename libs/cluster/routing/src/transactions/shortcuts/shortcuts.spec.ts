@@ -27,7 +27,7 @@ function scene(test: (scene: Scene) => Promise<void>, roundTripUs = 36_000): () 
     const { timers } = cluster.ports('test:0');
     const sleep: Scene['sleep'] = (ms) => new Promise((resolve) => void timers.after(ms * 1_000, resolve));
     const run: Scene['run'] = async (work, options) =>
-      (await client.transactions.run(work, { source: 'f', ...options })).value;
+      (await client.transactions.run(work, { source: '(tx) => f.in(tx).insert()', ...options })).value;
     const write: Scene['write'] = (value) =>
       other.transaction(async (tx) => ['a', 'b'].forEach((key) => tx.put(key, value)));
     const writeBeforeTimestamp = (value: string): void =>
@@ -79,7 +79,7 @@ describe('early reads', () => {
   it(
     'a new function, and one with a limit on its runs, take no shortcut',
     scene(async ({ run, reads }) => {
-      for (const options of [{ source: 'g' }, { source: undefined }, { maxAttempts: 1 }])
+      for (const options of [{ source: '(tx) => g.in(tx).insert()' }, { source: undefined }, { maxAttempts: 1 }])
         await run((tx) => exists(tx, 'c').then(() => tx.put('d', '')), options);
       expect(reads()).toEqual(['c', 'c', 'c']);
     }),
@@ -149,11 +149,13 @@ describe('early reads', () => {
     'a function that needs its timestamp at once runs again, and waits from then on',
     scene(async ({ client, run, sleep }) => {
       const before = await client.timestamps.next();
-      const work = jest.fn((tx: BufferedTransaction) => (async () => tx.nowTs)().catch(() => 0n));
+      const work = jest.fn((tx: BufferedTransaction) => Promise.resolve(tx.nowTs));
       expect(await run(work)).toBeGreaterThan(before);
       await sleep(5_000);
       await run(work);
       expect(work).toHaveBeenCalledTimes(3);
+      // An error could reject a promise that the function does not await yet, and so end the process.
+      expect(work).toHaveReturnedTimes(3);
     }),
   );
 
@@ -206,7 +208,10 @@ describe('guesses', () => {
   it(
     'a function that has read after an insert guesses no more',
     scene(async ({ run, reads }) => {
-      await run((tx) => exists(tx, 'c').then(() => tx.get('a')));
+      await run((tx) => {
+        tx.shortcuts?.noteInsert();
+        return tx.get('a');
+      });
       reads();
       await run((tx) => exists(tx, 'c').then(() => tx.put('c', '')));
       expect(reads()).toEqual(['early c']);

@@ -3,7 +3,7 @@
 //   guesses       an insert takes its rows for absent, and its definition for unchanged
 // Neither produces an outcome of its own. If one fails, the run does not count, and the function runs again without shortcuts.
 import type { ReadVersion } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { type Cancel, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { readInParts } from '../snapshot-reader';
 import type { VersionedValue } from '../../key-value/versioned-value';
@@ -31,7 +31,8 @@ export class Shortcuts {
   private mayGuess: boolean;
   /** Whether the function has waited for a read, and so for its timestamp. */
   private hasWaited = false;
-  private hasInserted = false;
+  /** Cancels the timer that runs from the first insert to the end of the function. */
+  private cancelTimer: Cancel | undefined;
   private hasFailed = false;
 
   constructor(
@@ -53,13 +54,17 @@ export class Shortcuts {
     return this.hasBegunEarly || this.unchecked.length > 0;
   }
 
-  /** Returns the timestamp. If it has not arrived, the run ends, because the function cannot wait in a getter. */
+  /**
+   * Returns the timestamp. If it has not arrived, the run goes on with an older one, and does not count. An error could reject a promise
+   * that the function does not await yet, which ends the process.
+   */
   timestamp(): Timestamp {
     if (!this.hasWaited) this.habit.endEarlyReads();
     const ts = this.beginning.ts();
     if (ts !== undefined) return ts;
     this.hasFailed = true;
-    throw runsAgain();
+    this.mayGuess = false;
+    return this.beginning.knownTs;
   }
 
   /** Notes that the run depends on the exact snapshot of its timestamp. Returns a promise only if the timestamp has not arrived. */
@@ -69,28 +74,34 @@ export class Shortcuts {
     return this.beginning.ts() === undefined ? this.beginning.arrival : undefined;
   }
 
-  /** Notes a read that no insert has asked for. After a wrong guess, such a read can only fail, so the function guesses no more. */
-  noteRead(): void {
-    if (this.hasInserted) this.habit.endGuesses();
+  /** Notes that an insert has succeeded. A function that then waits, or inserts again, does more than its source text shows. */
+  noteInsert(): void {
+    if (this.cancelTimer === undefined) this.cancelTimer = this.habit.endGuessesAfterTurn();
+    else this.habit.endGuesses();
   }
 
-  /** Notes that a read was answered, or that the function has ended. An early run has its timestamp from then on too. */
+  noteEnd(): void {
+    this.noteWait();
+    this.cancelTimer?.();
+  }
+
+  /** Notes that a read was answered. An early run has its timestamp from then on too. */
   noteWait(): void {
     this.hasWaited = true;
   }
 
   noteDuplicate(): void {
-    this.habit.pauseGuesses();
+    this.habit.endGuesses();
   }
 
-  /** Notes that the commit was refused because of a key. */
+  /** Notes that the commit was refused because of a key. A changed definition says nothing about the function. */
   noteRefusal(cause: Buffer | undefined): void {
-    if (cause !== undefined && this.unchecked.some(({ key }) => key.equals(cause))) this.habit.pauseGuesses();
+    if (cause !== undefined && this.unchecked.some(({ key, version }) => version === 0n && key.equals(cause)))
+      this.habit.endGuesses();
   }
 
   /** Takes the live versions of rows for granted. Returns false if the caller must read them. */
   tryGuess(rows: readonly ReadVersion[]): boolean {
-    this.hasInserted = true;
     const ts = this.beginning.ts() ?? this.beginning.knownTs;
     // A definition may be newer than the snapshot.
     if (!this.mayGuess || rows.some(({ version }) => version > ts)) return false;
@@ -111,7 +122,6 @@ export class Shortcuts {
   }
 
   scan<T>(ts: Timestamp, scan: (ts: Timestamp) => Promise<T>): Promise<T> {
-    this.noteRead();
     return this.afterGuesses(this.early?.at(ts, scan) ?? scan(ts));
   }
 
@@ -160,7 +170,7 @@ export class Shortcuts {
       return;
     }
     this.hasFailed = true;
-    this.habit.pauseGuesses();
+    this.habit.endGuesses();
   }
 }
 
