@@ -227,3 +227,13 @@ it(
     await stuck;
   }),
 );
+
+it(
+  'a write group waits for a writer that is still reading its record',
+  onLayout('split', async (stock, { requests }) => {
+    await stock.insert(KEY);
+    requests.length = 0;
+    await Promise.all([stock.insert({ id: 2 }), stock.update(KEY, { seat: 1 })]);
+    expect(count(requests, 'commit')).toBe(1);
+  }),
+);

@@ -6,9 +6,9 @@
 //   4. sort     after an abort, refuses the members that have caused it, and sends the others again
 //
 // A refusal says nothing about the rows. The caller then runs a transaction, which finds the reason.
-import { type ConditionalWrite, type Footprint, mutationBytes, type Write } from '@synod/messages';
+import { type ConditionalWrite, type Footprint, mutationBytes } from '@synod/messages';
 import { packed } from '@synod/records';
-import { type Call, callWithin, orWithin, SynodError } from '@synod/runtime';
+import { type Call, callWithin, orWithin, pipelineDepth, SynodError } from '@synod/runtime';
 import type { ShardId, TxnHandle } from '@synod/two-phase-commit';
 import { type DirectClient, MUTATE_TIMEOUT_US } from '../key-value/direct-client';
 import { type Batch, ShardBatcher } from '../pipeline/batch/shard-batcher';
@@ -19,6 +19,7 @@ import { OutcomeUnknownError } from '../transactions/outcome-unknown-error';
 import type { SharedParts } from '../transactions/parts';
 import { AnsweringShards } from './answering-shards';
 import { BeginTimestamps } from './begin-timestamps';
+import { ComingWrites } from './coming-writes';
 import { WriteGroup } from './write-group';
 
 interface Parts extends Pick<SharedParts, 'ports' | 'router' | 'timestamps' | 'committer' | 'holds' | 'user'> {
@@ -49,14 +50,17 @@ export class SpreadWrites {
   private readonly batcher: ShardBatcher<Member, Result>;
   private readonly beginnings: BeginTimestamps;
   private readonly answering: AnsweringShards;
+  private readonly coming: ComingWrites;
 
   constructor(private readonly parts: Parts) {
     const { ports, router, timestamps } = parts;
     this.beginnings = new BeginTimestamps(ports.clock, timestamps, router.routing.store);
     this.answering = new AnsweringShards(ports.clock);
+    this.coming = new ComingWrites(ports.timers);
     this.batcher = new ShardBatcher<Member, Result>(ports, router, {
       send: (batch) => this.send(batch),
       queueOf: ({ shards }) => (this.answering.includes(shards) ? 'common' : shards.join()),
+      company: () => this.coming.arrival(),
       receiver: 'the transaction coordinator',
       patienceUs: () => this.patienceUs,
     });
@@ -64,6 +68,13 @@ export class SpreadWrites {
 
   private get patienceUs(): number {
     return PATIENCE_US + COMMIT_ROUND_TRIPS * this.parts.router.roundTripUs();
+  }
+
+  /** Announces a read that may lead to a write across shards. Far from the shards, groups overlap, and wait for nobody. */
+  announce(read: Promise<unknown>): void {
+    const { routing, roundTripUs } = this.parts.router;
+    if (routing.cluster !== undefined && routing.map.hasSplits && pipelineDepth(roundTripUs()) === 1)
+      this.coming.add(read);
   }
 
   /**
@@ -124,8 +135,7 @@ export class SpreadWrites {
   ): Promise<AttemptOutcome | undefined> {
     const { committer, holds } = this.parts;
     const beginTs = await this.beginnings.next(call);
-    // The first write is that of a record. The anchor logs no intents, so it should get the largest rows.
-    const txn = await newHandle(this.parts, { anchorKey: (footprint.writes[0] as Write).key, beginTs }, call);
+    const txn = await newHandle(this.parts, { writes: footprint.writes, beginTs }, call);
     for (const member of members) member.txn = txn;
     // The hold keeps the decision record until the outcome is known.
     const hold = holds.hold(beginTs);

@@ -1,5 +1,5 @@
 import { invariant } from '@synod/invariant';
-import { checkTransaction, type Footprint, type Write } from '@synod/messages';
+import { checkTransaction, type Footprint } from '@synod/messages';
 import { rowText } from '@synod/records';
 import {
   Backoff,
@@ -14,7 +14,6 @@ import {
 } from '@synod/runtime';
 import type { Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { divide } from '../pipeline/divide/footprint-parts';
-import type { Routing } from '../routing/routing';
 import type { SnapshotHold } from '../snapshot-holds';
 import { type Abort, afterAbort, isLastRun, type NextAttempt } from './after-abort';
 import type { AttemptOutcome } from './committer';
@@ -211,7 +210,7 @@ export class Attempts<T> {
 
   private chooseHandle({ writes }: Footprint): Promise<TxnHandle> {
     const name = {
-      anchorKey: anchorKeyOf(anchorWritesOf(this.parts.routing, writes)),
+      writes,
       beginTs: this.hold.ts,
       owner: this.options.owner,
     };
@@ -316,32 +315,6 @@ export function callFunction<T>(
 ): Promise<T> {
   transaction.call.signal?.throwIfAborted();
   return waitFor(ports, transaction.call, Promise.resolve(work(transaction)), "the transaction's function");
-}
-
-/**
- * Returns the key whose shard becomes the anchor. An increment comes first: the anchor takes no lock, so many transactions can add to a
- * popular counter in one log entry.
- * @param writes at least one write, in key order
- */
-export function anchorKeyOf(writes: readonly Write[]): Buffer {
-  const [smallest] = writes as readonly [Write];
-  return (writes.find(({ by }) => by !== undefined) ?? smallest).key;
-}
-
-/**
- * Returns the writes among which to choose the anchor. The anchor stores a row once, and the other shards first store an intent. Splits
- * leave the rows of a transaction in uneven groups, so the largest group is then the cheapest anchor.
- */
-function anchorWritesOf(routing: Routing, writes: readonly Write[]): readonly Write[] {
-  if (
-    routing.cluster === undefined ||
-    !routing.map.hasSplits ||
-    writes.length < 3 ||
-    writes.some(({ by }) => by !== undefined)
-  )
-    return writes;
-  const parts = [...divide(routing.map, { reads: [], ranges: [], writes }).values()];
-  return parts.reduce((most, part) => (part.writes.length > most.writes.length ? part : most)).writes;
 }
 
 /** Returns the outcome of an attempt that was not sent to any shard. */

@@ -48,9 +48,8 @@ async function takeTurn(
   turns: RecordTurns,
   round: Round,
 ): Promise<Replacement | undefined | 'again'> {
-  const { context, edit, key, call } = write;
-  const chain =
-    round.chain ?? turns.open(round, new Chain(context.store, key, await context.store.direct.get(key, call)));
+  const { context, edit, call } = write;
+  const chain = round.chain ?? turns.open(round, await newChain(write));
   const before = chain.last;
   let replacement: Replacement | undefined;
   try {
@@ -69,6 +68,12 @@ async function takeTurn(
   if (chain.isClaimed && (await link?.result)?.outcome === 'spread') return writeInTransaction(write, { lock: true });
   const outcome = link && (await commit(context, link, call));
   return outcome === 'written' ? replacement : writeInTransaction(write, { lock: outcome !== 'spread' });
+}
+
+async function newChain({ context: { store }, key, call }: RecordWrite): Promise<Chain> {
+  const read = store.direct.get(key, call);
+  store.spread.announce(read);
+  return new Chain(store, key, await read);
 }
 
 /** Reports whether the row that an edit has seen was stored. Invariant `refusals-are-current`: no caller hears of any other row. */

@@ -41,6 +41,8 @@ export interface BatchKind<Op, Result> {
   readonly addsData?: (operation: Op) => boolean;
   /** Returns the queue of an operation in place of its shard's. It may change while the operation waits. */
   readonly queueOf?: (operation: Op) => string;
+  /** Returns a short wait after which more operations will have arrived, if there is one. */
+  readonly company?: () => Promise<void> | undefined;
   /** Name of the receiver in error messages, if that is not the shard. */
   readonly receiver?: string;
   /** Time after which a batch no longer holds up the next. Needed if a batch may wait for a lock. */
@@ -167,6 +169,8 @@ export class ShardBatcher<Op, Result> {
   }
 
   private async sendBatch(queue: Queue<Op, Result>, locked: boolean): Promise<void> {
+    const company = this.kind.company?.();
+    if (company !== undefined) await company;
     const taken = this.staying(queue, this.nextBatch(queue.entries, this.ports.clock.monotonicUs()));
     queue.isForming = false;
     queue.inflight++;
