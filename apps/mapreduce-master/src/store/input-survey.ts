@@ -1,4 +1,4 @@
-import { rangeOf, type Routing, scanRoot, type ShardRouter } from '@synod/routing';
+import { rangeOf, type Routing, scanRoot, type ShardRouter, surveyRoot } from '@synod/routing';
 import { collectionOf, collectionPrefix, type Row, SCAN_ROWS_MAX, type ScanRange } from '@synod/messages';
 import {
   checkNotRestoring,
@@ -128,24 +128,8 @@ export class InputSurvey {
 
   private async divide(whole: Piece, limit: number, pieceBytes: number): Promise<Piece[]> {
     if (!this.routing.store.supports('jobs-on-the-store')) return [whole]; // Storage nodes of an earlier release do not know the request.
-    const { start, end } = whole;
-    // The heirs of a hashed root have similar keys, so the first stands for all.
-    const heirs = this.routing.map.heirsOf(whole.shard, whole);
-    const [shard = whole.shard] = heirs;
-    const answer = await this.router.send({
-      kind: 'survey',
-      shard,
-      start,
-      end,
-      limit,
-      pieceBytes: Math.ceil(pieceBytes / heirs.length),
-    });
-    return answer.pieces.map((piece, at) => ({
-      ...piece,
-      shard: whole.shard,
-      bytes: piece.bytes * heirs.length,
-      end: answer.pieces[at + 1]?.start ?? end,
-    }));
+    const pieces = await surveyRoot(this.router, { ...whole, limit, pieceBytes });
+    return pieces.map((piece) => ({ ...piece, shard: whole.shard }));
   }
 
   private async checkNotEmpty(shards: readonly Piece[]): Promise<void> {

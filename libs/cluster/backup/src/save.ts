@@ -1,5 +1,5 @@
-import { scanRoot, type StoreClient } from '@synod/routing';
-import type { Row } from '@synod/messages';
+import { scanRoot, type StoreClient, surveyRoot } from '@synod/routing';
+import type { Row, ScanRange } from '@synod/messages';
 import { successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { type BackupFolder, isEmpty } from './files';
@@ -19,12 +19,12 @@ interface SaveOptions {
 }
 
 const PART_BYTES = 8 << 20;
-/** Number of shards that are read concurrently. It is low, so that the nodes can still serve other clients. */
+/** Number of shards, or pieces of a shard, that are read concurrently. It is low, so that the nodes can still serve other clients. */
 const PARALLEL_SHARDS = 4;
 const PAGE_ROWS = 1_000;
 /** Time limit for reading one page. Long enough for an election and a node restart. */
 const PAGE_TIMEOUT_US = 60_000_000;
-const UNBOUNDED: Buffer = Buffer.alloc(0);
+const ALL_KEYS: ScanRange = { start: Buffer.alloc(0), end: Buffer.alloc(0) };
 
 /**
  * Saves all keys of the store into an empty folder, while other clients continue. Invariant `backup-shows-one-moment`: all shards are read
@@ -98,13 +98,17 @@ async function copyShards(
   client: StoreClient,
   readTs: Timestamp,
   writer: PartWriter,
-  { onProgress }: SaveOptions,
+  { onProgress, partBytes = PART_BYTES }: SaveOptions,
 ): Promise<void> {
   // A root that is founded after this read has no rows at `readTs`.
   const map = await client.router.readMap({ timeoutUs: PAGE_TIMEOUT_US });
-  const shards = map.roots.map((id) => ({ id, keyCount: 0, done: false }));
+  // One hashed root would be read by one worker, and show no progress until its end.
+  const first = map.hashedCount === 1 ? await piecesOf(client, 0, partBytes) : [ALL_KEYS];
+  const shards = map.roots.flatMap((id) =>
+    (id === 0 ? first : [ALL_KEYS]).map((range) => ({ id, range, keyCount: 0, done: false })),
+  );
   await inWorkers(shards.values(), PARALLEL_SHARDS, async (shard, hasFailed) => {
-    for await (const rows of pagesOf(client, shard.id, readTs)) {
+    for await (const rows of pagesOf(client, shard.id, shard.range, readTs)) {
       if (hasFailed()) return;
       await writer.add(rows);
       shard.keyCount += rows.length;
@@ -114,9 +118,19 @@ async function copyShards(
   });
 }
 
-async function* pagesOf({ router }: StoreClient, shard: ShardId, readTs: Timestamp): AsyncGenerator<readonly Row[]> {
-  for (let start = UNBOUNDED; ;) {
-    const request = { kind: 'scan', shard, start, end: UNBOUNDED, limit: PAGE_ROWS, readTs } as const;
+async function piecesOf({ router }: StoreClient, shard: ShardId, pieceBytes: number): Promise<ScanRange[]> {
+  if (!router.routing.store.supports('jobs-on-the-store')) return [ALL_KEYS];
+  return await surveyRoot(router, { shard, ...ALL_KEYS, limit: PAGE_ROWS, pieceBytes }, { timeoutUs: PAGE_TIMEOUT_US });
+}
+
+async function* pagesOf(
+  { router }: StoreClient,
+  shard: ShardId,
+  range: ScanRange,
+  readTs: Timestamp,
+): AsyncGenerator<readonly Row[]> {
+  for (let { start } = range; ;) {
+    const request = { kind: 'scan', shard, start, end: range.end, limit: PAGE_ROWS, readTs } as const;
     const answer = await scanRoot(router, request, { timeoutUs: PAGE_TIMEOUT_US });
     yield answer.rows;
     const last = answer.rows.at(-1);

@@ -23,6 +23,7 @@ export { DirectClient, MUTATE_TIMEOUT_US, type Mutated } from './key-value/direc
 export { RecentReader } from './key-value/recent-reader';
 export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
 export { scanRoot, scanShards } from './key-value/scan';
+export { surveyRoot } from './key-value/survey';
 export { checkScanBounds, limitOf, rangeOf, type RangeOptions } from './key-value/scan-range';
 
 // Reads and writes of collections.

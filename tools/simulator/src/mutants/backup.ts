@@ -14,8 +14,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     area: 'backup',
     breaks: 'A backup reads all shards at one timestamp.',
     file: 'libs/cluster/backup/src/save.ts',
-    find: 'shard.id, readTs)',
-    replace: 'shard.id, await client.timestamps.next())',
+    find: 'shard.range, readTs)',
+    replace: 'shard.range, await client.timestamps.next())',
   },
   {
     name: 'restore-skips-an-unfinished-part',

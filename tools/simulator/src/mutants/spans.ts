@@ -47,8 +47,8 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     area: 'backup',
     breaks: 'A backup has the rows of the ordered shard.',
     file: 'libs/cluster/backup/src/save.ts',
-    find: 'map.roots.map(',
-    replace: 'map.shards.slice(0, map.hashedCount).map(',
+    find: 'map.roots.flatMap(',
+    replace: 'map.shards.slice(0, map.hashedCount).flatMap(',
   },
   {
     name: 'follower-misses-the-founding',
