@@ -132,10 +132,13 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     snapshot,
     execute: (transaction, options) => transactions.execute(transaction, options),
     status: async (options) => {
-      const { nodes, cluster, shards, store: state } = await store.status(calls.begin(options));
+      const { nodes, shards: all, store: state } = await store.status(calls.begin(options));
+      // The child of an unfinished split has no keys yet, so its first election is no problem.
+      const children = new Set(state.descriptors.filter(({ pending }) => pending).map(({ shard }) => shard));
+      const shards = all.filter(({ shard, leader }) => leader !== undefined || !children.has(shard));
       return {
         nodes: nodes.map(({ service, nodeId: id, address }) => ({ service, id, address })),
-        shards: cluster.shardCount,
+        shards: shards.length,
         shardsWithLeader: shards.filter(({ leader }) => leader !== undefined).length,
         shardsWithoutAnswer: shards.filter(({ unanswered }) => unanswered === true).length,
         shardsUnderReplicated: underReplicated(state).length,
