@@ -59,7 +59,7 @@ async function interruptRestore(name: string): Promise<void> {
 
 beforeAll(async () => {
   place = await Place.find();
-  ({ certsDir = '' } = await place.start(['--single', '--secure']));
+  ({ certsDir = '' } = await place.start(['--single', '--shards=16', '--secure']));
   synod = await openClient(await namedTarget({ endpoints: place.endpoint, certsDir }));
   await synod.collection('orders', DECLARATION);
   orders = await synod.collection('orders');

@@ -18,7 +18,7 @@ afterEach(async () => {
 async function aCluster(env: Record<string, string> = {}) {
   const place = await Place.find();
   places.push(place);
-  await place.start(['--single']);
+  await place.start(['--single', '--shards=16']);
   const synod = await connect({ endpoints: [place.endpoint] });
   clients.push(synod);
   const run = (args: string) => place.synod(args.split(' '), { cwd: place.folder, env });

@@ -16,7 +16,7 @@ afterEach(async () => {
 /** Starts an empty secure cluster. */
 async function secureCluster(env: Record<string, string> = {}) {
   const place = await Place.find();
-  const up = place.up(['--single', '--secure']);
+  const up = place.up(['--single', '--shards=16', '--secure']);
   running.push({ place, up });
   const { certsDir = '' } = await up.ready();
   const run = (args: string, more: Record<string, string> = {}) =>

@@ -9,7 +9,7 @@ beforeAll(async () => void (place = await Place.find()));
 afterAll(() => place.remove());
 
 it('a full disk refuses records and declarations, and accepts every way to delete', async () => {
-  const { consensus: endpoints } = await place.start(['--single']);
+  const { consensus: endpoints } = await place.start(['--single', '--shards=16']);
   {
     await using synod = await connect({ endpoints });
     const logs = await synod.collection('logs', LOGS);
@@ -18,7 +18,7 @@ it('a full disk refuses records and declarations, and accepts every way to delet
   place.cluster.kill('SIGTERM');
   await place.cluster.ended();
   // No disk has room for this reserve.
-  await place.start(['--single'], { env: { SYNOD_DISK_RESERVE_BYTES: String(2 ** 50) } });
+  await place.start(['--single', '--shards=16'], { env: { SYNOD_DISK_RESERVE_BYTES: String(2 ** 50) } });
   await using synod = await connect({ endpoints });
   const logs = await synod.collection('logs', LOGS);
   await eventually('the node is known to be full', async () =>

@@ -50,23 +50,23 @@ const usedBytes = (): Promise<number> => metric('synod_store_in_use_bytes');
 
 it('the doctor warns of a growing history, and its advice frees the space', async () => {
   const env = { SYNOD_QUOTA_BACKEND_BYTES: String(16 * MIB) };
-  await restart(['--single'], { env });
+  await restart(['--single', '--shards=16'], { env });
   const synod = await connect({ endpoints: [place.endpoint] });
   for (let count = 0; count < 50; count++) await synod.coordination.put('status', 'x'.repeat(100_000));
   await synod.close();
   expect(await warnings()).toEqual(['history-grows']);
 
-  await restart(['--single'], { env: { ...env, SYNOD_AUTO_COMPACTION_RETENTION: '1h' } });
+  await restart(['--single', '--shards=16'], { env: { ...env, SYNOD_AUTO_COMPACTION_RETENTION: '1h' } });
   await eventually('the count of the history', async () => (await usedBytes()) > 4 * MIB);
   expect(await warnings()).toEqual([]);
 
-  await restart(['--single'], { env: { ...env, SYNOD_AUTO_COMPACTION_RETENTION: '1s' } });
+  await restart(['--single', '--shards=16'], { env: { ...env, SYNOD_AUTO_COMPACTION_RETENTION: '1s' } });
   await eventually('the compaction', async () => (await metric('etcd_debugging_mvcc_compact_revision')) === 51);
   await eventually('the free space', async () => (await usedBytes()) < MIB);
 });
 
 it('the doctor warns of dead letters and of many queues, until its advice is followed', async () => {
-  await restart(['--single']);
+  await restart(['--single', '--shards=16']);
   const synod = await connect({ endpoints: [place.endpoint] });
   try {
     const thousand = [...Array(1_000).keys()];
@@ -89,21 +89,21 @@ it('the doctor warns of dead letters and of many queues, until its advice is fol
 it('synod up --single rotates a large log, keeps audit lines apart, and runs without a log that cannot be written', async () => {
   const logs = path.join(place.data, 'logs');
   const log = path.join(logs, 'consensus-1.log');
-  await restart(['--single', '--secure']);
+  await restart(['--single', '--shards=16', '--secure']);
   await stop();
   expect(readFileSync(`${log}.audit`, 'utf8')).toContain('ShardPlace');
 
   truncateSync(log, 100 * MIB);
   rmSync(path.join(logs, 'storage-shard-1.log'));
   mkdirSync(path.join(logs, 'storage-shard-1.log'));
-  const second = await restart(['--single']);
+  const second = await restart(['--single', '--shards=16']);
   expect(statSync(`${log}.1`).size).toBe(100 * MIB);
   expect(statSync(log).size).toBeLessThan(MIB);
   await eventually('the warning', () => second.stderr.includes('storage-shard-1.log are lost'));
 });
 
 it('finished messages leave only keys that expire', async () => {
-  await restart(['--single']);
+  await restart(['--single', '--shards=16']);
   const synod = await connect({ endpoints: [place.endpoint] });
   try {
     const kinds = [
@@ -131,7 +131,7 @@ it('finished messages leave only keys that expire', async () => {
 });
 
 it('the queues of the past are in the metrics, and need no dispatchers', async () => {
-  await restart(['--single']);
+  await restart(['--single', '--shards=16']);
   const synod = await connect({ endpoints: [place.endpoint] });
   await Promise.all([...Array(200).keys()].map((index) => synod.kv.put(new QueueKeys(`old-${index}`).about, '{}')));
   await synod.queues.enqueue('unworked', 1);

@@ -48,7 +48,7 @@ beforeAll(async () => {
     SECRET: 'hidden',
     API_KEY: 'shared',
   };
-  await place.start(['--single'], { env: { ...env, SYNOD_PASS_ENV: 'default,API_KEY' } });
+  await place.start(['--single', '--shards=16'], { env: { ...env, SYNOD_PASS_ENV: 'default,API_KEY' } });
   synod = await connect({ endpoints: [place.endpoint] });
   saved('one.txt', 'EUR\n');
 });

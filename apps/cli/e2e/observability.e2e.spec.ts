@@ -58,7 +58,7 @@ beforeAll(async () => {
   receiver = await OtlpReceiver.listen();
   application = new TracedApplication(receiver);
   // The coordinator and the master use the second gRPC engine.
-  cluster = await place.start(IN_CAMPAIGN ? OBSERVED : ['--secure', '--single'], {
+  cluster = await place.start(IN_CAMPAIGN ? OBSERVED : ['--secure', '--single', '--shards=16'], {
     env: { ...receiver.env, SYNOD_GRPC_ENGINE: 'grpc-js' },
   });
   certsDir = cluster.certsDir ?? '';

@@ -22,7 +22,7 @@ function counted(queue: string, expected: Partial<QueueCounts>): Promise<unknown
 
 beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'synod-queues-'));
-  cluster = await startCluster({ program: builtProgram('cli'), secure: true });
+  cluster = await startCluster({ program: builtProgram('cli'), shards: 16, secure: true });
   env = { SYNOD_ENDPOINTS: cluster.endpoints.join(), SYNOD_CERTS_DIR: cluster.certsDir ?? '' };
   synod = await connect(cluster);
 });

@@ -14,7 +14,7 @@ beforeAll(async () => {
   const kept = readFileSync(path.join(WORKSPACE, 'apps/cli/testdata/sdk-0.1.0.js.gz'));
   writeFileSync(path.join(place.folder, 'sdk.cjs'), gunzipSync(kept));
   symlinkSync(path.join(WORKSPACE, 'node_modules'), path.join(place.folder, 'node_modules'));
-  up = place.up(['--single']);
+  up = place.up(['--single', '--shards=16']);
   await up.ready();
 });
 

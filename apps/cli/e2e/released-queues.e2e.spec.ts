@@ -14,7 +14,7 @@ let released: Synod;
 
 beforeAll(async () => {
   place = await Place.find();
-  up = place.up(['--single']);
+  up = place.up(['--single', '--shards=16']);
   await up.ready();
   const options = { endpoints: [place.endpoint] };
   synod = await connect(options);

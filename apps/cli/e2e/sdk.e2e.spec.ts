@@ -11,7 +11,7 @@ let synod: Synod;
 
 beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'synod-sdk-'));
-  cluster = await startCluster({ program: builtProgram('cli') });
+  cluster = await startCluster({ program: builtProgram('cli'), shards: 16 });
   synod = await connect({ endpoints: cluster.endpoints });
 });
 afterAll(async () => {

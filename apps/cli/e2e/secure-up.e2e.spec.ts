@@ -44,7 +44,7 @@ function otherClients(omitted: RegExp): string {
 
 async function start(...flags: readonly string[]): Promise<void> {
   // A variable that is meant for clients must not reach the nodes.
-  up = place.up(['--single', ...flags], { env: { SYNOD_CERTS_DIR: '/nowhere' } });
+  up = place.up(['--single', '--shards=16', ...flags], { env: { SYNOD_CERTS_DIR: '/nowhere' } });
   await up.ready();
 }
 

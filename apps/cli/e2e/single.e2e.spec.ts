@@ -16,7 +16,7 @@ afterEach(() => place.remove());
 
 describe('synod up --single', () => {
   it('serves the same API on the same ports, from one process', async () => {
-    const up = place.up(['--single']);
+    const up = place.up(['--single', '--shards=16']);
     const ready = await up.ready();
     const at = (offset: number): string => `127.0.0.1:${place.portBase + offset}`;
     expect(ready).toMatchObject({
@@ -42,7 +42,7 @@ describe('synod up --single', () => {
   });
 
   it('keeps every acknowledged write over a SIGKILL', async () => {
-    const first = place.up(['--single']);
+    const first = place.up(['--single', '--shards=16']);
     await first.ready();
     const client = await connect({ endpoints: [place.endpoint] });
     const acknowledged: string[] = [];
@@ -68,6 +68,25 @@ describe('synod up --single', () => {
     expect(read).toEqual(acknowledged);
     second.kill('SIGINT');
     expect(await second.ended()).toBe(0);
+  });
+
+  it.each<[string[], Record<string, string>, number, boolean]>([
+    [[], {}, 1, false],
+    [['--shards', 'auto'], {}, 1, true],
+    [[], { SYNOD_SHARDS: '4' }, 4, false],
+  ])('with %j and %j begins with %i shards, and later starts change nothing', async (flags, env, count, autoSplits) => {
+    const start = async (more: string[], variables: Record<string, string>): Promise<string> => {
+      const up = place.up(['--single', ...more], { env: variables });
+      await up.ready();
+      const shown: unknown = JSON.parse((await place.synod(['shards', '--json'])).out.toString());
+      up.kill('SIGTERM');
+      await up.ended();
+      expect(shown).toMatchObject({ autoSplits, shards: Array(count).fill({ ordered: false }) });
+      return up.stderr;
+    };
+    expect(await start(flags, env)).not.toContain('ignored');
+    // In the last case, the variable reaches the member, as the setting of a newer deployment does.
+    expect(await start(['--shards', '8'], { SYNOD_SHARDS: 'auto' })).toContain('ignored: --shards');
   });
 
   it('continues a cluster of five processes with one node each, and the other way round', async () => {
@@ -120,6 +139,10 @@ describe('synod up --single', () => {
 
 describe('startCluster', () => {
   const program = builtProgram('cli');
+
+  it('refuses a wrong number of shards', async () => {
+    await expect(startCluster({ program, shards: 3 })).rejects.toThrow('expected a power of two up to 2048, or auto');
+  });
 
   it('gives each test a cluster of its own; a backup carries keys and deadlines into the other, secure cluster', async () => {
     const clusters = await Promise.all([startCluster({ program }), startCluster({ program, secure: true })]);

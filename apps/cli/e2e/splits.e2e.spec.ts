@@ -63,7 +63,7 @@ async function countAcross(input: string, split: () => Promise<void>): Promise<n
 
 beforeAll(async () => {
   place = await Place.find();
-  ({ certsDir = '' } = await place.start(['--single', '--secure']));
+  ({ certsDir = '' } = await place.start(['--single', '--shards=16', '--secure']));
   const options = { endpoints: [place.endpoint], certsDir };
   const sdk = releasedSdk(place.folder);
   connectReleased = () => sdk.connect(options);
@@ -166,7 +166,7 @@ describe('splits in a secure cluster', () => {
     for (const backup of ['online', 'offline']) {
       const fresh = await Place.find();
       try {
-        await fresh.start(['--single']);
+        await fresh.start(['--single', '--shards=16']);
         expect(await fresh.synod(['backup', 'restore', at(backup)])).toMatchObject({ code: 0 });
         await using restored = await connect({ endpoints: [fresh.endpoint] });
         expect([await keysOf(restored), await restored.kv.get(MOVED)]).toEqual([KEYS, 'new']);

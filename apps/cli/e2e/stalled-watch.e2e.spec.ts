@@ -6,7 +6,7 @@ import { Place } from './test-cluster';
 
 it('a watch whose reader stalls fails instead of growing', async () => {
   const place = await Place.find();
-  await place.start(['--single']);
+  await place.start(['--single', '--shards=16']);
   const child = spawn(process.execPath, [builtProgram('cli'), 'watch', '', '--json', '--endpoints', place.endpoint]);
   try {
     const exited = once(child, 'exit');

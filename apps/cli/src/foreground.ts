@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { isatty } from 'node:tty';
 import { InvalidArgumentError } from 'commander';
-import type { Service } from '@synod/metadata';
+import { type InitialShards, initialShardsOf, type Service, SHARDS_WANTED } from '@synod/metadata';
 import {
   checkPortsAreFree,
   type ClusterPlan,
@@ -127,4 +127,14 @@ export function reportEvent(event: SupervisorEvent): void {
   }
   const { id, pid, cause, error } = event;
   process.stderr.write(`${id} (pid ${pid}) died: ${cause}${error === undefined ? '' : `: ${error}`}\n`);
+}
+
+export const SHARDS_HELP =
+  'shards of kv and queues in a new cluster: a power of two, or auto for one that splits by itself';
+
+/** Parses the value of `--shards`. */
+export function initialShards(text: string): InitialShards {
+  const shards = initialShardsOf(text);
+  if (shards === undefined) throw new InvalidArgumentError(`expected ${SHARDS_WANTED}`);
+  return shards;
 }

@@ -27,6 +27,8 @@ export interface TestClusterOptions {
   readonly program?: string;
   /** Whether the cluster requires TLS and users, as with `synod up --secure`. Defaults to false. */
   readonly secure?: boolean;
+  /** Shards of `kv` and queues, as with `synod up --shards`: a power of two, or `auto`. Defaults to one shard. */
+  readonly shards?: number | 'auto';
 }
 
 /** Range from which a cluster's base port is chosen. All ports are below the operating system's ephemeral port range. */
@@ -53,10 +55,10 @@ const STOP_MS = 5_000;
  */
 export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   warnOfIgnored(options, arguments.length);
-  const { program = installedProgram(), secure = false } = options;
+  const { program = installedProgram() } = options;
   for (let attempt = 1; ; attempt++) {
     const folder = await mkdtemp(path.join(tmpdir(), 'synod-test-'));
-    const running = new ClusterProcess(program, folder, secure);
+    const running = new ClusterProcess(program, folder, options);
     try {
       const location = await running.ready();
       const stop = (): Promise<void> => running.stop();
@@ -72,12 +74,12 @@ function warnOfIgnored(options: unknown, argumentCount: number): void {
   const ignored =
     typeof options === 'object'
       ? Object.entries(options ?? {})
-          .filter(([name, value]) => value !== undefined && name !== 'program' && name !== 'secure')
+          .filter(([name, value]) => value !== undefined && !['program', 'secure', 'shards'].includes(name))
           .map(([name]) => `the option "${name}"`)
       : ['an argument that is no object'];
   if (argumentCount > 1) ignored.push('further arguments');
   if (ignored.length > 0)
-    process.emitWarning(`synod: startCluster({ secure, program }) ignores ${ignored.join(' and ')}`);
+    process.emitWarning(`synod: startCluster({ secure, shards, program }) ignores ${ignored.join(' and ')}`);
 }
 
 /** Returns the `synod` program of the package. If an application has bundled this module, the program is not beside it. */
@@ -98,11 +100,12 @@ class ClusterProcess {
   constructor(
     program: string,
     private readonly folder: string,
-    secure: boolean,
+    { secure = false, shards }: TestClusterOptions,
   ) {
     const portBase = PORT_BASES.first + Math.floor(Math.random() * (PORT_BASES.end - PORT_BASES.first));
     const args = [program, 'up', '--single', '--data', folder, '--port-base', String(portBase)];
     if (secure) args.push('--secure');
+    if (shards !== undefined) args.push(`--shards=${shards}`);
     this.child = spawn(process.execPath, args, {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, SYNOD_PARENT_PID: String(process.pid) },

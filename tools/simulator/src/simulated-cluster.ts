@@ -32,6 +32,8 @@ export interface ClusterShape {
   readonly clients: number;
   /** Number of shards, a power of two. */
   readonly shards: number;
+  /** Whether a cluster of one shard begins with `--shards auto`. */
+  readonly autoSplits?: boolean;
   /** Limits for the log of each node. */
   readonly logLimits: LogLimits;
   readonly sessionRetentionMs: number;
@@ -246,7 +248,7 @@ export class SimulatedCluster {
     const { coordination } = node;
     const shape = {
       clusterId: node.cluster.clusterId,
-      shards: this.shape.shards,
+      shards: this.shape.autoSplits === true && this.shape.shards === 1 ? ('auto' as const) : this.shape.shards,
       // Without storage machines, the planner waits for ever.
       foundingStorageNodes: Math.max(1, this.shape.storage),
       initialStoreVersion: this.shape.initialStoreVersion,

@@ -160,7 +160,7 @@ export class DoomedCluster {
   /** Restores a backup into a new cluster, and returns all its keys. */
   async restored(backup: string): Promise<Map<string, string>> {
     const place = await Place.find();
-    const up = place.up(['--single']);
+    const up = place.up(['--single', '--shards=16']);
     let client: Synod | undefined;
     try {
       client = await connect({ endpoints: (await up.ready()).consensus });

@@ -40,11 +40,15 @@ const READY_MS = 100_000;
  * unexpectedly.
  */
 export async function operating(
-  { release = 'present', mode = 'plain' }: { release?: Release; mode?: 'plain' | 'secure' },
+  {
+    release = 'present',
+    mode = 'plain',
+    shards,
+  }: { release?: Release; mode?: 'plain' | 'secure' } & Pick<ClusterPlan, 'shards'>,
   operate: (cluster: OperatedCluster, load: SteadyLoad, client: Client) => Promise<void>,
 ): Promise<void> {
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-operated-'));
-  const plain = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
+  const plain = { ...planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE)))), shards };
   const plan = mode === 'secure' ? await securePlan(plain, folder) : plain;
   const cluster = new OperatedCluster(plan, folder);
   let client: Client | undefined;

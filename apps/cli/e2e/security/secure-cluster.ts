@@ -85,7 +85,9 @@ export class SecureCluster {
   ) {}
 
   static async start(place: Place): Promise<SecureCluster> {
-    const up = place.up(['--single', '--secure', '--job-folders', place.folder], { env: { ETCD_BCRYPT_COST: '4' } });
+    const up = place.up(['--single', '--shards=16', '--secure', '--job-folders', place.folder], {
+      env: { ETCD_BCRYPT_COST: '4' },
+    });
     const { certsDir = '' } = await up.ready();
     return new SecureCluster(place, up, new CertsFolder(certsDir));
   }

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { resolvePlace } from '@synod/files';
 import { startLocalConsole } from '@synod/console';
-import { type Service, SERVICES } from '@synod/metadata';
+import { DEFAULT_SHARDS, type InitialShards, type Service, SERVICES } from '@synod/metadata';
 import { type FolderLock, lockFolder, SynodError } from '@synod/runtime';
 import {
   addressesOf,
@@ -23,11 +23,13 @@ import {
   checkPorts,
   DEFAULT_FOLDER,
   type ForegroundCluster,
+  initialShards,
   portBase,
   PROGRAMS,
   reportEvent,
   runInForeground,
   serviceLock,
+  SHARDS_HELP,
   stopRequested,
 } from '../foreground';
 import { followPlan, PLAN_LOCK } from '../local-nodes';
@@ -44,6 +46,7 @@ interface UpOptions {
   readonly coordinators: number;
   readonly masters: number;
   readonly workers: number;
+  readonly shards?: InitialShards;
   readonly portBase?: number;
   readonly restart: boolean;
   readonly json?: boolean;
@@ -61,6 +64,7 @@ export function upCommand(): Command {
     .option('--coordinators <count>', 'transaction coordinators', count, DEFAULT_SHAPE['txn-coordinator'])
     .option('--masters <count>', 'MapReduce masters', count, DEFAULT_SHAPE['mapreduce-master'])
     .option('--workers <count>', 'MapReduce workers', count, DEFAULT_SHAPE['mapreduce-worker'])
+    .option('--shards <count>', `${SHARDS_HELP} (default: ${DEFAULT_SHARDS}; with --single 1)`, initialShards)
     .option('--port-base <port>', `first port instead of ${DEFAULT_PORT_BASE}; all other ports move along`, portBase)
     .addOption(
       new Option('--single', 'one node of each service, all in one process, for development and tests').conflicts([
@@ -198,6 +202,7 @@ function warnOfIgnoredFlags(folder: string, plan: ClusterPlan, asked: ClusterPla
   if (given('portBase') && addressesOf(plan, 'consensus')[0] !== addressesOf(asked, 'consensus')[0]) {
     ignored.push('--port-base');
   }
+  if (given('shards') && (plan.shards ?? DEFAULT_SHARDS) !== asked.shards) ignored.push('--shards');
   if (ignored.length === 0) return;
   process.stderr.write(
     `ignored: ${ignored.join(', ')}: ${path.join(folder, 'cluster.json')} keeps the settings of the first start; use another --data folder to change them\n`,
@@ -221,7 +226,9 @@ function freshPlan(options: UpOptions): ClusterPlan {
           'mapreduce-master': options.masters,
           'mapreduce-worker': options.workers,
         };
-  return planCluster(shape, fixedPorts(options.portBase ?? DEFAULT_PORT_BASE));
+  // The members inherit the environment, and a flag would override their variable.
+  const shards = options.shards ?? (options.single === true && !process.env['SYNOD_SHARDS'] ? 1 : undefined);
+  return { ...planCluster(shape, fixedPorts(options.portBase ?? DEFAULT_PORT_BASE)), shards };
 }
 
 function readyCluster(cluster: ForegroundCluster, plan: ClusterPlan, consoleUrl: string): ReadyCluster {

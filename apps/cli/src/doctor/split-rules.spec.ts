@@ -28,6 +28,7 @@ it.each<[RegExp, SpannedState]>([
   [/^1 of 3 hashed shards are larger than 512 MiB.*shards split 1"/, aStore({ bytes: 2 ** 30 }, 4)],
   [/^$/, aStore({ bytes: 2 ** 30 })],
   [/^1 of 3 hashed shards are larger than 4.* GiB/, aStore({ bytes: 2 ** 33 })],
+  [/^$/, { ...aStore({ bytes: 2 ** 40, load: 10_001 }, 4), settings: { ...healthy.settings, autoSplits: true } }],
   [/^1 of 3 hashed shards serve over 10000.*shards split 1"/, aStore({ load: 10_001 })],
   [/^4 storage nodes could lead.*shards split 1"/, aStore({}, 4)],
   [/^1 split cannot go on, because moves are paused/, { ...healthy, settings: { ...healthy.settings, paused: true } }],

@@ -8,10 +8,10 @@ import { type Finding, warning } from './facts';
 /** Number of shards that one finding names. */
 const NAMED_MAX = 32;
 
-/** Recommends splits of hashed shards. Ordered shards split by themselves. */
+/** Recommends splits of hashed shards. Ordered shards split by themselves, and with `--shards auto` all do. */
 export function dueSplits(store: SpannedState): Finding[] {
   const { settings } = store;
-  if (!storeSupports(settings.storeVersion, 'splits')) return [];
+  if (!storeSupports(settings.storeVersion, 'splits') || settings.autoSplits === true) return [];
   const { splitBytes, splitLoad } = splitLimitsOf(store);
   const hashed = outlineShards(store).filter(({ slots }) => slots !== undefined);
   const splitting = new Set(splitsOf(store).flatMap(({ parent, child }) => [parent, child]));

@@ -2,10 +2,10 @@ import { isIP } from 'node:net';
 import path from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { DEFAULT_PORT_BASE } from '@synod/launcher';
-import { type Service, SERVICES, ZONE_NAME, ZONE_WANTED } from '@synod/metadata';
+import { DEFAULT_SHARDS, type InitialShards, type Service, SERVICES, ZONE_NAME, ZONE_WANTED } from '@synod/metadata';
 import { bareHost } from '@synod/rpc';
 import { type FileEntry, readConfigFile, UsageError } from '@synod/service-kit';
-import { portBase } from '../foreground';
+import { initialShards, portBase, SHARDS_HELP } from '../foreground';
 import { machineOf, machinesOf } from '../security/node-hosts';
 import { parseDuration } from '../units';
 
@@ -22,6 +22,7 @@ export interface HostOptions {
   readonly insecureListen?: boolean;
   readonly services?: readonly Service[];
   readonly members?: number;
+  readonly shards?: InitialShards;
   readonly join?: boolean;
   readonly bind?: string;
   readonly portBase?: number;
@@ -46,6 +47,7 @@ export function withHostOptions(command: Command): Command {
       'number of machines, from the first, that run a consensus member (default: 3)',
       members,
     )
+    .option('--shards <count>', `${SHARDS_HELP} (default: ${DEFAULT_SHARDS})`, initialShards)
     .option('--join', 'the members have changed since the first start; see "synod member"')
     .option(
       '--backup <place>',

@@ -35,6 +35,13 @@ it('a fourth machine runs no member, and leaves the list of members as it was', 
   );
 });
 
+it('only the member gets the shards, and without them its own section decides', () => {
+  expect(commandLine(plan(`${FILE}shards: auto`), 0)).toContain('--shards auto');
+  expect(commandLine(plan(`${FILE}shards: auto`), 1)).not.toContain('--shards');
+  expect(commandLine(plan(`${FILE}consensus:\n  shards: 64`), 0)).not.toContain('--shards');
+  expect(() => plan(`${FILE}shards: 3`)).toThrow('expected a power of two');
+});
+
 it('a later member joins the running cluster', () => {
   expect(commandLine(plan(`${FILE}members: 4\njoin: true`, '--host', 'm4'), 0)).toMatch(
     /consensus-4=m4:2380 .*--initial-cluster-state existing/,

@@ -40,6 +40,7 @@ export function planHost(options: HostOptions, hostname: string): HostPlan {
   const services = options.services ?? SERVICES.filter((service) => service !== 'consensus' || number <= members);
   const plan: HostPlan = {
     folder: dataDir,
+    shards: options.shards,
     backup: backupOf(options),
     processes: services.map((service) => ({ service, id: `${service}-${number}`, ports: portsOf(service) })),
     ...(certsDir !== undefined && { security: { certsDir, jobFolders: [] } }),

@@ -1,12 +1,21 @@
 import { Command, Option } from 'commander';
-import { type Coordination, remainingMoves, type StoreState } from '@synod/metadata';
+import {
+  type Coordination,
+  outlineShards,
+  remainingMoves,
+  type SpannedState,
+  splitsForNodes,
+  splitsUnasked,
+  type StoreState,
+} from '@synod/metadata';
 import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
-import { sizeText } from '../units';
+import { countText, sizeText } from '../units';
 import { ADMIN, fetchStore, order, show, viewCommand, type ViewOptions } from './admin-api';
-import { followStore } from './follow';
+import { followStore, type Progress } from './follow';
 import { haltOf, MoveProgress, summarizeMoves } from './move-progress';
+import { splitsOf, splitText } from './splits/split-progress';
 
 export function movesCommand(): Command {
   const list = viewCommand('list', 'Show the unfinished moves, or follow them with --wait. This is the default.')
@@ -32,15 +41,27 @@ export function movesCommand(): Command {
 }
 
 /**
- * Shows the progress of the replica moves until `isDone` returns true. By default, waits for all moves. Returns the last state of the
- * store.
+ * Shows the progress of the replica moves until `isDone` returns true. By default, waits for all moves, and for the automatic splits
+ * of hashed shards, which cause further moves. Returns the last state of the store.
  */
 export function followMoves(
   coordination: Coordination,
-  isDone = (store: StoreState): boolean => remainingMoves(store).length === 0,
-): Promise<StoreState> {
+  isDone?: (store: StoreState) => boolean,
+): Promise<SpannedState> {
   const progress = new MoveProgress();
-  return followStore(coordination, (store, nowMs) => (isDone(store) ? undefined : progress.observe(store, nowMs)));
+  return followStore(coordination, (store, nowMs) => {
+    if (isDone !== undefined) return isDone(store) ? undefined : progress.observe(store, nowMs);
+    return remainingMoves(store).length > 0 ? progress.observe(store, nowMs) : automaticSplits(store);
+  });
+}
+
+function automaticSplits(store: SpannedState): Progress | undefined {
+  if (!splitsUnasked(store.settings) || store.settings.paused) return undefined;
+  const outlines = outlineShards(store);
+  const running = splitsOf(store).find(({ child }) => outlines[child]?.slots !== undefined);
+  if (running !== undefined) return { share: 0, text: splitText(running) };
+  const { length } = splitsForNodes(store, 1);
+  return length === 0 ? undefined : { share: 0, text: `${countText(length, 'shard')} will split for the new nodes` };
 }
 
 async function wait(options: EndpointOptions): Promise<void> {

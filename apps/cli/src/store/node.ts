@@ -2,13 +2,13 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { addressOf } from '@synod/launcher';
-import { type Coordination, readStoreState, type StoreState } from '@synod/metadata';
+import { type Coordination, readStoreState, splitsForNodes, type StoreState } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { DEFAULT_FOLDER } from '../foreground';
 import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
-import { countText, sizeText } from '../units';
+import { countText, durationText, sizeText } from '../units';
 import { ADMIN, fetchStore, order, show, viewCommand, type ViewOptions } from './admin-api';
 import { addLocalNode, dropLocalNode, localPlan } from '../local-nodes';
 import { followMoves } from './moves';
@@ -118,8 +118,14 @@ function remove(nodeId: string, options: LocalOptions): Promise<void> {
 }
 
 async function followFilling(coordination: Coordination, nodeId: string): Promise<void> {
-  const { replicas = 0, bytes = 0 } = summaryOf(await followMoves(coordination), nodeId) ?? {};
+  const store = await followMoves(coordination);
+  const { replicas = 0, bytes = 0 } = summaryOf(store, nodeId) ?? {};
   say(`${nodeId} holds ${countText(replicas, 'replica')} with ${sizeText(bytes)}`);
+  if (splitsForNodes(store).length === 0) return;
+  const grace = durationText(store.settings.graceMs);
+  say(
+    `unless you drain another node, the shards split for this one after ${grace}; see --grace of "${SYNOD} settings"`,
+  );
 }
 
 /** Shows progress until no shard has a replica on the node. */

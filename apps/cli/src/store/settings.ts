@@ -22,8 +22,8 @@ const MEANINGS = {
   retention: 'time for which overwritten values stay readable',
   moveRate: 'bytes per second that one node receives for its new replicas',
   leaderZone: 'zone whose nodes lead while they run',
-  splitSize: 'size above which a shard of collections splits',
-  splitLoad: 'operations a second above which a shard of collections splits',
+  splitSize: 'size above which a shard is due to split',
+  splitLoad: 'operations a second above which a shard is due to split',
 };
 
 export function settingsCommand(): Command {

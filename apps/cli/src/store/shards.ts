@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { ClusterStatus } from '@synod/client';
 import { SLOT_COUNT } from '@synod/consistent-hashing';
-import { bySpan, outlineShards, Roster, type ShardMember, underReplicated } from '@synod/metadata';
+import { bySpan, outlineShards, Roster, type ShardMember, splitsUnasked, underReplicated } from '@synod/metadata';
 import { boundAt, type Definition, spanText } from '@synod/records';
 import { definitionsAt } from '@synod/routing';
 import { systemClock } from '@synod/runtime';
@@ -30,7 +30,7 @@ export function shardsCommand(): Command {
 }
 
 export function shardsText(status: ClusterStatus, definitions?: Definitions): string {
-  const { hash, balance, splits } = ringOf(status);
+  const { hash, autoSplits, balance, splits } = ringOf(status);
   const roster = new Roster(status.store);
   const outlines = outlineShards(status.store).sort(bySpan);
   const rows = outlines.map(({ shard, span, splitsFrom, report }) => [
@@ -48,7 +48,7 @@ export function shardsText(status: ClusterStatus, definitions?: Definitions): st
     part.length === 0 ? [] : [table([['shard', heading, 'replicas', 'leader', 'size', 'load'], ...part])];
   const spread = balance.map(({ node, replicas, leaders }) => [node, String(replicas), String(leaders)]);
   return [
-    `${SLOT_COUNT} slots by ${hash}, ${division}\n`,
+    `${SLOT_COUNT} slots by ${hash}, ${division}${autoSplits ? '; shards split by themselves (--shards auto)' : ''}\n`,
     ...tableOf('slots', rows.slice(0, hashedCount)),
     ...tableOf('span', rows.slice(hashedCount)),
     table([['node', 'replicas', 'leads'], ...spread]),
@@ -67,6 +67,7 @@ function ringOf({ cluster, shards, store }: ClusterStatus, definitions?: Definit
   return {
     hash: cluster.hash,
     slots: SLOT_COUNT,
+    autoSplits: splitsUnasked(store.settings),
     shards: outlineShards(store).map(({ shard, span, slots, splitsFrom, report }) => ({
       shard,
       // An ordered shard owns no slot, and neither does the child of an unfinished split.

@@ -469,7 +469,9 @@ describe('an error about a malformed value names the flag or variable that the v
       '--experimental-corrupt-check-time "5x": a duration such as 5m is wanted',
     ],
     [['--log-level', 'loud'], '--log-level "loud": one of debug, info, warn, error'],
-    [['--shards', '3'], '--shards 3: must be a power of two'],
+    [['--shards', '3'], '--shards 3: must be a power of two up to 2048, or auto'],
+    [['--shards', '4096'], '--shards 4096: must be a power of two up to 2048, or auto'],
+    [['--shards', 'many'], '--shards many: must be a power of two up to 2048, or auto'],
     [['--prxy', 'on'], 'unknown argument --prxy; see --help'],
   ])('%j', (argv, message) => {
     expect(errorOf(argv)).toContain(message);

@@ -1,5 +1,5 @@
-import { isShardCount } from '@synod/consistent-hashing';
 import { DEFAULT_LOG_LIMITS, DEFAULT_TIMES, type LogLimits, type ReplicationTimes } from '@synod/groups';
+import { initialShardsOf, SHARDS_WANTED } from '@synod/metadata';
 import {
   type ConfigSources,
   flagsOf,
@@ -43,7 +43,8 @@ export function readConfig(given: ConfigSources) {
     ...withoutEffect(read),
   ];
   if (values.oracleLease && !values.leaseReads) throw new UsageError('--oracle-lease needs --lease-reads');
-  if (!isShardCount(values.shards)) throw new UsageError(`--shards ${values.shards}: must be a power of two`);
+  const shards = initialShardsOf(String(values.shards));
+  if (shards === undefined) throw new UsageError(`--shards ${values.shards}: must be ${SHARDS_WANTED}`);
   const dataDir = values.dataDir ?? `${values.nodeId}.etcd`;
   const addresses = addressesOf(read, dataDir, warnings);
   const { initialMembers } = addresses;
@@ -105,7 +106,7 @@ export function readConfig(given: ConfigSources) {
     clientCertAuth: values.clientCertAuth || values.certsDir !== undefined,
     /** Certificate folder of a secure cluster; undefined if the cluster is not secure. */
     certsDir: values.certsDir,
-    shards: values.shards,
+    shards,
     foundingStorageNodes: values.foundingStorageNodes,
     /** Warnings about the settings. The caller must log them. */
     warnings,

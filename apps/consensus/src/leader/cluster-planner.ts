@@ -1,5 +1,5 @@
 import { SLOT_HASH } from '@synod/consistent-hashing';
-import { type Coordination, Planner, PLANNER_DEFAULTS, type ShardPlacement } from '@synod/metadata';
+import { type Coordination, type InitialShards, Planner, PLANNER_DEFAULTS, type ShardPlacement } from '@synod/metadata';
 import type { Clock, Log, LogFields, Probes, Random, Timers } from '@synod/runtime';
 import type { AuditLog } from '../auth/security';
 import type { BackgroundTask } from '../background-task';
@@ -16,8 +16,7 @@ export interface PlannerPorts {
 
 export interface ClusterShape {
   readonly clusterId: string;
-  /** Number of shards of the store; a power of two. */
-  readonly shards: number;
+  readonly shards: InitialShards;
   /** Number of storage nodes that must be registered before the planner assigns the shards. */
   readonly foundingStorageNodes: number;
   /** Highest store version in which a new cluster may begin. By default, the newest version that all storage nodes support. */
@@ -35,12 +34,20 @@ export class ClusterPlanner implements BackgroundTask {
 
   lead(): void {
     this.resign();
-    const { clusterId, shards: shardCount, foundingStorageNodes: bootstrapNodes, initialStoreVersion } = this.shape;
-    const cluster = { clusterId, shardCount, hash: SLOT_HASH, initialStoreVersion };
+    const { clusterId, shards, foundingStorageNodes: bootstrapNodes, initialStoreVersion } = this.shape;
+    const autoSplits = shards === 'auto';
+    const cluster = { clusterId, shardCount: autoSplits ? 1 : shards, hash: SLOT_HASH, initialStoreVersion };
     const placed = ({ shard, members }: ShardPlacement): void =>
       this.ports.audit?.recordOwn('ShardPlace', { shard, nodes: members.map(({ nodeId }) => nodeId).join() });
     const ordered = (move: LogFields): void => this.ports.audit?.recordOwn('ShardMove', move);
-    this.planner = new Planner(this.ports, { ...PLANNER_DEFAULTS, cluster, bootstrapNodes, placed, ordered });
+    this.planner = new Planner(this.ports, {
+      ...PLANNER_DEFAULTS,
+      cluster,
+      autoSplits,
+      bootstrapNodes,
+      placed,
+      ordered,
+    });
     this.planner.start();
   }
 

@@ -1,9 +1,17 @@
-import { isDefinitionKey, isOrderedKey, type StorageRequest, writesOf } from '@synod/messages';
+import { SLOT_COUNT } from '@synod/consistent-hashing';
+import {
+  isDefinitionKey,
+  isOrderedKey,
+  isWithinOneTag,
+  placeOfKey,
+  placeOfSlot,
+  type StorageRequest,
+  writesOf,
+} from '@synod/messages';
 import type { Clock } from '@synod/runtime';
 import type { Key } from '@synod/two-phase-commit';
-import { keyText } from '../state/rows/key-text';
 
-/** Lowest and highest key of one operation. */
+/** Lowest and highest place of the keys of one operation. */
 export interface Extent {
   readonly first: Key;
   readonly last: Key;
@@ -16,7 +24,7 @@ const SAMPLES_PER_PERIOD = 32;
 
 /** Measures the operations that reach a replica, and samples their keys. It needs no timer: each reading ends a period that is over. */
 export class ShardLoad {
-  /** Operations on collections, spread evenly over the periods that `steadyRate` covers. */
+  /** Operations, spread evenly over the periods that `steadyRate` covers. */
   readonly samples: Extent[] = [];
   /** Operations a second in the latest periods, oldest first. */
   private rates: number[] = [];
@@ -49,7 +57,7 @@ export class ShardLoad {
   record(request: StorageRequest): void {
     const count = operationsIn(request);
     this.count += count;
-    for (; this.untilSample < count; this.untilSample += this.stride) this.sample(keysOf(request, this.untilSample));
+    for (; this.untilSample < count; this.untilSample += this.stride) this.sample(placesOf(request, this.untilSample));
     this.untilSample -= count;
   }
 
@@ -58,12 +66,8 @@ export class ShardLoad {
     this.refused += operationsIn(request);
   }
 
-  private sample(keys: readonly Buffer[]): void {
-    // Each part of a collection gets a copy of its definition.
-    const sorted = keys
-      .filter((key) => isOrderedKey(key) && !isDefinitionKey(key))
-      .map(keyText)
-      .sort();
+  private sample(places: readonly string[]): void {
+    const sorted = places.toSorted();
     const [first, last] = [sorted[0], sorted.at(-1)];
     if (first === undefined || last === undefined) return;
     if (this.samples.push({ first, last }) > STEADY_PERIODS * SAMPLES_PER_PERIOD) this.samples.shift();
@@ -84,6 +88,17 @@ function operationsIn(request: StorageRequest): number {
   if (request.kind === 'get' || request.kind === 'get-recent') return request.keys.length;
   if (request.kind === 'increment') return request.increments.length;
   return request.kind === 'mutate' ? request.mutations.length : 1;
+}
+
+/** Returns the places that one operation of a request needs. */
+function placesOf(request: StorageRequest, index: number): string[] {
+  // A list of hashed keys reads both sides of every cut.
+  if (request.kind === 'list' && !isOrderedKey(request.start) && !isWithinOneTag(request))
+    return [placeOfSlot(0), placeOfSlot(SLOT_COUNT - 1)];
+  // Each part of a collection gets a copy of its definition.
+  return keysOf(request, index)
+    .filter((key) => !isDefinitionKey(key))
+    .map(placeOfKey);
 }
 
 /** Returns the keys of one operation of a request. */

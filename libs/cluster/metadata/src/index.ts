@@ -37,6 +37,7 @@ export {
 } from './metadata';
 export { createJobToken, isJobToken, jobTokenKey } from './job-token';
 export { jobKeys, leaderCodec, type LeaderRecord } from './job-keys';
+export { DEFAULT_SHARDS, type InitialShards, initialShardsOf, SHARDS_WANTED } from './initial-shards';
 export { ZONE_NAME, ZONE_WANTED, zoneSetting } from './zone';
 export { RangeMirror } from './range-mirror';
 export { NodeDirectory, Registration } from './registry';
@@ -84,6 +85,7 @@ export { bySpan, outlineShards, type ShardOutline, type SpannedState } from './s
 export { Roster, votersOf } from './store/roster';
 export { disputedShards, uncomparedShards } from './store/comparisons';
 export { underReplicated } from './store/under-replication';
+export { splitsForNodes, splitsUnasked } from './store/growth';
 export { orderSplit, publishSplit } from './store/split-orders';
 export { presentSpans, spanCodec, spanKey, spansAfter, spansPrefix, type SpanPlacement } from './store/spans';
 export {

@@ -23,6 +23,8 @@ import { DEFAULT_SETTINGS, settingsCodec, settingsKey, STORE_VERSION } from './s
 export interface PlannerOptions extends RebalancerEvents {
   /** Settings for a new cluster. Ignored if the cluster exists already. A storage node of an earlier release lowers `initialStoreVersion`. */
   readonly cluster: ClusterRecord;
+  /** Whether the hashed shards of a new cluster split by themselves. Ignored if the cluster exists already. */
+  readonly autoSplits?: boolean;
   /** Number of storage nodes to wait for before the shards are created. */
   readonly bootstrapNodes: number;
   /** Desired number of replicas per shard. If there are fewer storage nodes than this number, each shard starts with a single replica. */
@@ -179,7 +181,7 @@ export class Planner {
     entries: readonly CoordinationEntry[],
     nodes: readonly NodeRegistration[],
   ): Promise<PlannerStatus> {
-    const { cluster, replicas: wanted } = this.options;
+    const { cluster, replicas: wanted, autoSplits } = this.options;
     const replicas = nodes.length >= wanted ? wanted : 1;
     if (replicas < wanted) {
       this.ports.log.warn(
@@ -196,7 +198,7 @@ export class Planner {
       cluster.initialStoreVersion ?? STORE_VERSION,
       ...nodes.map((node) => node.storeVersion ?? 1),
     );
-    const settings = { ...DEFAULT_SETTINGS, replicas: wanted, storeVersion };
+    const settings = { ...DEFAULT_SETTINGS, replicas: wanted, storeVersion, ...(autoSplits && { autoSplits }) };
     const puts: Operation[] = [
       { kind: 'put', key: settingsKey(), value: settingsCodec.encode(settings) },
       { kind: 'put', key: clusterKey(), value: clusterCodec.encode({ ...cluster, initialStoreVersion: storeVersion }) },

@@ -25,6 +25,8 @@ export interface StoreSettings {
   readonly splitLoad?: number | undefined;
   /** Whether an upgrade has left a store version whose engine could damage rows. Each shard then compares its replicas once. */
   readonly comparesAfterUpgrade?: boolean | undefined;
+  /** Whether hashed shards split by themselves, which shuts out SDKs before 0.3.0. Only the bootstrap sets it, for `--shards auto`. */
+  readonly autoSplits?: boolean | undefined;
 }
 
 /** Default settings for a cluster that has no settings record because it was created with store version 1. */
@@ -195,6 +197,7 @@ export const settingsCodec: MetadataCodec<StoreSettings> = codec(
     splitBytes: positive.optional(),
     splitLoad: positive.optional(),
     comparesAfterUpgrade: z.boolean().optional(),
+    autoSplits: z.boolean().optional(),
   }),
 );
 

@@ -17,6 +17,7 @@ const clusterFile = z.object({
       ports: z.object({ client: portSchema, peer: portSchema.optional(), http: portSchema }),
     }),
   ),
+  shards: z.union([z.int().min(1), z.literal('auto')]).optional(),
   security: z.object({ jobFolders: z.array(z.string()) }).optional(),
 });
 
@@ -57,11 +58,12 @@ export async function savePlan(folder: string, plan: ClusterPlan): Promise<void>
 }
 
 /** Writes a plan to a temporary file, and returns the path. Omits the path of the certificates, so that the cluster's folder can be moved. */
-async function writeDraft(file: string, { processes, security }: ClusterPlan): Promise<string> {
+async function writeDraft(file: string, { processes, shards, security }: ClusterPlan): Promise<string> {
   const draft = `${file}.${process.pid}`;
   const content = {
     format: FORMATS.clusterFolder,
     processes,
+    shards,
     security: security && { jobFolders: security.jobFolders },
   };
   await writeFile(draft, `${JSON.stringify(content, null, 2)}\n`, { flush: true });
@@ -90,8 +92,9 @@ export async function loadPlan(folder: string): Promise<ClusterPlan | undefined>
       `${file} is not a cluster file of format ${FORMATS.clusterFolder} (${issue?.path.join('.') ?? ''}: ${issue?.message ?? ''}); use another --data folder or the release that wrote it`,
     );
   }
-  const { processes, security } = parsed.data;
+  const { processes, shards, security } = parsed.data;
   return {
+    ...(shards !== undefined && { shards }),
     ...(security && { security: { ...security, certsDir: certsDirOf(folder) } }),
     processes: processes.map(({ service, id, ports: { client, peer, http } }) => ({
       service,

@@ -1,4 +1,4 @@
-import { type Service, SERVICES } from '@synod/metadata';
+import { type InitialShards, type Service, SERVICES } from '@synod/metadata';
 import { formatAddress, localAddress } from '@synod/rpc';
 
 /** Number of processes of each service in a cluster. */
@@ -53,6 +53,8 @@ export interface HostPlace {
 /** Plan of the processes on one machine: a whole cluster, or the machine's part of a cluster. */
 export interface ClusterPlan {
   readonly processes: readonly ProcessPlan[];
+  /** Shards with which the cluster begins. If absent, the consensus members use their own setting. */
+  readonly shards?: InitialShards | undefined;
   /** Place of the machine. Absent if the whole cluster runs on this machine's loopback interface. */
   readonly host?: HostPlace;
   /**
@@ -185,6 +187,7 @@ export function flagsOf(plan: ClusterPlan, process: ProcessPlan, dataFolder: str
     const storageNodes =
       host?.storageNodes ?? plan.processes.filter(({ service }) => service === 'storage-shard').length;
     flags.push(['--founding-storage-nodes', String(storageNodes)]);
+    if (plan.shards !== undefined) flags.push(['--shards', String(plan.shards)]);
   } else {
     flags.push(['--consensus', members.map((each) => at(each.host, each.ports.client)).join(',')]);
   }

@@ -5,7 +5,7 @@ import { STORE_VERSION } from '@synod/runtime';
 import { World } from '@synod/simulation';
 import { drawLogLimits } from '../log-limits';
 import { simulatedChannels } from '../simulated-calls';
-import { SimulatedCluster } from '../simulated-cluster';
+import { type ClusterShape, SimulatedCluster } from '../simulated-cluster';
 
 /** Process of a test. */
 export interface TestProcess {
@@ -26,18 +26,19 @@ const LIMIT_US = 600_000_000;
 /** Returns a test that runs on a small simulated cluster without faults. */
 export function onCluster(
   test: (process: TestProcess) => Promise<void>,
-  { initialStoreVersion = STORE_VERSION, storage = 1 } = {},
+  { initialStoreVersion = STORE_VERSION, ...own }: Partial<ClusterShape> = {},
 ): () => Promise<void> {
   return async () => {
     const world = new World({ seed: 1 });
     const shape = {
       consensus: 1,
-      storage,
+      storage: 1,
       coordinators: 1,
       clients: 0,
       shards: 2,
       undisturbed: true,
       initialStoreVersion,
+      ...own,
     };
     const cluster = new SimulatedCluster(world, { ...shape, logLimits: drawLogLimits(1), sessionRetentionMs: 600_000 });
     let ended: Promise<void> | undefined;

@@ -10,6 +10,15 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     replace: 'false',
   },
   {
+    name: 'hashed-shard-splits-unasked',
+    area: 'splits',
+    breaks: 'A hashed shard splits by itself only with --shards auto.',
+    file: 'libs/cluster/metadata/src/store/growth.ts',
+    find: 'autoSplits === true && ',
+    replace: '',
+    test: { file: 'tools/simulator/src/splits/auto.sim.spec.ts', title: 'more nodes cause no split without auto' },
+  },
+  {
     name: 'owner-takes-rows',
     area: 'splits',
     breaks: 'A child takes no rows from its parent after the handover.',

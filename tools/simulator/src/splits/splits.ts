@@ -1,6 +1,13 @@
 import { stateRange } from '@synod/groups';
 import { isOrderedKey, placeOfKey } from '@synod/messages';
-import { type Coordination, orderSplit, readStoreState, type SettingsChange, StoreAdmin } from '@synod/metadata';
+import {
+  type Coordination,
+  orderSplit,
+  readStoreState,
+  type SettingsChange,
+  splitsForNodes,
+  StoreAdmin,
+} from '@synod/metadata';
 import type { Timers } from '@synod/runtime';
 import { Draws, type SimNode } from '@synod/simulation';
 import { ROWS } from '../../../../apps/storage-shard/src/state/rows/shard-rows';
@@ -31,6 +38,8 @@ export interface SplitPlan {
   readonly repeatsRows?: boolean;
   /** Settings by which shards also split without an order. */
   readonly settings?: SettingsChange;
+  /** Whether the cluster begins with `--shards auto`, and gets no orders to split. */
+  readonly auto?: boolean;
 }
 
 interface Host {
@@ -59,6 +68,7 @@ export class Splits implements Workload<Host> {
     private readonly plan: SplitPlan,
   ) {
     const { world, prepareStorage } = cluster;
+    if (plan.auto === true) cluster.shape = { ...cluster.shape, shards: 1, autoSplits: true };
     this.draws = new Draws(world.seed, 'plan', 'splits');
     this.operator = world.addNode('splitter', (ports) => cluster.coordination(ports, 'service'), { role: 'client' });
     this.operator.start();
@@ -89,7 +99,7 @@ export class Splits implements Workload<Host> {
 
   async step(host: Host): Promise<void> {
     const { draws } = this;
-    await this.order();
+    if (this.plan.auto !== true) await this.order();
     const step = this.plan.crashes && draws.chance(1, 3) ? draws.pick(SPLIT_STEPS) : 'none';
     const leader = await new Promise<string | undefined>((resolve) => {
       this.trap = { step, spring: resolve };
@@ -114,6 +124,7 @@ export class Splits implements Workload<Host> {
       const state = await readStoreState(this.coordination).catch((error: unknown) => void endOfFailure(error));
       const pending = state?.descriptors.filter((each) => each.pending).map(({ shard }) => `shard ${shard} is pending`);
       const flaws = [...(pending ?? ['the metadata is unreadable']), ...this.leftovers()];
+      for (const { shard } of state ? splitsForNodes(state, 1) : []) flaws.push(`shard ${shard} is due to split`);
       if (flaws.length === 0) return;
       if (world.now > giveUpUs) throw new Broken('liveness', 'splits-end', flaws.join('; '));
     }

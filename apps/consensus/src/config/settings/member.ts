@@ -1,4 +1,4 @@
-import { PLANNER_DEFAULTS, zoneSetting } from '@synod/metadata';
+import { DEFAULT_SHARDS, PLANNER_DEFAULTS, SHARDS_WANTED, zoneSetting } from '@synod/metadata';
 import { parseEndpoint } from '@synod/rpc';
 import { countSetting, dataDirSetting, fileSetting, NODE_ID, nodeIdSetting, switchSetting } from '@synod/service-kit';
 import * as z from 'zod';
@@ -96,12 +96,10 @@ export const MEMBER_SETTINGS = {
     default: 100_000,
   }),
 
-  shards: countSetting('number of shards, a power of two; fixed when the cluster is created', {
-    min: 1,
-    // A single transaction assigns all shards to nodes, so their number is limited.
-    max: 2_048,
-    default: 16,
-  }),
+  shards: z
+    .union([z.number(), z.string()], { error: `${SHARDS_WANTED} is wanted` })
+    .default(DEFAULT_SHARDS)
+    .describe('shards of a new cluster: a power of two, or auto for one that splits by itself'),
   foundingStorageNodes: countSetting('number of storage nodes to wait for before placing the shards', {
     min: 1,
     max: 1_000,

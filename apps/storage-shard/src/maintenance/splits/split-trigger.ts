@@ -1,18 +1,20 @@
-import { slotsOf, type Span } from '@synod/messages';
-import { orderSplit } from '@synod/metadata';
+import { placeOfKey, slotsOf, type Span } from '@synod/messages';
+import { orderSplit, splitsUnasked } from '@synod/metadata';
 import type { Key } from '@synod/two-phase-commit';
 import type { ShardHost } from '../../leader/shard-host';
+import { keyBytes } from '../../state/rows/key-text';
 import type { BackgroundTask } from '../background-task';
 import type { TaskNode } from '../replicas/shard-replicas';
 import type { ShardSizes } from '../replicas/shard-sizes';
 import { cutByLoad, cutBySize } from './cuts';
+import { canSpreadLoad, hashedCutBySize } from './hashed-cuts';
 import { type LedShard, LedShards, writtenBytesOf } from './led-shard';
 import { stretchesOf } from './stretches';
 
 /** Share of the split size that must be written between two counts of a shard. */
 const RECOUNT_SHARE = 1 / 8;
 
-/** Task that orders the splits of the ordered shards that this node leads, when they are too large or too busy. */
+/** Task that orders the splits of the shards that this node leads, when they are too large or too busy. Hashed ones need `--shards auto`. */
 export class SplitTrigger implements BackgroundTask {
   private readonly runs: LedShards;
   /** Latest count of each shard that needed no split, with the bytes that its replica had written by then. */
@@ -28,17 +30,19 @@ export class SplitTrigger implements BackgroundTask {
   tick(): void {
     const { routing, replicas } = this.node;
     const { map, store } = routing;
-    if (!map.hasOrderedSpan || store.settings.paused) return;
+    const splitsHashed = splitsUnasked(store.settings);
+    if (!(map.hasOrderedSpan || splitsHashed) || store.settings.paused) return;
     const { splitBytes, splitLoad } = store.splitLimits;
     for (const { shard, host } of replicas.activeLeaders()) {
       const span = map.spanOf(shard);
       if (this.runs.running.size > 0) return;
-      if (!host.serves || span === undefined || slotsOf(span) !== undefined) continue;
+      if (!host.serves || span === undefined || (slotsOf(span) !== undefined && !splitsHashed)) continue;
       if (map.pendingChildOf(shard) !== undefined || host.stateMachine.ownership.split !== undefined) continue;
       if (routing.fullNodeOf(shard) !== undefined) continue;
-      const cut = host.load.steadyRate > splitLoad ? cutByLoad(samplesIn(host, span), span.end) : undefined;
+      const cut = host.load.steadyRate > splitLoad ? this.cutOfBusy(host, span) : undefined;
       if (cut !== undefined) void this.runs.run(host, () => this.order(host, cut, 'load'));
-      else if (this.mayExceed(host, splitBytes)) void this.runs.run(host, (led) => this.splitIfLarge(led, splitBytes));
+      else if (this.mayExceed(host, splitBytes))
+        void this.runs.run(host, (led) => this.splitIfLarge(led, span, splitBytes));
     }
   }
 
@@ -55,6 +59,15 @@ export class SplitTrigger implements BackgroundTask {
     this.runs.isStopped = true;
   }
 
+  private cutOfBusy(host: ShardHost, span: Span): Key | undefined {
+    if (slotsOf(span) === undefined) return cutByLoad(samplesIn(host, span), span.end);
+    const { samples, steadyRate } = host.load;
+    const state = this.node.routing.storeState();
+    if (state === undefined || !canSpreadLoad(state, host.parts.shard, steadyRate)) return undefined;
+    // A list reaches beyond the span. Any other such sample is from before the last split.
+    return samples.every(({ first }) => first < span.end) ? cutByLoad(samples, span.end) : undefined;
+  }
+
   /** The size of a shard's files includes old versions and purged rows, so it only tells when a count is worth its cost. */
   private mayExceed(host: ShardHost, splitBytes: number): boolean {
     if ((this.sizes.of(host.parts.shard) ?? 0) <= splitBytes) return false;
@@ -63,13 +76,14 @@ export class SplitTrigger implements BackgroundTask {
     return writtenBytesOf(host) - count.writtenBytes > Math.max(splitBytes - count.bytes, RECOUNT_SHARE * splitBytes);
   }
 
-  private async splitIfLarge(led: LedShard, splitBytes: number): Promise<void> {
+  private async splitIfLarge(led: LedShard, span: Span, splitBytes: number): Promise<void> {
     const { host } = led;
     const writtenBytes = writtenBytesOf(host);
     const stretches = await stretchesOf(led, splitBytes, this.sizes.of(host.parts.shard) ?? 0);
-    const cut = cutBySize(stretches, splitBytes);
+    const slots = slotsOf(span);
+    const cut = slots === undefined ? cutBySize(stretches, splitBytes) : hashedCutBySize(stretches, slots, splitBytes);
     if (cut !== undefined) await this.order(host, cut, 'size');
-    const kept = stretches.filter(({ start }) => cut === undefined || start < cut);
+    const kept = stretches.filter(({ start }) => cut === undefined || placeOfKey(keyBytes(start)) < cut);
     const bytes = kept.reduce((sum, stretch) => sum + stretch.bytes, 0);
     if (cut !== undefined && bytes > splitBytes) this.counts.delete(host);
     else this.counts.set(host, { bytes, writtenBytes, splitBytes });

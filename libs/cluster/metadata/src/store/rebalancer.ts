@@ -3,6 +3,7 @@ import {
   type Clock,
   type Log,
   type LogFields,
+  type Probes,
   type Random,
   SynodError,
   type Timers,
@@ -12,6 +13,7 @@ import type { PlacementView } from '../placement';
 import type { Compare, Coordination } from '../port';
 import type { NodeDirectory } from '../registry';
 import { Absences } from './absences';
+import { Growth } from './growth';
 import { Hotspots } from './hotspots';
 import { planTargets } from './plan-targets';
 import {
@@ -24,6 +26,9 @@ import {
   targetCodec,
   targetKey,
 } from '../store-records';
+import type { SpannedState } from './shard-outlines';
+import { spansAfter } from './spans';
+import { orderSplit } from './split-orders';
 import { type ShardState, type StoreState, storeStateOf } from './store-state';
 import { StoreView } from './store-view';
 
@@ -51,13 +56,14 @@ interface Write {
 }
 
 /**
- * Runs `planTargets` after every metadata change, and writes the shard targets that have changed. Sends no requests if nothing needs to
- * change.
+ * Runs `planTargets` after every metadata change, and writes the shard targets that have changed. Also orders the splits that new nodes
+ * make due. Sends no requests if nothing needs to change.
  */
 export class Rebalancer {
   private readonly store: StoreView;
   private readonly absences = new Absences();
   private readonly hotspots = new Hotspots();
+  private readonly growth = new Growth();
   private readonly cancels: Cancel[];
   private placements: readonly ShardPlacement[] | undefined;
   /** Number of shards in the latest plan. */
@@ -75,6 +81,7 @@ export class Rebalancer {
       readonly timers: Timers;
       readonly random: Random;
       readonly log: Log;
+      readonly probes: Probes;
     },
     private readonly bootstrap: PlacementView,
     private readonly directory: NodeDirectory,
@@ -113,10 +120,12 @@ export class Rebalancer {
       this.placements ??= this.bootstrap.bootstrapped()?.placements;
       if (this.placements === undefined || !this.store.ready) return;
       const state = storeStateOf(this.store, this.placements, this.directory.nodes());
+      const descriptors = spansAfter(this.placements.length, this.store);
       this.shardCount = state.shards.length;
       const { nodes, nextInUs } = this.absences.observe(state, this.ports.clock.monotonicUs());
       this.planWithin(nextInUs);
       await this.write([...this.changedNodes(nodes), ...this.changedTargets({ ...state, nodes })]);
+      await this.splitForNodes({ ...state, nodes, descriptors });
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       this.ports.log.debug('the planner could not store its plan; trying again', { error: error.message });
@@ -124,6 +133,18 @@ export class Rebalancer {
     } finally {
       this.writing = false;
     }
+  }
+
+  /** Orders at most one split. The order changes the metadata, so the next plan follows. */
+  private async splitForNodes(state: SpannedState): Promise<void> {
+    const { coordination, clock, log, probes } = this.ports;
+    const { splits, nextInUs } = this.growth.observe(state, clock.monotonicUs());
+    this.planWithin(nextInUs);
+    const [due] = splits;
+    if (due === undefined || this.stopped) return;
+    const child = await orderSplit(coordination, due.shard, due.cut);
+    log.info('a shard is due to split', { shard: due.shard, child: child.shard, cause: 'nodes' });
+    probes.sometimes('split-for-nodes');
   }
 
   private changedNodes(nodes: readonly StoreNode[]): Write[] {

@@ -15,7 +15,7 @@ import { Roster, votersOf } from './roster';
 import { orderSplit } from './split-orders';
 import { readStoreState, type StoreSnapshot, type StoreState, wantedReplicas } from './store-state';
 
-export type SettingsChange = Partial<Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade'>>;
+export type SettingsChange = Partial<Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade' | 'autoSplits'>>;
 
 interface Change {
   readonly settings?: Partial<StoreSettings>;
