@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Contender, inTurns, type Sample, table, whole } from '../measure';
 import { Comparison, type Side } from '../store/comparison';
 import { startPostgres, startRedis } from '../store/peers';
-import { startSynod } from '../store/synod-cluster';
+import { startBothSettings } from '../store/synod-cluster';
 import type { System } from '../store/system';
 import { type BenchQueue, bossQueue, bullQueue, DATA, synodQueue } from './contenders';
 import { fillQueue, FLEET_ROW, fleetTable, LENGTH_ROW, lengthTable } from './growth';
@@ -28,24 +28,26 @@ export async function queueArea(say: (text: string) => void, only: RegExp, waiti
   const [redis, postgres] = [await startRedis(), await startPostgres()];
   if (redis === undefined) say('without BullMQ: needs redis-server');
   if (postgres === undefined) say('without pg-boss: needs postgres (Debian: postgresql)');
-  const cluster = await startSynod(say);
-  const { synod } = cluster;
+  const clusters = await startBothSettings(say);
   const opened: BenchQueue[] = [];
   const side = (name: string, system: Side['system'], queue: BenchQueue, leadMax = LEAD_MAX): Side => {
     opened.push(queue);
     const flow = new Flow(queue, leadMax);
     return { name, system, load: (inflight, seconds) => flow.run(inflight, seconds) };
   };
+  const onBoth = (queue: string): Side[] =>
+    clusters.map((each) => side(each.name, each, synodQueue(each.synod, queue)));
   try {
-    await new Flow(synodQueue(synod, 'warm-up'), LEAD_MAX).run(AT_A_TIME, WARM_UP_SECONDS);
+    for (const { synod } of clusters)
+      await new Flow(synodQueue(synod, 'warm-up'), LEAD_MAX).run(AT_A_TIME, WARM_UP_SECONDS);
     await comparison.run('32 at a time, against BullMQ', AT_A_TIME, [
       redis && side('BullMQ', redis, bullQueue(redis.port, 'flow')),
-      side('synod', cluster, synodQueue(synod, 'against BullMQ')),
+      ...onBoth('against BullMQ'),
     ]);
     await comparison.run('32 at a time, against pg-boss', AT_A_TIME, [
       postgres && side('pg-boss, 1,000 a poll', postgres, await bossQueue(postgres.port, 'large', BOSS_BATCH)),
       postgres && side('pg-boss, 32 a poll', postgres, await bossQueue(postgres.port, 'small')),
-      side('synod', cluster, synodQueue(synod, 'against pg-boss')),
+      ...onBoth('against pg-boss'),
     ]);
     if (only.test(PROCESSES_ROW)) {
       const fleets: BenchQueue[] = [];
@@ -57,24 +59,31 @@ export async function queueArea(say: (text: string) => void, only: RegExp, waiti
         const processes: System['processes'] = () => [...system.processes(), ...queue.processes()];
         return { name, system: { processes }, load: (inflight, seconds) => flow.run(inflight, seconds) };
       };
-      await comparison.run(PROCESSES_ROW, AT_A_TIME, [
-        redis && (await fleet('BullMQ', redis, bullQueue(redis.port, 'large', 'large'), redis.port)),
-        await fleet('synod', cluster, synodQueue(synod, 'large', 'large'), cluster.endpoints),
-      ]);
+      const sides = [redis && (await fleet('BullMQ', redis, bullQueue(redis.port, 'large', 'large'), redis.port))];
+      for (const each of clusters)
+        sides.push(await fleet(each.name, each, synodQueue(each.synod, 'large', 'large'), each.endpoints));
+      await comparison.run(PROCESSES_ROW, AT_A_TIME, sides);
       for (const queue of fleets) await queue.close?.();
     }
     const bull = redis && bullQueue(redis.port, 'lone');
     if (bull) opened.push(bull);
     const lone = [
-      { name: 'a lone put', run: (seconds: number) => loneCalls(seconds, () => synod.kv.put('lone', DATA.text)) },
-      startLatency('synod', synodQueue(synod, 'lone')),
+      {
+        name: 'a lone put',
+        run: (seconds: number) => loneCalls(seconds, () => clusters[0].synod.kv.put('lone', DATA.text)),
+      },
+      ...clusters.map(({ name, synod }) => startLatency(name, synodQueue(synod, 'lone'))),
       ...(bull ? [startLatency('BullMQ', bull)] : []),
     ];
     const tables = only.test(LATENCY_ROW) ? [await latencyTable(lone, say)] : [];
-    if (only.test(FLEET_ROW)) tables.push(await fleetTable(cluster));
-    if (only.test(LENGTH_ROW)) tables.push(await lengthTable(cluster));
-    const backlogRow = `${whole(waiting)} waiting messages`;
-    if (only.test(backlogRow)) {
+    for (const cluster of clusters) {
+      if (only.test(FLEET_ROW)) tables.push(`${cluster.name}\n${await fleetTable(cluster)}`);
+      if (only.test(LENGTH_ROW)) tables.push(`${cluster.name}\n${await lengthTable(cluster)}`);
+    }
+    for (const cluster of clusters) {
+      const { name, synod } = cluster;
+      const backlogRow = `${whole(waiting)} waiting messages (${name})`;
+      if (!only.test(backlogRow)) continue;
       say('filling');
       await fillQueue(synod, 'full', waiting);
       await comparison.run(backlogRow, AT_A_TIME, [
@@ -85,7 +94,7 @@ export async function queueArea(say: (text: string) => void, only: RegExp, waiti
     return [comparison.toString(), ...tables].join('\n\n');
   } finally {
     for (const queue of opened) await queue.close?.();
-    await Promise.all([cluster, redis, postgres].map(async (running) => running?.remove()));
+    await Promise.all([...clusters, redis, postgres].map(async (running) => running?.remove()));
   }
 }
 

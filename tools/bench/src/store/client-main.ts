@@ -7,10 +7,11 @@ import { type Clients, operationOf } from './workloads';
 
 /** Client process of `ClientProcesses`: runs each load that its parent orders. A failed operation ends the process. */
 function main(): void {
-  const clients = new Map<keyof Clients, Clients[keyof Clients]>();
+  const clients = new Map<string, Clients[keyof Clients]>();
   const run = async ({ target, workload, keys, inflight, seconds }: Order): Promise<void> => {
-    const client = clients.get(target.system) ?? (await clientOf(target));
-    clients.set(target.system, client);
+    const key = JSON.stringify(target);
+    const client = clients.get(key) ?? (await clientOf(target));
+    clients.set(key, client);
     process.send?.(await closedLoop(inflight, seconds, operationOf(workload, target.system, client, uniform(keys))));
   };
   process.on('message', (order: Order) => void run(order));

@@ -4,7 +4,7 @@ import { ClientProcesses, type Target } from './client-processes';
 import { Comparison, type Side } from './comparison';
 import { type Draw, fill, uniform, zipf } from './keys';
 import { startPostgres, startRedis } from './peers';
-import { startSynod, type SynodCluster } from './synod-cluster';
+import { type NamedCluster, startBothSettings, startSynod, type SynodCluster } from './synod-cluster';
 import type { System } from './system';
 import {
   type Clients,
@@ -29,13 +29,14 @@ const GROWN = 'put, 256 in flight, 3 million keys';
 
 /** Running system, with its addresses and this process's client. */
 interface Running {
+  readonly name: string;
   readonly system: System;
   readonly target: Target;
   readonly client: Clients[keyof Clients];
 }
 
 /**
- * Compares three replicas of Synod with one durable Redis server, and for lists with one PostgreSQL server.
+ * Compares three replicas of Synod, with fixed and with automatic shards, with one durable Redis server, and for lists with one PostgreSQL server.
  * @param keys number of keys in each system; a multiple of 1,000
  */
 export async function storeArea(say: (text: string) => void, only: RegExp, keys = KEYS): Promise<string> {
@@ -43,29 +44,53 @@ export async function storeArea(say: (text: string) => void, only: RegExp, keys 
   const [redis, postgres] = [await startRedis(), await startPostgres()];
   if (redis === undefined) say('without Redis: needs redis-server');
   if (postgres === undefined) say('without PostgreSQL: needs postgres (Debian: postgresql)');
-  const cluster = await startSynod(say);
-  const { synod, endpoints } = cluster;
-  const running: Running[] = [{ system: cluster, target: { system: 'synod', endpoints }, client: synod }];
-  if (redis) running.unshift({ system: redis, target: { system: 'redis', port: redis.port }, client: redis.redis });
+  const clusters = await startBothSettings(say);
+  const running = clusters.map((system): Running => ({
+    name: system.name,
+    system,
+    target: { system: 'synod', endpoints: system.endpoints },
+    client: system.synod,
+  }));
+  if (redis)
+    running.unshift({
+      name: 'redis',
+      system: redis,
+      target: { system: 'redis', port: redis.port },
+      client: redis.redis,
+    });
   if (postgres)
-    running.unshift({ system: postgres, target: { system: 'postgres', port: postgres.port }, client: postgres.pool });
-  const sides = (onRedis: (client: Clients['redis']) => Promise<unknown>, operation: () => Promise<unknown>) => [
+    running.unshift({
+      name: 'postgres',
+      system: postgres,
+      target: { system: 'postgres', port: postgres.port },
+      client: postgres.pool,
+    });
+  const sides = (
+    onRedis: (client: Clients['redis']) => Promise<unknown>,
+    onSynod: (cluster: SynodCluster) => () => Promise<unknown>,
+  ) => [
     redis && { name: 'redis', system: redis, operation: () => onRedis(redis.redis) },
-    { name: 'synod', system: cluster, operation },
+    ...clusters.map((system) => ({ name: system.name, system, operation: onSynod(system) })),
   ];
   const largePuts = (draw: Draw, size: number) =>
-    sides((client) => client.set(keyOf(draw()), valueOf(size)), putter(cluster, draw, size));
+    sides(
+      (client) => client.set(keyOf(draw()), valueOf(size)),
+      (cluster) => putter(cluster, draw, size),
+    );
   try {
-    if (only.test(STARTING)) {
+    for (const cluster of only.test(STARTING) ? clusters : []) {
       const side = { system: cluster, operation: putter(cluster, uniform(keys)) };
-      await comparison.runOverTime(STARTING, 256, side, [2, 5, 10, 20, 30]);
+      await comparison.runOverTime(`${STARTING} (${cluster.name})`, 256, side, [2, 5, 10, 20, 30]);
     }
     say('filling and warming up');
     if (postgres) await fillTable(postgres.pool, keys);
     await fill(keys, (index) =>
-      Promise.all([synod.kv.put(keyOf(index), valueOf()), redis?.redis.set(keyOf(index), valueOf())]),
+      Promise.all([
+        ...clusters.map(({ synod }) => synod.kv.put(keyOf(index), valueOf())),
+        redis?.redis.set(keyOf(index), valueOf()),
+      ]),
     );
-    await closedLoop(64, WARM_UP_SECONDS, putter(cluster, uniform(keys)));
+    for (const cluster of clusters) await closedLoop(64, WARM_UP_SECONDS, putter(cluster, uniform(keys)));
     for (const workload of ['put', 'get'] as const) {
       for (const count of INFLIGHT)
         await comparison.run(`${workload}, ${count} in flight`, count, fromHere(running, workload, uniform(keys)));
@@ -74,10 +99,10 @@ export async function storeArea(say: (text: string) => void, only: RegExp, keys 
     for (const workload of ['coordination.put', 'first 20 rows of a prefix'] as const)
       await comparison.run(`${workload}, 16 in flight`, 16, fromHere(running, workload, uniform(keys)));
     await compareFromProcesses(comparison, running, keys, only);
-    await compareHotKey(comparison, cluster);
+    for (const cluster of clusters) await compareHotKey(comparison, cluster);
     const increments = sides(
       (client) => client.incr('counter'),
-      () => synod.kv.increment('counter'),
+      (cluster) => () => cluster.synod.kv.increment('counter'),
     );
     await comparison.run('increment of one key, 64 in flight', 64, increments);
     for (const count of INFLIGHT)
@@ -96,8 +121,8 @@ export async function storeArea(say: (text: string) => void, only: RegExp, keys 
 
 /** Returns a side for each system that offers a workload. This process is the client. */
 function fromHere(running: readonly Running[], workload: WorkloadName, draw: Draw): Side[] {
-  return offering(running, workload).map(({ system, target, client }) => ({
-    name: target.system,
+  return offering(running, workload).map(({ name, system, target, client }) => ({
+    name,
     system,
     operation: operationOf(workload, target.system, client, draw),
   }));
@@ -116,8 +141,8 @@ async function compareFromProcesses(
   const clients = new ClientProcesses(CLIENT_PROCESSES);
   try {
     for (const workload of workloads) {
-      const sides = offering(running, workload).map(({ system, target }) => ({
-        name: target.system,
+      const sides = offering(running, workload).map(({ name, system, target }) => ({
+        name,
         system: { processes: () => [...clients.processes(), ...system.processes()] },
         load: (inflight: number, seconds: number) => clients.run({ target, workload, keys, inflight, seconds }),
       }));
@@ -138,10 +163,10 @@ function offering(running: readonly Running[], workload: WorkloadName): Running[
  * Compares three ways to read one hot key: from the leader, from any replica, and from the SDK's cache.
  * The last two may return values that are up to 100 ms stale.
  */
-async function compareHotKey(comparison: Comparison, system: SynodCluster): Promise<void> {
+async function compareHotKey(comparison: Comparison, system: NamedCluster): Promise<void> {
   await using uncached = await connect({ endpoints: system.endpoints, cacheBytes: 0 });
   const [key, recent] = [keyOf(0), { maxAgeMs: 100 }];
-  await comparison.run('get of one key, 256 in flight', 256, [
+  await comparison.run(`get of one key, 256 in flight (${system.name})`, 256, [
     { name: 'leader', system, operation: () => uncached.kv.getBytes(key) },
     { name: 'replicas', system, operation: () => uncached.kv.getBytes(key, recent) },
     { name: 'cache', system, operation: () => system.synod.kv.getBytes(key, recent) },

@@ -63,3 +63,20 @@ export async function startSynod(
     },
   };
 }
+
+export interface NamedCluster extends SynodCluster {
+  /** Name in the table of results. */
+  readonly name: string;
+}
+
+/** Starts a cluster with the default number of shards, and one with `--shards auto`. */
+export async function startBothSettings(
+  say: (text: string) => void,
+): Promise<[fixed: NamedCluster, auto: NamedCluster]> {
+  const fixed = await startSynod(say);
+  const auto = await startSynod(say, 'plain', { environment: { SYNOD_SHARDS: 'auto' } });
+  return [
+    { ...fixed, name: `synod, ${(await fixed.synod.status()).shards} shards` },
+    { ...auto, name: 'synod, auto' },
+  ];
+}

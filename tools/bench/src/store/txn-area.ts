@@ -3,10 +3,10 @@ import { shardOf } from '@synod/consistent-hashing';
 import type { Synod } from '@synod/sdk';
 import type { Pool, PoolClient } from 'pg';
 import { closedLoop } from '../measure';
-import { Comparison } from './comparison';
+import { Comparison, type Side } from './comparison';
 import { fill, uniform, zipf, type Draw } from './keys';
 import { startPostgres } from './peers';
-import { startSynod } from './synod-cluster';
+import { startBothSettings } from './synod-cluster';
 
 const ACCOUNTS = 100_000;
 const CLIENTS = [1, 32];
@@ -22,24 +22,26 @@ export async function txnArea(say: (text: string) => void, only: RegExp, account
   const comparison = new Comparison(say, only);
   const servers = [await startPostgres(), await startPostgres()].filter((server) => server !== undefined);
   if (servers.length === 0) say('without PostgreSQL: needs postgres (Debian: postgresql)');
-  const cluster = await startSynod(say);
-  const { synod } = cluster;
+  const clusters = await startBothSettings(say);
+  const [fixed] = clusters;
+  const onBoth = (work: (synod: Synod) => Promise<unknown>): Side[] =>
+    clusters.map((cluster) => ({ name: cluster.name, system: cluster, operation: () => work(cluster.synod) }));
   const [first, second] = servers.map(({ pool }) => pool);
   const system = { processes: () => servers.flatMap((server) => server.processes()) };
   const oneShard = (draw: Draw) => [
     first && { name: 'postgres', system, operation: () => onOneServer(first, neighbours(draw)) },
-    { name: 'synod', system: cluster, operation: () => onSynod(synod, neighbours(draw)) },
+    ...onBoth((synod) => onSynod(synod, neighbours(draw))),
   ];
   const transfers = (draw: Draw) => [
     first && { name: 'postgres', system, operation: () => transferOnPostgres(first, pair(draw)) },
-    { name: 'synod', system: cluster, operation: () => transferOnSynod(synod, pair(draw)) },
+    ...onBoth((synod) => transferOnSynod(synod, pair(draw))),
   ];
   try {
-    const { shards } = await synod.status();
+    const { shards } = await fixed.synod.status();
     const twoShards = (draw: Draw) => [
       first &&
         second && { name: '2 × postgres', system, operation: () => onTwoServers([first, second], apart(draw, shards)) },
-      { name: 'synod', system: cluster, operation: () => onSynod(synod, apart(draw, shards)) },
+      { name: fixed.name, system: fixed, operation: () => onSynod(fixed.synod, apart(draw, shards)) },
     ];
     say('filling and warming up');
     for (const { pool } of servers) {
@@ -48,15 +50,17 @@ export async function txnArea(say: (text: string) => void, only: RegExp, account
         CREATE TABLE counter AS SELECT 0 AS orders;
         INSERT INTO accounts SELECT generate_series(0, ${accounts - 1}), 0; ANALYZE`);
     }
-    await fill(accounts, (id) => synod.kv.put(keyOf(id), '0'));
     const any = uniform(accounts);
-    await closedLoop(32, WARM_UP_SECONDS, () => onSynod(synod, apart(any, shards)));
+    for (const { synod } of clusters) {
+      await fill(accounts, (id) => synod.kv.put(keyOf(id), '0'));
+      await closedLoop(32, WARM_UP_SECONDS, () => onSynod(synod, apart(any, shards)));
+    }
     for (const count of CLIENTS) await comparison.run(`transfer, ${count} in flight`, count, transfers(any));
     const popular = transfers(uniform(POPULAR_ACCOUNTS));
     await comparison.run(`transfer among ${POPULAR_ACCOUNTS} accounts, 32 in flight`, 32, popular);
     await comparison.run('orders that share a counter, 32 in flight', 32, [
       first && { name: 'postgres', system, operation: () => orderOnPostgres(first) },
-      { name: 'synod', system: cluster, operation: () => orderOnSynod(synod) },
+      ...onBoth((synod) => orderOnSynod(synod)),
     ]);
     for (const count of CLIENTS) {
       await comparison.run(`one shard, ${count} in flight`, count, oneShard(any));
@@ -65,7 +69,7 @@ export async function txnArea(say: (text: string) => void, only: RegExp, account
     await comparison.run('one shard, 32 in flight, Zipf', 32, oneShard(zipf(accounts)));
     return comparison.toString();
   } finally {
-    await Promise.all([cluster, ...servers].map((running) => running.remove()));
+    await Promise.all([...clusters, ...servers].map((running) => running.remove()));
   }
 }
 
