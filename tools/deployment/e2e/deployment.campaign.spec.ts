@@ -52,7 +52,7 @@ function missesOneNodeOfEachService(): Promise<void> {
   return doctorFinds(
     'the loss of a machine',
     ({ findings }) =>
-      [/^consensus-\d does not answer/, /^storage-shard-\d does not answer/, /^16 of 16 shards have too few/].every(
+      [/^consensus-\d does not answer/, /^storage-shard-\d does not answer/, /^(\d+) of \1 shards have too few/].every(
         (expected) => findings.some(({ what }) => expected.test(what)),
       ) && !findings.some(({ what }) => what.includes('not ready')),
   );
