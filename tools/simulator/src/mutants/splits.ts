@@ -16,7 +16,10 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/metadata/src/store/growth.ts',
     find: 'autoSplits === true && ',
     replace: '',
-    test: { file: 'tools/simulator/src/splits/auto.sim.spec.ts', title: 'more nodes cause no split without auto' },
+    test: {
+      file: 'libs/cluster/metadata/src/store/growth.spec.ts',
+      title: 'a shard splits for nodes only with auto, and after a finished upgrade',
+    },
   },
   {
     name: 'owner-takes-rows',
