@@ -28,7 +28,7 @@ export class InstalledPackage {
     await this.install(`./${this.tarball}`);
     this.cluster = new LoggedProcess('synod', {
       program: path.join(folder, 'node_modules/synod/bin/synod.cjs'),
-      flags: ['up', '--single', '--json', '--port-base', String(await freeSingleBase())],
+      flags: ['up', '--single', '--shards=16', '--json', '--port-base', String(await freeSingleBase())],
       env,
       folder,
     });
