@@ -120,7 +120,12 @@ async function copyShards(
 
 async function piecesOf({ router }: StoreClient, shard: ShardId, pieceBytes: number): Promise<ScanRange[]> {
   if (!router.routing.store.supports('jobs-on-the-store')) return [ALL_KEYS];
-  return await surveyRoot(router, { shard, ...ALL_KEYS, limit: PAGE_ROWS, pieceBytes }, { timeoutUs: PAGE_TIMEOUT_US });
+  return await surveyRoot(
+    router,
+    router.routing.map,
+    { shard, ...ALL_KEYS, limit: PAGE_ROWS, pieceBytes },
+    { timeoutUs: PAGE_TIMEOUT_US },
+  );
 }
 
 async function* pagesOf(

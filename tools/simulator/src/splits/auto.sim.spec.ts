@@ -108,7 +108,11 @@ it(
     await fill(synod, '{tag}', 200);
     expect(synod.store.routing.shardOf(Buffer.from('tag'))).not.toBe(0);
     const all = { shard: 0, start: Buffer.alloc(0), end: Buffer.alloc(0) };
-    const pieces = await surveyRoot(synod.store.router, { ...all, limit: 1_000, pieceBytes: 25_000 });
+    const pieces = await surveyRoot(synod.store.router, synod.store.routing.map, {
+      ...all,
+      limit: 1_000,
+      pieceBytes: 25_000,
+    });
     expect(pieces.filter(({ start }) => start.includes('{tag}')).length).toBeGreaterThanOrEqual(8);
     expect(pieces.reduce((sum, { bytes }) => sum + bytes, 0) / 250_000).toBeCloseTo(1, 1);
   }, THREE_NODES),

@@ -1,6 +1,7 @@
 import type { RequestOf, ScanRange } from '@synod/messages';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardRequestOptions, ShardRouter } from '../pipeline/shard-router';
+import type { ShardMap } from '../routing/shard-map';
 
 /** Number of shards that are asked for their size at a time. */
 const PARALLEL_MAX = 16;
@@ -13,9 +14,11 @@ export interface SizedRange extends ScanRange {
 /**
  * Divides a range of a root into pieces of about `pieceBytes`, which cover the range whatever the estimates are. If a hashed root has split,
  * its largest heir chooses the bounds for all. Heirs differ in their number of slots, and one may have a large hash tag.
+ * @param map may come from another client, because a router that has just been opened has none yet
  */
 export async function surveyRoot(
   router: ShardRouter,
+  map: ShardMap,
   { shard: root, start, end, limit, pieceBytes }: Omit<RequestOf<'survey'>, 'kind'>,
   options: ShardRequestOptions = {},
 ): Promise<SizedRange[]> {
@@ -27,7 +30,7 @@ export async function surveyRoot(
     shard,
     bytes: totalBytes(await survey(shard, Number.MAX_SAFE_INTEGER)),
   });
-  const heirs = [...router.routing.map.heirsOf(root, { start, end })];
+  const heirs = [...map.heirsOf(root, { start, end })];
   if (heirs.length <= 1) return survey(heirs[0] ?? root, Math.ceil(pieceBytes));
   const sizes: { shard: ShardId; bytes: number }[] = [];
   while (heirs.length > 0) sizes.push(...(await Promise.all(heirs.splice(0, PARALLEL_MAX).map(sizeOf))));
