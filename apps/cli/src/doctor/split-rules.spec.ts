@@ -7,7 +7,7 @@ function aStore(report: Partial<ShardReport> = {}, nodeCount = 3): SpannedState 
   const folders = Array.from({ length: nodeCount }, (_, index) => ({ nodeId: `s${index}`, incarnation: 'a' }));
   const members = folders.slice(0, 3).map((folder, index) => ({ ...folder, replicaId: index + 1, learner: false }));
   return {
-    settings: { ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION },
+    settings: { ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION, lastingNodes: nodeCount },
     nodes: folders.map((folder) => ({ ...folder, weight: 1, state: 'active' })),
     running: folders.map((folder) => ({ ...folder, service: 'storage-shard', address: 'm:1' })),
     shards: [0, 1, 2, 3].map((shard) => ({
@@ -28,7 +28,11 @@ it.each<[RegExp, SpannedState]>([
   [/^1 of 3 hashed shards are larger than 512 MiB.*shards split 1"/, aStore({ bytes: 2 ** 30 }, 4)],
   [/^$/, aStore({ bytes: 2 ** 30 })],
   [/^1 of 3 hashed shards are larger than 4.* GiB/, aStore({ bytes: 2 ** 33 })],
-  [/^$/, { ...aStore({ bytes: 2 ** 40, load: 10_001 }, 4), settings: { ...healthy.settings, autoSplits: true } }],
+  [
+    /^1 hashed shard grew to over twice.*: 1\. /,
+    { ...aStore({ bytes: 2 ** 33 + 1 }), settings: { ...healthy.settings, autoSplits: true } },
+  ],
+  [/^$/, { ...aStore({ bytes: 2 ** 33, load: 10_001 }, 4), settings: { ...healthy.settings, autoSplits: true } }],
   [/^1 of 3 hashed shards serve over 10000.*shards split 1"/, aStore({ load: 10_001 })],
   [/^4 storage nodes could lead.*shards split 1"/, aStore({}, 4)],
   [/^1 split cannot go on, because moves are paused/, { ...healthy, settings: { ...healthy.settings, paused: true } }],

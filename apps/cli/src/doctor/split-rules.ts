@@ -11,11 +11,12 @@ const NAMED_MAX = 32;
 /** Recommends splits of hashed shards. Ordered shards split by themselves, and with `--shards auto` all do. */
 export function dueSplits(store: SpannedState): Finding[] {
   const { settings } = store;
-  if (!storeSupports(settings.storeVersion, 'splits') || settings.autoSplits === true) return [];
+  if (!storeSupports(settings.storeVersion, 'splits')) return [];
   const { splitBytes, splitLoad } = splitLimitsOf(store);
   const hashed = outlineShards(store).filter(({ slots }) => slots !== undefined);
   const splitting = new Set(splitsOf(store).flatMap(({ parent, child }) => [parent, child]));
   const divisible = hashed.filter((each) => widthOf(each) > 1 && !splitting.has(each.shard));
+  if (settings.autoSplits === true) return overdueSplits(divisible, splitBytes);
   const large = divisible.filter(({ report }) => report.bytes > splitBytes);
   const busy = divisible.filter(({ report }) => (report.load ?? 0) > splitLoad);
   const roster = new Roster(store);
@@ -52,6 +53,19 @@ export function heldSplits(store: SpannedState): Finding[] {
       `A split continues by itself when the cause is gone. "${SYNOD} shards" shows the progress.`,
     );
   });
+}
+
+/** Warns of shards that should have split by themselves. A reported size includes old versions, hence the margin. */
+function overdueSplits(shards: readonly ShardOutline[], splitBytes: number): Finding[] {
+  const numbers = shards.filter(({ report }) => report.bytes > 2 * splitBytes).map(({ shard }) => shard);
+  if (numbers.length === 0) return [];
+  return [
+    warning(
+      'split-due',
+      `${countText(numbers.length, 'hashed shard')} grew to over twice the split size of ${sizeText(splitBytes)}: ${numbers.slice(0, NAMED_MAX).join(', ')}.`,
+      'No split divides one hash tag or one queue, so spread such data over several. Paused moves, a full disk or many old versions can also be the cause.',
+    ),
+  ];
 }
 
 function recommend(shards: readonly ShardOutline[], what: string): Finding[] {

@@ -56,6 +56,7 @@ export {
 export {
   DEFAULT_SETTINGS,
   type SplitLimits,
+  hasSpareNodes,
   splitLimitsOf,
   initialReport,
   reportCodec,

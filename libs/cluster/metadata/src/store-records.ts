@@ -27,6 +27,8 @@ export interface StoreSettings {
   readonly comparesAfterUpgrade?: boolean | undefined;
   /** Whether hashed shards split by themselves, which shuts out SDKs before 0.3.0. Only the bootstrap sets it, for `--shards auto`. */
   readonly autoSplits?: boolean | undefined;
+  /** Number of storage nodes that count for splits, if they are more than `replicas`. Only the planner sets it; see `Growth`. */
+  readonly lastingNodes?: number | undefined;
 }
 
 /** Default settings for a cluster that has no settings record because it was created with store version 1. */
@@ -48,16 +50,15 @@ export interface SplitLimits {
 /** Default split sizes. While every node holds every shard, a split spreads no data, and only bounds the work of one copy. */
 const SPLIT_BYTES = { everywhere: 4 * 2 ** 30, spread: 512 << 20 } as const;
 
+/** Reports whether the cluster has more nodes than one shard needs, apart from a node that may only replace another. */
+export function hasSpareNodes({ lastingNodes = 0, replicas }: StoreSettings): boolean {
+  return lastingNodes > replicas;
+}
+
 /** Returns the limits that are in effect: the operator's, or else the defaults for the number of nodes. */
-export function splitLimitsOf({
-  settings: { replicas, splitBytes, splitLoad = 10_000 },
-  nodes,
-}: {
-  readonly settings: StoreSettings;
-  readonly nodes: readonly StoreNode[];
-}): SplitLimits {
-  const holders = nodes.filter(({ state, gone }) => state === 'active' && gone !== true);
-  return { splitBytes: splitBytes ?? SPLIT_BYTES[holders.length > replicas ? 'spread' : 'everywhere'], splitLoad };
+export function splitLimitsOf({ settings }: { readonly settings: StoreSettings }): SplitLimits {
+  const { splitBytes = SPLIT_BYTES[hasSpareNodes(settings) ? 'spread' : 'everywhere'], splitLoad = 10_000 } = settings;
+  return { splitBytes, splitLoad };
 }
 
 /** Identity of a storage node's data folder. A node that loses its disk keeps its node id, but gets a new `incarnation`. */
@@ -198,6 +199,7 @@ export const settingsCodec: MetadataCodec<StoreSettings> = codec(
     splitLoad: positive.optional(),
     comparesAfterUpgrade: z.boolean().optional(),
     autoSplits: z.boolean().optional(),
+    lastingNodes: positive.optional(),
   }),
 );
 

@@ -34,12 +34,12 @@ describe('a hashed shard', () => {
 
 it.each<[string, boolean, number, number[], Partial<StoreSettings>]>([
   ['three nodes', false, 3, [], {}],
-  ['three nodes and a replacement', false, 4, [0], {}],
+  ['three nodes and a replacement', false, 4, [0, 0, 0], {}],
   ['three nodes with a limit of the operator', true, 3, [], { splitLoad: 5 }],
   ['one node with a limit of the operator', false, 1, [], { splitLoad: 5 }],
-  ['four nodes beside quiet shards', true, 4, [0, 10, 10], {}],
-  ['five nodes that are all as busy', false, 5, [100, 100, 100, 100], {}],
-  ['five nodes of which one may lead', false, 5, [0, 0], { leaderZone: 'z0' }],
+  ['four nodes beside quiet shards', true, 4, [0, 10, 10], { lastingNodes: 4 }],
+  ['five nodes that are all as busy', false, 5, [100, 100, 100, 100], { lastingNodes: 5 }],
+  ['five nodes of which one may lead', false, 5, [0, 0], { lastingNodes: 5, leaderZone: 'z0' }],
 ])('a busy shard on %s can spread its load: %s', (_, expected, length, otherLoads, settings) => {
   const folders = Array.from({ length }, (_, at) => ({ nodeId: `s${at}`, incarnation: 'a', zone: `z${at}` }));
   const state = {

@@ -1,6 +1,6 @@
 import { slotOf } from '@synod/consistent-hashing';
 import { placeOfSlot } from '@synod/messages';
-import { Roster, type StoreState } from '@synod/metadata';
+import { hasSpareNodes, Roster, type StoreState } from '@synod/metadata';
 import type { Key, ShardId } from '@synod/two-phase-commit';
 import { keyBytes } from '../../state/rows/key-text';
 import type { Stretch } from './cuts';
@@ -9,8 +9,6 @@ import type { Stretch } from './cuts';
 const SIDE_SHARE_MIN = { middle: 0.4, other: 0.2 } as const;
 /** Factor by which a shard must exceed a node's even share of the load. A reported load can be off by a quarter. */
 const LOAD_EXCESS = 1.25;
-/** Number of shards before any split: one hashed and one ordered. */
-const UNSPLIT_SHARDS = 2;
 
 /**
  * Returns the place at which to cut a hashed shard for its size. Returns undefined if the shard is small enough, or if no cut divides its
@@ -47,9 +45,7 @@ export function canSpreadLoad(state: StoreState, shard: ShardId, rate: number): 
   const { replicas, splitLoad, leaderZone } = state.settings;
   const roster = new Roster(state);
   const nodes = state.nodes.filter((node) => roster.canReceive(node));
-  // A single further node may be a replacement. If it stays, the shard splits for that node anyway.
-  const spareCount = nodes.length - replicas - (state.shards.length <= UNSPLIT_SHARDS ? 1 : 0);
-  if (spareCount <= 0 && splitLoad === undefined) return false;
+  if (splitLoad === undefined && !(hasSpareNodes(state.settings) && nodes.length > replicas)) return false;
   const leaderCount = nodes.filter(({ zone }) => (leaderZone ?? zone) === zone).length;
   const total = state.shards.reduce((sum, { report }) => sum + (report.shard === shard ? 0 : (report.load ?? 0)), rate);
   return rate * leaderCount > LOAD_EXCESS * total;

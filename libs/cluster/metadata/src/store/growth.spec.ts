@@ -1,6 +1,6 @@
 import { placeOfSlot } from '@synod/messages';
-import { DEFAULT_SETTINGS, STORE_VERSION, type StoreSettings } from '../store-records';
-import { splitsForNodes } from './growth';
+import { DEFAULT_SETTINGS, STORE_VERSION, type StoreNode, type StoreSettings } from '../store-records';
+import { Growth, splitsForNodes } from './growth';
 import type { SpannedState } from './shard-outlines';
 
 function aStore(nodeCount: number, shardCount: number, settings: Partial<StoreSettings> = {}): SpannedState {
@@ -38,4 +38,28 @@ it('nodes that are down, or needed for the replicas, cause no split', () => {
   const store = aStore(5, 1);
   expect(splitsForNodes({ ...store, running: store.running.slice(2) })).toEqual([]);
   expect(splitsForNodes(aStore(5, 1, { replicas: 5 }))).toEqual([]);
+});
+
+describe('the number of lasting nodes', () => {
+  const GRACE_US = 1_000 * DEFAULT_SETTINGS.graceMs;
+  const [four, counted] = [aStore(4, 1, { autoSplits: undefined }), aStore(4, 1, { lastingNodes: 4 })];
+  const oneDown = (store: SpannedState): SpannedState => ({ ...store, running: store.running.slice(1) });
+  const withFirst = (change: Partial<StoreNode>): SpannedState => ({
+    ...counted,
+    nodes: counted.nodes.with(0, { ...counted.nodes[0]!, ...change }),
+  });
+
+  // A new planner sees the states half a grace time apart.
+  it.each<[string, SpannedState[], number | undefined]>([
+    ['omits a new node', [aStore(3, 1), four, four], undefined],
+    ['has a new node after the grace time, despite a restart', [four, oneDown(four), four], 4],
+    ['has one of two new nodes at once', [aStore(5, 1)], 4],
+    ['omits the replacement of a dead node', [four, oneDown(four), oneDown(four)], undefined],
+    ['outlasts an election and a restart', [oneDown(counted)], 4],
+    ['falls when a node drains', [withFirst({ state: 'draining' })], undefined],
+    ['falls when a node is gone', [oneDown(withFirst({ gone: true }))], undefined],
+  ])('%s', (_name, states, count) => {
+    const growth = new Growth();
+    expect(states.map((state, at) => growth.observe(state, (at * GRACE_US) / 2).lastingNodes).at(-1)).toBe(count);
+  });
 });

@@ -40,24 +40,36 @@ export function splitsForNodes(state: SpannedState, leavingCount = 0): DueSplit[
 }
 
 /**
- * Decides when hashed shards split for new nodes. An operator replaces a node by adding one and draining another, and shards never merge.
- * So the last node counts only after the grace time.
+ * Counts the nodes for which shards may split. An operator replaces a node by adding one and draining another, and shards never merge.
+ * So the last node counts only after the grace time. The count is stored, and falls only when a node leaves or is gone. A new planner
+ * restarts an unfinished wait, so it may count a node late, but never early.
  */
 export class Growth {
-  private nodeCount = 0;
+  private holderCount = 0;
   private grewAtUs = 0;
 
-  /** Returns the splits to order now, and the time until more may be due (Infinity if only a change can cause that). */
-  observe(state: SpannedState, nowUs: number): { splits: DueSplit[]; nextInUs: number } {
-    const { settings } = state;
-    if (!splitsUnasked(settings)) return { splits: [], nextInUs: Infinity };
-    const nodeCount = receiverCount(state);
-    if (nodeCount > this.nodeCount) this.grewAtUs = nowUs;
-    this.nodeCount = nodeCount;
-    const leftUs = this.grewAtUs + 1_000 * settings.graceMs - nowUs;
+  /**
+   * Returns the value for `StoreSettings.lastingNodes`, the splits to order now, and the time until these may change by themselves
+   * (Infinity if they cannot).
+   */
+  observe(
+    state: SpannedState,
+    nowUs: number,
+  ): { lastingNodes: number | undefined; splits: DueSplit[]; nextInUs: number } {
+    const { storeVersion, graceMs, replicas, paused, lastingNodes = 0 } = state.settings;
+    const holderCount = state.nodes.filter((node) => node.state === 'active' && node.gone !== true).length;
+    if (holderCount > this.holderCount) this.grewAtUs = nowUs;
+    this.holderCount = holderCount;
+    if (holderCount <= replicas || !storeSupports(storeVersion, 'splits'))
+      return { lastingNodes: undefined, splits: [], nextInUs: Infinity };
+    const leftUs = this.grewAtUs + 1_000 * graceMs - nowUs;
+    const receivers = receiverCount(state);
+    const count = Math.max(Math.min(lastingNodes, holderCount), receivers - (leftUs > 0 ? 1 : 0));
+    const isWaiting = count < receivers;
     return {
-      splits: settings.paused ? [] : splitsForNodes(state, leftUs > 0 ? 1 : 0),
-      nextInUs: leftUs > 0 ? leftUs : Infinity,
+      lastingNodes: count > replicas ? count : undefined,
+      splits: paused ? [] : splitsForNodes(state, isWaiting ? 1 : 0),
+      nextInUs: isWaiting ? leftUs : Infinity,
     };
   }
 }

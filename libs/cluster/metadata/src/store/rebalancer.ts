@@ -13,20 +13,21 @@ import type { PlacementView } from '../placement';
 import type { Compare, Coordination } from '../port';
 import type { NodeDirectory } from '../registry';
 import { Absences } from './absences';
-import { Growth } from './growth';
+import { type DueSplit, Growth } from './growth';
 import { Hotspots } from './hotspots';
 import { planTargets } from './plan-targets';
 import {
+  settingsCodec,
   settingsKey,
   type ShardMove,
   type ShardReport,
   type StoreNode,
   storeNodeCodec,
   storeNodeKey,
+  type StoreSettings,
   targetCodec,
   targetKey,
 } from '../store-records';
-import type { SpannedState } from './shard-outlines';
 import { spansAfter } from './spans';
 import { orderSplit } from './split-orders';
 import { type ShardState, type StoreState, storeStateOf } from './store-state';
@@ -123,9 +124,15 @@ export class Rebalancer {
       const descriptors = spansAfter(this.placements.length, this.store);
       this.shardCount = state.shards.length;
       const { nodes, nextInUs } = this.absences.observe(state, this.ports.clock.monotonicUs());
-      this.planWithin(nextInUs);
-      await this.write([...this.changedNodes(nodes), ...this.changedTargets({ ...state, nodes })]);
-      await this.splitForNodes({ ...state, nodes, descriptors });
+      const growth = this.growth.observe({ ...state, nodes, descriptors }, this.ports.clock.monotonicUs());
+      this.planWithin(Math.min(nextInUs, growth.nextInUs));
+      await this.write([
+        ...this.changedNodes(nodes),
+        ...this.changedTargets({ ...state, nodes }),
+        // The settings come last, because every batch requires that they are unchanged.
+        ...this.changedSettings(state.settings, growth.lastingNodes),
+      ]);
+      await this.splitForNodes(growth.splits);
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       this.ports.log.debug('the planner could not store its plan; trying again', { error: error.message });
@@ -136,15 +143,21 @@ export class Rebalancer {
   }
 
   /** Orders at most one split. The order changes the metadata, so the next plan follows. */
-  private async splitForNodes(state: SpannedState): Promise<void> {
-    const { coordination, clock, log, probes } = this.ports;
-    const { splits, nextInUs } = this.growth.observe(state, clock.monotonicUs());
-    this.planWithin(nextInUs);
-    const [due] = splits;
+  private async splitForNodes([due]: readonly DueSplit[]): Promise<void> {
+    const { coordination, log, probes } = this.ports;
     if (due === undefined || this.stopped) return;
     const child = await orderSplit(coordination, due.shard, due.cut);
     log.info('a shard is due to split', { shard: due.shard, child: child.shard, cause: 'nodes' });
     probes.sometimes('split-for-nodes');
+  }
+
+  private changedSettings(settings: StoreSettings, lastingNodes: number | undefined): Write[] {
+    if (lastingNodes === settings.lastingNodes) return [];
+    const announce = (): void =>
+      this.ports.log.debug('the nodes that count for splits have changed', {
+        spareNodes: (lastingNodes ?? settings.replicas) - settings.replicas,
+      });
+    return [{ key: settingsKey(), value: settingsCodec.encode({ ...settings, lastingNodes }), announce }];
   }
 
   private changedNodes(nodes: readonly StoreNode[]): Write[] {

@@ -15,7 +15,9 @@ import { Roster, votersOf } from './roster';
 import { orderSplit } from './split-orders';
 import { readStoreState, type StoreSnapshot, type StoreState, wantedReplicas } from './store-state';
 
-export type SettingsChange = Partial<Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade' | 'autoSplits'>>;
+export type SettingsChange = Partial<
+  Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade' | 'autoSplits' | 'lastingNodes'>
+>;
 
 interface Change {
   readonly settings?: Partial<StoreSettings>;

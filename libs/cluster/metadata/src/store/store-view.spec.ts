@@ -1,16 +1,9 @@
 import { silentLog, systemRandom } from '@synod/runtime';
-import {
-  DEFAULT_SETTINGS,
-  settingsCodec,
-  settingsKey,
-  type StoreNode,
-  storeNodeCodec,
-  storeNodeKey,
-} from '../store-records';
+import { DEFAULT_SETTINGS, settingsCodec, settingsKey, storeNodeCodec, storeNodeKey } from '../store-records';
 import { ManualTime, MemoryCoordination } from '../testing';
 import { type StoreChange, StoreView } from './store-view';
 
-it('the default split size follows the number of nodes and wakes all shards, and a setting wins', async () => {
+it('the default split size follows the number of lasting nodes and wakes all shards, and a setting wins', async () => {
   const coordination = new MemoryCoordination();
   const view = new StoreView({ coordination, timers: new ManualTime(), random: systemRandom, log: silentLog });
   await view.waitFor(() => true);
@@ -21,17 +14,13 @@ it('the default split size follows the number of nodes and wakes all shards, and
     const { shards } = await changed;
     return [view.splitLimits.splitBytes / 2 ** 20, shards === undefined];
   };
-  const node = (nodeId: string, change: Partial<StoreNode> = {}) =>
-    put(
-      storeNodeKey(nodeId),
-      storeNodeCodec.encode({ nodeId, incarnation: 'a', weight: 1, state: 'active', ...change }),
-    );
+  const node = (nodeId: string) =>
+    put(storeNodeKey(nodeId), storeNodeCodec.encode({ nodeId, incarnation: 'a', weight: 1, state: 'active' }));
   const set = (change: object) => put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, ...change }));
   for (const nodeId of ['a', 'b', 'c']) expect(await node(nodeId)).toEqual([4_096, false]);
-  expect(await node('d')).toEqual([512, true]);
-  expect(await node('a', { gone: true })).toEqual([4_096, true]);
-  expect(await node('a', { state: 'draining' })).toEqual([4_096, false]);
-  expect(await set({ replicas: 1 })).toEqual([512, true]);
+  expect(await node('d')).toEqual([4_096, false]);
+  expect(await set({ lastingNodes: 4 })).toEqual([512, true]);
+  expect(await set({ lastingNodes: 4, replicas: 5 })).toEqual([4_096, true]);
   expect(await set({ splitBytes: 1 << 20 })).toEqual([1, true]);
   expect(await node('e')).toEqual([1, false]);
   view.close();

@@ -82,7 +82,7 @@ export class StoreView {
   }
 
   get splitLimits(): SplitLimits {
-    return (this.limits ??= splitLimitsOf({ settings: this.settings, nodes: this.nodes() }));
+    return (this.limits ??= splitLimitsOf(this));
   }
 
   /** Reports whether the cluster's store version allows a feature. False until the records have been read; once true, it stays true. */
