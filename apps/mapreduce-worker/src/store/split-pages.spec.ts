@@ -1,12 +1,12 @@
 import { MemoryCluster } from '@synod/routing/testing';
-import { packRows, type RequestOf } from '@synod/messages';
+import { jobRowKey, packRows, type RequestOf } from '@synod/messages';
 import { SynodError, systemTimers } from '@synod/runtime';
 import { splitPages } from './split-pages';
 
 const SHARDS = [['a', 'b', 'b\0', 'c', 'd'], [], ['e']];
 
 it.each(['packed', 'scan'] as const)(
-  'a split yields each row once from %s answers, although a prefetch fails',
+  'a split yields each row once and no row of a job from %s answers, although a prefetch fails',
   async (kind) => {
     let requests = 0;
     const send = async ({ shard, ...scan }: RequestOf<'scan'>) => {
@@ -16,6 +16,8 @@ it.each(['packed', 'scan'] as const)(
         .slice(0, 2)
         .map((key) => ({ key: Buffer.from(key), value: Buffer.from('v'.repeat(shard)), version: 1n }));
       const more = keys.length > 2;
+      if (kind === 'scan' && scan.start.length === 0)
+        return { kind, rows: [{ key: jobRowKey('j'), value: Buffer.alloc(0), version: 1n }], more: true };
       if (kind === 'scan') return { kind, rows, more };
       if (scan.start.length === 0) return { kind, rows: packRows([]), resume: Buffer.from('A') };
       return { kind, rows: packRows(rows), resume: more ? Buffer.from(keys[2]!) : undefined };

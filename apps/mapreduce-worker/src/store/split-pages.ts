@@ -1,6 +1,6 @@
 import { scanRoot, type ShardRouter, type SnapshotReader, SnapshotView } from '@synod/routing';
 import type { QueryOrder, RowPage, ShardRange, SplitOrder } from '@synod/engine';
-import { packRows, rowBounds, type StorageResponse } from '@synod/messages';
+import { isJobRowKey, packRows, rowBounds, type StorageResponse } from '@synod/messages';
 import { Layout, readQueryPart } from '@synod/records';
 import { successor, type Timers, UNLIMITED } from '@synod/runtime';
 
@@ -72,5 +72,7 @@ async function firstPage(
 function packed(answer: StorageResponse & { kind: 'scan' | 'packed' }): StorageResponse & { kind: 'packed' } {
   if (answer.kind === 'packed') return answer;
   const last = answer.more ? answer.rows.at(-1) : undefined;
-  return { kind: 'packed', rows: packRows(answer.rows), resume: last && successor(last.key) };
+  // An unpacked scan that starts among the rows of jobs returns them.
+  const rows = answer.rows.filter(({ key }) => !isJobRowKey(key));
+  return { kind: 'packed', rows: packRows(rows), resume: last && successor(last.key) };
 }

@@ -1,5 +1,5 @@
 import { scanRoot, type StoreClient, surveyRoot } from '@synod/routing';
-import type { Row, ScanRange } from '@synod/messages';
+import { isJobRowKey, type Row, type ScanRange } from '@synod/messages';
 import { successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { type BackupFolder, isEmpty } from './files';
@@ -137,7 +137,8 @@ async function* pagesOf(
   for (let { start } = range; ;) {
     const request = { kind: 'scan', shard, start, end: range.end, limit: PAGE_ROWS, readTs } as const;
     const answer = await scanRoot(router, request, { timeoutUs: PAGE_TIMEOUT_US });
-    yield answer.rows;
+    // A piece may start among the rows of jobs, and such a scan returns them.
+    yield answer.rows.filter(({ key }) => !isJobRowKey(key));
     const last = answer.rows.at(-1);
     if (!answer.more || last === undefined) return;
     start = successor(last.key);
