@@ -1,4 +1,6 @@
+import { DiskFolder, saveBackup, totalsOf } from '@synod/backup';
 import type { Client } from '@synod/client';
+import { jobRowKey } from '@synod/messages';
 import { readStoreState, remainingMoves, StoreAdmin } from '@synod/metadata';
 import { surveyRoot } from '@synod/routing';
 import { onCluster, type TestProcess } from '../collections/quiet-cluster';
@@ -86,16 +88,19 @@ it(
 );
 
 it.each([
-  ['one more node gets its share after the grace time', false, 8],
-  ['a node that replaces another causes no split', true, 1],
-])('%s', (_name, drains, count) =>
+  ['one more node gets its share after the grace time', false, 8, 512],
+  ['a node that replaces another causes no split', true, 1, 4_096],
+])('%s', (_name, drains, count, mebibytes) =>
   onCluster(async (process) => {
     const admin = new StoreAdmin(process.asOperator());
     await admin.changeSettings({ graceMs: 120_000 });
     await addNodes(process, 1);
     expect(hashedShards(process.synod)).toBe(1);
+    const { store } = process.synod.store.routing;
+    expect(store.splitLimits.splitBytes).toBe(4_096 * 2 ** 20);
     if (drains) await admin.drain('storage-1');
     await process.sleep(120_000);
+    expect(store.splitLimits.splitBytes).toBe(mebibytes * 2 ** 20);
     expect(hashedShards(process.synod)).toBe(count);
   }, THREE_NODES)(),
 );
@@ -126,4 +131,28 @@ it(
     );
     expect(await synod.kv.entries({ prefix: 'k' }).toArray()).toHaveLength(4_000);
   }, AUTO),
+);
+
+it(
+  'a backup whose pieces start among the rows of a job omits these rows',
+  onCluster(async ({ synod, cluster }) => {
+    await fill(synod, jobRowKey('j').toString(), 50);
+    await fill(synod, 'k', 5);
+    const vault = cluster.world.addNode('vault', () => ({}), { role: 'client' });
+    vault.start();
+    const folder = new DiskFolder(vault.disk.port(vault.incarnation!));
+    expect(totalsOf(await saveBackup(synod.store, folder, { partBytes: 5_000 }))).toMatchObject({ keyCount: 5 });
+  }, AUTO),
+);
+
+it(
+  'a list counts as load of every hashed shard',
+  onCluster(async ({ synod, cluster }) => {
+    await fill(synod, 'k', 5);
+    const loads = [0, 1].map((shard) =>
+      jest.spyOn(cluster.storage[0]!.host!.replicas.hosts.get(shard)!.load, 'record'),
+    );
+    await synod.kv.entries({ prefix: 'k' }).toArray();
+    expect(loads.map(({ mock }) => mock.calls.filter(([{ kind }]) => kind === 'list').length)).toEqual([1, 1]);
+  }),
 );

@@ -65,3 +65,16 @@ it(
     expect(await idsAt(during)).toEqual([3.5, 6]);
   }, NODES),
 );
+
+it(
+  'a query counts as load of the live shard, and not of the emptied shards that it passes',
+  onCluster(async (process) => {
+    const log = await emptiedLog(process, 6);
+    const { hosts } = process.cluster.storage[0]!.host!.replicas;
+    const loads = [5, 6].map((id) =>
+      jest.spyOn(hosts.get(process.synod.store.routing.shardOf(keyOf(id)))!.load, 'record'),
+    );
+    await log.find('key').first();
+    expect(loads.map(({ mock }) => mock.calls.filter(([{ kind }]) => kind === 'list').length)).toEqual([0, 1]);
+  }),
+);

@@ -11,7 +11,7 @@ let bench: ShardBench;
 
 async function countAt(readTs: bigint, { start = ORDERED_SPAN.start, end = CUT } = {}): Promise<number> {
   const range = { start: Buffer.from(start), end: Buffer.from(end), reverse: false, keysOnly: false };
-  const request = { shard: 0, otherShards: [], epochs: [1], limit: 9, readTs, ...range };
+  const request = { kind: 'list' as const, shard: 0, otherShards: [], epochs: [1], limit: 9, readTs, ...range };
   return (await bench.time.until(listAtNode(new Map([[0, bench.host(0)]]), request, URGENT))).rows.length;
 }
 

@@ -5,6 +5,7 @@ import {
   isOrderedKey,
   type Row,
   type ListRequest,
+  type RequestOf,
   type ShardLead,
   type AnswerTo,
 } from '@synod/messages';
@@ -44,7 +45,7 @@ export const list: NodeRequest<'list'> = {
  */
 export async function listAtNode(
   hosts: ReadonlyMap<ShardId, RequestHost>,
-  request: ListRequest,
+  request: RequestOf<'list'>,
   work: Work,
 ): Promise<AnswerTo<'list'>> {
   const { shard, otherShards, start, readTs, limit, reverse, keysOnly } = request;
@@ -59,10 +60,17 @@ export async function listAtNode(
   const { entries, resume } = await readPage(reads, { start, end, reverse }, work, ([first, ...others]) =>
     first.pageWith(others, { start, end, timestamp: readTs, limit, reverse, keysOnly }),
   );
+  for (const each of otherShards) if (reads.has(each)) recordLoad(hosts.get(each) as RequestHost, request, entries);
   const showsAll = isJobRowKey(start) || (isOrderedKey(start) && isOrderedKey(request.end));
   const rows = showsAll ? entries : entries.filter(({ key }) => !isJobRowKey(key));
   const linked = request.withLinked && (await readLinked(hosts.get(shard), request, rows, work, leads));
   return { kind: 'listed', rows, linked, resume, skippedShards: otherShards.filter((each) => !reads.has(each)), leads };
+}
+
+/** Counts a list as load of one of its `otherShards`. Most ordered ones are empty, so they count only if the page begins or ends in them. */
+function recordLoad({ load, stateMachine }: RequestHost, request: RequestOf<'list'>, page: readonly Row[]): void {
+  const holds = (row: Row | undefined): boolean => row !== undefined && stateMachine.ownership.holds(row.key);
+  if (!isOrderedKey(request.start) || holds(page[0]) || holds(page.at(-1))) load.record(request);
 }
 
 /** Reads the rows for `ListRequest.withLinked`, as the client's next request would. That saves a page of an index a round trip. */

@@ -137,8 +137,10 @@ export class NodeView implements RowView {
   /** Lists shards of one node, most of which are empty. */
   private async listSeveral(request: RequestOf<'list'>): Promise<AnswerTo<'list'>> {
     const { router, replicas } = this.node;
-    if (replicas.hosts.get(request.shard)?.serves === true)
+    const host = replicas.hosts.get(request.shard);
+    if (host?.serves === true)
       try {
+        host.load.record(request);
         const limit = Math.min(request.limit, SLICE_ROWS);
         return await router.listHere({ ...request, limit }, (list) => listAtNode(replicas.hosts, list, this.work));
       } catch (error) {
