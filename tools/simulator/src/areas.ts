@@ -23,6 +23,7 @@ import { runOverloadSeed } from './overload/overload-area';
 import { WATCHES_STATES, watchesScenario } from './watches/watches-scenario';
 import { ZONES_STATES, zonesScenario } from './zones/zones-scenario';
 import { SPANS_STATES, spansScenario } from './spans/spans-scenario';
+import { GROWTH_STATES, runGrowthSeed } from './splits/growth-area';
 import { runSplitsSeed, SPLITS_STATES } from './splits/splits-area';
 
 /** Part of the system that a simulation tests. The simulator's README describes each area. */
@@ -34,6 +35,7 @@ export type AreaName =
   | 'zones'
   | 'spans'
   | 'splits'
+  | 'growth'
   | 'elastic'
   | 'forgetting'
   | 'consensus'
@@ -58,6 +60,7 @@ export type Size = (typeof SIZES)[number];
  * A campaign is expected to reach every rare state, and to catch every mutant that has no directed test.
  */
 export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> = {
+  growth: { few: 1, gate: 8, many: 16, campaign: 200 },
   splits: { few: 1, gate: 56, many: 56, campaign: 1_000 },
   spans: { few: 1, gate: 32, many: 32, campaign: 500 },
   collections: { few: 1, gate: 16, many: 16, campaign: 500 },
@@ -122,6 +125,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStatesFromSeeds: 50,
   },
   splits: { runSeed: runSplitsSeed, rareStates: SPLITS_STATES, rareStatesFromSeeds: 300 },
+  growth: { runSeed: runGrowthSeed, rareStates: GROWTH_STATES, rareStatesFromSeeds: 8 },
   backup: {
     runSeed: runBackupSeed,
     rareStates: ['expiry-met-lock', 'restore-skipped-parts', ...RESCUE_STATES],

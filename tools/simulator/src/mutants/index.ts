@@ -68,6 +68,7 @@ export const EASY_MUTANTS: Readonly<Record<AreaName, string>> = {
   zones: 'read-waits-for-one-batch',
   spans: 'range-goes-to-one-shard',
   splits: 'range-ignores-the-epoch',
+  growth: 'new-nodes-cause-no-split',
   elastic: 'removed-replica-votes',
   forgetting: 'record-dropped-early',
   healing: 'odd-replica-stays',

@@ -11,7 +11,7 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'hashed-shard-splits-unasked',
-    area: 'splits',
+    area: 'growth',
     breaks: 'A hashed shard splits by itself only with --shards auto.',
     file: 'libs/cluster/metadata/src/store/growth.ts',
     find: 'autoSplits === true && ',
@@ -20,6 +20,14 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
       file: 'libs/cluster/metadata/src/store/growth.spec.ts',
       title: 'a shard splits for nodes only with auto, and after a finished upgrade',
     },
+  },
+  {
+    name: 'new-nodes-cause-no-split',
+    area: 'growth',
+    breaks: 'With --shards auto, shards split until every node has a share.',
+    file: 'libs/cluster/metadata/src/store/rebalancer.ts',
+    find: 'this.splitForNodes(growth.splits)',
+    replace: 'this.splitForNodes([])',
   },
   {
     name: 'owner-takes-rows',

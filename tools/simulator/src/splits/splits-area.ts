@@ -19,12 +19,11 @@ export const SPLITS_STATES: readonly string[] = [
   ...SPLIT_STEPS.map((step) => `crash-after-${step}`),
   'split-met-lock',
   'split-for-size',
-  'split-for-nodes',
   'expiry-across-shards',
 ];
 
 /** @param variant number that counts the seeds of this kind of run, for the scenarios that choose by the remainder of their seed */
-type Run = (options: SeedOptions, variant: number) => Promise<SeedResult>;
+export type Run = (options: SeedOptions, variant: number) => Promise<SeedResult>;
 
 const CRASHES = { crashes: true };
 /** These runs stop or replace machines by their own plan. */
@@ -45,16 +44,6 @@ const RARE_RUNS: readonly Run[] = [
   of(contentionScenario),
 ];
 
-const AUTO = { auto: true, settings: { splitBytes: 1_000 } };
-
-/** Runs that begin with one hashed shard, which splits for its size or for its nodes. */
-const AUTO_RUNS: readonly Run[] = [
-  of((variant) => elasticScenario(2 * variant + 1), { ...CRASHES, auto: true }),
-  (options) => runQueuesSeed({ ...options, splits: { ...CRASHES, ...AUTO, settings: { splitBytes: 4_000 } } }),
-  of((variant) => onFiveNodes(watchesScenario(variant)), { ...CRASHES, auto: true }),
-  (options) => runSeed(() => new BackupArea({ ...options, splits: { ...NO_CRASHES, ...AUTO } })),
-];
-
 const RUNS: readonly Run[] = [
   (options, variant) => (RARE_RUNS[variant % RARE_RUNS.length] as Run)(options, variant),
   of(repeatingScenario),
@@ -64,16 +53,11 @@ const RUNS: readonly Run[] = [
   (options) => runSeed(() => new RescueRun({ ...options, splits: NO_CRASHES })),
   of((variant) => spansScenario(4 * variant + 1)),
   (options, variant) => (RARE_RUNS[(variant + 4) % RARE_RUNS.length] as Run)(options, variant),
-  (options, variant) => (AUTO_RUNS[variant % AUTO_RUNS.length] as Run)(options, Math.floor(variant / AUTO_RUNS.length)),
 ];
 
 /** Simulates a run of another area, with its workloads, faults and checks, while shards split about once a second. Never rejects. */
 export function runSplitsSeed(options: SeedOptions): Promise<SeedResult> {
   return (RUNS[options.seed % RUNS.length] as Run)(options, Math.floor(options.seed / RUNS.length));
-}
-
-function onFiveNodes(scenario: Scenario): Scenario {
-  return { ...scenario, shape: { ...scenario.shape, storage: 5, spares: 0 } };
 }
 
 function repeatingScenario(seed: number): Scenario {
