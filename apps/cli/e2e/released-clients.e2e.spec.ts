@@ -25,9 +25,9 @@ afterAll(async () => {
 });
 
 /** Runs the body of an async function with the SDK of 0.1.0 as `sdk`, and a connected `client`. Returns its result through JSON. */
-async function withFirstSdk<T>(body: string): Promise<T> {
+async function withFirstSdk<T>(body: string, { endpoint }: Place = place): Promise<T> {
   const source = `const sdk = require('./sdk.cjs');
-    sdk.connect({ endpoints: ['${place.endpoint}'], timeoutMs: 60000 }).then(async (client) => {
+    sdk.connect({ endpoints: ['${endpoint}'], timeoutMs: 60000 }).then(async (client) => {
       console.log(JSON.stringify((await (async () => { ${body} })()) ?? null));
       client.close();
     });`;
@@ -125,4 +125,18 @@ describe('the deprecated calls for jobs', () => {
     expect(await lastOf(client.watch(builtIn))).toMatchObject({ jobId: `${builtIn}`, state: 'succeeded' });
     expect(await client.job(builtIn)).toMatchObject({ state: 'succeeded' });
   });
+});
+
+it('the SDK of 0.1.0 commits and reads on the one shard that a single process has by default', async () => {
+  const single = await Place.find();
+  try {
+    await single.start(['--single']);
+    const body = `await client.execute(async (tx) => ['a', 'b'].forEach((key) => tx.put(key, key)));
+      let read;
+      await client.execute(async (tx) => { read = [String(await tx.get('a')), String(await tx.get('b'))]; });
+      return read;`;
+    expect(await withFirstSdk(body, single)).toEqual(['a', 'b']);
+  } finally {
+    await single.remove();
+  }
 });

@@ -41,8 +41,8 @@ describe('synod up --single', () => {
     expect(await up.ended()).toBe(0);
   });
 
-  it('keeps every acknowledged write over a SIGKILL', async () => {
-    const first = place.up(['--single', '--shards=16']);
+  it.each([[[]], [['--shards=16']]])('keeps every acknowledged write over a SIGKILL, with %j', async (flags) => {
+    const first = place.up(['--single', ...flags]);
     await first.ready();
     const client = await connect({ endpoints: [place.endpoint] });
     const acknowledged: string[] = [];
@@ -86,7 +86,7 @@ describe('synod up --single', () => {
     };
     expect(await start(flags, env)).not.toContain('ignored');
     // In the last case, the variable reaches the member, as the setting of a newer deployment does.
-    expect(await start(['--shards', '8'], { SYNOD_SHARDS: 'auto' })).toContain('ignored: --shards');
+    expect(await start(['--shards', '16'], { SYNOD_SHARDS: 'auto' })).toContain('ignored: --shards');
   });
 
   it('continues a cluster of five processes with one node each, and the other way round', async () => {

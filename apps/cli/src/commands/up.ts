@@ -202,7 +202,8 @@ function warnOfIgnoredFlags(folder: string, plan: ClusterPlan, asked: ClusterPla
   if (given('portBase') && addressesOf(plan, 'consensus')[0] !== addressesOf(asked, 'consensus')[0]) {
     ignored.push('--port-base');
   }
-  if (given('shards') && (plan.shards ?? DEFAULT_SHARDS) !== asked.shards) ignored.push('--shards');
+  // A plan without a number has left the choice to the members' environment, so the flag may differ from it.
+  if (given('shards') && plan.shards !== asked.shards) ignored.push('--shards');
   if (ignored.length === 0) return;
   process.stderr.write(
     `ignored: ${ignored.join(', ')}: ${path.join(folder, 'cluster.json')} keeps the settings of the first start; use another --data folder to change them\n`,
