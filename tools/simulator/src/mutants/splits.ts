@@ -28,6 +28,7 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/metadata/src/store/rebalancer.ts',
     find: 'this.splitForNodes(growth.splits)',
     replace: 'this.splitForNodes([])',
+    livenessChecks: ['splits-end'],
   },
   {
     name: 'owner-takes-rows',

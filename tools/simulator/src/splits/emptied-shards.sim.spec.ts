@@ -70,6 +70,7 @@ it(
   'a query counts as load of the live shard, and not of the emptied shards that it passes',
   onCluster(async (process) => {
     const log = await emptiedLog(process, 6);
+    await log.find('key').first(); // The node learns which shards are empty.
     const { hosts } = process.cluster.storage[0]!.host!.replicas;
     const loads = [5, 6].map((id) =>
       jest.spyOn(hosts.get(process.synod.store.routing.shardOf(keyOf(id)))!.load, 'record'),
