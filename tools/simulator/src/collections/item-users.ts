@@ -162,17 +162,22 @@ export class ItemUsers implements Workload<Application> {
   /** Inserts an item in a transaction that guesses its rows. */
   private async insertByGuess(app: Application, item: Item, options: CallOptions): Promise<void> {
     const source = `insert ${this.writeCount}`;
+    const startUs = this.world.now;
     await app.synod.transaction(
       withSource(source, () => Promise.resolve()),
       options,
     );
+    // The time limit covers both transactions.
+    const usedMs = (this.world.now - startUs) / 1_000;
+    const rest =
+      options.timeoutMs === undefined ? options : { ...options, timeoutMs: Math.max(0, options.timeoutMs - usedMs) };
     let hasPassed = false;
     const work = async (tx: Transaction): Promise<void> => {
       if (item.code % 2 === 0) tx.increment(`edits/${item.id % 4}`);
       await this.itemsOf(app).in(tx).insert(item);
       hasPassed = true;
     };
-    await app.synod.transaction(withSource(source, work), options).catch((error: unknown) => {
+    await app.synod.transaction(withSource(source, work), rest).catch((error: unknown) => {
       if (hasPassed && error instanceof SynodError && error.kind === 'already-exists')
         this.world.probes.sometimes('guess-was-wrong');
       throw error;
