@@ -162,7 +162,7 @@ describe('synod up that cannot start', () => {
   });
 
   it('prints the error of a service with a malformed setting', async () => {
-    const message = 'consensus-1 does not start: --shards 7: must be a power of two';
+    const message = 'consensus-1 does not start: --shards 7: must be a power of two up to 2048, or auto';
     expect(await refusal([], { SYNOD_SHARDS: '7' })).toContain(message);
   });
 });

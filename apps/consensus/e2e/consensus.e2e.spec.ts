@@ -305,7 +305,7 @@ describe('a start', () => {
 
   it.each([
     [['--colour', 'red'], 2, 'unknown argument --colour; see --help'],
-    [['--shards', '3'], 2, '--shards 3: must be a power of two'],
+    [['--shards', '3'], 2, '--shards 3: must be a power of two up to 2048, or auto'],
     [['--log-level', 'loud'], 2, '--log-level "loud": one of debug, info, warn, error'],
   ])('with %j ends with exit code %d and one line', async (flags, code, text) => {
     const member = await planned();
