@@ -1,4 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { Committer } from '@synod/routing';
+import { SynodError } from '@synod/runtime';
 import { type AnyRecord, lt } from '@synod/sdk';
 import { z } from 'zod';
 import { INDEXES, onLayout } from './stock';
@@ -235,5 +237,25 @@ it(
     requests.length = 0;
     await Promise.all([stock.insert({ id: 2 }), stock.update(KEY, { seat: 1 })]);
     expect(count(requests, 'commit')).toBe(1);
+  }),
+);
+
+it(
+  'inserts succeed at a coordinator that rejects live checks',
+  onLayout('split', async (stock, { synod }) => {
+    const inTransaction = (id: number) => synod.transaction((tx) => stock.in(tx).insert({ id }));
+    await inTransaction(0);
+    const commit = jest.spyOn(Committer.prototype, 'commit');
+    for (const insert of [() => inTransaction(1), () => stock.insert({ id: 2 })]) {
+      commit.mockRejectedValueOnce(new SynodError('invalid-argument', 'reads[0].key is empty'));
+      await insert();
+    }
+    expect(commit.mock.calls.map(([, { reads }]) => reads.some(({ live }) => live))).toEqual([
+      true,
+      false,
+      true,
+      false,
+    ]);
+    commit.mockRestore();
   }),
 );

@@ -265,7 +265,10 @@ export class Attempts<T> {
   }
 
   /** @throws `error` unless an invalid commit has followed a wrong guess. The function would then have ended at its insert. */
-  private async afterFailedCommit({ transaction }: Run<T>, error: unknown): Promise<void> {
+  private async afterFailedCommit({ transaction, footprint }: Run<T>, error: unknown): Promise<void> {
+    // A coordinator of 0.3.0 rejects live checks, even those of a right guess.
+    if (error instanceof SynodError && error.kind === 'invalid-argument' && footprint.reads.some(({ live }) => live))
+      return this.afterFailedShortcut();
     const isInvalid = error instanceof SynodError && INVALID_COMMIT.includes(error.kind);
     if (!isInvalid || (await transaction.shortcuts?.holdsWithoutCommit()) !== false) throw error;
     this.afterFailedShortcut();
