@@ -52,6 +52,7 @@ export {
   waitFor,
   type WaitPorts,
 } from './call';
+export { Patience } from './patience';
 export { Backoff } from './backoff';
 export {
   type Delivery,
