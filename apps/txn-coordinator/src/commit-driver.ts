@@ -1,7 +1,7 @@
 import { unreachable } from '@synod/invariant';
 import type { AnswerTo, Footprint, RequestOf } from '@synod/messages';
 import type { ShardRouter } from '@synod/routing';
-import { type Cancel, type Probes, SynodError, type Timers } from '@synod/runtime';
+import { type Cancel, type Clock, type Patience, type Probes, SynodError, type Timers } from '@synod/runtime';
 import {
   Coordinator,
   type CoordinatorEffect,
@@ -19,8 +19,11 @@ type VoteRequest = RequestOf<'prepare' | 'commit-one-phase'>;
 
 const NO_WORK: Footprint = { reads: [], ranges: [], writes: [] };
 
-interface DriverPorts {
+export interface DriverPorts {
+  readonly clock: Clock;
   readonly timers: Timers;
+  /** Time limit for the votes, which all commits of a coordinator share. */
+  readonly patience: Patience;
   readonly probes: Probes;
   readonly shards: Shards;
   readonly lockstep: Lockstep;
@@ -45,6 +48,11 @@ export class CommitDriver {
   private cancels: Cancel[] = [];
   private isTickDue = false;
   private abandoned = false;
+  private readonly startUs: number;
+  /** Time limits of this commit. They grow together while the shards are slow. */
+  private readonly options: CoordinatorOptions;
+  /** Shards that were asked for a vote, and have not answered anything since. */
+  private readonly silent = new Set<ShardId>();
 
   /**
    * Creates the driver that commits one transaction attempt.
@@ -54,9 +62,15 @@ export class CommitDriver {
     private readonly ports: DriverPorts,
     private readonly attempt: TxnAttempt,
     private readonly work: ReadonlyMap<ShardId, Footprint>,
-    private readonly options: CoordinatorOptions,
+    options: CoordinatorOptions,
     private readonly finished: () => void,
   ) {
+    const { us: prepareUs, extraUs } = ports.patience;
+    this.options =
+      extraUs === 0
+        ? options
+        : { ...options, prepareUs, replyUs: options.replyUs + extraUs, phaseTwoUs: options.phaseTwoUs + extraUs };
+    this.startUs = ports.clock.monotonicUs();
     const participants = [...work.keys()];
     this.core = new Coordinator({ txn: attempt.txn, attempt: attempt.attempt, participants }, options.retriesMax);
     this.answer = new Promise((resolve) => (this.resolveAnswer = resolve));
@@ -124,8 +138,10 @@ export class CommitDriver {
   }
 
   private async vote(shard: ShardId, request: VoteRequest): Promise<Vote> {
+    this.silent.add(shard);
     try {
       const response = await this.ports.shards.send(request, { timeoutUs: this.options.prepareUs });
+      this.answered(shard);
       if (response.kind === 'conflict') this.conflictKey ??= response.key;
       return voteOf(shard, response);
     } catch (error) {
@@ -143,6 +159,7 @@ export class CommitDriver {
   private async decision(request: RequestOf<'decide'>): Promise<CoordinatorInput> {
     try {
       const { record } = await this.ports.shards.send(request, { timeoutUs: this.options.phaseTwoUs });
+      this.answered(request.shard);
       if (record.state !== 'none') return { kind: 'decided', record };
       return { kind: 'decide-failed', reason: 'the anchor has decided nothing' };
     } catch (error) {
@@ -158,7 +175,15 @@ export class CommitDriver {
       { timeoutUs: this.options.phaseTwoUs },
     );
     const failure = await sent.then(() => undefined, reasonOf);
+    if (failure === undefined) this.answered(shard);
     this.feed({ kind: failure === undefined ? 'resolved' : 'resolve-failed', shard });
+  }
+
+  /** Records the delay of a vote. If a shard has missed the vote but answers in phase 2, it was only slow. */
+  private answered(shard: ShardId): void {
+    const { clock, patience } = this.ports;
+    if (this.silent.delete(shard))
+      patience.recordDelay(Math.min(this.options.prepareUs, clock.monotonicUs() - this.startUs));
   }
 
   private tickLater(): void {

@@ -1,6 +1,6 @@
 import { type AttemptOutcome, divide, noSpace, type Routing } from '@synod/routing';
 import { addsData, COORDINATOR_REQUESTS, type Footprint, type RequestOf, type Write } from '@synod/messages';
-import { type Probes, SynodError, type Timers, UNLIMITED } from '@synod/runtime';
+import { SynodError, UNLIMITED } from '@synod/runtime';
 import {
   type DecisionRecord,
   outcomeOf,
@@ -10,8 +10,7 @@ import {
   type TxnHandle,
 } from '@synod/two-phase-commit';
 import { checkCommit, checkOutcomeRequest } from './commit-check';
-import { CommitDriver, type Shards } from './commit-driver';
-import type { Lockstep } from './lockstep';
+import { CommitDriver, type DriverPorts } from './commit-driver';
 import type { CoordinatorOptions } from './options';
 
 /** Runs the commits of this coordinator, and answers queries for the outcomes of transactions. */
@@ -20,13 +19,7 @@ export class Commits {
   private draining: (() => void) | undefined;
 
   constructor(
-    private readonly ports: {
-      readonly timers: Timers;
-      readonly probes: Probes;
-      readonly shards: Shards;
-      readonly lockstep: Lockstep;
-      readonly routing: Routing;
-    },
+    private readonly ports: DriverPorts & { readonly routing: Routing },
     private readonly options: CoordinatorOptions,
   ) {}
 
@@ -129,7 +122,8 @@ export class Commits {
   }
 
   private async askAnchor(request: RequestOf<'status' | 'decide'>): Promise<DecisionRecord> {
-    return (await this.ports.shards.send(request, { timeoutUs: this.options.phaseTwoUs })).record;
+    const { shards, patience } = this.ports;
+    return (await shards.send(request, { timeoutUs: this.options.phaseTwoUs + patience.extraUs })).record;
   }
 }
 

@@ -16,6 +16,7 @@ import {
   type Demand,
   KEY_COST_BYTES,
   type Log,
+  Patience,
   type Probes,
   type Random,
   type RequestObserver,
@@ -90,7 +91,13 @@ export class CoordinatorNode {
     this.router = new ShardRouter(ports, this.routing);
     this.timestamps = new TimestampClient(ports, () => oracle, this.routing);
     this.commits = new Commits(
-      { ...ports, shards: this.router, routing: this.routing, lockstep: new Lockstep(ports, this.router.roundTripUs) },
+      {
+        ...ports,
+        shards: this.router,
+        routing: this.routing,
+        lockstep: new Lockstep(ports, this.router.roundTripUs),
+        patience: new Patience(ports.clock, this.options.prepareUs),
+      },
       this.options,
     );
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);

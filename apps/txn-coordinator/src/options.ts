@@ -4,7 +4,7 @@ export interface CoordinatorOptions {
   readonly inflightMax: number;
   /** Maximum number of commits in progress. Further commits fail with `overloaded`. */
   readonly commitsMax: number;
-  /** Maximum time for the shards to vote. Long enough for a lock wait (1 s) and the election of a new leader. */
+  /** Usual time limit for the votes of the shards. Long enough for a lock wait (1 s) and the election of a new leader. */
   readonly prepareUs: number;
   /** Maximum time from the start of a commit to its answer. If the outcome is not known by then, the answer is `unknown`. */
   readonly replyUs: number;

@@ -84,6 +84,22 @@ it('a patient client awaits a request that is in progress, but not one whose ans
   expect(await slow).toMatchObject({ kind: 'done' });
 });
 
+it('a client waits longer for a server that it has wrongly taken for dead, but only for a while', async () => {
+  const { time, seen, ask } = connected();
+  const afterSilence = async () => {
+    seen.dropsAnswers = true;
+    const answer = ask(220, { timeoutUs: 2e6, patientUntilUs: time.nowUs + 10e6 });
+    await time.pass(2_100_000);
+    seen.dropsAnswers = false;
+    void ask(0, { timeoutUs: 1e6 });
+    await time.pass(500_000);
+    return (await answer).kind;
+  };
+  expect([await afterSilence(), await afterSilence()]).toEqual(['outcome-unknown', 'done']);
+  time.nowUs += 30e6;
+  expect(await afterSilence()).toBe('outcome-unknown');
+});
+
 it('a server builds no answers for a client that does not read them', async () => {
   const { time, seen, ask } = connected();
   seen.unsentBytes = 16 << 20;

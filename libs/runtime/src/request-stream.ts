@@ -2,6 +2,7 @@ import { onAbort } from './call';
 import type { TokenSource } from './caller';
 import type { Cancel, Clock, Timers } from './clock';
 import { SynodError, type ErrorKind } from './errors';
+import { Patience } from './patience';
 import type { Random } from './random';
 import {
   type ErrorResponse,
@@ -26,10 +27,10 @@ const BACKOFF_MAX_US = 250_000;
 
 /** Interval between a client's checks for a silent server. */
 const CHECK_US = 250_000;
-/** Number of consecutive failed liveness checks before the client closes the connection. */
-const SILENT_CHECKS_MAX = 4;
-/** Time for which a heartbeat proves that the server works on a request. */
-const PROGRESS_US = SILENT_CHECKS_MAX * CHECK_US;
+/** Usual length of the silence after which the client closes the connection. */
+const SILENCE_US = 5 * CHECK_US;
+/** Usual time for which a heartbeat proves that the server works on a request. */
+const PROGRESS_US = 4 * CHECK_US;
 
 /** Maximum number of in-flight requests. Further requests fail with `overloaded`. */
 const INFLIGHT_MAX = 4_096;
@@ -39,7 +40,7 @@ const TIMEOUT_MS_MAX = 0xffff_ffff;
 
 interface RequestOptions {
   readonly timeoutUs: number;
-  /** Time until which the wait goes on after `timeoutUs`, for as long as the server reports that it works on the request. */
+  /** Time until which the wait goes on after `timeoutUs`, if the server is known to be slow, or reports that it works on the request. */
   readonly patientUntilUs?: number | undefined;
   /** Signal that ends the wait for the response. */
   readonly signal?: AbortSignal | undefined;
@@ -60,6 +61,7 @@ interface Waiting<Res> {
  *
  * Invariant `silence-ends-a-request`: the server sends a heartbeat every 200 ms while it handles a request. A waiting client closes the
  * connection after about 1 s of silence. This detects a suspended server, whose connections stay open, and still allows long requests.
+ * A server that has been slow lately gets more time (`Patience`).
  *
  * If the connection breaks, all pending requests fail with `outcome-unknown`. New requests fail with `unavailable` for 50 to 250 ms. After
  * this pause, the next request opens a new connection.
@@ -77,6 +79,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private unanswered = false;
   /** Number of consecutive liveness checks that found the server silent. */
   private silentChecks = 0;
+  private readonly patience: Patience;
   private cancelCheck: Cancel | undefined;
   /** Content and arrival of the latest heartbeat. */
   private progress = { oldestId: Infinity, atUs: -Infinity };
@@ -101,6 +104,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     private readonly endsAtSilence = protocol.longPollUs === undefined,
   ) {
     this.token = ports.tokens?.token;
+    this.patience = new Patience(ports.clock, SILENCE_US);
   }
 
   get inflight(): number {
@@ -144,8 +148,9 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     const id = this.nextId++;
     const { timeoutUs, signal, clusterId } = options;
     const sentUs = this.ports.clock.monotonicUs();
-    const deadlineUs = sentUs + timeoutUs;
-    const { patientUntilUs = deadlineUs } = options;
+    const usualUs = sentUs + timeoutUs;
+    const { patientUntilUs = usualUs } = options;
+    const deadlineUs = Math.max(usualUs, Math.min(patientUntilUs, usualUs + this.patience.extraUs));
     const timeoutMs = Math.min(TIMEOUT_MS_MAX, Math.max(1, Math.ceil((patientUntilUs - sentUs) / 1_000)));
     if (!connection.send({ id, body, clusterId, traceparent, timeoutMs }))
       return refuse('overloaded', `the queue to ${this.address} is full; back off`);
@@ -186,10 +191,11 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     const nowUs = this.ports.clock.monotonicUs();
     let nextUs = Infinity;
     const { oldestId, atUs } = this.progress;
+    const provenUntilUs = atUs + PROGRESS_US + this.patience.extraUs;
     for (const [id, waiting] of this.waiting) {
       // Asking again for an answer that is on its way would only add to the load that delays it.
       if (id >= oldestId)
-        waiting.deadlineUs = Math.max(waiting.deadlineUs, Math.min(waiting.patientUntilUs, atUs + PROGRESS_US));
+        waiting.deadlineUs = Math.max(waiting.deadlineUs, Math.min(waiting.patientUntilUs, provenUntilUs));
       const { sentUs, deadlineUs } = waiting;
       if (deadlineUs <= nowUs && deadlineUs - sentUs > (this.protocol.longPollUs ?? Infinity))
         return this.leaveSilent();
@@ -207,9 +213,11 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       this.address,
       {
         receive: (response) => this.settle(response),
-        closed: (reason, refused, rejection) =>
+        closed: (reason, refused, rejection) => {
+          if (refused === true) this.patience.recordExit();
           // A refused connection has carried no request.
-          this.disconnect(reason, refused === true ? this.unreachable(reason) : rejection),
+          this.disconnect(reason, refused === true ? this.unreachable(reason) : rejection);
+        },
       },
       this.token,
     );
@@ -223,18 +231,22 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       if (this.waiting.size === 0 && !this.unanswered) {
         this.cancelCheck = undefined;
         this.clearAlarm();
-      } else if (++this.silentChecks > SILENT_CHECKS_MAX) this.leaveSilent();
+      } else if (++this.silentChecks * CHECK_US >= this.patience.us) this.leaveSilent();
       else this.cancelCheck = this.ports.timers.after(CHECK_US, check);
     };
     return this.ports.timers.after(CHECK_US, check);
   }
 
   private leaveSilent(): void {
+    if (this.endsAtSilence) this.patience.recordAlarm();
     this.connection?.close();
     this.disconnect('the other end fell silent');
   }
 
   private settle(response: Numbered<Res | ErrorResponse>): void {
+    this.patience.recordLife();
+    // Checks do not run while this process is paused, so its own pause is not held against the server.
+    this.patience.recordDelay(this.silentChecks * CHECK_US);
     this.silentChecks = 0;
     this.unanswered = false;
     const { body } = response;

@@ -13,8 +13,6 @@ export interface ShardHostOptions {
    * transaction.
    */
   readonly sweepAfterUs: number;
-  /** Lock age at which the transaction's coordinator is presumed dead. Must exceed the duration of a normal commit. */
-  readonly expireAfterUs: number;
   /** Retention period for idle sessions. Must be much longer than a client's total retry time. */
   readonly sessionRetentionMs: number;
   /** Number of rows that garbage collection or a split reads at a time. */
@@ -35,7 +33,6 @@ export const DEFAULT_SHARD_OPTIONS: ShardHostOptions = {
   resolveDelayUs: 100_000,
   askAfterUs: 20_000,
   sweepAfterUs: 1_000_000,
-  expireAfterUs: 5_000_000,
   sessionRetentionMs: 600_000,
   collectRows: 4_096,
   loadPeriodUs: 10_000_000,

@@ -1,6 +1,6 @@
 import type { ScanRange } from '@synod/messages';
 import type { NodeId } from '@synod/groups';
-import { type Clock, type Log, type Probes, SynodError, type Timers, type Tracer } from '@synod/runtime';
+import { type Clock, type Log, type Patience, type Probes, SynodError, type Timers, type Tracer } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { Gate } from './gate/gate';
 import { GuardedRows } from './gate/guarded-rows';
@@ -50,6 +50,8 @@ export interface ShardHostParts {
   readonly router: ShardRouter;
   /** Returns the measured round trip to the other nodes. */
   readonly roundTripUs: () => number;
+  /** Age at which a lock counts as abandoned. All shards of a node share it, because they share the coordinators. */
+  readonly lockPatience: Patience;
   readonly watches: WatchHooks;
   readonly recentGets: RecentGetCounts;
   /** Returns the retention time. Returns undefined during an upgrade, when garbage collection is disabled. */
@@ -111,6 +113,7 @@ export class ShardHost {
       { ...options, isFoundedLate: parts.isFoundedLate },
       ports,
       parts.roundTripUs,
+      parts.lockPatience,
     );
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
     this.rows = new GuardedRows(shard, state);

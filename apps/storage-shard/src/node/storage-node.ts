@@ -10,7 +10,7 @@ import {
   TimestampClient,
 } from '@synod/routing';
 import { type BootstrappedCluster, foundSpan, Registration, type StoreChange } from '@synod/metadata';
-import { type Caller, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
+import { type Caller, Patience, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
 import { type AnswerTo, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import type { ShardId } from '@synod/two-phase-commit';
@@ -24,6 +24,7 @@ import { Vacancies } from '../maintenance/replicas/vacancies';
 import { Withdrawal } from '../maintenance/moves/withdrawal';
 import { Collection } from '../maintenance/gc/collection';
 import { SafePointDriver } from '../maintenance/gc/safe-point-driver';
+import { LOCK_ABANDONED_US } from '../leader/recovery/recovery';
 import { ShardHost } from '../leader/shard-host';
 import { WriteFlow } from '../leader/pipeline/write-flow';
 import { GroupCommit } from '../leader/pipeline/group-commit';
@@ -77,6 +78,7 @@ export class StorageNode implements RequestNode {
   private readonly local = { send: this.sendLocalFirst.bind(this) };
   private readonly flow = new WriteFlow({ congestion: () => this.replicas.replication.backlog.congestion() });
   private readonly groupCommit: GroupCommit;
+  private readonly lockPatience: Patience;
   /** Returns the longer of the two round trips of a write: to the oracle, and to the peers. */
   private readonly roundTripUs = (): number =>
     Math.max(this.timestamps.roundTripUs, this.replicas.replication.roundTripUs);
@@ -93,6 +95,7 @@ export class StorageNode implements RequestNode {
     this.direct = new DirectClient(ports, this.router, this.timestamps);
     this.recent = new RecentReader(ports, this.router, { cacheBytes: 0 });
     this.groupCommit = new GroupCommit(this.timestamps, this.flow, ports, this.roundTripUs);
+    this.lockPatience = new Patience(ports.clock, LOCK_ABANDONED_US);
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     const { router, timestamps, holds } = this;
     this.clientWatches = new StoreWatches(ports, { router, timestamps, holds });
@@ -313,6 +316,7 @@ export class StorageNode implements RequestNode {
       timestamps: this.timestamps,
       flow: this.flow,
       roundTripUs: this.roundTripUs,
+      lockPatience: this.lockPatience,
       groupCommit: this.groupCommit,
       router: this.local,
       watches: this.watches,

@@ -1,8 +1,9 @@
 import { ManualTime } from '@synod/metadata/testing';
 import { isJobRowKey, isOrderedKey, type StorageRequest, type StorageResponse } from '@synod/messages';
-import { noProbes, silentLog, STORE_VERSION, storeSupports, SynodError } from '@synod/runtime';
+import { noProbes, Patience, silentLog, STORE_VERSION, storeSupports, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { LOCK_ABANDONED_US } from '../leader/recovery/recovery';
 import { ShardHost } from '../leader/shard-host';
 import { WriteFlow } from '../leader/pipeline/write-flow';
 import { GroupCommit } from '../leader/pipeline/group-commit';
@@ -127,6 +128,7 @@ export class ShardBench {
         flow,
         groupCommit: new GroupCommit(timestamps, flow, { clock: this.time, timers: this.time }, () => 0),
         roundTripUs: () => 0,
+        lockPatience: new Patience(this.time, LOCK_ABANDONED_US),
         recentGets: { answered: 0, redirected: 0 },
         watches: {
           written: () => undefined,

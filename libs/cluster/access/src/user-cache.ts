@@ -11,6 +11,8 @@ export type ResolveUser = (credential: Credential) => Promise<User | undefined>;
 const RENEW_US = 1_000_000;
 /** Maximum age of cached permissions. Long enough to keep serving requests during an election in the coordination service. */
 export const RIGHTS_AGE_US_MAX = 10_000_000;
+/** Time for which the result of a lookup awaits its first use, as a multiple of the lookup's duration. */
+const UNUSED_LOOKUPS = 4;
 /** Maximum number of cached credentials. Token length is also limited, so the cache keys use at most 40 MiB. */
 const ENTRIES_MAX = 10_000;
 /** Maximum number of concurrent lookups of unknown credentials. */
@@ -26,7 +28,8 @@ interface Entry {
   /** Time at which the lookup of `user` started. The age of this cache entry is measured from that time. */
   readonly askedAtUs: number;
   renewAtUs: number;
-  usedAtUs: number;
+  /** Time after which the entry counts as unused. A caller whom a slow lookup has turned away must find the result on its return. */
+  idleAtUs: number;
 }
 
 /**
@@ -54,9 +57,9 @@ export class UserCache {
   peek(credential: Credential): User | undefined {
     const entry = this.entries.get(keyOf(credential));
     const nowUs = this.clock.monotonicUs();
-    if (entry === undefined || nowUs - entry.usedAtUs > RENEW_US) return undefined;
+    if (entry === undefined || nowUs > entry.idleAtUs) return undefined;
     if (nowUs - entry.askedAtUs > RIGHTS_AGE_US_MAX) return undefined;
-    entry.usedAtUs = nowUs;
+    entry.idleAtUs = Math.max(entry.idleAtUs, nowUs + RENEW_US);
     if (nowUs >= entry.renewAtUs) {
       entry.renewAtUs = nowUs + RENEW_US;
       // After a failure the entry keeps ageing. Once the entry is too old, callers receive the error from `lookUp`.
@@ -106,7 +109,8 @@ export class UserCache {
     if (user === undefined) return undefined;
     const nowUs = this.clock.monotonicUs();
     if (nowUs - askedAtUs > RIGHTS_AGE_US_MAX) throw unchecked();
-    this.entries.set(key, { user, askedAtUs, renewAtUs: askedAtUs + RENEW_US, usedAtUs: nowUs });
+    const idleAtUs = nowUs + Math.max(RENEW_US, UNUSED_LOOKUPS * (nowUs - askedAtUs));
+    this.entries.set(key, { user, askedAtUs, renewAtUs: askedAtUs + RENEW_US, idleAtUs });
     const [oldest = key] = this.entries.keys();
     if (this.entries.size > ENTRIES_MAX) this.entries.delete(oldest);
     return user;

@@ -297,6 +297,7 @@ export class EtcdCoordination implements Coordination {
       ports: this.ports,
       address,
       metadata: this.session.metadata,
+      patience: this.silence.patienceWith(address),
       observe,
       heard: () => this.silence.heard(address),
       pulsed: () => this.silence.pulsed(address),

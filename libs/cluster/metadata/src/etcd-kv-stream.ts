@@ -83,7 +83,7 @@ export class KvStream {
       closed: (error: SynodError | undefined) => this.close(error),
     };
     this.stream = ports.channels.openStream(address, EXCHANGE, handler, { idempotent: true, metadata, frequent: true });
-    this.silence = new SilenceDetector(ports, () => this.probe());
+    this.silence = new SilenceDetector(ports, { ask: () => this.probe(), patience: member.patience });
   }
 
   /**

@@ -1,5 +1,5 @@
 import { serviceDefinition } from '@synod/messages';
-import { type Cancel, type Channels, type Clock, SynodError, type Timers } from '@synod/runtime';
+import { type Cancel, type Channels, type Clock, Patience, SynodError, type Timers } from '@synod/runtime';
 
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
 /**
@@ -16,6 +16,8 @@ const LOOK_US = 250_000;
  * single timeout: after a pause of the client process, a timeout can fire although the response has arrived.
  */
 const LOOKS_MAX = 3;
+/** Longest wait for the response of a member that has been slow lately. */
+const WAIT_US_MAX = 4_000_000;
 /** Time after a pulse at which the next one is overdue. The delay counts as the first look. */
 const PULSE_LATE_US = PULSE.periodUs + LOOK_US;
 /** Timeout of a health check. Prevents an abandoned check from staying open forever. */
@@ -31,6 +33,8 @@ interface Observed {
   cancel: Cancel;
   /** Whether the member has sent anything since the latest health check began. */
   answered: boolean;
+  /** Number of polls that have found the latest health check unanswered. */
+  looks: number;
 }
 
 export function fellSilent(address: string): SynodError {
@@ -40,16 +44,30 @@ export function fellSilent(address: string): SynodError {
 /** Detects consensus members that keep their connections open but do not answer, for example because their process is suspended. */
 export class SilenceDetector {
   private readonly members = new Map<string, Observed>();
+  private readonly patiences = new Map<string, Patience>();
 
-  /** @param ask sends a request whose answer the caller reports with `heard`; by default, the detector sends health checks */
+  /**
+   * @param stream the one stream to observe; by default, the detector sends health checks. `ask` sends a request whose answer the caller
+   * reports with `heard`. `patience` is that of the member, because the stream ends at an alarm.
+   */
   constructor(
     private readonly ports: { readonly channels: Channels; readonly clock: Clock; readonly timers: Timers },
-    private readonly ask?: () => void,
+    private readonly stream?: { readonly ask: () => void; readonly patience: Patience },
   ) {}
+
+  /** Returns the time limit for a member's response to a check. */
+  patienceWith(address: string): Patience {
+    let patience = this.stream?.patience ?? this.patiences.get(address);
+    if (patience === undefined) {
+      patience = new Patience(this.ports.clock, LOOKS_MAX * LOOK_US, WAIT_US_MAX);
+      this.patiences.set(address, patience);
+    }
+    return patience;
+  }
 
   /**
    * Monitors a member's responsiveness. Returns a function that stops the monitoring.
-   * @param silent called once if the member does not answer for about 1.5 s
+   * @param silent called once if the member does not answer for about 1.5 s, or longer if it has been slow lately
    */
   observe(address: string, silent: () => void): Cancel {
     let member = this.members.get(address);
@@ -60,6 +78,7 @@ export class SilenceDetector {
         pulsedAtUs: undefined,
         isChecking: false,
         answered: false,
+        looks: 0,
         cancel: () => undefined,
       };
       this.members.set(address, member);
@@ -79,8 +98,9 @@ export class SilenceDetector {
 
   /** Records a message from a member. A busy member may answer other requests long before a health check. */
   heard(address: string): void {
+    this.patienceWith(address).recordLife();
     const member = this.members.get(address);
-    if (member !== undefined) member.answered = true;
+    if (member !== undefined) this.recordAnswer(address, member);
   }
 
   /** Records a pulse from a member, which postpones the next health check. */
@@ -89,6 +109,11 @@ export class SilenceDetector {
     if (member === undefined) return;
     member.pulsedAtUs = this.ports.clock.monotonicUs();
     if (member.unchecked.size === 0 && !member.isChecking) this.checkLater(address, member, PULSE_LATE_US);
+  }
+
+  private recordAnswer(address: string, member: Observed): void {
+    if (!member.answered) this.patienceWith(address).recordDelay((member.looks + 1) * LOOK_US);
+    member.answered = true;
   }
 
   private checkLater(address: string, member: Observed, delayUs = PAUSE_US): void {
@@ -109,23 +134,30 @@ export class SilenceDetector {
     member.pulsedAtUs = undefined;
     const covered = [...member.unchecked];
     member.answered = false;
+    member.looks = 0;
     const options = { idempotent: true, deadlineMs: CHECK_MS };
+    const patience = this.patienceWith(address);
     const done = (): void => void (member.answered = true);
+    const alive = (): void => {
+      patience.recordLife();
+      this.recordAnswer(address, member);
+    };
     // An error is an answer as well. If the member does not run, the observed calls fail by themselves.
-    if (this.ask === undefined) this.ports.channels.callUnary(address, HEALTH.Check, {}, options).then(done, done);
-    else this.ask();
-    let looks = 0;
+    if (this.stream === undefined) this.ports.channels.callUnary(address, HEALTH.Check, {}, options).then(alive, done);
+    else this.stream.ask();
     const look = (): void => {
       if (member.answered) {
         for (const listener of covered) member.unchecked.delete(listener);
         this.checkLater(address, member);
-      } else if (++looks < looksMax) member.cancel = this.ports.timers.after(LOOK_US, look);
+      } else if (++member.looks < looksMax + patience.extraUs / LOOK_US)
+        member.cancel = this.ports.timers.after(LOOK_US, look);
       else this.report(address, member);
     };
     member.cancel = this.ports.timers.after(LOOK_US, look);
   }
 
   private report(address: string, { listeners }: Observed): void {
+    this.patienceWith(address).recordAlarm();
     this.members.delete(address);
     for (const silent of listeners) silent();
   }

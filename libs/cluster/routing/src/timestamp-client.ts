@@ -10,6 +10,7 @@ import {
   type Call,
   callWithin,
   type Cancel,
+  Patience,
   pipelineDepth,
   SynodError,
   type Target,
@@ -27,10 +28,10 @@ const BATCH_MAX = 1 << 18;
 /** Time limit for receiving a timestamp, including retries. */
 const TIMEOUT_US = 10_000_000;
 /**
- * Initial time limit of a request, as a multiple of that of an attester. It is short, because one transaction may meet it three times: at
- * the client, at the coordinator and at the shard.
+ * Least time limit of a request's first try, also as a multiple of that of an attester. It is short, because one transaction may meet it
+ * three times: at the client, at the coordinator and at the shard.
  */
-const TRY_PATIENCE = 3;
+const FIRST_TRY = { us: 300_000, attesterLimits: 3 } as const;
 
 type Attested = AnswerTo<{ kind: 'attest' }>;
 
@@ -51,6 +52,7 @@ export class TimestampClient {
   private readonly failover: FailoverClient<TimestampRequest, TimestampResponse>;
   private readonly oracle: Target;
   private readonly attesters: Attesters;
+  private readonly patience: Patience;
   private readonly members: Target | undefined;
   private waiting: Waiter[] = [];
   private inflight = 0;
@@ -69,9 +71,10 @@ export class TimestampClient {
     this.failover = new FailoverClient(ports, oracleProtocol());
     this.oracle = { name: 'the timestamp oracle', candidates: endpoints, led: true, leader: undefined };
     this.members = routing?.service('consensus', 0);
-    this.attesters = new Attesters(ports.clock, routing?.zones.isNear ?? (() => false), (address) =>
-      this.attest(address),
+    this.attesters = new Attesters(ports.clock, routing?.zones.isNear ?? (() => false), (address, timeoutUs) =>
+      this.attest(address, timeoutUs),
     );
+    this.patience = new Patience(ports.clock, FIRST_TRY.us);
   }
 
   /** Measured time that a confirmed timestamp takes; 0 while it is unknown. */
@@ -163,13 +166,15 @@ export class TimestampClient {
     const { clock } = this.ports;
     const sentUs = clock.monotonicUs();
     const call = callWithin(clock, TIMEOUT_US);
-    const attester = oracle.leader && attesters.choose(this.members?.candidates() ?? [], oracle.leader);
+    const { leader } = oracle;
+    const attester = leader && attesters.choose(this.members?.candidates() ?? [], leader);
     const asked = this.ask(count, call, attester === undefined ? undefined : true);
     const attesting =
       attester === undefined
         ? undefined
         : this.attest(attester).catch((error: unknown) => attesters.failed(attester, error));
     let issued = await asked;
+    if (oracle.leader === leader) this.patience.recordDelay(clock.monotonicUs() - sentUs);
     if (issued.lead !== undefined && !isConfirmed(issued.lead, await attesting)) {
       // The attester may be a learner, or the oracle itself under another name.
       if (attester !== undefined) attesters.failed(attester);
@@ -180,12 +185,13 @@ export class TimestampClient {
   }
 
   private ask(count: number, call: Call, attested?: true): Promise<IssuedTimestamps> {
-    const rules = { tryTimeoutUs: TRY_PATIENCE * this.attesters.timeoutUs, isPatient: true };
+    const tryTimeoutUs = Math.max(this.patience.us, FIRST_TRY.attesterLimits * this.attesters.timeoutUs);
+    const rules = { tryTimeoutUs, isPatient: true };
     return this.failover.ask(this.oracle, { kind: 'timestamps', count, attested }, call, rules);
   }
 
-  private attest(address: string): Promise<Attested> {
-    return this.failover.askAt(address, { kind: 'attest' }, this.attesters.timeoutUs);
+  private attest(address: string, timeoutUs = this.attesters.timeoutUs): Promise<Attested> {
+    return this.failover.askAt(address, { kind: 'attest' }, timeoutUs);
   }
 }
 

@@ -80,7 +80,8 @@ export class ReplicaHost {
   private turnScheduled = false;
   private stopped = false;
   private closed = false;
-  private periodsSinceTick = 0;
+  /** Number of tick periods in which any replica has waited. */
+  private periods = 0;
   /** Tickers of the running host; undefined before `start`. */
   private tickers: { readonly replicas: Ticker; readonly flushes: Ticker } | undefined;
 
@@ -613,10 +614,13 @@ export class ReplicaHost {
   /** Sends a tick to each replica that waits for something. Returns whether there is any. */
   private tick(): boolean {
     // Replicas count all their time limits in ticks. Fewer ticks stretch those of retransmissions, elections and transfers alike.
-    if (++this.periodsSinceTick * this.times.tickUs * TICKS_PER_ROUND_TRIP_MAX < this.roundTripUs) return true;
-    this.periodsSinceTick = 0;
+    const distance = Math.ceil(this.roundTripUs / (this.times.tickUs * TICKS_PER_ROUND_TRIP_MAX));
+    this.periods++;
     const waiting = [...this.peers.active.groups.values()].filter(({ replica }) => replica.needsTicks);
-    for (const group of waiting) group.push({ kind: 'tick' });
+    for (const group of waiting) {
+      const periodsPerTick = Math.max(distance, Math.round(this.peers.slowness(group)));
+      if (this.periods % periodsPerTick === 0) group.push({ kind: 'tick' });
+    }
     return waiting.length > 0;
   }
 

@@ -1,5 +1,13 @@
-import { type Log, type Probes, SynodError, type Clock } from '@synod/runtime';
-import { type Decision, type DecisionRecord, type Lock, recover, txnName } from '@synod/two-phase-commit';
+import { type Clock, type Log, type Patience, type Probes, SynodError } from '@synod/runtime';
+import {
+  type Decision,
+  type DecisionRecord,
+  type Lock,
+  recover,
+  sameTxn,
+  type TxnHandle,
+  txnName,
+} from '@synod/two-phase-commit';
 import type { RequestOf } from '@synod/messages';
 import type { Leadership } from '../leadership';
 import type { ShardHostOptions } from '../options';
@@ -7,6 +15,8 @@ import type { ShardRouter } from '../ports';
 
 /** Number of round trips for which a commit without any failure holds its locks. */
 const LOCK_ROUND_TRIPS = 5;
+/** Usual age of a lock at which its coordinator counts as dead, so that recovery may abort the transaction. */
+export const LOCK_ABANDONED_US = 5_000_000;
 
 /** Finishes transactions whose coordinator has failed. Gets the decision from the transaction's anchor shard, and applies it to this shard. */
 export class Recovery {
@@ -14,6 +24,8 @@ export class Recovery {
   private readonly inDoubt = new Map<string, { readonly lock: Lock; readonly seenUs: number }>();
   /** Recoveries in progress, by transaction attempt. Several requests that wait for the same attempt share one recovery. */
   private readonly running = new Map<string, Promise<boolean>>();
+  /** Latest transaction whose coordinator was taken for dead, and the limit that its lock had reached. */
+  private abandoned: { readonly txn: TxnHandle; readonly limitUs: number } | undefined;
 
   constructor(
     private readonly leadership: Leadership,
@@ -21,6 +33,7 @@ export class Recovery {
     private readonly options: ShardHostOptions & { readonly isFoundedLate: boolean },
     private readonly ports: { readonly clock: Clock; readonly log: Log; readonly probes: Probes },
     private readonly roundTripUs: () => number,
+    private readonly patience: Patience,
   ) {}
 
   /** Number of transactions in doubt. Always 0 on a follower. */
@@ -61,7 +74,20 @@ export class Recovery {
     const doubt = this.inDoubt.get(txnName(lock.txn));
     const ageUs = doubt?.lock.attempt === lock.attempt ? this.ports.clock.monotonicUs() - doubt.seenUs : 0;
     if (ageUs < this.options.askAfterUs + LOCK_ROUND_TRIPS * this.roundTripUs()) return Promise.resolve(false);
-    return this.once(lock, ageUs >= this.options.expireAfterUs);
+    const limitUs = this.patience.us;
+    if (ageUs >= limitUs) this.abandoned = { txn: lock.txn, limitUs };
+    return this.once(lock, ageUs >= limitUs);
+  }
+
+  /** Records that the coordinator of a transaction has sent the outcome, and so was alive for as long as the lock was held. */
+  outcomeArrived(txn: TxnHandle): void {
+    const { abandoned, patience } = this;
+    if (abandoned !== undefined && sameTxn(abandoned.txn, txn)) {
+      this.abandoned = undefined;
+      return patience.recordDelay(abandoned.limitUs);
+    }
+    const doubt = this.inDoubt.get(txnName(txn));
+    if (doubt !== undefined) patience.recordDelay(this.ports.clock.monotonicUs() - doubt.seenUs);
   }
 
   /**

@@ -73,6 +73,7 @@ export const resolve: ShardRequest<'resolve'> = {
       checkTimestamp(outcome.commitTs, 'outcome.commitTs');
       if (outcome.commitTs > state.highestTs + TRUSTED_TS_LEAD) await checkIssued(host, outcome.commitTs);
     }
+    host.recovery.outcomeArrived(txn);
     const resolved = resolves.resolve(txn, outcome);
     const { lock, exclusive: written = [] } = state.locks.prepared(txn) ?? {};
     if (!gate.waits.isEmpty || host.parts.watches.awaitsAny(written)) resolves.flush();

@@ -21,7 +21,7 @@ export interface AttemptOutcome {
   readonly key?: Buffer | undefined;
 }
 
-/** Time limit for the answer of one coordinator. Coordinators answer a commit within 5 s. */
+/** Time limit for the answer of one coordinator. Coordinators answer a commit within 5 s, unless the shards are slow. */
 const COMMIT_TRY_US = 6_000_000;
 const OUTCOME_TRY_US = 3_000_000;
 
@@ -51,7 +51,8 @@ export class Committer {
   async commit(attempt: TxnAttempt, footprint: Footprint, call: Call, delivery?: Delivery): Promise<AttemptOutcome> {
     const request = { kind: 'commit', attempt, ...footprint } as const;
     await this.router.admit(COORDINATOR_REQUESTS.commit.needs(request), call);
-    return this.failover.ask(this.near(attempt.txn), request, call, { tryTimeoutUs: COMMIT_TRY_US, delivery });
+    const rules = { tryTimeoutUs: COMMIT_TRY_US, delivery, isPatient: true };
+    return this.failover.ask(this.near(attempt.txn), request, call, rules);
   }
 
   /**

@@ -1,5 +1,5 @@
 import { type Ballot, compareBallots } from '@synod/paxos';
-import type { Clock, Random } from '@synod/runtime';
+import { type Clock, Patience, type Random } from '@synod/runtime';
 import type { GroupId, NodeId } from '../api';
 import type { HostedGroup } from '../hosted-group';
 import type { LedGroup } from '../links/peer-messages';
@@ -37,9 +37,12 @@ interface LedList {
  * Detects failed leaders. Each node sends heartbeats and a list of the groups that it leads (decision 0005).
  * - If a node exits or is silent for an election timeout, all groups on its list suspect their leader.
  * - If a node drops a group from its list, only that group suspects its leader.
+ *
+ * The election timeout grows for a peer that has been slow lately (`Patience`), and while this node is slow itself (`LocalHealth`).
  */
 export class FailureDetector {
   private readonly lastMessageUs = new Map<NodeId, number>();
+  private readonly patiences = new Map<NodeId, Patience>();
   private readonly ledGroups = new Map<NodeId, LedList>();
   private readonly watches = new WeakMap<HostedGroup<unknown>, LeaderWatch>();
 
@@ -61,8 +64,30 @@ export class FailureDetector {
     this.watches.set(group, { listed: undefined, unlistedSinceUs: undefined, suspectAtUs });
   }
 
+  /** Records a new connection. The silence before it does not count as slowness, because the peer may have restarted. */
+  recordConnection(nodeId: NodeId): void {
+    const { clock } = this.ports;
+    this.lastMessageUs.set(nodeId, clock.monotonicUs());
+    if (!this.patiences.has(nodeId)) this.patiences.set(nodeId, new Patience(clock, this.electionTimeoutUs));
+  }
+
   recordMessage(nodeId: NodeId): void {
-    this.lastMessageUs.set(nodeId, this.ports.clock.monotonicUs());
+    const nowUs = this.ports.clock.monotonicUs();
+    this.patiences.get(nodeId)?.recordDelay(nowUs - (this.lastMessageUs.get(nodeId) ?? nowUs));
+    this.lastMessageUs.set(nodeId, nowUs);
+  }
+
+  /** Returns the factor by which a replica stretches its time limits, because it has no majority without a slow peer. */
+  slowness({ configuration }: HostedGroup<unknown>): number {
+    const nowUs = this.ports.clock.monotonicUs();
+    const voters = configuration.members.filter(({ learner }) => !learner);
+    const limitsUs: number[] = [];
+    for (const { nodeId = '' } of voters) {
+      const limitUs = this.silenceLimitUs(nodeId);
+      if (nowUs - (this.lastMessageUs.get(nodeId) ?? -Infinity) < limitUs) limitsUs.push(limitUs);
+    }
+    const peersNeeded = voters.length >> 1;
+    return (limitsUs.sort((a, b) => a - b)[peersNeeded - 1] ?? this.electionTimeoutUs) / this.electionTimeoutUs;
   }
 
   /** Records that a peer's process has exited, so that the failure detector treats the peer as unresponsive. */
@@ -110,7 +135,7 @@ export class FailureDetector {
     if (leader !== undefined && leader !== this.self) {
       const hasStopped = this.hasStoppedLeading(group, watch, leader, now);
       const silentUs = now - (this.lastMessageUs.get(leader) ?? -Infinity);
-      if (!hasStopped && silentUs < this.electionTimeoutUs + this.health.patienceUs) {
+      if (!hasStopped && silentUs < this.silenceLimitUs(leader)) {
         this.postpone(group, now);
         return false;
       }
@@ -146,13 +171,18 @@ export class FailureDetector {
     if (watch !== undefined) watch.suspectAtUs = now + this.delayUs() - this.electionTimeoutUs;
   }
 
+  /** Returns the length of the silence after which a peer counts as dead. */
+  private silenceLimitUs(nodeId: NodeId): number {
+    return this.electionTimeoutUs + Math.max(this.health.patienceUs, this.patiences.get(nodeId)?.extraUs ?? 0);
+  }
+
   /** Reports whether the presumed leader has stepped down. Decides from the list of led groups that the leader's node last reported. */
   private hasStoppedLeading(group: HostedGroup<unknown>, watch: LeaderWatch, leader: NodeId, now: number): boolean {
     const believed = group.replica.leaderBallot;
     if (believed === undefined) return false;
     const listed = this.ledGroups.get(leader)?.groups.get(group.bootstrap.group);
     if (listed !== undefined) watch.unlistedSinceUs = undefined;
-    else if (now - (watch.unlistedSinceUs ??= now) > UNLISTED_TIMEOUTS * this.electionTimeoutUs) return true;
+    else if (now - (watch.unlistedSinceUs ??= now) > UNLISTED_TIMEOUTS * this.silenceLimitUs(leader)) return true;
     if (listed !== undefined && compareBallots(listed, believed) === 0) {
       watch.listed = believed;
       return false;

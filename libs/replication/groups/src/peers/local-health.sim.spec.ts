@@ -25,12 +25,12 @@ describe.each([1, 2, 3])('followers that stall themselves (seed %i)', (seed) => 
     const { cluster, leader, isReplaced } = await starve(seed);
     expect(isReplaced()).toBe(false);
     leader.pause();
-    expect(await cluster.world.run(isReplaced, 4_000_000)).toBe(true);
+    expect(await cluster.world.run(isReplaced, 4_500_000)).toBe(true);
   });
 
-  it('are as quick as before once they have run for 8 s', async () => {
+  it('are as quick as before once they have run for 30 s', async () => {
     const { cluster, leader, isReplaced } = await starve(seed);
-    expect(await cluster.world.run(isReplaced, 8_000_000)).toBe(false);
+    expect(await cluster.world.run(isReplaced, 30_000_000)).toBe(false);
     leader.pause();
     expect(await cluster.world.run(isReplaced, 2_000_000)).toBe(true);
   });

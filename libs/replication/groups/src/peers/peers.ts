@@ -108,6 +108,11 @@ export class Peers {
     return incarnation === undefined || incarnation === peer.incarnation;
   }
 
+  /** Returns the factor by which a replica stretches its time limits for slow peers; at least 1. */
+  slowness(group: HostedGroup<unknown>): number {
+    return this.failures.slowness(group);
+  }
+
   /** Returns the version of the peer protocol that a node speaks; undefined if the node is not connected. */
   versionOf(nodeId: NodeId): number | undefined {
     return this.links.versionOf(nodeId);
@@ -166,7 +171,7 @@ export class Peers {
 
   private connected(peer: Peer): void {
     this.active.touchFollowersOf(peer.nodeId);
-    this.failures.recordMessage(peer.nodeId);
+    this.failures.recordConnection(peer.nodeId);
     this.roundTrips.connected(peer.nodeId);
     this.failures.forgetLedGroups(peer.nodeId);
     this.sentLedVersion.delete(peer.nodeId);

@@ -62,8 +62,8 @@ export class AttestedReads {
     /** Sends a request to one node, once. */
     private readonly ask: (address: string, request: RequestOf<'attest'>, timeoutUs: number) => Promise<Attested>,
   ) {
-    this.attesters = new Attesters(ports.clock, routing.zones.isNear, (address) =>
-      this.probe(address, this.attesters.timeoutUs),
+    this.attesters = new Attesters(ports.clock, routing.zones.isNear, (address, timeoutUs) =>
+      this.probe(address, timeoutUs),
     );
   }
 

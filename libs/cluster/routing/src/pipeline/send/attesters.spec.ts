@@ -36,6 +36,26 @@ it('no read waits for a failed attester until it has answered a probe', async ()
 });
 
 it.each([
+  ['one slow attester is avoided', ['b'], 'c', 100_000],
+  ['attesters that are all slow get more time', ['b', 'c'], 'b', 400_000],
+])('%s', async (_, slow, chosen, limitUs) => {
+  const time = new ManualTime();
+  const attesters = new Attesters(
+    time,
+    () => false,
+    () => new Promise<void>((resolve) => time.after(150_000, resolve)),
+  );
+  for (const address of slow) attesters.failed(address);
+  for (let step = 0; step < 50; step++) {
+    attesters.choose(VOTERS, 'a');
+    await time.advance(100_000);
+  }
+  expect([attesters.choose(VOTERS, 'a'), attesters.timeoutUs]).toEqual([chosen, limitUs]);
+  await time.advance(30_000_000);
+  expect(attesters.timeoutUs).toBe(100_000);
+});
+
+it.each([
   [200, 100_000],
   [120_000, 360_000],
   [9_000_000, 1_000_000],

@@ -1,9 +1,9 @@
-import { type Clock, RoundTrip, SynodError } from '@synod/runtime';
+import { type Clock, Patience, RoundTrip, SynodError } from '@synod/runtime';
 
 /** Largest number of voters with which the leader and any one follower form a quorum. */
 const VOTERS_MAX = 3;
 /** Time limit for an attester, in round trips and its bounds. After it, the leader must ask its followers. */
-const PATIENCE = { roundTrips: 3, usMin: 100_000, usMax: 1_000_000 } as const;
+const LIMIT = { roundTrips: 3, usMin: 100_000, usMax: 1_000_000 } as const;
 /** Pause between two checks whether an attester that has failed answers again. */
 const RECHECK_US = 1_000_000;
 
@@ -13,17 +13,22 @@ export class Attesters {
   readonly roundTrip = new RoundTrip();
   /** Time of the next check of each attester that has failed. No caller waits for such an attester. */
   private readonly failures = new Map<string, number>();
+  private readonly patience: Patience;
+  /** Latest attester that has answered a check, and the time of its answer. */
+  private latestCheck = { address: '', atUs: -Infinity };
 
   constructor(
     private readonly clock: Clock,
     /** Reports whether a node is in the asker's zone. */
     private readonly isNear: (address: string) => boolean,
-    /** Asks a node for any attestation, within `timeoutUs`. */
-    private readonly probe: (address: string) => Promise<unknown>,
-  ) {}
+    /** Asks a node for any attestation. */
+    private readonly probe: (address: string, timeoutUs: number) => Promise<unknown>,
+  ) {
+    this.patience = new Patience(clock, LIMIT.usMin, LIMIT.usMax);
+  }
 
   get timeoutUs(): number {
-    return Math.min(PATIENCE.usMax, Math.max(PATIENCE.usMin, PATIENCE.roundTrips * this.roundTrip.upperBoundUs));
+    return Math.min(LIMIT.usMax, Math.max(this.patience.us, LIMIT.roundTrips * this.roundTrip.upperBoundUs));
   }
 
   /**
@@ -57,12 +62,24 @@ export class Attesters {
   private isFailing(address: string): boolean {
     const checkUs = this.failures.get(address);
     if (checkUs === undefined) return false;
-    if (this.clock.monotonicUs() < checkUs) return true;
+    const nowUs = this.clock.monotonicUs();
+    if (nowUs < checkUs) return true;
     this.failures.set(address, Infinity);
-    this.probe(address).then(
-      () => this.failures.delete(address),
+    this.probe(address, LIMIT.usMax).then(
+      () => this.checked(address, nowUs),
       (error: unknown) => this.failed(address, error),
     );
     return true;
+  }
+
+  /** Handles a false alarm. One slow attester is better avoided than awaited, so the limit grows only if another has failed too. */
+  private checked(address: string, sentUs: number): void {
+    const atUs = this.clock.monotonicUs();
+    const { latestCheck } = this;
+    this.latestCheck = { address, atUs };
+    if (latestCheck.address !== address && atUs - latestCheck.atUs < RECHECK_US + LIMIT.usMax)
+      this.patience.recordDelay(this.timeoutUs);
+    if (atUs - sentUs <= this.timeoutUs) this.failures.delete(address);
+    else this.failed(address);
   }
 }
