@@ -8,7 +8,7 @@ it.each([
   const bench = new ShardBench(2);
   const secondsUntilAbort = async () => {
     const txn = bench.now();
-    await bench.ask(prepareOf(1, { txn, anchor: 0, writes: { [bench.keyOf(1)]: 'v' } }));
+    await bench.ask(prepareOf(1, { txn, anchor: 0, writes: { '1/a': 'v' } }));
     let waited = 0;
     for (; bench.host(1).recovery.inDoubtCount > 0 && waited < 60; waited++) {
       await bench.time.advance(1_000_000);
