@@ -67,13 +67,13 @@ export const resolve: ShardRequest<'resolve'> = {
   async run(host, { shard, txn, outcome }) {
     const { stateMachine: state, gc, resolves, gate } = host;
     host.leadership.current();
+    host.recovery.outcomeArrived(txn);
     if (host.rows.read({ txn }, ({ rows }) => alreadyEnded(rows, txn, outcome))) return { kind: 'resolved' };
     if (gc.mayBeFromFuture(txn)) await gc.checkNotFromFuture(txn);
     if (outcome.state === 'committed') {
       checkTimestamp(outcome.commitTs, 'outcome.commitTs');
       if (outcome.commitTs > state.highestTs + TRUSTED_TS_LEAD) await checkIssued(host, outcome.commitTs);
     }
-    host.recovery.outcomeArrived(txn);
     const resolved = resolves.resolve(txn, outcome);
     const { lock, exclusive: written = [] } = state.locks.prepared(txn) ?? {};
     if (!gate.waits.isEmpty || host.parts.watches.awaitsAny(written)) resolves.flush();
