@@ -69,6 +69,7 @@ export {
 export { backgroundTimers, systemClock, systemTimers } from './system-time';
 export { systemRandom } from './system-random';
 export { loadNative } from './native-module';
+export { openFilesLimit } from './pooled-file';
 export { openDisk, syncFolder } from './system-disk';
 export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder } from './folder-lock';
 

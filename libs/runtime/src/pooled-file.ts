@@ -115,7 +115,8 @@ export function fillFrom(fd: number, offset: number, target: Uint8Array): number
   return filled;
 }
 
-function openFilesLimit(): number {
+/** Returns the number of descriptors that this process may have. */
+export function openFilesLimit(): number {
   const limits = existsSync(LIMITS) ? readFileSync(LIMITS, 'utf8') : '';
   return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? ASSUMED_LIMIT);
 }

@@ -5,6 +5,9 @@ import type { Disk, DiskFile, OpenOptions } from './disk';
 import { diskFolderParts, diskNameParts } from './disk-name';
 import { FilePool, fillFrom } from './pooled-file';
 
+/** Pool of all disks, because the limit on open files belongs to the process. */
+let pool: FilePool | undefined;
+
 /**
  * Returns a `Disk` for a folder of the operating system. The folder need not exist yet; `makeFolder('')` creates it. Another process can
  * use the same folder at the same time, unless `lockFolder` is called.
@@ -12,7 +15,6 @@ import { FilePool, fillFrom } from './pooled-file';
 export function openDisk(folder: string): Disk {
   const file = (name: string): string => join(folder, ...diskNameParts(name));
   const inside = (name: string): string => join(folder, ...diskFolderParts(name));
-  let pool: FilePool | undefined;
   return {
     open: async (name, options = {}) => {
       if (options.readOnly === true && options.pooled === true) return (pool ??= new FilePool()).open(file(name));
@@ -52,6 +54,8 @@ async function namesIn(path: string): Promise<string[]> {
 
 /** Syncs a folder, so that its directory entries are durable. */
 export async function syncFolder(path: string): Promise<void> {
+  // Windows refuses the call. No node runs there, but local jobs and backups write files too.
+  if (process.platform === 'win32') return;
   const handle = await open(path, 'r');
   try {
     await handle.sync();

@@ -6,6 +6,7 @@ export type { CallContext } from './server/call-context';
 export { CallTask, patienceOf } from './server/call-task';
 export type { Health } from './server/health';
 export { listenAt } from './server/listen';
+export { acceptedConnections, type Callers } from './accepted/accepted-connections';
 export { Http1Exchange } from './http/http-exchange';
 export type { HttpAccess } from './http/http-access';
 export { Pages, type PageAnswer, type PageHandler, type PageRequest } from './http/pages';

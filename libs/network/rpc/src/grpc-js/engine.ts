@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { type sendUnaryData, Server, ServerCredentials } from '@grpc/grpc-js';
 import type { ServiceName } from '@synod/messages';
@@ -6,6 +7,7 @@ import { quietGrpc } from '../quiet-grpc';
 import type { AnyMethod, AnyService, Route, ServerEngine } from '../server/server-engine';
 import { type GrpcJsCall, GrpcJsIncomingCall } from './incoming-call';
 import { loadedService } from './loaded-service';
+import { acceptedConnections } from '../accepted/accepted-connections';
 
 /**
  * Pass-through serializer for grpc-js. `ServedMethod` runs the codecs of a definition itself: it decodes a large request only after the
@@ -26,6 +28,8 @@ type Handler = (call: GrpcJsCall, callback?: sendUnaryData<Buffer>) => void;
 export class GrpcJsEngine implements ServerEngine {
   private readonly server: Server;
   private readonly connections: ReturnType<Server['createConnectionInjector']>;
+  /** Number of open calls on each connection, by the peer's address as grpc-js writes it. */
+  private readonly openCalls = new Map<string, { count: number }>();
 
   constructor(limits: RpcLimits) {
     quietGrpc();
@@ -53,27 +57,39 @@ export class GrpcJsEngine implements ServerEngine {
         requestDeserialize: untouched,
         responseSerialize: untouched as AnyMethod['responseSerialize'],
       };
-      implementation[method.path] = handlerOf(route);
+      implementation[method.path] = this.handlerOf(route);
     }
     // grpc-js rejects a service without methods.
     if (routes.size > 0) this.server.addService(definition, implementation);
   }
 
   addRoute(path: string, route: Route): void {
-    this.server.register<Buffer, Buffer>(path, handlerOf(route), untouched, untouched, 'bidi');
+    this.server.register<Buffer, Buffer>(path, this.handlerOf(route), untouched, untouched, 'bidi');
   }
 
   serve(socket: Socket): void {
     // Node's HTTP/2 session ends only when its socket closes. A half-open socket would hide a dead client until a ping fails.
     socket.allowHalfOpen = false;
+    const [peer, calls] = [`${socket.remoteAddress}:${socket.remotePort}`, { count: 0 }];
+    this.openCalls.set(peer, calls);
+    socket.once('close', () => this.openCalls.delete(peer));
+    acceptedConnections.follow(socket, () => calls.count > 0);
     this.connections.injectConnection(socket);
   }
 
   close(): void {
     this.connections.destroy();
   }
-}
 
-function handlerOf({ serve, messageBytesMax }: Route): Handler {
-  return (call, callback) => serve(new GrpcJsIncomingCall(call, callback, messageBytesMax));
+  private handlerOf({ serve, messageBytesMax }: Route): Handler {
+    return (call, callback) => {
+      const calls = this.openCalls.get(call.getPeer());
+      if (calls !== undefined && !call.cancelled) {
+        calls.count++;
+        // grpc-js emits this event at the end of every call, even of a successful one.
+        (call as EventEmitter).once('cancelled', () => calls.count--);
+      }
+      serve(new GrpcJsIncomingCall(call, callback, messageBytesMax));
+    };
+  }
 }

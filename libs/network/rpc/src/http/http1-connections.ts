@@ -2,6 +2,7 @@ import { createServer, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { Http1Exchange, type ServeHttp } from './http-exchange';
 import { PREFACE } from '../http2/frames';
+import { acceptedConnections } from '../accepted/accepted-connections';
 
 /** Time that a client has to send the headers of its request. */
 const PATIENCE_MS = 10_000;
@@ -21,6 +22,7 @@ export class Http1Connections {
       response.setHeader('connection', 'close');
       serve(new Http1Exchange(request, response));
     });
+    acceptedConnections.followRequests(this.server);
   }
 
   /** Serves a connection if its first bytes are HTTP/1.1. Otherwise calls `serveHttp2`. */

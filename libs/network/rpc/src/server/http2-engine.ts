@@ -9,6 +9,7 @@ import { Http2IncomingCall, timeoutMs } from './incoming-call';
 import type { RpcLimits } from '../limits';
 import type { PartialBudget } from '../message-reader';
 import type { AnyMethod, AnyService, Route, ServerEngine } from './server-engine';
+import { acceptedConnections } from '../accepted/accepted-connections';
 
 /** Serves gRPC calls with the HTTP/2 layer in `http2/`. Also answers other HTTP requests. */
 export class Http2Engine implements ServerEngine {
@@ -43,6 +44,7 @@ export class Http2Engine implements ServerEngine {
     this.reading?.(socket);
     this.connections.add(connection);
     connection.onClose(() => this.connections.delete(connection));
+    acceptedConnections.follow(socket, () => connection.connection.streams.size > 0);
   }
 
   close(): void {

@@ -2,6 +2,7 @@ import type { AddressInfo, Server } from 'node:net';
 import { SynodError } from '@synod/runtime';
 import { type Address, formatAddress, parseAddress } from '../address';
 import { hostNames } from '../host-names';
+import { acceptedConnections } from '../accepted/accepted-connections';
 
 /** Sockets that listen at one address. */
 interface Listening<S> {
@@ -12,7 +13,8 @@ interface Listening<S> {
 }
 
 /**
- * Starts to listen at an address. If a host name has several addresses, listens at all of them.
+ * Starts to listen at an address. If a host name has several addresses, listens at all of them. The connections count against the
+ * limits of the process.
  * @param address `host:port`; port 0 chooses a free port
  * @param createServer returns a new server that does not listen yet
  * @throws {SynodError} `unavailable` with the cause; no server is left listening
@@ -27,6 +29,7 @@ export async function listenAt<S extends Server>(address: string, createServer: 
       try {
         const server = createServer();
         port = await bind(server, each.address, port ?? wanted);
+        acceptedConnections.limit(server, formatAddress({ host, port }));
         servers.push(server);
       } catch (error) {
         // Ignore an address that this machine does not support. For `localhost`, this is usually the IPv6 address.

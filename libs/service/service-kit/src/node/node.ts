@@ -1,5 +1,7 @@
 import {
+  acceptedConnections,
   type Address,
+  type Callers,
   channelTls,
   type ChannelTls,
   formatAddress,
@@ -43,6 +45,13 @@ import type { Shutdown, Stage, StopStep } from './shutdown';
 
 /** Default time for calls in progress to finish when a node stops. */
 const DRAIN_MS = 1_000;
+
+const CALLERS: Readonly<Record<keyof Listeners, Callers>> = {
+  clients: 'clients',
+  pages: 'clients',
+  peers: 'peers',
+  http: 'probes',
+};
 
 /** Real implementations of the ports that hosts use. */
 export interface NodePorts {
@@ -222,6 +231,8 @@ export class OpenNode {
   ): Promise<void> {
     for (const { address, tls } of this.options.listeners[kind] ?? []) {
       const chosen = await server.listen(address, tls ? material : undefined);
+      const use = { callers: CALLERS[kind], refusals: this.refusals };
+      this.onStop('process', acceptedConnections.declare(formatAddress(chosen), use));
       this.bound[kind].push({ address: formatAddress(chosen), tls });
     }
   }
