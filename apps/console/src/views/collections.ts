@@ -6,6 +6,7 @@ import {
   type OptionWords,
   parseOperators,
   parseRecord,
+  parseWholeRecord,
   parseSort,
   rewordAdvice,
   stringifyRecord,
@@ -89,7 +90,7 @@ export async function readRecord(synod: Client, request: RequestOf<'record'>): P
 
 /** Replaces a record through `update`, which keeps the deadline and refuses another key. */
 export async function saveRecord(synod: Client, request: RequestOf<'saveRecord'>): Promise<ResultOf<'saveRecord'>> {
-  const [key, record] = [parseRecord(request.key, 'the key'), parseRecord(request.text)];
+  const [key, record] = [parseRecord(request.key, 'the key'), parseWholeRecord(request.text)];
   const ifVersion = BigInt(request.version);
   const collection = await synod.collection(request.collection);
   try {

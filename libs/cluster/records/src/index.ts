@@ -1,5 +1,13 @@
 // Values.
-export { type Fields, isPlain, parseRecord, parseStored, stringifyRecord, stringifyValue } from './record-json';
+export {
+  type Fields,
+  isPlain,
+  parseRecord,
+  parseStored,
+  parseWholeRecord,
+  stringifyRecord,
+  stringifyValue,
+} from './record-json';
 export { HIGHEST, NULL, packed } from './tuple';
 export { describe, FieldError, naming } from './field-error';
 

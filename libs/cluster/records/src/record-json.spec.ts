@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { parseRecord, parseStored, stringifyRecord } from './record-json';
+import { parseRecord, parseStored, parseWholeRecord, stringifyRecord } from './record-json';
 
 it('a record comes back as it went in, also with fields that look like tags', () => {
   const bytes = fc.uint8Array();
@@ -55,4 +55,19 @@ it.each([
 
 it('a time from outside may have a space and any zone', () => {
   expect(parseRecord('{"a":{"$date":"1970-01-01 02:00:01+0200"}}')).toEqual({ a: new Date(1_000) });
+});
+
+describe('a long bigint', () => {
+  const withDigits = (count: number): string => `{"n":{"$bigint":"-${'9'.repeat(count)}"}}`;
+
+  it('is refused by the length of its text', () => {
+    expect(() => parseRecord(withDigits(16_385))).toThrow('the field "n" is a bigint of over 16384 digits');
+    expect(() => parseWholeRecord(withDigits(2e6))).toThrow('over 1048576 digits');
+    expect(parseRecord(withDigits(16_384))['n']).toBe(1n - 10n ** 16_384n);
+  });
+
+  it('in a stored record can be read, exported and imported', () => {
+    const text = withDigits(20_000);
+    for (const parse of [parseStored, parseWholeRecord]) expect(stringifyRecord(parse(text))).toBe(text);
+  });
 });

@@ -1,6 +1,7 @@
 // Records as JSON. A value that JSON lacks becomes an object with one tag, such as {"$date":"2030-01-01T00:00:00.000Z"}. A field of the
 // application whose name looks like a tag gets one more dollar sign. The store, exports and gRPC all use this text.
 import { isDate, isUint8Array } from 'node:util/types';
+import { AMOUNTS_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { describe, FieldError } from './field-error';
 
@@ -8,6 +9,14 @@ export type Fields = Record<string, unknown>;
 
 const TAG = /^\$+(date|bigint|bytes|buffer)$/;
 const DEPTH_MAX = 100;
+/**
+ * Maximum length of a bigint in a key, a condition or an increment. Converting digits takes more than linear time, in which a node serves
+ * nobody else. Every amount that fits into an increment is shorter.
+ */
+const REQUEST_DIGITS_MAX = AMOUNTS_BYTES_MAX;
+
+/** Function that converts an object with a tag to its value. */
+type Untag = (tag: string, tagged: Fields, field: string) => unknown;
 
 /** Reports whether a value is an object literal, of any realm. */
 export function isPlain(value: unknown): value is Fields {
@@ -47,11 +56,20 @@ export function parseStored(text: string): Fields {
 }
 
 /**
- * Parses a record that a person or another program has written.
+ * Parses fields that a person or another program has written, such as a key or a condition.
  * @param name name of the text in an error
  * @throws {SynodError} `invalid-argument` if the text is no JSON object, or if a value would change
  */
 export function parseRecord(text: string, name = 'the record'): Fields {
+  return parseChecked(text, name, REQUEST_DIGITS_MAX);
+}
+
+/** Parses as `parseRecord` does, but takes every bigint that a stored record can hold. Too slow for the requests of a node. */
+export function parseWholeRecord(text: string): Fields {
+  return parseChecked(text, 'the record', VALUE_BYTES_MAX);
+}
+
+function parseChecked(text: string, name: string, digitsMax: number): Fields {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
@@ -64,7 +82,7 @@ export function parseRecord(text: string, name = 'the record'): Fields {
     // A string with millions of escapes overflows the stack of the regular expression.
     throw error instanceof RangeError ? new FieldError('', 'has a string that is too long') : error;
   }
-  const record = revive(parsed, '', untagChecked);
+  const record = revive(parsed, '', (tag, tagged, field) => untagChecked(tag, tagged, field, digitsMax));
   if (!isPlain(record)) throw new SynodError('invalid-argument', `${name} is ${describe(record)}: write a JSON object`);
   return record;
 }
@@ -106,7 +124,7 @@ function isTag(name: string): boolean {
 }
 
 /** Replaces the tags in a parsed value, in place where it can. */
-function revive(value: unknown, field: string, convert: typeof untagChecked): unknown {
+function revive(value: unknown, field: string, convert: Untag): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map((item) => revive(item, field, convert));
   const fields = value as Fields;
@@ -130,8 +148,10 @@ function untag(tag: string, tagged: Fields): unknown {
   return tag === '$bytes' ? bytes : Buffer.from(bytes.buffer);
 }
 
-function untagChecked(tag: string, tagged: Fields, field: string): unknown {
+function untagChecked(tag: string, tagged: Fields, field: string, digitsMax: number): unknown {
   const given = tagged[tag];
+  if (tag === '$bigint' && typeof given === 'string' && given.length > digitsMax + Number(given.startsWith('-')))
+    throw new FieldError(field, `is a bigint of over ${digitsMax} digits`);
   // Databases write a space before the time.
   const text = tag === '$date' && typeof given === 'string' ? given.replace(' ', 'T') : given;
   const [isValid, example] =

@@ -71,3 +71,7 @@ it.each([
 ])('the error for %s does not repeat the password', (json, message) => {
   expect(() => jsonCodecs('etcdserverpb.Auth', 'Authenticate').request.encode(json)).toThrow(new JsonError(message));
 });
+
+it('an integer of a million digits is refused by its length, whatever its value', () => {
+  expect(() => range.encode(`{"limit": "${'0'.repeat(1e6)}"}`)).toThrow(JsonError);
+});

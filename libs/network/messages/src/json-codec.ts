@@ -106,7 +106,8 @@ function valueFrom(field: protobuf.Field, json: unknown, depth: number): unknown
 }
 
 function isInteger(type: string, json: unknown): boolean {
-  if (typeof json === 'string' ? !/^-?\d+$/.test(json) : !Number.isSafeInteger(json)) return false;
+  // Converting millions of digits would stall the node. The bound leaves room for leading zeros.
+  if (typeof json === 'string' ? !/^-?\d{1,100}$/.test(json) : !Number.isSafeInteger(json)) return false;
   const value = BigInt(json as string | number);
   const bits = type.endsWith('64') ? 64 : 32;
   return value === (type.startsWith('u') ? BigInt.asUintN(bits, value) : BigInt.asIntN(bits, value));

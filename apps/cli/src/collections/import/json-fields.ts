@@ -1,6 +1,6 @@
 // Parses the JSON of a file without rounding. Node 20 shows a reviver only the rounded number, so a long number passes the parser as a string.
 import { randomUUID } from 'node:crypto';
-import { type Fields, isPlain, parseRecord } from '@synod/records';
+import { type Fields, isPlain, parseWholeRecord } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { fitsNumber, JSON_TOKENS } from '../../exact-values';
 import { Literal } from './literal';
@@ -17,14 +17,14 @@ const UNUSUAL = /[:,[]\s*-?(?:[\d.]{16}|[\d.]+[eE])|"\$date"\s*:\s*[{\d-]/;
 export function parseFields(json: string, dialect: Dialect): Fields {
   if (json.startsWith('[') || json === '{')
     throw new SynodError('invalid-argument', 'write one JSON object on each line, or one array of objects');
-  if (!UNUSUAL.test(json) || !isJson(json)) return parseRecord(json);
+  if (!UNUSUAL.test(json) || !isJson(json)) return parseWholeRecord(json);
   const marked = json.replace(JSON_TOKENS, (token: string, text?: string, colon?: string, at: number = 0) => {
     if (/^[\d-]/.test(token)) return isLongInteger(token) || !fitsNumber(token) ? `"${MARK}${token}"` : token;
-    // With a second dollar sign, `parseRecord` leaves the object to the reader of Extended JSON.
+    // With a second dollar sign, `parseWholeRecord` leaves the object to the reader of Extended JSON.
     const isWrapper = text === '"$date"' && colon !== undefined && json[at + token.length] !== '"';
     return isWrapper && dialect === 'extended' ? '"$$date":' : token;
   });
-  return unmarked(parseRecord(marked), dialect) as Fields;
+  return unmarked(parseWholeRecord(marked), dialect) as Fields;
 }
 
 export function isJson(text: string): boolean {

@@ -1,6 +1,13 @@
 // Checks that a whole file gives valid records for a collection.
 import type { FileRecord } from '@synod/engine';
-import { type Definition, type Fields, type Layout, parseRecord, type Place, stringifyRecord } from '@synod/records';
+import {
+  type Definition,
+  type Fields,
+  type Layout,
+  parseWholeRecord,
+  type Place,
+  stringifyRecord,
+} from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { formatRecordLine, type RecordLine, recordLineOf } from '../export-lines';
 import { type ConversionRules, Converter } from './converter';
@@ -125,7 +132,7 @@ async function dialectOf(
 
 function isExportLine(text: string, destination: Destination): boolean {
   try {
-    const line = recordLineOf(parseRecord(text));
+    const line = recordLineOf(parseWholeRecord(text));
     checkedKey(line.record, destination);
     return formatRecordLine(line) === `${text}\n`;
   } catch (error) {

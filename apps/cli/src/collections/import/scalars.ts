@@ -1,4 +1,5 @@
 // Reads a value of a known type from text. A text with two readings, or one that would be rounded, needs a flag.
+import { VALUE_BYTES_MAX } from '@synod/messages';
 import { fitsNumber, isDecimal, parseTime } from '../../exact-values';
 import { fieldError, type Literal } from './literal';
 
@@ -30,13 +31,13 @@ export function readScalar(
     case 'string':
       return { value: given };
     case 'integer':
-      return { value: Number.isSafeInteger(Number(text)) ? Number(text) : BigInt(text) };
+      return { value: Number.isSafeInteger(Number(text)) ? Number(text) : bigintOf(text, field) };
     case 'number':
       return numberOf(text, field, rules);
     case 'bigint': {
       const digits = /^([+-]?\d+)(\.0+)?$/.exec(withPoint(text, field, rules))?.[1];
       if (digits === undefined) throw refusal(field, text, 'is no integer in plain digits');
-      return { value: BigInt(digits), remark: zerosRemark(text) };
+      return { value: bigintOf(digits, field), remark: zerosRemark(text) };
     }
     case 'boolean':
       if (/^(true|t|yes|y|1)$/i.test(text)) return { value: true };
@@ -50,6 +51,11 @@ export function readScalar(
       return { value: new Uint8Array(bytes) };
     }
   }
+}
+
+function bigintOf(digits: string, field: string): bigint {
+  if (digits.length > VALUE_BYTES_MAX) throw refusal(field, digits, 'has more digits than a record holds');
+  return BigInt(digits);
 }
 
 function numberOf(text: string, field: string, rules: ScalarRules): Scalar {
