@@ -15,6 +15,7 @@ import { backupText } from '../store/backups';
 import { SYNOD } from '../terminal';
 import { countText, durationText } from '../units';
 import { type Facts, type Finding, problem, warning } from './facts';
+import { majoritiesOnOneMachine } from './machine-rules';
 import { totalOf } from './samples';
 import { dueSplits, heldSplits } from './split-rules';
 
@@ -40,6 +41,7 @@ export const CLUSTER_RULES: readonly ((facts: Facts) => Finding[])[] = [
   coordinationService,
   alarms,
   ofStore(shards),
+  ofStore(majoritiesOnOneMachine),
   ofStore(comparisons),
   ofStore(missingServices),
   ofStore(haltedMoves),

@@ -213,3 +213,28 @@ it('neither a slow answer nor the rounding of a date looks like a wrong clock', 
   expect(leastOffsetMs(35_000, 10_999, 30_000)).toBe(5_000);
   expect(leastOffsetMs(5_000, 11_000, 30_000)).toBe(-5_000);
 });
+
+describe('a majority on one machine', () => {
+  it.each([
+    [/storage-shard-2/, 'the replicas of shards 0, 1.'],
+    [/consensus-2/, 'the consensus members.'],
+  ])('is reported if %s runs on the first machine', (moved, what) => {
+    expect(summary(aCluster(moved, { address: 'M1:2' }))).toEqual([
+      expect.stringContaining(`warning majority-on-one-machine: The machine m1 has a majority of ${what}`),
+    ]);
+  });
+
+  it('is no finding if the cluster has only that machine, under any of its names', () => {
+    const facts = aCluster();
+    const nodes = facts.nodes.map((node, at) => ({ ...node, address: `${at % 3 ? '127.0.0.1' : 'localhost'}:${at}` }));
+    expect(summary({ ...facts, nodes })).toEqual([]);
+  });
+});
+
+it('the doctor names the machine whose connections a node has closed', () => {
+  const fields = { kind: 'connections', from: 'app' };
+  const closedAt = (timeMs: number): Facts =>
+    aCluster(/consensus-1/, { log: [{ timeMs, level: 'warn', message: 'refused a caller', fields }] });
+  expect(summary(closedAt(NOW_MS))).toEqual([expect.stringMatching(/^warning too-many-connections: .* from app\.$/)]);
+  expect(summary(closedAt(NOW_MS - DAY_MS))).toEqual([]);
+});

@@ -84,7 +84,7 @@ export class Examiner {
     // Consensus members serve the pages on their client port too. Only they use etcd's TLS flags.
     const [at, tls] = service === 'consensus' ? [address, this.tls] : [httpAddress, this.tls?.cluster && this.tls];
     if (at === undefined) throw new Error('the node runs without --http-listen');
-    return fetchPage(at, path, { tls, deadlineMs: DEADLINE_MS });
+    return fetchPage(at, path, { tls, advertised: address ?? at, deadlineMs: DEADLINE_MS });
   }
 }
 

@@ -29,6 +29,7 @@ export const NODE_RULES: readonly ((node: NodeFacts, facts: Facts) => Finding | 
   quota,
   slowSyncs,
   overload,
+  connections,
   overdueTransactions,
   recentErrors,
 ];
@@ -127,6 +128,16 @@ function overload({ nodeId, metrics, log = [], clockAheadMs = 0 }: NodeFacts, { 
     'overloaded',
     `${nodeId} was overloaded in the last ${RECENT_MINUTES} minutes.${causeIn(ended)}`,
     advice,
+  );
+}
+
+function connections({ nodeId, log = [], clockAheadMs = 0 }: NodeFacts, { nowMs }: Facts): Finding | undefined {
+  const last = log.findLast(({ fields }) => fields['kind'] === 'connections');
+  if (last === undefined || last.timeMs <= nowMs + clockAheadMs - RECENT_MINUTES * 60_000) return undefined;
+  return warning(
+    'too-many-connections',
+    `${nodeId} has reached its limit of connections in the last ${RECENT_MINUTES} minutes, and closed some from ${last.fields['from']}.`,
+    'Look for a program there that connects and never closes, or raise ulimit -n; see "Connections" in docs/operations.md.',
   );
 }
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { hostNames, parseAddress, type TlsFiles } from '@synod/rpc';
 
 /** Maximum length of a response body, so that an untrusted server cannot exhaust this process's memory. */
@@ -17,11 +18,18 @@ export interface StatusPage {
   readonly clockAheadMs: number | undefined;
 }
 
+interface PageOptions {
+  readonly tls: TlsFiles | undefined;
+  /** Address of the node for clients. With `--bind`, the HTTP port has an IP address, but the certificate names only this host. */
+  readonly advertised: string;
+  readonly deadlineMs: number;
+}
+
 /** Fetches a page such as `/readyz` from a node. Sends the client certificate, but never a password or a token. */
 export async function fetchPage(
   address: string,
   path: string,
-  { tls, deadlineMs }: { readonly tls: TlsFiles | undefined; readonly deadlineMs: number },
+  { tls, advertised, deadlineMs }: PageOptions,
 ): Promise<StatusPage> {
   await hostNames.ready(address);
   const { lookup } = hostNames;
@@ -29,9 +37,12 @@ export async function fetchPage(
   const [ca, cert, key] = [tls?.ca, tls?.identity?.cert, tls?.identity?.key].map(
     (file) => file && readFileSync(file.path),
   );
+  const checkEitherHost = (called: string, certificate: PeerCertificate): Error | undefined =>
+    checkServerIdentity(called, certificate) && checkServerIdentity(parseAddress(advertised).host, certificate);
+  const secure = { ...target, ca, cert, key, checkServerIdentity: checkEitherHost };
   const sentMs = Date.now();
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    (tls ? https.get({ ...target, ca, cert, key }, resolve) : http.get(target, resolve)).on('error', reject);
+    (tls ? https.get(secure, resolve) : http.get(target, resolve)).on('error', reject);
   });
   const clockAheadMs = leastOffsetMs(Date.parse(response.headers.date ?? ''), sentMs, Date.now());
   let text = '';
