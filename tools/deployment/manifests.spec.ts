@@ -207,12 +207,14 @@ describe('the limits of a worker fit the default limits of its tasks', () => {
   const WORKER_MB = 1_024;
   /** Disk space for the outputs of finished maps, which no limit of a task covers. */
   const OUTPUTS_MB = 32 * 1_024;
+  /** Memory in which a worker has its full defaults, whatever machine runs this test. */
+  const AMPLE_MB = 65_536;
 
   const megabytes = (size = ''): number => 1_024 * Number(/^(\d+)(Gi|g)$/.exec(size)?.[1]);
 
   function needs(argv: readonly string[], env: Environment): { memoryMb: number; diskMb: number } {
     const required = { SYNOD_NODE_ID: 'w', SYNOD_DATA_DIR: dataDir, SYNOD_CONSENSUS: 'localhost:2379' };
-    const config = worker({ argv, env: { ...required, ...env } });
+    const config = worker({ argv, env: { ...required, ...env, SYNOD_MEMORY_MB: String(AMPLE_MB) } });
     const task = limitsOf({}, { ...config, heapMb: config.executorHeapMb });
     return {
       memoryMb: config.slots * EXECUTORS_PER_SLOT * task.memoryMb + WORKER_MB,

@@ -93,3 +93,15 @@ describe('synod', () => {
     expect(await run(args)).toEqual(await run([...args, '--help']));
   });
 });
+
+describe('on Windows', () => {
+  const { platform } = process;
+  beforeAll(() => void Object.defineProperty(process, 'platform', { value: 'win32' }));
+  afterAll(() => void Object.defineProperty(process, 'platform', { value: platform }));
+
+  it.each(['up', 'up --single', 'host', 'serve consensus'])('"synod %s" says that it needs WSL', async (line) => {
+    const { code, err } = await run(line.split(' '));
+    expect(code).toBe(2);
+    expect(err).toContain('needs WSL');
+  });
+});

@@ -10,6 +10,7 @@ import {
   openLogFile,
   type ProcessPlan,
   type RunningProcess,
+  withMemoryShare,
 } from '@synod/launcher';
 import { startMapReduceMaster } from '@synod/mapreduce-master';
 import { startMapReduceWorker } from '@synod/mapreduce-worker';
@@ -113,7 +114,7 @@ export class SingleProcess implements ForegroundCluster {
     try {
       const service = await START[plan.service]({
         argv: flagsOf(cluster, plan, this.folderOf(plan)),
-        env: nodeEnvironment(),
+        env: withMemoryShare(nodeEnvironment(), cluster, plan.service),
         output: openLogFile(this.logOf(plan)),
         end: (error) => fail('cannot continue', error),
       });

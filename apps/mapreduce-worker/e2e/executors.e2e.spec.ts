@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -240,4 +240,30 @@ it('keys for S3 that are renewed reach a running attempt', async () => {
   const end = await run([], { split: { kind: 'files', folder: Buffer.from('s3://bucket/'), ranges } });
   server.close().closeAllConnections();
   expect(end).toMatchObject({ kind: 'finished', counters: { 'map-input-records': 1 } });
+});
+
+describe('a worker with little memory', () => {
+  it('lets the kernel end an executor first', async () => {
+    const { log } = await run(['pid']);
+    expect(Number(readFileSync(`/proc/${Number(log)}/oom_score_adj`, 'utf8'))).toBe(1_000);
+  });
+
+  it('stops a task that needs more than the worker has, whatever its job allows', async () => {
+    open({ executorsMb: 200 });
+    expect(await run(['buffers'], { limits: { memoryMb: 4_096 } })).toMatchObject({
+      failure: { message: containing('more than 200 MB of memory; its worker has no more') },
+    });
+  });
+
+  it('runs large tasks one after the other, and ends idle executors to make room', async () => {
+    open({ slots: 2, executorsMb: 512 });
+    const limits = { memoryMb: 500 };
+    const executors: ReturnType<typeof seen>[] = [];
+    const print = (pid: string): void => void executors.push(seen(Number(pid)));
+    const both = Promise.all([run(['pid'], { job: 'a', limits, print }), run(['pid'], { job: 'b', limits })]);
+    expect([pool.busy, pool.queued]).toEqual([1, 1]);
+    const [first, second] = await both;
+    expect([first.kind, second.kind]).toEqual(['finished', 'finished']);
+    await eventually('the idle executor to end', () => !isAlive(executors[0]!));
+  });
 });

@@ -9,11 +9,14 @@ import {
   consensusTlsSettings,
   countSetting,
   defaultHttpAddress,
+  derivedCountSetting,
   grpcEngineSetting,
   loadConfig,
+  nodeMemoryMb,
   readSecurity,
   UsageError,
 } from '@synod/service-kit';
+import { FULL_SIZE, poolSize } from './pool/pool-size';
 
 const SETTINGS = {
   ...commonSettings({ client: 2900 }),
@@ -22,12 +25,17 @@ const SETTINGS = {
   ...consensusTlsSettings(),
   grpcEngine: grpcEngineSetting(),
   masters: addressesSetting('masters to work for; those that are registered with the cluster if absent').optional(),
-  slots: countSetting('tasks at once, each in a process of its own', {
-    min: 1,
-    max: 256,
-    default: Math.min(2, availableParallelism()),
-  }),
-  executorHeapMb: countSetting('JavaScript heap of an executor', { min: 64, max: 65_536, default: 512 }),
+  slots: derivedCountSetting(
+    `tasks at once, each in a process of its own (default ${FULL_SIZE.slots}; 1 on a small machine)`,
+    {
+      min: 1,
+      max: 256,
+    },
+  ),
+  executorHeapMb: derivedCountSetting(
+    `JavaScript heap of an executor (default ${FULL_SIZE.executorHeapMb}; less on a small machine)`,
+    { min: 64, max: 65_536 },
+  ),
   passEnv: z
     .union([z.string(), z.array(z.string())], { error: 'names of variables are wanted, NAME,NAME,…' })
     .transform((given) => (typeof given === 'string' ? given.split(',').map((name) => name.trim()) : given))
@@ -66,6 +74,7 @@ export function readConfig(sources: ConfigSources) {
   return {
     ...config,
     ...readSecurity('mapreduce-worker', config),
+    ...poolSize({ memoryMb: nodeMemoryMb('mapreduce-worker', sources.env), cores: availableParallelism() }, config),
     httpListen: config.httpListen ?? defaultHttpAddress(config.listen),
   };
 }

@@ -99,6 +99,8 @@ function startPool(node: OpenNode, config: Config, scratch: string, { env }: Ser
     certsDir: config.certsDir,
     s3Access: () => readS3Access(env),
     heapMb: config.executorHeapMb,
+    buffersMb: config.buffersMb,
+    executorsMb: config.executorsMb,
     environment: passedVariables(config.passEnv, process.env),
     slots: config.slots,
     noProgressMs: config.noProgressMs,

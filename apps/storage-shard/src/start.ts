@@ -37,7 +37,12 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     const cluster = new ClusterLink(node, channels, config);
     const { coordination, guard } = cluster;
 
-    const storage = new NodeStorage(data, { reserveBytes: config.diskReserveBytes, log, scheduler: ports.scheduler });
+    const storage = new NodeStorage(data, {
+      reserveBytes: config.diskReserveBytes,
+      cacheScale: config.cacheScale,
+      log,
+      scheduler: ports.scheduler,
+    });
     const store = await storage.openStore((corruption) =>
       recoverDisk(corruption, {
         self: data.version,

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { UsageError } from '@synod/service-kit';
+import { checkPlatform, UsageError } from '@synod/service-kit';
 import { Command } from 'commander';
 import { startLocalConsole } from '@synod/console';
 import {
@@ -38,6 +38,7 @@ export function serveCommand(): Command {
     .argument('<service>', `${SERVICES.join(', ')}, or console`)
     .option('--data <folder>', 'shared with the other services of the cluster', DEFAULT_FOLDER)
     .option('--watch', 'rebuild and restart when a source changes')
+    .hook('preAction', checkPlatform)
     .action((service: string, options: ServeOptions) => serve(service, options));
 }
 

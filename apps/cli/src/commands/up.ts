@@ -18,6 +18,7 @@ import {
   SINGLE_SHAPE,
   Supervisor,
 } from '@synod/launcher';
+import { checkPlatform } from '@synod/service-kit';
 import { lineOf } from '../failure';
 import {
   checkPorts,
@@ -83,6 +84,7 @@ export function upCommand(): Command {
     )
     .option('--no-restart', 'do not restart processes that die')
     .option('--json', 'print the ready cluster as one JSON object, as if the output were not a terminal')
+    .hook('preAction', checkPlatform)
     .action((options: UpOptions, command: Command) => up(options, command));
 }
 

@@ -6,7 +6,7 @@ import { CertsFolder } from '@synod/certificates';
 import { isReady, type ProcessPlan, Supervisor, type SupervisorEvent } from '@synod/launcher';
 import { formatAddress } from '@synod/rpc';
 import { type FolderLock, lockFolder } from '@synod/runtime';
-import { UsageError } from '@synod/service-kit';
+import { checkPlatform, UsageError } from '@synod/service-kit';
 import { PROGRAMS, reportEvent, serviceLock, stopRequested } from '../foreground';
 import { followerArguments, keepFollowing } from './host-follower';
 import { readHostOptions, withHostOptions } from './host-options';
@@ -19,6 +19,7 @@ const WRONG_SETTING = 2;
 export function hostCommand(): Command {
   return withHostOptions(new Command('host'))
     .description('Run all five services of this machine in a cluster of several machines, until Ctrl-C.')
+    .hook('preAction', checkPlatform)
     .action((_: unknown, command: Command) => runHost(planHost(readHostOptions(command), hostname())));
 }
 

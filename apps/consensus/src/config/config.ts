@@ -1,6 +1,7 @@
 import { DEFAULT_LOG_LIMITS, DEFAULT_TIMES, type LogLimits, type ReplicationTimes } from '@synod/groups';
 import { initialShardsOf, SHARDS_WANTED } from '@synod/metadata';
 import {
+  cacheScale,
   type ConfigSources,
   flagsOf,
   givenText,
@@ -81,6 +82,7 @@ export function readConfig(given: ConfigSources) {
     zone: values.zone,
     quotaBytes: quotaOf(values.quotaBackendBytes),
     diskReserveBytes: values.diskReserveBytes,
+    cacheScale: cacheScale('consensus', given.env),
     ...corruptionChecksOf(read),
     retention: retentionOf(read),
     authToken: tokensOf(read),

@@ -47,7 +47,7 @@ export class ExecutorPool {
     return [...this.executors].flatMap(({ progress }) => progress ?? []);
   }
 
-  /** Runs an attempt as soon as a slot is free. Never rejects. */
+  /** Runs an attempt as soon as a slot and its memory are free. Never rejects. */
   run(assignment: Assignment): Promise<AttemptEnd> {
     return new Promise((resolve) => {
       this.queue.add({ ...assignment, resolve });
@@ -89,11 +89,19 @@ export class ExecutorPool {
     return [...this.executors].filter(({ idle }) => idle);
   }
 
+  /** Memory that no executor claims; negative if idle executors must make room. */
+  private get freeMb(): number {
+    return (this.options.executorsMb ?? Infinity) - claimedMb([...this.executors]);
+  }
+
   private dispatch(): void {
     for (const waiting of this.queue) {
       if (this.closed || this.busy === this.options.slots) return;
+      const limits = limitsOf(waiting.order.settings.limits, this.options);
+      // A job may have raised its limit above the memory of one slot.
+      if (this.busy > 0 && limits.memoryMb > this.freeMb + claimedMb(this.idle)) return;
       this.queue.delete(waiting);
-      void this.execute(waiting)
+      void this.execute(waiting, limits)
         .catch(machineFault)
         .then((end) => {
           this.dispatch();
@@ -102,15 +110,16 @@ export class ExecutorPool {
     }
   }
 
-  private async execute(assignment: Assignment): Promise<AttemptEnd> {
-    const limits = limitsOf(assignment.order.settings.limits, this.options);
+  private async execute(assignment: Assignment, limits: Limits): Promise<AttemptEnd> {
     const fitting = this.idle.filter((executor) => executor.fits(limits)).reverse();
     // A careful attempt avoids the job's used executors. A leak of earlier tasks would be blamed on an innocent record.
     const used = assignment.careful ? undefined : fitting.find(({ owner }) => owner === assignment.job);
     const executor = used ?? fitting.find(({ owner }) => owner === undefined) ?? this.start(limits);
     this.executors.delete(executor);
     this.executors.add(executor);
-    return executor.run(assignment, limits);
+    const ended = executor.run(assignment, limits);
+    for (const idle of this.idle) if (this.freeMb < 0) idle.kill();
+    return ended;
   }
 
   private start(limits: Limits): SupervisedExecutor {
@@ -126,7 +135,7 @@ export class ExecutorPool {
   private startSpares(count: number): void {
     const missing = Math.min(count, this.options.slots - this.busy - this.idle.length);
     try {
-      for (let started = 0; started < missing; started++) this.start(limitsOf({}, this.options));
+      for (let started = 0; started < missing && this.freeMb > 0; started++) this.start(limitsOf({}, this.options));
     } catch (error) {
       // The next attempt tries again, and reports the fault to the master.
       this.ports.log.warn('a spare executor did not start', { error: String(error) });
@@ -138,5 +147,11 @@ export class ExecutorPool {
       this.queue.delete(waiting);
       waiting.resolve(STOPPED);
     }
+    // An attempt that waited for memory may have held up smaller ones. The caller may be about to stop those too.
+    queueMicrotask(() => this.dispatch());
   }
+}
+
+function claimedMb(executors: readonly SupervisedExecutor[]): number {
+  return executors.reduce((sum, executor) => sum + executor.claimedMb, 0);
 }

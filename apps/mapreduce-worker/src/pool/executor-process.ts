@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
@@ -48,6 +48,7 @@ export interface ProcessListener {
 const STDERR_CHARACTERS = 16_384;
 /** Maximum time to wait for the last output of a dead executor. A surviving child process could otherwise keep the pipes open forever. */
 const DRAIN_US = 1_000_000;
+const OOM_SCORE_MAX = 1_000;
 
 /** Child process that runs attempts. When it exits, its descendants are killed and its temporary files are removed. */
 export class ExecutorProcess {
@@ -92,6 +93,7 @@ export class ExecutorProcess {
       ],
     });
     if (this.child.pid !== undefined) {
+      offerToOomKiller(this.child.pid, ports.log);
       this.family = new ProcessFamily(this.child.pid, mark);
       this.listen(listener);
     }
@@ -186,6 +188,19 @@ export class ExecutorProcess {
   private redacted(text: string): string {
     const rest = this.token === undefined ? text : text.replaceAll(this.token, '[token]');
     return this.granted.reduce(withoutKeys, rest);
+  }
+}
+
+/**
+ * Makes Linux end this process and its descendants first when memory runs out. By size alone it might choose a storage node, whereas a task
+ * only runs again. Raising the score needs no privilege.
+ */
+function offerToOomKiller(pid: number, log: Log): void {
+  if (process.platform !== 'linux') return;
+  try {
+    writeFileSync(`/proc/${pid}/oom_score_adj`, String(OOM_SCORE_MAX));
+  } catch (error) {
+    log.warn('if memory runs out, the kernel may end a node before this executor', { error: String(error) });
   }
 }
 

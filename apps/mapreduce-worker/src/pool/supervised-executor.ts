@@ -32,6 +32,8 @@ interface Running {
 const START_SECONDS_MAX = 60;
 /** Interval between two checks of the memory of an idle executor. */
 const IDLE_CHECK_US = 200_000;
+/** Memory of an executor that has not run a task yet. */
+const FRESH_MB = 64;
 
 /**
  * Executor that runs one attempt at a time under a `Supervisor`. After a failed attempt, the executor's process is killed, because the
@@ -51,6 +53,8 @@ export class SupervisedExecutor {
    */
   private print: Assignment['print'] = () => undefined;
   private cancelIdleCheck: Cancel = () => undefined;
+  /** Resident memory at the last measurement. */
+  private residentMb = FRESH_MB;
   private readonly process: ExecutorProcess;
 
   constructor(
@@ -79,6 +83,12 @@ export class SupervisedExecutor {
     return this.running?.progress;
   }
 
+  /** Memory to set aside for this executor: its limit during an attempt, and otherwise what it holds. */
+  get claimedMb(): number {
+    if (this.running !== undefined) return this.size.memoryMb;
+    return this.idle ? this.residentMb : 0;
+  }
+
   serves(job: JobId): boolean {
     return this.owner === job || this.running?.assignment.job === job;
   }
@@ -98,7 +108,7 @@ export class SupervisedExecutor {
       memoryBytes: () => {
         // The supervisor asks at each check of its limits.
         this.process.renewKeys();
-        return this.process.probe('memoryBytes');
+        return this.measure();
       },
       source: () => this.process.probe('source'),
       diskBytes: async () =>
@@ -123,10 +133,18 @@ export class SupervisedExecutor {
     return path.join(this.process.folder, 'synod.place');
   }
 
+  private async measure(): Promise<number> {
+    const bytes = await this.process.probe('memoryBytes');
+    this.residentMb = Math.ceil(bytes / MB);
+    return bytes;
+  }
+
   private begin(running: Running): void {
     const { order, careful } = running.assignment;
     const scratchPrefix = path.join(this.process.folder, order.attempt);
-    this.process.send({ ...order, scratchPrefix, placeFile: careful ? this.placeFile : undefined });
+    // The engine derives the size of its tables from the limit.
+    const settings = { ...order.settings, limits: { ...order.settings.limits, memoryMb: this.size.memoryMb } };
+    this.process.send({ ...order, settings, scratchPrefix, placeFile: careful ? this.placeFile : undefined });
     void running.supervisor.watch().then((failure) => {
       if (this.running === running) this.kill(failure);
     });
@@ -161,7 +179,7 @@ export class SupervisedExecutor {
     const { memoryMb } = this.size;
     this.cancelIdleCheck = this.ports.timers.after(IDLE_CHECK_US, () => {
       this.checkWhileIdle();
-      void this.process.probe('memoryBytes').then((bytes) => {
+      void this.measure().then((bytes) => {
         if (this.idle && bytes > memoryMb * MB)
           this.killIdle(`more than ${memoryMb} MB of memory; see limits.memoryMb`);
       });

@@ -106,7 +106,7 @@ export class Supervisor {
   }
 
   private async checkMemory(): Promise<AttemptEnd | undefined> {
-    const { memoryMb, heapMb } = this.limits;
+    const { memoryMb, heapMb, fillsWorker } = this.limits;
     const bytes = await this.within(FROZEN_MS, this.probes.memoryBytes());
     if (bytes === undefined) return machineFault(`the executor was frozen for ${FROZEN_MS / 1_000} s`);
     // The watchdog measures when it answers, which may be many records after the question.
@@ -117,7 +117,8 @@ export class Supervisor {
       await this.pause(CHECK_MS.careful);
       // If user code has moved on to another record, then any earlier record may have taken the memory.
       const culprit = this.probes.place()?.id === place?.id ? place : undefined;
-      return userError(`the task uses more than ${memoryMb} MB of memory; see limits.memoryMb`, culprit, source);
+      const advice = fillsWorker ? 'its worker has no more, whatever limits.memoryMb says' : 'see limits.memoryMb';
+      return userError(`the task uses more than ${memoryMb} MB of memory; ${advice}`, culprit, source);
     }
     if (place !== undefined && bytes > heapMb * MB) {
       void this.probes.source().then((source) => (this.heapSource = source ?? this.heapSource));

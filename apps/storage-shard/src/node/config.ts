@@ -2,6 +2,7 @@ import { credentialsSetting, WEIGHT_RANGE, zoneSetting } from '@synod/metadata';
 import {
   addressesSetting,
   addressSetting,
+  cacheScale,
   commonSettings,
   type ConfigSources,
   consensusTlsSettings,
@@ -51,6 +52,7 @@ export function readConfig(sources: ConfigSources) {
   return {
     ...config,
     ...readSecurity('storage-shard', config),
+    cacheScale: cacheScale('storage-shard', sources.env),
     checkPeriodUs: config.stateCheckSeconds * 1_000_000,
     advertise: config.advertise ?? config.listen,
     peerAdvertise: config.peerAdvertise ?? config.peerListen,

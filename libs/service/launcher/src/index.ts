@@ -25,7 +25,7 @@ export { holdersOf, LOCAL_HOSTS, securePlan, withProcess } from './secure-plan';
 export { freePorts, checkPortsAreFree } from './free-ports';
 // Functions and types for running the processes of a cluster.
 export { openLogFile } from './log-file';
-export { nodeEnvironment } from './node-environment';
+export { nodeEnvironment, withMemoryShare } from './node-environment';
 export { CONSENSUS_NODE_FLAGS, NODE_FLAGS } from './node-flags';
 export { isReady } from './readiness';
 export { Supervisor, type RunningProcess, type SupervisorEvent, type SupervisorOptions } from './supervisor';

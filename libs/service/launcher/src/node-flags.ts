@@ -1,8 +1,16 @@
+import type { Service } from '@synod/metadata';
+
+const SEMI_SPACE_MB = 32;
+
 /**
  * Node.js flags for every service. Doubling the young generation to 32 MiB halves the number of garbage collections under load. It costs up
  * to 64 MiB per process.
  */
-export const NODE_FLAGS = ['--enable-source-maps', '--max-semi-space-size=32', '--min-semi-space-size=32'] as const;
+export const NODE_FLAGS = [
+  '--enable-source-maps',
+  `--max-semi-space-size=${SEMI_SPACE_MB}`,
+  `--min-semi-space-size=${SEMI_SPACE_MB}`,
+] as const;
 
 /** Node.js flags for consensus members, whose heaps are small and consist mostly of requests in flight. */
 export const CONSENSUS_NODE_FLAGS = [
@@ -12,3 +20,14 @@ export const CONSENSUS_NODE_FLAGS = [
   // A batch of requests in flight looks long-lived to V8, which would then allocate all later requests in the old generation.
   '--no-allocation-site-pretenuring',
 ] as const;
+
+/**
+ * Returns the Node.js flags for a node.
+ * @param scale part of its full size that the young generation may have
+ */
+export function nodeFlagsOf(service: Service, scale: number): string[] {
+  // V8 would round up to a power of two.
+  const sizeMb = 2 ** Math.floor(Math.log2(SEMI_SPACE_MB * scale));
+  const flags: readonly string[] = service === 'consensus' ? CONSENSUS_NODE_FLAGS : NODE_FLAGS;
+  return flags.map((flag) => flag.replace(/(?<=semi-space-size=)\d+/, String(sizeMb)));
+}

@@ -3,10 +3,11 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { SynodError } from '@synod/runtime';
+import { cacheScale } from '@synod/service-kit';
 import { addressOf, flagsOf, type ClusterPlan, type ProcessPlan } from './cluster-plan';
 import { openLogFile } from './log-file';
-import { nodeEnvironment } from './node-environment';
-import { CONSENSUS_NODE_FLAGS, NODE_FLAGS } from './node-flags';
+import { nodeEnvironment, withMemoryShare } from './node-environment';
+import { nodeFlagsOf } from './node-flags';
 import { isReady } from './readiness';
 
 /** Running process of a cluster, with its address and its data folder. */
@@ -232,7 +233,8 @@ export class Supervisor {
     const { process: plan } = supervised;
     const { options } = this;
     const program = path.join(options.programs, plan.service, 'main.js');
-    const nodeFlags = plan.service === 'consensus' ? CONSENSUS_NODE_FLAGS : NODE_FLAGS;
+    const env = withMemoryShare({ ...nodeEnvironment(), ...options.environment }, this.plan, plan.service);
+    const nodeFlags = nodeFlagsOf(plan.service, cacheScale(plan.service, env));
     const pid = String(process.pid);
     const child = spawn(process.execPath, [...nodeFlags, program, ...flagsOf(this.plan, plan, this.folderOf(plan))], {
       // The standard input carries no data. Its end tells the process that the supervisor has exited.
@@ -240,7 +242,7 @@ export class Supervisor {
       // Detach the process from the terminal, so that Ctrl-C and the end of the terminal reach only the supervisor. The supervisor then
       // stops the processes in order.
       detached: true,
-      env: { ...nodeEnvironment(), ...options.environment, SYNOD_PARENT_PID: pid, SYNOD_PARENT_PIPE: pid },
+      env: { ...env, SYNOD_PARENT_PID: pid, SYNOD_PARENT_PIPE: pid },
     });
     supervised.child = child;
     supervised.lastOutput = '';

@@ -10,6 +10,7 @@ export {
   commonSettings,
   countSetting,
   dataDirSetting,
+  derivedCountSetting,
   endpointsSetting,
   fileSetting,
   grpcEngineSetting,
@@ -23,6 +24,10 @@ export {
 export { checkPlaintext, conflictWithCertsDir, consensusTlsSettings, readSecurity } from './security-settings';
 export { UsageError } from './usage-error';
 export { readableText } from './readable-text';
+// The machine on which nodes run.
+export { checkPlatform } from './machine/platform';
+export { MEMORY_VARIABLE, readMemory } from './machine/machine-memory';
+export { cacheScale, memoryShareMb, nodeMemoryMb } from './machine/memory-shares';
 // Start and stop of a node.
 export { runService, RestartRequested, type Running, type ServiceContext } from './run-service';
 export { commonOptions, type NodeOptions } from './node/node-options';

@@ -90,6 +90,18 @@ export function countSetting(
   description: string,
   bounds: { min: number; max: number; default: number },
 ): z.ZodType<number> {
+  return wholeNumber(bounds).default(bounds.default).describe(description);
+}
+
+/** Returns the schema for an integer setting whose default the service derives itself. */
+export function derivedCountSetting(
+  description: string,
+  bounds: { min: number; max: number },
+): z.ZodType<number | undefined> {
+  return wholeNumber(bounds).optional().describe(description);
+}
+
+function wholeNumber(bounds: { min: number; max: number }): z.ZodType<number> {
   const message = `a whole number from ${bounds.min} to ${bounds.max} is wanted`;
   return z
     .union(
@@ -102,9 +114,7 @@ export function countSetting(
       ],
       { error: message },
     )
-    .pipe(z.number().int(message).min(bounds.min, message).max(bounds.max, message))
-    .default(bounds.default)
-    .describe(description);
+    .pipe(z.number().int(message).min(bounds.min, message).max(bounds.max, message));
 }
 
 export function nodeIdSetting(): z.ZodType<string> {

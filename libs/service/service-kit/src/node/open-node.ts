@@ -1,5 +1,6 @@
 import { hostNames } from '@synod/rpc';
 import { DataFolder } from '../data-folder';
+import { checkPlatform } from '../machine/platform';
 import { Metrics } from '../metrics';
 import { countedRefusals, type NodeTls, openTls } from '../node-tls';
 import { nodeTracing } from '../node-tracing';
@@ -24,6 +25,7 @@ export async function openNode(
   options: NodeOptions,
   assemble: (node: OpenNode) => Promise<void>,
 ): Promise<Running> {
+  checkPlatform();
   await checkAddresses(options, context.env);
   const shutdown = new Shutdown();
   const telemetry = startTelemetry(context, options, shutdown);

@@ -1,0 +1,45 @@
+import { type Service, SERVICES } from '@synod/metadata';
+import type { ConfigSources } from '../config';
+import { type Memory, readMemory } from './machine-memory';
+
+/** Memory for a busy node with caches of full size, in MiB. Workers divide what the others leave. */
+const WANTED_MB: Readonly<Record<Service, number>> = {
+  consensus: 512,
+  'storage-shard': 1_024,
+  'txn-coordinator': 256,
+  'mapreduce-master': 256,
+  'mapreduce-worker': 0,
+};
+/** Memory for the launcher and the operating system, in MiB. */
+const SYSTEM_MB = 384;
+/** Part of the memory that workers get even if the other nodes want more. */
+const WORKERS_PART_MIN = 1 / 4;
+/** Share below which a worker's own process saves memory for its tasks, in MiB. */
+const SMALL_WORKER_MB = 1_024;
+
+/**
+ * Returns the memory for one node of a service, in MiB.
+ * @param nodes service of each node that is started in this memory, including the one in question
+ */
+export function memoryShareMb(service: Service, nodes: readonly Service[], { sizeMb, isShared }: Memory): number {
+  // Another command may run the missing services on the same machine, as the units of systemd do.
+  const all = isShared ? [...nodes, ...SERVICES.filter((each) => !nodes.includes(each))] : nodes;
+  if (all.length === 1) return sizeMb;
+  const workers = all.filter((each) => each === 'mapreduce-worker').length;
+  const wantedMb = all.reduce((sum, each) => sum + WANTED_MB[each], SYSTEM_MB);
+  const grantedMb = Math.min(wantedMb, workers === 0 ? sizeMb : sizeMb * (1 - WORKERS_PART_MIN));
+  const shareMb =
+    service === 'mapreduce-worker' ? (sizeMb - grantedMb) / workers : (WANTED_MB[service] * grantedMb) / wantedMb;
+  return Math.max(1, Math.floor(shareMb));
+}
+
+/** Returns the memory from which a node derives its default sizes, in MiB. */
+export function nodeMemoryMb(service: Service, env: ConfigSources['env']): number {
+  return memoryShareMb(service, [service], readMemory(env));
+}
+
+/** Returns the part of their full size that a node's caches and young generation get: from 1/8 to 1. */
+export function cacheScale(service: Service, env: ConfigSources['env']): number {
+  const fullMb = service === 'mapreduce-worker' ? SMALL_WORKER_MB : WANTED_MB[service];
+  return Math.min(1, Math.max(1 / 8, nodeMemoryMb(service, env) / fullMb));
+}
