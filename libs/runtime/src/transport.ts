@@ -24,6 +24,8 @@ export interface Protocol<Up, Down> {
   readonly down: Codec<Down>;
   /** Maximum size of a message batch that the server accepts, in bytes. Defaults to the server's general message size limit. */
   readonly upBytesMax?: number;
+  /** Whether the protocol shares no TCP connection with other protocols, so that its messages never wait behind theirs. */
+  readonly travelsAlone?: true;
 }
 
 /** Bytes sent and received on a connection. */

@@ -1,7 +1,7 @@
 // Basic types: ballots, instances and replica ids.
 export { NO_BALLOT, compareBallots, formatBallot, type Ballot, type Instance, type ReplicaId } from './ballot';
 export type { ChosenEntry, Envelope, Message, ReleasedLeases, Value, Vote } from './messages';
-export { NO_OP, commandBytes } from './value';
+export { NO_OP, commandBytes, valueBytes } from './value';
 export { valueWithin } from './packed-value';
 export { fencingBallotOf } from './fencing';
 export {

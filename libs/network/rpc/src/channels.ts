@@ -228,6 +228,7 @@ export class GrpcChannels implements Channels {
   /**
    * Opens a stream for a `Transport` connection. If the stream breaks, it does not reopen automatically.
    * @param path `/package.Service/Method`
+   * @param pool see `Http2Dialler.open`; grpc-js has only one pool
    * @throws {SynodError} `invalid-argument` for a malformed address
    */
   dial(
@@ -235,11 +236,12 @@ export class GrpcChannels implements Channels {
     path: string,
     events: CallEvents,
     metadata: Readonly<Record<string, string>> = {},
+    pool?: string,
   ): OutgoingCall {
     this.checkWanted(address, {});
     if (this.engine === 'grpc-js')
       return new GrpcJsOutgoingCall(this.openBytes(address, path, Metadata.fromHttp2Headers(metadata)), events);
-    return this.dialler.open(address, path, this.materialFor(path), events, metadata);
+    return this.dialler.open(address, path, this.materialFor(path), events, metadata, pool);
   }
 
   /**

@@ -3,8 +3,8 @@ import { SynodError } from '@synod/runtime';
 /** Maximum size of all writes in progress on a node, in bytes. Further writes fail with `overloaded`. */
 const ADMITTED_BYTES_MAX = 64 << 20;
 /**
- * Flow-control window: new write batches wait once this many bytes are in flight. Heartbeats and votes queue behind the batches, so a
- * larger window would cause election timeouts on slow disks.
+ * Flow-control window: new write batches wait once this many bytes are in flight. Votes queue behind the batches, so a
+ * larger window would delay the writes of all shards.
  */
 const WINDOW_BYTES = 2 << 20;
 

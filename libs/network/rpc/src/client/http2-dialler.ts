@@ -21,6 +21,7 @@ export class Http2Dialler {
    * Opens a stream and returns immediately. Messages wait until the connection is open.
    * @param path `/package.Service/Method`
    * @param tls undefined for an unencrypted connection
+   * @param pool name of a set of connections; streams of different pools never share a connection
    * @throws {SynodError} `invalid-argument` for a malformed address
    */
   open(
@@ -29,11 +30,12 @@ export class Http2Dialler {
     tls: TlsMaterial | undefined,
     events: CallEvents,
     metadata: Readonly<Record<string, string>> = {},
+    pool = '',
   ): OutgoingCall {
     const scheme = tls === undefined ? 'http' : 'https';
     const authority = formatAddress(parseAddress(address));
     const role = tls?.serverRole(path);
-    const socket = this.connectionTo(`${scheme}://${role ?? ''}@${authority}`, authority, tls, role);
+    const socket = this.connectionTo(`${scheme}://${role ?? ''}@${authority}${pool}`, authority, tls, role);
     const stream = socket.connection.open(
       headerBlock({
         ':method': 'POST',

@@ -71,6 +71,24 @@ for (const engine of GRPC_ENGINES) {
 }
 
 describe('grpcTransport', () => {
+  it('a protocol that travels alone shares no TCP connection', async () => {
+    await withEnds({}, async ({ dialler, serving, listen }) => {
+      const there = new Recorder();
+      const sockets = new Set<string | undefined>();
+      const shared = ['A', 'B'].map((method) => testProtocol(`/synod.test.v1.Test/${method}`));
+      const alone = shared.map((protocol) => ({ ...protocol, name: `${protocol.name}2`, travelsAlone: true as const }));
+      for (const protocol of [...shared, ...alone])
+        serving.serve(protocol, ({ caller }) => {
+          sockets.add(caller?.peer);
+          return there;
+        });
+      const address = await listen();
+      for (const protocol of [...shared, ...alone]) dialler.connect(protocol, address, new Recorder()).send('x');
+      await there.count(4);
+      expect(sockets.size).toBe(3);
+    });
+  });
+
   it('splits a batch that is too long, and keeps its order', async () => {
     await withEnds({ batchBytesMax: 1_000 }, async ({ dialler, serving, listen }) => {
       const [there, protocol] = [new Recorder(), testProtocol()];

@@ -93,7 +93,8 @@ function dial<Up, Down>(
         else connection.ended(`${status[code]}: ${details}`, refused, rejectionIn(details));
       },
     };
-    call = channels.dial(address, name, events, token === undefined ? {} : { token });
+    const pool = protocol.travelsAlone && name;
+    call = channels.dial(address, name, events, token === undefined ? {} : { token }, pool);
   } catch (error) {
     cancelLimit();
     setImmediate(() => connection.ended(error instanceof Error ? error.message : String(error)));

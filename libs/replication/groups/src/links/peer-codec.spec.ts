@@ -34,6 +34,16 @@ const frequent = inGroup(
 );
 const rare = fc.oneof(
   record({ kind: kind('heartbeat'), ledVersion: number }),
+  record({ kind: kind('heartbeat'), ledVersion: number, sentBytes: kind(1, 2 ** 40), receivedBytes: kind(2, 2 ** 41) }),
+  fc.constant<PeerMessage>({
+    kind: 'hello',
+    clusterId: 'c',
+    nodeId: 'n',
+    incarnation: 'd',
+    speaks: 1,
+    understands: 1,
+    hasExpress: true,
+  }),
   inGroup(record({ kind: kind('pre-vote', 'take-over'), ballot })),
   inGroup(
     record({

@@ -9,6 +9,7 @@ import type { PeerProtocol } from './peer-link';
 export function peerProtocol(): PeerProtocol {
   return {
     name: '/synod.peer.v1.Peer/Exchange',
+    travelsAlone: true,
     up: batchCodec('synod.peer.v1.ExchangeRequest'),
     down: batchCodec('synod.peer.v1.ExchangeResponse'),
   };
@@ -55,12 +56,15 @@ export function generalCodec(name: BatchName): Codec<PeerMessage> {
 function toWire(message: PeerMessage): peerV1.PeerMessage {
   switch (message.kind) {
     case 'hello': {
-      const { clusterId, nodeId, incarnation, address = '', speaks, understands } = message;
-      return { hello: { clusterId, nodeId, incarnation, address, speaks, understands } };
+      const { clusterId, nodeId, incarnation, address = '', speaks, understands, hasExpress } = message;
+      return {
+        hello: { clusterId, nodeId, incarnation, address, speaks, understands, ...(hasExpress && { hasExpress }) },
+      };
     }
     case 'heartbeat': {
-      const { ledVersion, sentUs, echoUs } = message;
-      return { heartbeat: { ledVersion, ...(sentUs && { sentUs }), ...(echoUs && { echoUs }) } };
+      const { ledVersion, sentUs, echoUs, sentBytes, receivedBytes } = message;
+      const receipt = { ...(sentBytes && { sentBytes }), ...(receivedBytes && { receivedBytes }) };
+      return { heartbeat: { ledVersion, ...(sentUs && { sentUs }), ...(echoUs && { echoUs }), ...receipt } };
     }
     case 'led-groups':
       return { ledGroups: { version: message.version, groups: message.groups.map(ledGroupToWire) } };
@@ -81,7 +85,7 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
 }
 
 const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the peer message', {
-  hello: ({ clusterId, nodeId, incarnation, address, speaks, understands }) => ({
+  hello: ({ clusterId, nodeId, incarnation, address, speaks, understands, hasExpress }) => ({
     kind: 'hello',
     clusterId,
     nodeId,
@@ -89,10 +93,12 @@ const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the 
     speaks,
     understands,
     ...(address === '' ? {} : { address }),
+    ...(hasExpress && { hasExpress }),
   }),
-  heartbeat: ({ ledVersion, sentUs, echoUs }) => {
+  heartbeat: ({ ledVersion, sentUs, echoUs, sentBytes, receivedBytes }) => {
+    const receipt = { sentBytes: Number(sentBytes) || undefined, receivedBytes: Number(receivedBytes) || undefined };
     const echo = { sentUs: Number(sentUs) || undefined, echoUs: Number(echoUs) || undefined };
-    return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo };
+    return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo, ...receipt };
   },
   ledGroups: ({ version, groups }) => ({
     kind: 'led-groups',

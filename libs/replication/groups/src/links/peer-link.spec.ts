@@ -5,22 +5,28 @@ import type { PeerMessage, PeerRelease } from './peer-messages';
 
 const HELLO = { kind: 'hello', clusterId: 'c', nodeId: 'n2', incarnation: 'd2', speaks: 1, understands: 1 } as const;
 
+type Accept = (connection: Connection<PeerMessage>) => ConnectionHandler<PeerMessage>;
+
 /** Returns a test node that accepts connections from other nodes. */
 function servingNode(release?: PeerRelease): {
-  deliver(message: PeerMessage, caller?: Caller): void;
+  deliver(message: PeerMessage, caller?: Caller, method?: string): void;
   readonly links: PeerLinks;
   readonly connected: Peer[];
   readonly log: string[];
   closed: number;
 } {
   const seen = { connected: [] as Peer[], log: [] as string[], closed: 0 };
-  let accept!: (connection: Connection<PeerMessage>) => ConnectionHandler<PeerMessage>;
-  const transport = { connect: () => undefined, serve: (_: unknown, handler: typeof accept) => (accept = handler) };
+  const served = new Map<string, Accept>();
+  const transport = {
+    connect: () => undefined,
+    serve: ({ name }: { name: string }, accept: Accept) => served.set(name, accept),
+  };
   const links = new PeerLinks(
     { clusterId: 'c', nodeId: 'n1', incarnation: 'd1' },
     peerProtocol(),
     {
       transport: transport as unknown as Transport,
+      clock: { monotonicUs: () => 0, wallMs: () => 0 },
       timers: { after: () => () => undefined },
       random: { below: () => 0, bytes: (size) => Buffer.alloc(size) },
       log: { ...silentLog, warn: (text) => seen.log.push(text) },
@@ -28,8 +34,10 @@ function servingNode(release?: PeerRelease): {
     { connected: (peer) => seen.connected.push(peer), received: () => undefined, processEnded: () => undefined },
     release,
   );
-  const deliver = (message: PeerMessage, caller?: Caller): void =>
-    accept({ caller, send: () => true, close: () => seen.closed++ }).receive(message);
+  const deliver = (message: PeerMessage, caller?: Caller, method = 'Exchange'): void =>
+    served.get(`/synod.peer.v1.Peer/${method}`)!({ caller, send: () => true, close: () => seen.closed++ }).receive(
+      message,
+    );
   return Object.assign(seen, { deliver, links });
 }
 
@@ -79,4 +87,19 @@ it('a peer cannot take over the connection of another peer', () => {
   node.deliver({ ...HELLO, speaks: 2 }, certified('n3'));
   expect([node.connected.length, node.closed, node.links.versionOf('n2')]).toEqual([1, 1, 1]);
   expect(node.log).toEqual(['rejecting a peer whose certificate names another node']);
+});
+
+it.each<[string, PeerMessage, string]>([
+  ['another cluster', { ...HELLO, clusterId: 'd' }, 'n2'],
+  ['another data folder', { ...HELLO, incarnation: 'd9' }, 'n2'],
+  ['a node without a main connection', { ...HELLO, nodeId: 'n3' }, 'n3'],
+  ['a node whose certificate names another node', HELLO, 'n3'],
+  ['a node that sends no hello', { kind: 'heartbeat', ledVersion: 1 }, 'n2'],
+])('a node closes the express connection of %s', (_, message, nodeId) => {
+  const node = servingNode();
+  node.deliver(HELLO);
+  node.deliver(HELLO, undefined, 'Express');
+  expect(node.closed).toBe(0);
+  node.deliver(message, { peer: 'host:1', node: { role: 'storage-shard', nodeId } }, 'Express');
+  expect(node.closed).toBe(1);
 });

@@ -1,6 +1,8 @@
 import {
   type Cancel,
+  type Clock,
   type Connection,
+  type ConnectionHandler,
   FORMATS,
   type Log,
   OLDEST_FORMATS,
@@ -12,6 +14,7 @@ import {
   type Transport,
 } from '@synod/runtime';
 import type { NodeId } from '../api';
+import { LinkSender } from './link-sender';
 import type { PeerMessage, PeerRelease } from './peer-messages';
 
 /** Protocol between two nodes. Both directions use the same message types. */
@@ -67,6 +70,13 @@ const CHECK_PAUSE_US = 20_000;
  */
 const REJECTIONS_MAX = 64;
 
+const EXPRESS = '/synod.peer.v1.Peer/Express';
+/**
+ * Silence on a main connection after which the peer's express messages are ignored. They would otherwise keep a leader in office whose
+ * entries reach nobody. The time suffices for a batch of 4 MiB at 10 Mbit/s.
+ */
+const STUCK_US = 4_000_000;
+
 const NO_TRAFFIC: Traffic = { sentBytes: 0, receivedBytes: 0 };
 
 /** Connection with one node. Either node may have opened it. */
@@ -76,11 +86,16 @@ interface Open {
   peer: Peer | undefined;
   /** Version of the peer protocol that the other node speaks; 0 until its hello message arrives. */
   speaks: number;
+  /** Absent before the hello, and for a peer of a release without express connections. */
+  sender?: LinkSender;
+  /** Arrival of the first express message since the last message on this connection. */
+  overtakenAtUs?: number | undefined;
 }
 
 /**
  * Connections to all peers, one for each pair of nodes. Normally, the node with the lower id dials. After several seconds without a
  * connection, the other node dials too. Each node first sends a hello message, which identifies the node and its cluster.
+ * Under load, urgent messages take a second connection; see `LinkSender`.
  *
  * When a connection breaks, each node immediately checks whether the peer's process is still running. This detects a dead process much
  * sooner than a heartbeat timeout.
@@ -104,6 +119,7 @@ export class PeerLinks {
     private readonly protocol: PeerProtocol,
     private readonly ports: {
       readonly transport: Transport;
+      readonly clock: Clock;
       readonly timers: Timers;
       readonly random: Random;
       readonly log: Log;
@@ -112,6 +128,7 @@ export class PeerLinks {
     private readonly release: PeerRelease = RELEASE,
   ) {
     ports.transport.serve(protocol, (connection) => this.accept(connection));
+    ports.transport.serve({ ...protocol, name: EXPRESS }, (connection) => this.acceptExpress(connection));
   }
 
   /**
@@ -144,7 +161,7 @@ export class PeerLinks {
    */
   send(nodeId: NodeId, message: PeerMessage): boolean {
     const open = this.open.get(nodeId);
-    return open?.peer !== undefined && open.connection.send(message);
+    return open?.peer !== undefined && (open.sender ?? open.connection).send(message);
   }
 
   /** Returns the number of bytes that this node has exchanged with a peer since the start. */
@@ -175,7 +192,7 @@ export class PeerLinks {
     this.stopped = true;
     for (const cancel of this.redials.values()) cancel();
     for (const hangUp of this.processChecks.values()) hangUp();
-    for (const open of this.open.values()) open.connection.close();
+    for (const open of this.open.values()) close(open);
     this.open.clear();
   }
 
@@ -185,7 +202,7 @@ export class PeerLinks {
     const connection = this.ports.transport.connect(this.protocol, address, {
       receive: (message) => {
         if (this.open.get(nodeId) !== open) return;
-        if (open.peer !== undefined) this.events.received(open.peer, message);
+        if (open.peer !== undefined) this.receive(open, open.peer, message);
         else if (message.kind === 'hello' && !this.acceptHello(open, nodeId, message)) abandon();
       },
       closed: (_reason, portRefused) => {
@@ -208,9 +225,45 @@ export class PeerLinks {
     });
   }
 
+  private receive(open: Open, peer: Peer, message: PeerMessage): void {
+    open.overtakenAtUs = undefined;
+    if (message.kind === 'heartbeat') open.sender?.load.recordReceipt(message);
+    this.events.received(peer, message);
+  }
+
+  private dialExpress(nodeId: NodeId, handler: ConnectionHandler<PeerMessage>): Connection<PeerMessage> | undefined {
+    const address = this.address(nodeId);
+    if (address === undefined) return undefined;
+    const connection = this.ports.transport.connect({ ...this.protocol, name: EXPRESS }, address, handler);
+    connection.send(this.hello());
+    return connection;
+  }
+
+  private acceptExpress(connection: Connection<PeerMessage>): ConnectionHandler<PeerMessage> {
+    let main: Open | undefined;
+    const receive = (message: PeerMessage): void => {
+      if (message.kind === 'hello') main = this.mainConnectionOf(connection, message);
+      // An express connection ends with its main one, so no message of an earlier process can follow the hello of a later one.
+      if (main?.peer === undefined || this.open.get(main.peer.nodeId) !== main) return connection.close();
+      if (message.kind === 'hello') return void connection.send(this.hello());
+      const nowUs = this.ports.clock.monotonicUs();
+      main.overtakenAtUs ??= nowUs;
+      if (nowUs - main.overtakenAtUs < STUCK_US) this.events.received(main.peer, message);
+    };
+    return { receive, closed: () => undefined };
+  }
+
+  /** Returns the main connection of the node that has opened an express connection; undefined if that node is no accepted peer. */
+  private mainConnectionOf({ caller }: Connection<PeerMessage>, hello: Identity): Open | undefined {
+    if (hello.clusterId !== this.self.clusterId || posesAs(caller, hello.nodeId)) return undefined;
+    const main = this.open.get(hello.nodeId);
+    return main?.peer?.incarnation === hello.incarnation ? main : undefined;
+  }
+
   private connectionClosed(nodeId: NodeId, open: Open): void {
     if (this.open.get(nodeId) !== open) return;
     this.open.delete(nodeId);
+    open.sender?.closeExpress();
     if (open.peer !== undefined) this.checkProcess(nodeId);
     const mine = this.self.nodeId < nodeId;
     this.dialLater(nodeId, mine ? BACKOFF_MIN_US + this.ports.random.below(BACKOFF_SPREAD_US) : REVERSE_DIAL_US);
@@ -260,7 +313,7 @@ export class PeerLinks {
     return {
       receive: (message) => {
         if (open.peer !== undefined) {
-          if (this.open.get(open.peer.nodeId) === open) this.events.received(open.peer, message);
+          if (this.open.get(open.peer.nodeId) === open) this.receive(open, open.peer, message);
           return;
         }
         if (message.kind !== 'hello' || this.stopped) return; // The message overtook the hello, or this node has stopped.
@@ -269,7 +322,7 @@ export class PeerLinks {
         // connection is dead.
         const older = this.open.get(message.nodeId);
         if (!this.acceptHello(open, message.nodeId, message)) return connection.close();
-        older?.connection.close();
+        if (older !== undefined) close(older);
       },
       closed: () => {
         if (open.peer !== undefined) this.connectionClosed(open.peer.nodeId, open);
@@ -299,6 +352,8 @@ export class PeerLinks {
     const { nodeId, incarnation, address } = message;
     open.peer = { nodeId, incarnation, ...(address === undefined ? {} : { address }) };
     open.speaks = message.speaks;
+    if (message.hasExpress)
+      open.sender = new LinkSender(open.connection, (handler) => this.dialExpress(nodeId, handler));
     this.open.set(message.nodeId, open);
     this.traffics.set(nodeId, { earlier: this.traffic(nodeId), latest: open.connection.traffic ?? NO_TRAFFIC });
     this.events.connected(open.peer);
@@ -323,6 +378,11 @@ export class PeerLinks {
   }
 
   private hello(): PeerMessage {
-    return { kind: 'hello', ...this.self, ...this.release };
+    return { kind: 'hello', ...this.self, ...this.release, hasExpress: true };
   }
+}
+
+function close({ connection, sender }: Open): void {
+  connection.close();
+  sender?.closeExpress();
 }

@@ -23,6 +23,15 @@ export interface Echo {
   readonly echoUs?: number | undefined;
 }
 
+/** Total sizes of the log entries on a connection; see `LinkLoad`. Absent in the heartbeats of earlier releases. */
+export interface Receipt {
+  readonly sentBytes?: number | undefined;
+  /** The receiver's latest `sentBytes`. */
+  readonly receivedBytes?: number | undefined;
+}
+
+export type GroupMessage = Extract<PeerMessage, { kind: 'group' }>;
+
 /** Message between two nodes that share groups. See protos/synod/peer/v1/peer.proto. */
 export type PeerMessage =
   /** First message that each node sends on a connection. */
@@ -33,9 +42,11 @@ export type PeerMessage =
       readonly incarnation: string;
       /** Address at which the sender serves its peers. Absent if the sender does not report it. */
       readonly address?: string;
+      /** Whether the sender accepts express connections and sends receipts. */
+      readonly hasExpress?: true;
     } & PeerRelease)
   /** Heartbeat, which shows that the sender is running. `ledVersion` changes whenever the sender starts or stops leading a group. */
-  | ({ readonly kind: 'heartbeat'; readonly ledVersion: number } & Echo)
+  | ({ readonly kind: 'heartbeat'; readonly ledVersion: number } & Echo & Receipt)
   | { readonly kind: 'led-groups'; readonly version: number; readonly groups: readonly LedGroup[] }
   /** Request for the list of groups that a peer leads. Sent when the cached list is missing or stale. */
   | { readonly kind: 'led-groups-request' }

@@ -1,5 +1,5 @@
 import { calmBut, type NetworkShape, type NodePorts, type SimNode, World } from '@synod/simulation';
-import { type Disk, prefixEnd, type StoreReader, type StoreTransaction } from '@synod/runtime';
+import { type Disk, prefixEnd, type StoreReader, type StoreTransaction, type Transport } from '@synod/runtime';
 import type { GroupBootstrap, Group, StateMachine } from '../api';
 import { peerProtocol } from '../links/peer-codec';
 import {
@@ -75,18 +75,24 @@ export class WordCluster {
       logLimits = DEFAULT_LOG_LIMITS,
       times = DEFAULT_TIMES,
       leases,
+      transportOf = ({ transport }) => transport,
     }: {
       readonly network?: Partial<NetworkShape>;
       readonly logLimits?: LogLimits;
       readonly times?: ReplicationTimes;
       readonly leases?: LeaseOptions;
+      readonly transportOf?: (ports: NodePorts, name: string) => Transport;
     } = {},
   ) {
     this.logLimits = logLimits;
     this.times = times;
     this.leases = leases;
     this.world = new World({ seed, shape: calmBut(network) });
-    this.nodes = NODES.map((name) => this.world.addNode<TestHost>(name, (ports) => this.makeHost(name, ports)));
+    this.nodes = NODES.map((name) =>
+      this.world.addNode<TestHost>(name, (ports) =>
+        this.makeHost(name, { ...ports, transport: transportOf(ports, name) }),
+      ),
+    );
     for (const node of this.nodes) node.start();
   }
 
