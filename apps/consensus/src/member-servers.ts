@@ -82,7 +82,7 @@ export class MemberServers {
       },
       countedApart: COUNTED_APART,
       demands: DEMANDS,
-      pacesReads: true,
+      pacesReads: 'calls',
       refusedUnread: { lanes: new Map([['/etcdserverpb.KV/Txn', ['read', 'write']]]), error: TOO_MANY },
       pages: node.status.answer,
       pagesApart: config.clientHttp.length > 0,

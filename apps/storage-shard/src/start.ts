@@ -31,7 +31,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
 
     // Peers and clients have separate servers and connections. Otherwise, a large scan or snapshot could delay heartbeats.
     const channels = node.channels();
-    const clients = node.clientServer({ tracing: 'explicit' });
+    const clients = node.clientServer({ tracing: 'explicit', pacesReads: 'batches' });
     const clientTransport = node.transport(channels, clients);
     const peers = node.peerServer({ tracing: 'explicit' });
     const cluster = new ClusterLink(node, channels, config);

@@ -22,7 +22,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   const config = readConfig(context);
   return openNode(context, { ...FOLDER, ...commonOptions(config) }, async (node) => {
     const channels = node.channels();
-    const server = node.clientServer({ engine: config.grpcEngine, tracing: 'explicit' });
+    const server = node.clientServer({ engine: config.grpcEngine, tracing: 'explicit', pacesReads: 'batches' });
     const cluster = new ClusterLink(node, channels, config);
     const { coordination, guard } = cluster;
 

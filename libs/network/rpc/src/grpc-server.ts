@@ -14,7 +14,7 @@ import type {
 import { Health } from './server/health';
 import { GrpcJsEngine } from './grpc-js/engine';
 import { Http2Engine } from './server/http2-engine';
-import { paceReads } from './server/paced-reads';
+import { type PacedTraffic, paceReads } from './server/paced-reads';
 import { Http2Listener } from './server/http2-listener';
 import type { IncomingCall } from './server/incoming-call';
 import { JsonGateway, type JsonOptions } from './json/json-gateway';
@@ -50,8 +50,8 @@ export interface GrpcServerOptions extends CallSchedule {
   readonly pages?: PageHandler;
   /** Whether pages and the JSON gateway are served only at the addresses of `listenForPages`. */
   readonly pagesApart?: boolean;
-  /** Whether a busy connection is read for only a short time in each turn. It helps against floods of unary calls, and harms batched streams. */
-  readonly pacesReads?: boolean;
+  /** Kind of the clients' traffic. If it is set, a busy connection is read for only a short time in each turn. */
+  readonly pacesReads?: PacedTraffic;
   /** Access restrictions for non-gRPC HTTP requests. Unrestricted by default. */
   readonly access?: HttpAccess;
   /** HTTP/2 implementation; defaults to the built-in one. With `grpc-js`, non-gRPC endpoints support only HTTP/1.1. */
@@ -100,7 +100,7 @@ export class GrpcServer {
 
   constructor(options: GrpcServerOptions) {
     this.limits = { ...DEFAULT_RPC_LIMITS, ...options.limits };
-    const { log, observer = noObserver, fault, tracing = 'ambient' } = options;
+    const { log, observer = noObserver, fault, tracing = 'ambient', pacesReads } = options;
     this.gate = new CallGate(this.limits, log, observer, fault, tracing, options.tracer, options.countedApart, options);
     const pages = options.pages && new Pages(options.pages);
     const serveHttp =
@@ -110,7 +110,12 @@ export class GrpcServer {
     this.engine =
       options.engine === 'grpc-js'
         ? new GrpcJsEngine(this.limits)
-        : new Http2Engine(this.limits, this.services, besideCalls, options.pacesReads === true ? paceReads : undefined);
+        : new Http2Engine(
+            this.limits,
+            this.services,
+            besideCalls,
+            pacesReads && ((socket) => paceReads(socket, pacesReads)),
+          );
     this.listener = new Http2Listener(this.engine, besideCalls);
     this.pagesListener = new Http2Listener(new Http2Engine(this.limits, new Set(), serveHttp), serveHttp);
     this.addService('grpc.health.v1.Health', this.health.handlers(), PROBES);
