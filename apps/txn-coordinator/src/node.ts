@@ -9,7 +9,13 @@ import {
   TransactionClient,
 } from '@synod/routing';
 import { type Coordination, Registration } from '@synod/metadata';
-import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse } from '@synod/messages';
+import {
+  coordinatorProtocol,
+  type CoordinatorRequest,
+  type CoordinatorResponse,
+  VALUE_BYTES_MAX,
+  valueBytesOf,
+} from '@synod/messages';
 import {
   type Caller,
   type Clock,
@@ -210,5 +216,10 @@ export class CoordinatorNode {
 /** Returns the needs of a request for the scheduler. A commit that has started is never dropped, because its locks would stay. */
 function demandOf(request: CoordinatorRequest): Demand | undefined {
   if (request.kind !== 'commit') return undefined;
-  return { lane: 'write', bytes: (request.reads.length + request.writes.length) * KEY_COST_BYTES };
+  // The values of one transaction must not fill the lane alone, because it may wait for a lock.
+  const valueBytes = Math.min(valueBytesOf(request), VALUE_BYTES_MAX);
+  return {
+    lane: 'write',
+    bytes: (request.reads.length + request.writes.length) * KEY_COST_BYTES + valueBytes,
+  };
 }

@@ -22,6 +22,8 @@ export interface RequestProtocol<Req, Res> extends Protocol<Numbered<Req>, Numbe
   readonly cancellation?: Req;
   /** Time within which the server answers a long poll. With it, the server sends no heartbeats, and only a later answer counts as silence. */
   readonly longPollUs?: number;
+  /** Returns the size of a request's values if a full node may keep the request waiting, and otherwise 0. See `WriteCredit`. */
+  readonly deferrableBytes?: (request: Req) => number;
 }
 
 /** `SynodError` in the form in which the server sends it to a client. */
@@ -33,6 +35,8 @@ export interface RemoteError {
   readonly reason?: ErrorReason;
   /** Id of the oldest request on which the server still works. Only in a heartbeat. */
   readonly oldestId?: number;
+  /** Size of the large writes that the connection may have unanswered. Only in a heartbeat of a node that has no room for writes. */
+  readonly creditBytes?: number;
 }
 
 /** Error response. The server may send it in place of any other response. The connection stays open for further requests. */

@@ -3,6 +3,7 @@ import type { Clock, Timers } from './clock';
 import { SynodError } from './errors';
 import type { Scheduler, Starter } from './overload/scheduler';
 import { type Demand, exceedsShare, type Lane, SHED, type Task, URGENT, type Work } from './overload/task';
+import { LARGE_WRITE_BYTES } from './overload/write-credit';
 import {
   type ErrorResponse,
   kindOf,
@@ -23,6 +24,8 @@ const NO_REQUEST = 0;
 const PATIENCE_US_MAX = 1_000_000;
 /** Size of the unread answers of a connection at which no further one is built for it. */
 const UNSENT_BYTES_MAX = 16 << 20;
+/** Credit of all connections together, as a multiple of the writes that may run. The excess waits here, so that the node is never idle. */
+const CREDIT_WINDOWS = 1.5;
 
 /** Metrics hooks for the requests that a server answers. */
 export interface RequestObserver {
@@ -68,6 +71,8 @@ interface Server<Req, Res> extends ServerOptions<Req> {
   readonly handle: Handler<Req, Res>;
   readonly sendsHeartbeats: boolean;
   inflight: number;
+  /** Number of connections with an unanswered large write. */
+  largeWriters: number;
 }
 
 /** Accepts connections for a request protocol. Calls `handle` for each request, and sends back the returned response or the thrown error. */
@@ -78,7 +83,15 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
   options: ServerOptions<Req>,
 ): void {
   const sendsHeartbeats = protocol.longPollUs === undefined;
-  const server: Server<Req, Res> = { ...options, ports, name: protocol.name, handle, sendsHeartbeats, inflight: 0 };
+  const server: Server<Req, Res> = {
+    ...options,
+    ports,
+    name: protocol.name,
+    handle,
+    sendsHeartbeats,
+    inflight: 0,
+    largeWriters: 0,
+  };
   ports.transport.serve(protocol, (connection) => new ServedConnection(server, connection), options.identify);
 }
 
@@ -88,6 +101,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
   /** Unanswered requests by id, oldest first. An urgent request has no task. */
   private readonly open = new Map<number, RequestTask<Req, Res> | undefined>();
   private inflight = 0;
+  private largeWrites = 0;
   private isSigning = false;
 
   constructor(
@@ -110,6 +124,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     if (!this.isSigning && server.sendsHeartbeats) this.signLater();
     const task = schedule && demand && new RequestTask(this, schedule, request, demand, arrivedUs);
     this.open.set(request.id, task);
+    if (task !== undefined) this.countLargeWrite(task, 1);
     if (task === undefined) void this.run(request, arrivedUs, undefined);
     else schedule?.scheduler.admit(task, task);
   }
@@ -119,7 +134,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
   }
 
   async run(request: Numbered<Req>, arrivedUs: number, task: RequestTask<Req, Res> | undefined): Promise<void> {
-    const { clusterId, failed, schedule } = this.server;
+    const { clusterId, failed } = this.server;
     let body: Res | ErrorResponse;
     try {
       if (clusterId !== undefined) checkCluster(request.clusterId, clusterId());
@@ -128,7 +143,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
       if (!(error instanceof SynodError)) failed?.(error);
       return this.fail(request, arrivedUs, error);
     } finally {
-      if (task !== undefined) schedule?.scheduler.finish(task);
+      task?.finish();
     }
     this.answer(request, arrivedUs, body);
   }
@@ -136,6 +151,20 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
   refuse(request: Numbered<Req>, arrivedUs: number, error: SynodError): void {
     this.server.schedule?.refused?.(request.body);
     this.fail(request, arrivedUs, error);
+  }
+
+  /** Counts a request in or out, if it is a large write. */
+  countLargeWrite({ lane, bytes }: Demand, change: 1 | -1): void {
+    if (lane !== 'write' || bytes < LARGE_WRITE_BYTES) return;
+    this.server.largeWriters += Math.sign(this.largeWrites + change) - Math.sign(this.largeWrites);
+    this.largeWrites += change;
+  }
+
+  /** Returns this connection's share of the lane for writes; undefined if the sender need not hold back. */
+  private creditBytes(): number | undefined {
+    const { schedule, largeWriters } = this.server;
+    const windowBytes = this.largeWrites > 0 ? schedule?.scheduler.windowIfFull('write') : undefined;
+    return windowBytes && Math.ceil((CREDIT_WINDOWS * windowBytes) / largeWriters);
   }
 
   private fail(request: Numbered<Req>, arrivedUs: number, cause: unknown): void {
@@ -176,7 +205,13 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
       this.isSigning = this.inflight > 0;
       if (!this.isSigning) return;
       const [oldestId] = this.open.keys();
-      const error: RemoteError = { kind: 'unavailable', message: '', ...(oldestId && { oldestId }) };
+      const creditBytes = this.creditBytes();
+      const error: RemoteError = {
+        kind: 'unavailable',
+        message: '',
+        ...(oldestId && { oldestId }),
+        ...(creditBytes && { creditBytes }),
+      };
       this.connection.send({ id: NO_REQUEST, body: { kind: 'error', error } });
       this.signLater();
     });
@@ -188,6 +223,7 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
   readonly lane: Lane;
   readonly bytes: number;
   readonly patienceUs: number;
+  readonly timeoutUs: number;
   deadlineUs: number;
 
   constructor(
@@ -198,6 +234,7 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
     private readonly arrivedUs: number,
   ) {
     const timeoutUs = (request.timeoutMs ?? Infinity) * 1_000;
+    this.timeoutUs = timeoutUs;
     this.lane = demand.lane;
     this.bytes = demand.bytes;
     // A request may wait twice: for its start, and for a slice.
@@ -217,7 +254,13 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
     void this.flow.run(this.request, this.arrivedUs, this);
   }
 
+  finish(): void {
+    this.flow.countLargeWrite(this, -1);
+    this.schedule.scheduler.finish(this);
+  }
+
   refuse(error: SynodError): void {
+    this.flow.countLargeWrite(this, -1);
     this.flow.refuse(this.request, this.arrivedUs, error);
   }
 

@@ -3,6 +3,7 @@ import type { TokenSource } from './caller';
 import type { Cancel, Clock, Timers } from './clock';
 import { SynodError, type ErrorKind } from './errors';
 import { Patience } from './patience';
+import { LARGE_WRITE_BYTES, WriteCredit } from './overload/write-credit';
 import type { Random } from './random';
 import {
   type ErrorResponse,
@@ -71,6 +72,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   readonly token: string | undefined;
   private connection: Connection<Numbered<Req>> | undefined;
   private readonly waiting = new Map<number, Waiting<Exclude<Res, ErrorResponse>>>();
+  private readonly credit: WriteCredit;
   private nextId = 1;
   private closed = false;
   private brokenUntilUs = 0;
@@ -105,6 +107,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   ) {
     this.token = ports.tokens?.token;
     this.patience = new Patience(ports.clock, SILENCE_US);
+    this.credit = new WriteCredit(ports);
   }
 
   get inflight(): number {
@@ -139,6 +142,20 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   }
 
   private send(body: Req, options: RequestOptions, traceparent?: string): Promise<Exclude<Res, ErrorResponse>> {
+    const bytes = this.protocol.deferrableBytes?.(body) ?? 0;
+    if (bytes < LARGE_WRITE_BYTES) return this.sendNow(body, options, traceparent);
+    const { clock } = this.ports;
+    const startUs = clock.monotonicUs();
+    const endUs = options.patientUntilUs ?? startUs + options.timeoutUs;
+    return this.credit.spend(bytes, endUs - startUs, options.signal, () => {
+      const timeoutUs = Math.min(options.timeoutUs, endUs - clock.monotonicUs());
+      if (timeoutUs <= 0)
+        return refuse('unavailable', `the time limit ended before a write to ${this.address} was sent`);
+      return this.sendNow(body, { ...options, timeoutUs }, traceparent);
+    });
+  }
+
+  private sendNow(body: Req, options: RequestOptions, traceparent?: string): Promise<Exclude<Res, ErrorResponse>> {
     if (this.closed) return refuse('unavailable', `the stream to ${this.address} is closed`);
     if (this.waiting.size >= INFLIGHT_MAX) {
       return refuse('overloaded', `${INFLIGHT_MAX} requests to ${this.address} are in flight; back off`);
@@ -250,8 +267,10 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     this.silentChecks = 0;
     this.unanswered = false;
     const { body } = response;
-    if (isError(body) && body.error.oldestId !== undefined)
+    if (isError(body) && body.error.oldestId !== undefined) {
       this.progress = { oldestId: body.error.oldestId, atUs: this.ports.clock.monotonicUs() };
+      this.credit.renew(body.error.creditBytes);
+    }
     const waiting = this.take(response.id);
     if (waiting === undefined) return; // The request has timed out, or the response is a sign of life.
     if (isError(body)) waiting.reject(thrownError(body.error));

@@ -87,6 +87,7 @@ export {
   declarationOf,
   type RequestOf,
   STORAGE_REQUESTS,
+  valueBytesOf,
 } from './requests/tables';
 export type { NewestValue, StorageRequest, StorageResponse } from './storage';
 export { SAFE_POINT_SHARD, type GcReport, type GcTarget } from './storage';

@@ -20,10 +20,10 @@ it('a cancellation follows the requests of its batch, in a field that earlier re
   expect(messageCodec('synod.storage.v1.ExchangeRequest').decode(up.encode(batch)).requests).toHaveLength(2);
 });
 
-it('a heartbeat names the oldest request in progress', () => {
+it('a heartbeat names the oldest request in progress, and the credit for large writes', () => {
   const heartbeat = {
     id: 0,
-    body: { kind: 'error', error: { kind: 'unavailable', message: '', oldestId: 7 } },
+    body: { kind: 'error', error: { kind: 'unavailable', message: '', oldestId: 7, creditBytes: 1 << 20 } },
   } as const;
   expect(down.decode(down.encode([heartbeat]))).toEqual([heartbeat]);
 });

@@ -1,7 +1,7 @@
 import { fromWireByMember, requestCodec, responseCodec, toWireByKind } from './exchange';
 import { messageCodec } from './message-codec';
 import type { DeclaredProtocol } from './requests/declaration';
-import { STORAGE_REQUESTS } from './requests/tables';
+import { STORAGE_REQUESTS, valueBytesOf } from './requests/tables';
 import type { storageV1 } from './gen/types';
 import type { Numbered } from '@synod/runtime';
 import { claimFromWire, claimToWire } from './claim';
@@ -46,9 +46,16 @@ export function generalStorageProtocol(): StorageProtocol {
     name: '/synod.storage.v1.Storage/Exchange',
     requests: STORAGE_REQUESTS,
     cancellation,
+    deferrableBytes,
     up: requestCodec(messageCodec('synod.storage.v1.ExchangeRequest'), epochsToWire, epochsFromWire, cancellation),
     down: responseCodec(messageCodec('synod.storage.v1.ExchangeResponse'), responseToWire, responseFromWire),
   };
+}
+
+/** Leaves out the votes of a transaction over several shards, because its other shards hold their locks meanwhile. */
+function deferrableBytes(request: StorageRequest): number {
+  if (request.kind === 'mutate') return STORAGE_REQUESTS.mutate.writtenBytes(request);
+  return request.kind === 'commit-one-phase' && request.alone ? valueBytesOf(request) : 0;
 }
 
 function epochsToWire(request: Numbered<StorageRequest>): storageV1.Request {

@@ -108,9 +108,19 @@ export function outcomeFromWire(message: storageV1.TxnRecord__Output | null | un
   return record;
 }
 
-export function errorToWire({ kind, message, hint, reason, oldestId }: RemoteError): storageV1.Error {
-  return { kind, message, hint: hint ?? '', ...(reason && { reason }), ...(oldestId && { oldestId }) };
+export function errorToWire({ kind, message, hint, reason, oldestId, creditBytes }: RemoteError): storageV1.Error {
+  return {
+    kind,
+    message,
+    hint: hint ?? '',
+    ...(reason && { reason }),
+    ...(oldestId && { oldestId }),
+    ...(creditBytes && { creditBytes }),
+  };
 }
+
+/** Error of any request stream. That of the oracle carries no credit. */
+type WireRemoteError = Omit<storageV1.Error__Output, 'creditBytes'> & { readonly creditBytes?: number };
 
 const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'invalid-argument',
@@ -132,8 +142,8 @@ const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'unimplemented',
 ]);
 
-export function errorFromWire(error: storageV1.Error__Output | null | undefined): RemoteError {
-  const { kind, message, hint, reason: sent, oldestId } = required(error, 'error');
+export function errorFromWire(error: WireRemoteError | null | undefined): RemoteError {
+  const { kind, message, hint, reason: sent, oldestId, creditBytes } = required(error, 'error');
   // A later release may send a kind of error that this release does not know. The request may have had an effect, so use `outcome-unknown`.
   const known = KINDS.has(kind) ? (kind as ErrorKind) : 'outcome-unknown';
   const reason = sent === 'no-leader' || sent === 'other-cluster' ? sent : reasonInWording(known, message);
@@ -143,6 +153,7 @@ export function errorFromWire(error: storageV1.Error__Output | null | undefined)
     ...(hint !== '' && { hint }),
     ...(reason && { reason }),
     ...(oldestId && { oldestId }),
+    ...(creditBytes && { creditBytes }),
   };
 }
 

@@ -1,6 +1,7 @@
 import type { Clock, Timers } from '../clock';
 import type { SynodError } from '../errors';
 import type { Log } from '../log';
+import { LaneWindow } from './lane-window';
 import { RoundRobin } from './round-robin';
 import { Shedding } from './shedding';
 import { ABANDONED, type Lane, SHED, type Task } from './task';
@@ -24,44 +25,22 @@ const QUEUED_BYTES_MAX = 32 << 20;
 const STEPS_MAX = 128;
 /** Number of paused reads at which no further long work begins. Each holds a snapshot and a part of its answer. */
 const PAUSED_MAX = 16;
-/** Ratio of the largest window of a lane to its smallest, and the number of bytes that must finish in time to widen it by one. */
-const WINDOW_RANGE = 8;
-const WINDOW_GROWTH = 32;
 
 class LaneState {
   readonly starts = new RoundRobin<unknown, Waiter>();
   readonly slices = new RoundRobin<unknown, Waiter>();
   queuedBytes = 0;
-  runningBytes = 0;
   /** Time that queued work has taken in this turn. */
   spentUs = 0;
-  private windowBytes: number;
 
   constructor(
     /** Processor time in each turn. */
     readonly budgetUs: number,
-    /** Size of the running requests at which further ones wait. It bounds work that is done elsewhere, such as the apply of writes. */
-    private readonly windowBytesMax: number,
-  ) {
-    this.windowBytes = windowBytesMax;
-  }
-
-  /** Counts a request out. While others wait, a request that has outlasted its caller shows that too many run at once. */
-  finish(task: Task): void {
-    this.runningBytes -= task.bytes;
-    const change = this.starts.size > 0 && task.isAbandoned() ? -task.bytes / 2 : task.bytes / WINDOW_GROWTH;
-    this.windowBytes = Math.max(
-      this.windowBytesMax / WINDOW_RANGE,
-      Math.min(this.windowBytesMax, this.windowBytes + change),
-    );
-  }
-
-  get hasRoom(): boolean {
-    return this.runningBytes < this.windowBytes;
-  }
+    readonly window: LaneWindow,
+  ) {}
 
   get canStart(): boolean {
-    return this.starts.size > 0 && this.hasRoom;
+    return this.starts.size > 0 && this.window.hasRoom;
   }
 
   /** Number of steps that the lane could use now. */
@@ -84,13 +63,9 @@ export class Scheduler {
   readonly shedding: Shedding;
   /** Number of requests that were dropped because their callers had left. */
   abandoned = 0;
-  private readonly lanes: Readonly<Record<Lane, LaneState>> = {
-    read: new LaneState(8_000, 16 << 20),
-    write: new LaneState(8_000, 4 << 20),
-    long: new LaneState(4_000, 32 << 20),
-  };
-  private readonly paused = new LaneState(4_000, 0);
-  private readonly inOrder = [this.lanes.read, this.lanes.write, this.paused, this.lanes.long];
+  private readonly lanes: Readonly<Record<Lane, LaneState>>;
+  private readonly paused: LaneState;
+  private readonly inOrder: readonly LaneState[];
   /** Time of the first request since the last turn ended; undefined while no end of a turn is scheduled. */
   private turnStartUs: number | undefined;
   /** Lane of the latest step, and the time at which that step began. */
@@ -99,6 +74,11 @@ export class Scheduler {
 
   constructor(private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log }) {
     this.shedding = new Shedding(ports);
+    const laneOf = (budgetUs: number, bytesMax: number): LaneState =>
+      new LaneState(budgetUs, new LaneWindow(bytesMax, ports.clock));
+    this.lanes = { read: laneOf(8_000, 16 << 20), write: laneOf(8_000, 4 << 20), long: laneOf(4_000, 32 << 20) };
+    this.paused = laneOf(4_000, 0);
+    this.inOrder = [this.lanes.read, this.lanes.write, this.paused, this.lanes.long];
   }
 
   /** Returns the number of requests that wait for their start or for a slice. */
@@ -111,8 +91,8 @@ export class Scheduler {
     const lane = this.lanes[task.lane];
     const nowUs = this.ports.clock.monotonicUs();
     if (isBacklogged(lane, task, nowUs)) return starter.refuse(SHED);
-    if (lane.starts.size === 0 && lane.hasRoom && this.hasTime(lane, nowUs)) {
-      lane.runningBytes += task.bytes;
+    if (lane.starts.size === 0 && lane.window.hasRoom && this.hasTime(lane, nowUs)) {
+      lane.window.start(task);
       return starter.start();
     }
     lane.queuedBytes += task.bytes;
@@ -129,14 +109,22 @@ export class Scheduler {
   startsNow(task: Task): boolean {
     const lane = this.lanes[task.lane];
     const isFree =
-      lane.starts.size + lane.slices.size === 0 && lane.hasRoom && this.hasTime(lane, this.ports.clock.monotonicUs());
-    if (isFree) lane.runningBytes += task.bytes;
+      lane.starts.size + lane.slices.size === 0 &&
+      lane.window.hasRoom &&
+      this.hasTime(lane, this.ports.clock.monotonicUs());
+    if (isFree) lane.window.start(task);
     return isFree;
+  }
+
+  /** Returns the size of the requests that may run at once in a lane; undefined if a further request could start. */
+  windowIfFull(lane: Lane): number | undefined {
+    const { window, starts } = this.lanes[lane];
+    return window.hasRoom && starts.size === 0 ? undefined : window.bytes;
   }
 
   finish(task: Task): void {
     const lane = this.lanes[task.lane];
-    lane.finish(task);
+    lane.window.finish(task, lane.starts.size);
     if (lane.canStart) this.stepLater();
   }
 
@@ -210,7 +198,7 @@ export class Scheduler {
     };
     while (lane.canStart && lane.spentUs + this.ports.clock.monotonicUs() - atUs < lane.budgetUs) {
       const waiter = lane.starts.take(leaves);
-      lane.runningBytes += waiter?.task?.bytes ?? 0;
+      if (waiter?.task !== undefined) lane.window.start(waiter.task);
       waiter?.starter.start();
     }
   }

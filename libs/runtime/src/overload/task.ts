@@ -36,6 +36,8 @@ export interface Task extends Demand {
   readonly flow: unknown;
   /** Longest wait in a queue, after which the request is refused. It must leave the caller enough time to use an answer. */
   readonly patienceUs: number;
+  /** Caller's time limit at the arrival; absent or Infinity if it is unknown. */
+  readonly timeoutUs?: number;
   /** Reports whether no answer would be read: the caller has cancelled or disconnected, or its deadline has passed. */
   isAbandoned(): boolean;
 }

@@ -27,6 +27,11 @@ const BY_WATCHED_KEYS: TouchedKeys<{ readonly keys: WatchedKeys }> = {
   scans: ({ keys }) => (keys.isPrefix ? [watchedRange(keys)] : []),
 };
 
+/** Returns the size of the values that a transaction writes. */
+export function valueBytesOf({ writes }: Footprint): number {
+  return writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+}
+
 const VOTE: Omit<RequestDeclaration<Footprint, StorageResponse>, 'answers'> & WithKeys = {
   effect: 'idempotent',
   needs: needOfFootprint,
@@ -35,7 +40,7 @@ const VOTE: Omit<RequestDeclaration<Footprint, StorageResponse>, 'answers'> & Wi
     scans: ({ ranges }) => ranges,
     writes: ({ writes }) => writes,
   },
-  writtenBytes: ({ writes }) => writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0),
+  writtenBytes: valueBytesOf,
 };
 
 export const STORAGE_REQUESTS = {

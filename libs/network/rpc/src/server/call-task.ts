@@ -16,6 +16,7 @@ export class CallTask implements Task, Work {
   readonly bytes: number;
   /** Fixed at the start. A call that has spent its time waiting for an election would otherwise count the shortest queue as an overload. */
   readonly patienceUs: number;
+  readonly timeoutUs: number;
 
   constructor(
     private readonly scheduler: Scheduler,
@@ -24,7 +25,9 @@ export class CallTask implements Task, Work {
   ) {
     this.lane = demand.lane;
     this.bytes = demand.bytes;
-    this.patienceUs = patienceOf(context.remainingMs);
+    const { remainingMs } = context;
+    this.patienceUs = patienceOf(remainingMs);
+    this.timeoutUs = remainingMs * 1_000;
   }
 
   get flow(): string {
