@@ -231,6 +231,12 @@ export class PeerLinks {
     this.events.received(peer, message);
   }
 
+  private receiveExpress(main: Open, peer: Peer, message: PeerMessage): void {
+    const nowUs = this.ports.clock.monotonicUs();
+    main.overtakenAtUs ??= nowUs;
+    if (nowUs - main.overtakenAtUs < STUCK_US) this.events.received(peer, message);
+  }
+
   private dialExpress(nodeId: NodeId, handler: ConnectionHandler<PeerMessage>): Connection<PeerMessage> | undefined {
     const address = this.address(nodeId);
     if (address === undefined) return undefined;
@@ -245,10 +251,8 @@ export class PeerLinks {
       if (message.kind === 'hello') main = this.mainConnectionOf(connection, message);
       // An express connection ends with its main one, so no message of an earlier process can follow the hello of a later one.
       if (main?.peer === undefined || this.open.get(main.peer.nodeId) !== main) return connection.close();
-      if (message.kind === 'hello') return void connection.send(this.hello());
-      const nowUs = this.ports.clock.monotonicUs();
-      main.overtakenAtUs ??= nowUs;
-      if (nowUs - main.overtakenAtUs < STUCK_US) this.events.received(main.peer, message);
+      if (message.kind === 'hello') connection.send(this.hello());
+      else this.receiveExpress(main, main.peer, message);
     };
     return { receive, closed: () => undefined };
   }
