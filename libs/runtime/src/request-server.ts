@@ -124,7 +124,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     if (!this.isSigning && server.sendsHeartbeats) this.signLater();
     const task = schedule && demand && new RequestTask(this, schedule, request, demand, arrivedUs);
     this.open.set(request.id, task);
-    if (task !== undefined) this.countLargeWrite(task, 1);
+    if (task?.isLargeWrite === true) this.countLargeWrite(1);
     if (task === undefined) void this.run(request, arrivedUs, undefined);
     else schedule?.scheduler.admit(task, task);
   }
@@ -153,9 +153,8 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     this.fail(request, arrivedUs, error);
   }
 
-  /** Counts a request in or out, if it is a large write. */
-  countLargeWrite({ lane, bytes }: Demand, change: 1 | -1): void {
-    if (lane !== 'write' || bytes < LARGE_WRITE_BYTES) return;
+  /** Counts a large write in or out. */
+  countLargeWrite(change: 1 | -1): void {
     this.server.largeWriters += Math.sign(this.largeWrites + change) - Math.sign(this.largeWrites);
     this.largeWrites += change;
   }
@@ -224,6 +223,7 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
   readonly bytes: number;
   readonly patienceUs: number;
   readonly timeoutUs: number;
+  readonly isLargeWrite: boolean;
   deadlineUs: number;
 
   constructor(
@@ -237,6 +237,7 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
     this.timeoutUs = timeoutUs;
     this.lane = demand.lane;
     this.bytes = demand.bytes;
+    this.isLargeWrite = demand.lane === 'write' && demand.bytes >= LARGE_WRITE_BYTES;
     // A request may wait twice: for its start, and for a slice.
     this.patienceUs = Math.min(PATIENCE_US_MAX, timeoutUs / 3);
     this.deadlineUs = schedule.clock.monotonicUs() + timeoutUs;
@@ -255,12 +256,12 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
   }
 
   finish(): void {
-    this.flow.countLargeWrite(this, -1);
+    if (this.isLargeWrite) this.flow.countLargeWrite(-1);
     this.schedule.scheduler.finish(this);
   }
 
   refuse(error: SynodError): void {
-    this.flow.countLargeWrite(this, -1);
+    if (this.isLargeWrite) this.flow.countLargeWrite(-1);
     this.flow.refuse(this.request, this.arrivedUs, error);
   }
 

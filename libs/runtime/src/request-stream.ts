@@ -143,7 +143,17 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
 
   private send(body: Req, options: RequestOptions, traceparent?: string): Promise<Exclude<Res, ErrorResponse>> {
     const bytes = this.protocol.deferrableBytes?.(body) ?? 0;
-    if (bytes < LARGE_WRITE_BYTES) return this.sendNow(body, options, traceparent);
+    return bytes < LARGE_WRITE_BYTES
+      ? this.sendNow(body, options, traceparent)
+      : this.sendOnCredit(body, bytes, options, traceparent);
+  }
+
+  private sendOnCredit(
+    body: Req,
+    bytes: number,
+    options: RequestOptions,
+    traceparent?: string,
+  ): Promise<Exclude<Res, ErrorResponse>> {
     const { clock } = this.ports;
     const startUs = clock.monotonicUs();
     const endUs = options.patientUntilUs ?? startUs + options.timeoutUs;

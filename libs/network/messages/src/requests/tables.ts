@@ -84,7 +84,11 @@ export const STORAGE_REQUESTS = {
     answers: ['mutated'],
     needs: needOfMutations,
     keys: { reads: ({ mutations }) => checkedKeysOf(mutations), writes: ({ mutations }) => writesOf(mutations) },
-    writtenBytes: ({ mutations }) => mutations.reduce((sum, each) => sum + mutationBytes(each), 0),
+    writtenBytes: ({ mutations }) => {
+      let bytes = 0;
+      for (const each of mutations) bytes += mutationBytes(each);
+      return bytes;
+    },
   },
   increment: {
     effect: 'idempotent',

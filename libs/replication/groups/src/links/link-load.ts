@@ -39,9 +39,9 @@ export class LinkLoad {
     return earlier !== undefined && compareBallots(earlier.ballot, message.ballot) === 0;
   }
 
-  recordSent(envelope: GroupMessage): void {
+  recordSent(envelope: GroupMessage, bytes: number): void {
     const { message } = envelope;
-    this.sentBytes += entryBytes(message);
+    this.sentBytes += bytes;
     if (message.kind !== 'accept' || !this.isLoaded || this.accepts.size >= ACCEPTS_MAX) return;
     const key = keyOf(envelope, message.instance);
     this.accepts.delete(key); // A newer ballot moves to the end.
@@ -62,7 +62,8 @@ function keyOf({ group, to }: GroupMessage, instance: number): string {
   return `${instance} ${to} ${group}`;
 }
 
-function entryBytes(message: Message): number {
+/** Returns the size of the log entries in a message. */
+export function entryBytes(message: Message): number {
   if (message.kind === 'accept') return valueBytes(message.value);
   if (message.kind === 'catch-up-reply') return message.entries.reduce((sum, { value }) => sum + valueBytes(value), 0);
   if (message.kind === 'promise') return message.votes.reduce((sum, { value }) => sum + valueBytes(value), 0);

@@ -1,7 +1,7 @@
 import { type Ballot, compareBallots } from '@synod/paxos';
 import type { Connection, ConnectionHandler } from '@synod/runtime';
 import type { GroupId } from '../api';
-import { LinkLoad } from './link-load';
+import { entryBytes, LinkLoad } from './link-load';
 import type { PeerMessage } from './peer-messages';
 
 /** Number of heartbeats without load after which the express connection closes: half a minute by default. */
@@ -48,9 +48,11 @@ export class LinkSender {
     const { group, message } = envelope;
     if (message.kind === 'confirm' || message.kind === 'confirmed')
       return (this.sendExpress(envelope) && this.advanceRound(group, message)) || main.send(envelope);
+    const bytes = entryBytes(message);
+    if (bytes === 0) return main.send(envelope);
     if (load.isInTransit(envelope)) return true;
     if (!main.send(envelope)) return false;
-    load.recordSent(envelope);
+    load.recordSent(envelope, bytes);
     this.dialIfLoaded();
     return true;
   }
