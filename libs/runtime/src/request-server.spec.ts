@@ -100,6 +100,20 @@ it('a client waits longer for a server that it has wrongly taken for dead, but o
   expect(await afterSilence()).toBe('outcome-unknown');
 });
 
+it('a client reaches a server whose first answer on each connection takes 2 s', async () => {
+  const { time, seen, ask } = connected();
+  const answers = [];
+  for (let count = 0; count < 4; count++) {
+    seen.dropsAnswers = true;
+    const answer = ask(210, { timeoutUs: 5e6 });
+    await time.pass(2e6);
+    seen.dropsAnswers = false;
+    await time.pass(300_000);
+    answers.push((await answer).kind);
+  }
+  expect(answers).toEqual(['outcome-unknown', 'outcome-unknown', 'done', 'done']);
+});
+
 it('a server builds no answers for a client that does not read them', async () => {
   const { time, seen, ask } = connected();
   seen.unsentBytes = 16 << 20;

@@ -30,6 +30,11 @@ const BACKOFF_MAX_US = 250_000;
 const CHECK_US = 250_000;
 /** Usual length of the silence after which the client closes the connection. */
 const SILENCE_US = 5 * CHECK_US;
+/**
+ * Longer limit for some of the connections to a server that stays silent. TCP, TLS and the first answer take several turns of the server.
+ * If those never fitted into the limit, a slow server could never show that it is alive.
+ */
+const LONG_TRY = { every: 3, silenceUs: 4_000_000 };
 /** Usual time for which a heartbeat proves that the server works on a request. */
 const PROGRESS_US = 4 * CHECK_US;
 
@@ -81,6 +86,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private unanswered = false;
   /** Number of consecutive liveness checks that found the server silent. */
   private silentChecks = 0;
+  /** Number of connections that have ended in silence since the last message from the server. */
+  private silentConnections = 0;
   private readonly patience: Patience;
   private cancelCheck: Cancel | undefined;
   /** Content and arrival of the latest heartbeat. */
@@ -114,9 +121,9 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     return this.waiting.size;
   }
 
-  /** Whether the client considers itself connected. If not, the next request reconnects. */
+  /** Whether the client has a connection, and the server has answered since its last silence. */
   get isOpen(): boolean {
-    return this.connection !== undefined;
+    return this.connection !== undefined && this.silentConnections === 0;
   }
 
   /**
@@ -258,20 +265,29 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       if (this.waiting.size === 0 && !this.unanswered) {
         this.cancelCheck = undefined;
         this.clearAlarm();
-      } else if (++this.silentChecks * CHECK_US >= this.patience.us) this.leaveSilent();
+      } else if (++this.silentChecks * CHECK_US >= this.silenceLimitUs) this.leaveSilent();
       else this.cancelCheck = this.ports.timers.after(CHECK_US, check);
     };
     return this.ports.timers.after(CHECK_US, check);
   }
 
+  private get silenceLimitUs(): number {
+    const isLongTry = (this.silentConnections + 1) % LONG_TRY.every === 0;
+    return Math.max(this.patience.us, isLongTry ? LONG_TRY.silenceUs : 0);
+  }
+
   private leaveSilent(): void {
-    if (this.endsAtSilence) this.patience.recordAlarm();
+    if (this.endsAtSilence) {
+      this.patience.recordAlarm();
+      this.silentConnections++;
+    }
     this.connection?.close();
     this.disconnect('the other end fell silent');
   }
 
   private settle(response: Numbered<Res | ErrorResponse>): void {
     this.patience.recordLife();
+    this.silentConnections = 0;
     // Checks do not run while this process is paused, so its own pause is not held against the server.
     this.patience.recordDelay(this.silentChecks * CHECK_US);
     this.silentChecks = 0;
