@@ -15,7 +15,7 @@ const PUTS_PER_SAMPLE = 7;
 /** Size from which every put is looked up. */
 const SAMPLED_BYTES_MAX = 512;
 /** Ratio of `stepBytes` to the step of a writer. A request needs several turns of the event loop, and waits for a step in each. */
-const STEPS = 2;
+export const WRITER_STEPS = 2;
 
 export interface WriterContext {
   readonly folder: TableFolder;
@@ -48,7 +48,7 @@ export class RunWriter {
   ) {
     this.older = new OlderRecords(older);
     this.builder = new TableBuilder(context.sizes, expectedBytes);
-    this.pacer = new Pacer(context.sizes.stepBytes / STEPS, context.pause);
+    this.pacer = new Pacer(context.sizes.stepBytes / WRITER_STEPS, context.pause);
   }
 
   /** Copies records until the cursor ends or a table is full. */

@@ -368,7 +368,7 @@ export class TableStore implements Store {
 
   /** Writes all sealed memtables as one new run. */
   private async writeSealed(): Promise<void> {
-    await this.compactor.waitForRuns();
+    await this.compactor.waitForMerges();
     const sealed = this.memtables.slice(1);
     const writer = new RunWriter(
       this.context,
@@ -386,7 +386,7 @@ export class TableStore implements Store {
       throw this.fail(error);
     }
     this.memtables = this.memtables.slice(0, -sealed.length);
-    this.compactor.added(run.shadowedBytes);
+    this.compactor.added(run.shadowedBytes, run.bytes);
   }
 
   /** Stops the store for good, because the state of the disk is unknown after a failed write. */

@@ -11,7 +11,9 @@ export class SmallDisk {
 
   constructor(inner: Disk) {
     this.disk = {
-      ...inner,
+      list: (folder) => inner.list(folder),
+      makeFolder: (folder) => inner.makeFolder(folder),
+      rename: (from, to) => inner.rename(from, to),
       open: async (name, options) => {
         const file = await inner.open(name, options);
         const write = file.write.bind(file);

@@ -92,6 +92,8 @@ export class Compaction implements Merge {
     const rest = this.inputs.map((run) => run.restFrom(from));
     const goesOn = await this.mayGoOn(rest);
     await this.commit(rest);
+    // The next tables take the space of the replaced ones.
+    await this.context.folder.settle();
     return goesOn;
   }
 

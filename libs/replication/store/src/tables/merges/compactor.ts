@@ -1,6 +1,6 @@
 import { type Cancel, SynodError, type Timers } from '@synod/runtime';
 import type { Bounds } from '../record';
-import type { WriterContext } from '../run-writer';
+import { WRITER_STEPS, type WriterContext } from '../run-writer';
 import { Compaction, type Merge } from './compaction';
 import { garbageOf } from './garbage-policy';
 import { type Conditions, type Plan, Planner, SPARE_TABLES, WORKSPACE_TABLES } from './planner';
@@ -10,6 +10,8 @@ import { RangeMerge } from './range-merge';
 const RUNS_MAX = 24;
 /** Merges take this many steps in each turn of the event loop while there are this many runs, or too much garbage. */
 const HURRY = { runs: 16, steps: 4 };
+/** Work that merges must do for each flushed byte while they are behind with the garbage, in bytes. */
+const WORK_PER_FLUSHED_BYTE = 16;
 const ROOM_POLL_US = 50_000;
 /** A store is quiet after it has gained less than this share of a table in garbage for this time. */
 const QUIET = { tables: 1 / 4, us: 10_000_000 };
@@ -40,6 +42,10 @@ export class Compactor {
   private recentBytes = 0;
   private quietTimer: Cancel | undefined;
   private stepCount = 0;
+  /** Value of `stepCount` at which the merges have done their work for the latest flush. */
+  private dueStepCount = 0;
+  /** Wakes the flush that waits for merges. */
+  private advanced: (() => void) | undefined;
   private isDropping = false;
   private stopped = false;
 
@@ -47,8 +53,10 @@ export class Compactor {
     const { folder, sizes, freeBytes, reserveBytes } = options;
     this.planner = new Planner(folder, sizes.tableBytes, reserveBytes);
     const pause = async (): Promise<void> => {
+      this.stepCount++;
+      this.advanced?.();
       const hurries = folder.runs.length >= HURRY.runs || this.planner.isBehind;
-      if (!hurries || ++this.stepCount % HURRY.steps === 0) await options.pause();
+      if (!hurries || this.stepCount % HURRY.steps === 0) await options.pause();
       if (this.stopped || this.isDropping) throw new Interruption();
     };
     const roomFor = async (bytes: number): Promise<void> => {
@@ -64,8 +72,10 @@ export class Compactor {
   }
 
   /** Takes note of a flush, or of the start of the store. */
-  added(garbageBytes: number): void {
+  added(garbageBytes: number, flushedBytes = 0): void {
     const { folder, sizes, timers } = this.options;
+    this.dueStepCount =
+      this.stepCount + Math.floor((WORK_PER_FLUSHED_BYTE * flushedBytes * WRITER_STEPS) / sizes.stepBytes);
     const quietBytes = QUIET.tables * sizes.tableBytes;
     this.recentBytes += garbageBytes;
     if (this.recentBytes >= quietBytes && !this.stopped && garbageOf(folder.runs) >= quietBytes) {
@@ -89,9 +99,15 @@ export class Compactor {
     if (this.planner.countTombstones(bounds, count)) this.wake();
   }
 
-  /** Waits while there are too many runs, and merges can still lower their number. */
-  async waitForRuns(): Promise<void> {
-    while (this.options.folder.runs.length >= RUNS_MAX && this.running.size > 0) await Promise.race(this.running);
+  /**
+   * Holds a flush back while running merges are behind. With too much garbage, it waits only for work in proportion to the previous flush, so
+   * that a large deletion does not stop the writers. Calls must not overlap.
+   */
+  async waitForMerges(): Promise<void> {
+    const { folder } = this.options;
+    const mustWait = (): boolean =>
+      folder.runs.length >= RUNS_MAX || (this.planner.isBehind && this.stepCount < this.dueStepCount);
+    while (this.running.size > 0 && mustWait()) await new Promise<void>((resolve) => (this.advanced = resolve));
   }
 
   /** Waits until a table fits on the disk. The table takes the workspace of the merges only if none of them can make room, now or later. */
@@ -136,7 +152,10 @@ export class Compactor {
   }
 
   private track(work: Promise<void>): void {
-    const tracked = work.finally(() => this.running.delete(tracked));
+    const tracked = work.finally(() => {
+      this.running.delete(tracked);
+      this.advanced?.();
+    });
     this.running.add(tracked);
   }
 

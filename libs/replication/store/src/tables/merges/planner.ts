@@ -12,8 +12,11 @@ export const SPARE_TABLES = 2;
 export const WORKSPACE_TABLES = 16;
 /** Largest merge of a key range: a share of the store, within two numbers of tables. Until its commit, the range is on the disk twice. */
 const RANGE_LIMIT = { share: 1 / 8, tablesMin: 12, tablesMax: 64 };
-/** Share of garbage in the whole store from which the best range is merged, whatever that costs. */
-const STORE_SHARE = 1 / 4;
+/**
+ * Share of garbage in the whole store from which the best range is merged, whatever that costs. The copies of running merges weigh more
+ * in a small store, so it has less room for garbage.
+ */
+const STORE_SHARES = { small: 1 / 6, large: 1 / 4 };
 /** Garbage that is no reason for haste even in a small store, in tables. */
 const BEHIND_TABLES_MIN = 4;
 /** Share of garbage from which a range is merged. While writes go on, waiting makes the merge cheaper. */
@@ -56,7 +59,7 @@ export class Planner {
   /** Whether the writers add garbage faster than the merges free it. */
   get isBehind(): boolean {
     const { runs } = this.folder;
-    return garbageOf(runs) > Math.max(STORE_SHARE * bytesOf(runs), BEHIND_TABLES_MIN * this.tableBytes);
+    return garbageOf(runs) > Math.max(this.garbageLimit(runs), BEHIND_TABLES_MIN * this.tableBytes);
   }
 
   next(conditions: Conditions): Plan | undefined {
@@ -121,8 +124,7 @@ export class Planner {
     const { tableBytes } = this;
     const garbage = garbageOf(runs);
     const isUrgent =
-      garbage >
-      Math.min(STORE_SHARE * bytesOf(runs), Math.max(RECLAIM_TABLES_MIN * tableBytes, this.roomOf(freeBytes)));
+      garbage > Math.min(this.garbageLimit(runs), Math.max(RECLAIM_TABLES_MIN * tableBytes, this.roomOf(freeBytes)));
     const shareMin = isUrgent ? 0 : RANGE_SHARES[load];
     const isRepeat =
       !isUrgent && this.fruitless?.shareMin === shareMin && Math.abs(garbage - this.fruitless.garbage) < tableBytes;
@@ -139,6 +141,11 @@ export class Planner {
         return this.fits(candidate, freeBytes);
       },
     });
+  }
+
+  private garbageLimit(runs: readonly Run[]): number {
+    const bytes = bytesOf(runs);
+    return Math.max(STORE_SHARES.small * bytes, STORE_SHARES.large * bytes - RANGE_LIMIT.tablesMin * this.tableBytes);
   }
 
   private planFor(bounds: Bounds): RangePlan {
