@@ -2,7 +2,8 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { type Client, createClient } from '@synod/client';
 import type { Coordination } from '@synod/metadata';
 import { STORE_VERSION } from '@synod/runtime';
-import { World } from '@synod/simulation';
+import { calmBut, World } from '@synod/simulation';
+import { withDistance } from '../distance';
 import { drawLogLimits } from '../log-limits';
 import { simulatedChannels } from '../simulated-calls';
 import { type ClusterShape, SimulatedCluster } from '../simulated-cluster';
@@ -29,7 +30,7 @@ export function onCluster(
   { initialStoreVersion = STORE_VERSION, ...own }: Partial<ClusterShape> = {},
 ): () => Promise<void> {
   return async () => {
-    const world = new World({ seed: 1 });
+    const world = new World({ seed: 1, shape: withDistance(calmBut({}), own.roundTripUs ?? 0) });
     const shape = {
       consensus: 1,
       storage: 1,

@@ -79,6 +79,13 @@ export class ClaimQueues {
     return queue !== undefined && blocks(queue) ? queue : undefined;
   }
 
+  /** Reports whether a transaction that is older than `priority` has a grant of a key, even a shared one. By default, any age counts. */
+  isHeld(key: Key, priority?: Timestamp): boolean {
+    for (const { bid } of this.queues.get(key)?.holders ?? [])
+      if (priority === undefined || bid.priority < priority) return true;
+    return false;
+  }
+
   /**
    * Waits for a grant. A repeat by the holder does not renew the lease.
    * @returns false if the time is over, or if the bid was released meanwhile

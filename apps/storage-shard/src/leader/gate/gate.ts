@@ -1,4 +1,4 @@
-import { isDefinitionKey, type Lead, ORDERED_PREFIX, type Span } from '@synod/messages';
+import type { Lead, Span } from '@synod/messages';
 import { type Clock, type Probes, SynodError, type Timers } from '@synod/runtime';
 import {
   covers,
@@ -11,7 +11,7 @@ import {
 } from '@synod/two-phase-commit';
 import type { ShardWork } from '../../state/commands';
 import { reachesInto } from '../../state/splits/ownership';
-import { keyBytes, keyName } from '../../state/rows/key-text';
+import { isDefinition, keyName } from '../../state/rows/key-text';
 import type { Update } from '../../state/rows/row-codec';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
@@ -22,6 +22,9 @@ import type { Recovery } from '../recovery/recovery';
 import type { GuardedRows, VoteOutcome } from './guarded-rows';
 import { type Place, LockWaits } from './lock-waits';
 import { ShardClaims } from './shard-claims';
+
+/** Amount by which a change of a definition counts as older in the queues. It exceeds every timestamp. */
+const CHANGE_HEAD_START = 1n << 63n;
 
 /** Attempt of a transaction that asks for a vote. `alone` is set if it uses no other shard. */
 type Voter = Pick<Work<Update>, 'attempt'> & { readonly alone: boolean };
@@ -44,6 +47,10 @@ export interface Yielded {
  * | claim on a popular key           | passes                | waits         | votes no if the claim is older            |
  * | split that is about to commit    | passes                | passes        | waits if it would lock a moving key       |
  * | dispute                          | fails                 | fails         | fails                                     |
+ *
+ * Every writer of a collection shares a lock on its definition. A change of the definition would nearly always meet an older writer on
+ * some shard, and each of its tries would abort the writers on the others. So at locks, a change counts as older than all writers.
+ * A writer that has lost to a change claims the definition, and later changes yield to that claim.
  */
 export class Gate {
   readonly claims: ShardClaims;
@@ -177,7 +184,7 @@ export class Gate {
         }
         const outcome = known ?? (await this.claims.during(work, propose()));
         if (outcome.kind !== 'refused' || clock.monotonicUs() >= giveUpUs) return outcome;
-        if (!(await this.overcome(outcome.refusal, voter, place))) return outcome;
+        if (!(await this.overcome(outcome.refusal, voter, work, place))) return outcome;
       }
     } finally {
       this.waits.leave(place);
@@ -215,12 +222,11 @@ export class Gate {
   private placeOf({ attempt, reads, writes, ranges = [] }: Work<Update>): Place {
     const keys = [...reads, ...writes].map(({ key }) => key);
     // Every writer of a collection reads its definition. If they did not share it, one blocked transaction would hold up all others.
-    const shared = keys.filter(
-      (key) =>
-        key.startsWith(ORDERED_PREFIX) && isDefinitionKey(keyBytes(key)) && !writes.some((write) => write.key === key),
-    );
+    const changed = writes.map(({ key }) => key).filter(isDefinition);
+    const shared = keys.filter((key) => isDefinition(key) && !changed.includes(key));
     const scanned = ranges.flatMap((range) => this.waits.queuedKeys().filter((key) => covers(range, key)));
-    return { priority: attempt.priority, keys: keys.concat(scanned), shared };
+    const priority = changed.length > 0 ? attempt.priority - CHANGE_HEAD_START : attempt.priority;
+    return { priority, keys: keys.concat(scanned), shared };
   }
 
   /**
@@ -228,13 +234,14 @@ export class Gate {
    * waits for an older, undecided transaction.
    * @returns whether to retry the prepare
    */
-  private async overcome(refusal: Refusal, { attempt, alone }: Voter, place: Place): Promise<boolean> {
+  private async overcome(refusal: Refusal, { alone }: Voter, work: ShardWork, place: Place): Promise<boolean> {
+    if (refusal.kind === 'unknown-version') return this.awaitCopy(refusal.key, work);
     if (refusal.kind !== 'locked' && refusal.kind !== 'earlier-attempt') return false;
     const holder = refusal.kind === 'locked' ? refusal.holder : refusal.earlier;
     if (!this.parts.resolves.releases(holder)) {
       if (refusal.kind === 'earlier-attempt') return this.parts.recovery.supersede(holder);
       if (!alone) {
-        const dies = waitOrDie(attempt, holder) === 'die';
+        const dies = !this.mayWait(work, holder);
         this.ports.probes.sometimes(dies ? 'younger-died' : 'older-waited');
         if (dies) return false;
       }
@@ -242,6 +249,26 @@ export class Gate {
     this.waits.enter(place);
     await this.waits.wait(holder);
     return true;
+  }
+
+  private mayWait({ attempt, writes }: ShardWork, holder: Lock): boolean {
+    const isChange = writes.some(({ key }) => isDefinition(key));
+    const meetsChange = this.state.locks.prepared(holder.txn)?.exclusive.some(isDefinition) === true;
+    if (isChange === meetsChange) return waitOrDie(attempt, holder) === 'wait';
+    // A waiting change stops all writers, so it does not wait for a transaction that seems to be abandoned.
+    return isChange && !this.parts.recovery.overdue().includes(holder);
+  }
+
+  /**
+   * Waits if an attempt has read a new definition at another shard, and the copy here is still an intent. That change has committed, so
+   * it waits for nobody.
+   * @returns whether to retry the prepare
+   */
+  private async awaitCopy(key: Key, { reads }: ShardWork): Promise<boolean> {
+    const version = reads.find((read) => read.key === key)?.version ?? 0n;
+    const change = isDefinition(key) ? this.intentAtOrBelow(key, version - 1n) : undefined;
+    if (change !== undefined) await this.waits.wait(change);
+    return change !== undefined;
   }
 }
 

@@ -65,6 +65,11 @@ export class LockWaits {
     return [...this.queues.keys()];
   }
 
+  /** Returns the first waiting write that changes a definition; undefined if there is none. */
+  changeOf(definition: Key): Place | undefined {
+    return this.queues.get(definition)?.find(({ shared }) => shared?.includes(definition) !== true);
+  }
+
   /** Returns an older write that is directly ahead of the given write in one of its key queues; undefined if there is none. */
   ahead({ keys, shared = [], priority }: Place): { readonly key: Key; readonly place: Place } | undefined {
     if (this.queues.size === 0) return undefined;

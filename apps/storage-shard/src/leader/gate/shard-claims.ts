@@ -1,11 +1,11 @@
 import type { Claimant, ClaimRequest } from '@synod/messages';
 import type { Clock, Probes, Timers } from '@synod/runtime';
-import type { Key, Lock, Work } from '@synod/two-phase-commit';
+import type { Key, Lock, Timestamp, Work } from '@synod/two-phase-commit';
 import type { LazyResolves } from '../recovery/lazy-resolves';
 import type { Leadership } from '../leadership';
 import type { LockWaits } from './lock-waits';
 import type { ShardHostOptions } from '../options';
-import { keyText } from '../../state/rows/key-text';
+import { definitionOf, isDefinition, keyText } from '../../state/rows/key-text';
 import type { LockTable } from '../../state/rows/lock-table';
 import { type Bid, ClaimQueues, contains, type Subject } from './claim-queues';
 
@@ -66,6 +66,8 @@ export class ShardClaims {
       if (!shared) exclusive.push(subject);
     }
     await this.awaitWriters(exclusive, giveUpUs);
+    for (const definition of new Set(claims.flatMap(({ key }) => definitionOf(keyText(key)) ?? [])))
+      await this.awaitChange(definition, giveUpUs);
     return true;
   }
 
@@ -83,14 +85,18 @@ export class ShardClaims {
     this.queues.clear();
   }
 
-  isClaimed(key: Key): boolean {
-    return !this.queues.isEmpty && this.queues.obstacle(key) !== undefined;
+  /** Reports whether a transaction of this age must not write a key. By default, the transaction is the youngest. */
+  isClaimed(key: Key, priority?: Timestamp): boolean {
+    const { queues } = this;
+    if (queues.isEmpty) return false;
+    // Those who share the claim of a definition read it. At any other key, they write without reading.
+    return queues.obstacle(key, priority) !== undefined || (isDefinition(key) && queues.isHeld(key, priority));
   }
 
   /** Returns the keys that plain writes must leave alone; undefined if there are none. */
   among(keys: readonly Key[]): Key[] | undefined {
     if (this.queues.isEmpty) return undefined;
-    const claimed = new Set(keys.filter((key) => this.isClaimed(key)));
+    const claimed = new Set(keys.filter((key) => this.queues.obstacle(key) !== undefined));
     return claimed.size === 0 ? undefined : [...claimed];
   }
 
@@ -99,8 +105,7 @@ export class ShardClaims {
     if (this.queues.isEmpty) return undefined;
     // A write group yields to every claim, as a plain write does. Its timestamp is older than its calls.
     const isPlain = attempt.attempt === 1 && reads.length > 0 && reads.every(({ live }) => live);
-    return writes.find(({ key }) => this.queues.obstacle(key, isPlain ? undefined : attempt.priority) !== undefined)
-      ?.key;
+    return writes.find(({ key }) => this.isClaimed(key, isPlain ? undefined : attempt.priority))?.key;
   }
 
   /** Makes later claims wait for a vote that is on its way to the log. */
@@ -151,6 +156,14 @@ export class ShardClaims {
       const lock = this.locks.intent(key);
       if (lock !== undefined) await this.awaitOutcome(key, lock, giveUpUs);
     }
+  }
+
+  /** Waits for a change of a definition that is under way. A turn that began before its commit would be wasted. */
+  private async awaitChange(definition: Key, giveUpUs: number): Promise<void> {
+    const change = this.waits.changeOf(definition);
+    while (change && this.waits.changeOf(definition) === change && this.ports.clock.monotonicUs() < giveUpUs)
+      await this.waits.sleep(change);
+    await this.awaitWriters([{ key: definition }], giveUpUs);
   }
 
   private async awaitOutcome(key: Key, lock: Lock, giveUpUs: number): Promise<void> {

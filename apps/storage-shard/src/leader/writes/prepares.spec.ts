@@ -116,14 +116,11 @@ describe('the queue of a contended key', () => {
     expect(served).toEqual([2n, 3n, 4n]);
   });
 
-  it("keeps younger writers of a collection's definition behind a blocked reader, but no other readers", async () => {
+  it("lets other readers of a collection's definition pass a blocked reader", async () => {
     const definition = collectionPrefix('things').toString();
     const reads = { [definition]: 0n };
     await prepare({ txn: 'holder', priority: 5n, writes });
     const blocked = bench.send(prepareOf(0, { txn: 'old', anchor: 1, reads, writes }));
-    expect(await prepare({ txn: 'writer', priority: 6n, reads, writes: { [definition]: '' } })).toMatchObject({
-      reason: expect.stringContaining('an older write waits') as unknown,
-    });
     expect(await prepare({ txn: 'reader', priority: 7n, reads })).toMatchObject({ kind: 'prepared' });
     await bench.ask(abortOf('holder'));
     expect(await bench.time.until(blocked)).toMatchObject({ kind: 'prepared' });

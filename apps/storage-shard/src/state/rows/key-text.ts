@@ -1,4 +1,4 @@
-import { collectionOf } from '@synod/messages';
+import { collectionOf, definitionKeyOf, ORDERED_PREFIX } from '@synod/messages';
 import { rowText } from '@synod/records';
 import type { Key } from '@synod/two-phase-commit';
 
@@ -9,6 +9,16 @@ export function keyText(key: Buffer): Key {
 
 export function keyBytes(text: Key): Buffer {
   return Buffer.from(text, 'latin1');
+}
+
+/** Returns the key of the definition of a row's collection; undefined for a key of `kv`. */
+export function definitionOf(text: Key): Key | undefined {
+  const key = text.startsWith(ORDERED_PREFIX) ? definitionKeyOf(keyBytes(text)) : undefined;
+  return key && keyText(key);
+}
+
+export function isDefinition(text: Key): boolean {
+  return text.endsWith('/') && definitionOf(text) === text;
 }
 
 /** Formats a key for messages: as a JSON string, shortened to 64 characters. */

@@ -27,7 +27,7 @@ import { type Beginning, Shortcuts } from './shortcuts/shortcuts';
 import type { TimeUse } from './time-use';
 import type { Pace } from './traffic';
 import { BufferedTransaction } from './transaction';
-import { TransactionClaims } from './transaction-claims';
+import { TransactionClaims, unlessBug } from './transaction-claims';
 import type { Committed, SharedParts, TransactionOptions } from './parts';
 
 /** Default time limit for asking for an outcome. */
@@ -306,7 +306,29 @@ export class Attempts<T> {
     await claims.queue();
     if (ports.clock.monotonicUs() >= time.limit.deadlineUs) throw aborted(ended, attempt);
     if (ended.conflict) time.retryAfterConflict(ended.reason);
-    return action === 'commit-again' ? run : undefined;
+    if (action !== 'commit-again') return undefined;
+    if (!(await this.wasOvertaken(run))) return run;
+    this.runs++;
+    return undefined;
+  }
+
+  /**
+   * Reports whether the earlier holders of its claims have changed what a run has read. The commit would find that too, but end the turn,
+   * and far from the shards a second turn is costly.
+   */
+  private async wasOvertaken({ footprint }: Run<T>): Promise<boolean> {
+    const { claims, runs, options, time } = this;
+    const reads = footprint.reads.filter(({ key, version }) => version > 0n && claims.holds(key));
+    if (reads.length === 0 || !claims.isFar || isLastRun({ runs, runsMax: options.maxAttempts })) return false;
+    // Nodes read the newest versions only since that feature.
+    if (!this.parts.routing.store.supports('live-checks')) return false;
+    const keys = reads.map(({ key }) => key);
+    const [newest, readTs] = await Promise.all([
+      this.parts.reader.read(keys, this.hold.ts, { call: time.limit }, true).catch(unlessBug),
+      this.nextTimestamp(),
+    ]);
+    claims.readTs = readTs;
+    return newest?.some(({ version }, at) => reads[at]?.version !== version) === true;
   }
 }
 

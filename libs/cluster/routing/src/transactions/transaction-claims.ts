@@ -82,6 +82,11 @@ export class TransactionClaims {
     return this.parts.routing.store.supports('claims');
   }
 
+  /** Whether round trips to the shards cost more than requests do. */
+  get isFar(): boolean {
+    return pipelineDepth(this.parts.router.roundTripUs()) > 1;
+  }
+
   private get leaseMs(): number {
     // The claim at the first shard of a range must outlast the requests to all others.
     const networkMs = Math.floor(((LEASE_ROUND_TRIPS + this.widestRange) * this.parts.router.roundTripUs()) / 1_000);
@@ -104,7 +109,7 @@ export class TransactionClaims {
     if (!(routing.store.ready ? this.areSupported : await router.supports('claims', { call }))) return undefined;
     const claims = keys.map((key) => ({ key, shared: false }));
     for (const claim of claims) this.want(claim);
-    return (await this.take(claims, call)) ? timestamps.nextFor(call) : undefined;
+    return (await this.take(this.place(claims), call)) ? timestamps.nextFor(call) : undefined;
   }
 
   /** Notes the keys for which the next attempts must queue. */
@@ -117,9 +122,8 @@ export class TransactionClaims {
       if (wantsAll || contains({ start, end }, cause)) this.want({ key: start, end, shared: false });
     for (const range of scanned)
       this.widestRange = Math.max(this.widestRange, this.parts.routing.map.shardsOf(range).length);
-    // A turn at a collection's definition would put all its writers into one queue.
-    for (const { key } of reads)
-      if ((wantsAll || key.equals(cause)) && !isDefinitionKey(key)) this.want({ key, shared: false });
+    // The writers of a collection share their turn at its definition, so they wait only for its changes.
+    for (const { key } of reads) if (wantsAll || key.equals(cause)) this.want({ key, shared: isDefinitionKey(key) });
     for (const { key, by } of writes) {
       const isRead = read.has(nameOf({ key }));
       // Only the anchor writes without a lock, so only there can several transactions write a key at once.
@@ -135,9 +139,9 @@ export class TransactionClaims {
       const claims = [...this.wanted.values()];
       await this.takeLocalTurn(call);
       // After a local turn, only other clients can hold the keys. Far from the shards, the hope that none does saves round trips.
-      const hopes =
-        this.endTurn !== undefined && !this.hasTriedTogether && pipelineDepth(this.parts.router.roundTripUs()) > 1;
-      if (!hopes) await this.take(claims, call);
+      const hopes = this.endTurn !== undefined && !this.hasTriedTogether;
+      if (!this.isFar) await this.take(this.place(claims), call);
+      else if (!hopes) await this.takeAhead(claims, call);
       else if (!(await this.takeTogether(claims, call))) {
         this.release();
         await this.queue();
@@ -151,21 +155,24 @@ export class TransactionClaims {
    * @param committed footprint of the attempt if it has committed. Its shards have ended their claims themselves.
    */
   release(committed?: Footprint): void {
-    const { priority, asked } = this;
+    const { asked } = this;
     const attempt = this.attempt++;
     this.endTurn?.();
     this.endTurn = this.readTs = undefined;
     if (asked.size === 0) return;
-    const { routing, router } = this.parts;
-    for (const { key } of [...(committed?.reads ?? []), ...(committed?.writes ?? [])])
-      asked.delete(routing.shardOf(key));
-    for (const shard of asked) {
-      const request = { kind: 'release', shard, priority, attempt } as const;
-      router.send(request, { timeoutUs: RELEASE_TIMEOUT_US }).catch(() => undefined);
-    }
+    const { routing } = this.parts;
+    // A definition may have been checked at a copy, away from its claim.
+    const reads = committed?.reads.filter(({ key }) => !isDefinitionKey(key)) ?? [];
+    for (const { key } of [...reads, ...(committed?.writes ?? [])]) asked.delete(routing.shardOf(key));
+    for (const shard of asked) this.releaseAt(shard, attempt);
     asked.clear();
     this.held.clear();
     this.last = undefined;
+  }
+
+  private releaseAt(shard: ShardId, attempt: number): void {
+    const request = { kind: 'release', shard, priority: this.priority, attempt } as const;
+    this.parts.router.send(request, { timeoutUs: RELEASE_TIMEOUT_US }).catch(() => undefined);
   }
 
   /** Waits for the client's other transactions. With one key, the shard's queue is quicker, and the transaction holds nothing in it. */
@@ -188,17 +195,43 @@ export class TransactionClaims {
   private async takeTogether(claims: readonly Claim[], call: Call): Promise<boolean> {
     this.hasTriedTogether = true;
     const placed = this.place(claims);
-    const claimsAt = (shard: ShardId): Placed[] => placed.filter((claim) => claim.shard === shard);
-    const shards = [...new Set(placed.map(({ shard }) => shard))];
-    const asked = shards.map((shard) => this.ask(shard, claimsAt(shard), false, this.attempt, call));
-    const [readTs, grants] = await Promise.all([
+    const [left, readTs] = await Promise.all([
+      this.tryAll(placed, call),
       this.parts.timestamps.nextFor(call).catch(unlessBug),
-      Promise.all(asked),
     ]);
-    if (!grants.every(Boolean)) return false;
-    this.readTs = readTs;
-    for (const claim of placed) if (!claim.shared) this.held.add(nameOf(claim));
-    return true;
+    if (left.length === 0) this.readTs = readTs;
+    return left.length === 0;
+  }
+
+  /**
+   * Waits for the claims at the first shard, and then tries all others at once. Asking them one by one would add a round trip for each
+   * shard to a turn for which others wait. If a shard refuses, gives the later ones back, and begins again at that shard.
+   */
+  private async takeAhead(claims: readonly Claim[], call: Call): Promise<void> {
+    let left = this.place(claims);
+    for (let shards = shardsIn(left); shards.length > 2; shards = shardsIn(left)) {
+      const first = left.filter(({ shard }) => shard === shards[0]);
+      if (!(await this.take(first, call))) return;
+      left = await this.tryAll(left.slice(first.length), call);
+      if (left.length === 0) return;
+      // A shard refuses an attempt that it has released. The claims that stay end with the next number too.
+      for (const shard of shardsIn(left)) this.releaseAt(shard, this.attempt);
+      this.attempt++;
+      this.last = undefined;
+    }
+    await this.take(left, call);
+  }
+
+  /** Asks all shards at once, without waiting for a turn. Returns the claims from the first shard that has refused. */
+  private async tryAll(claims: readonly Placed[], call: Call): Promise<Placed[]> {
+    const claimsAt = (shard: ShardId): Placed[] => claims.filter((claim) => claim.shard === shard);
+    const shards = shardsIn(claims);
+    const grants = await Promise.all(
+      shards.map((shard) => this.ask(shard, claimsAt(shard), false, this.attempt, call)),
+    );
+    const refuser = shards[grants.indexOf(false)] ?? Infinity;
+    for (const claim of claims) if (claim.shard < refuser && !claim.shared) this.held.add(nameOf(claim));
+    return claims.filter(({ shard }) => shard >= refuser);
   }
 
   private place(claims: readonly Claim[]): Placed[] {
@@ -212,11 +245,11 @@ export class TransactionClaims {
   }
 
   /** Takes claims shard after shard, and reports whether all were granted. */
-  private async take(claims: readonly Claim[], call: Call): Promise<boolean> {
+  private async take(claims: readonly Placed[], call: Call): Promise<boolean> {
     const { clock } = this.parts;
     const { attempt } = this;
     const startUs = clock.monotonicUs();
-    const left = this.place(claims);
+    const left = [...claims];
     try {
       for (let first = left[0]; first !== undefined; first = left[0]) {
         const { shard } = first;
@@ -256,8 +289,12 @@ export class TransactionClaims {
 }
 
 /** Ignores a failure, because an attempt can do without turns and claims. If the failure lasts, its next request reports it. */
-function unlessBug(error: unknown): undefined {
+export function unlessBug(error: unknown): undefined {
   if (!(error instanceof SynodError)) throw error;
+}
+
+function shardsIn(claims: readonly Placed[]): ShardId[] {
+  return [...new Set(claims.map(({ shard }) => shard))];
 }
 
 const NO_END = Buffer.alloc(0);
