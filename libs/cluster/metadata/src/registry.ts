@@ -164,6 +164,20 @@ export class NodeDirectory {
     return this.mirror.onChange(listener);
   }
 
+  /** Calls `listener` when a node replaces its registration before the old lease has ended, as it does after a crash. */
+  onRestart(listener: (node: NodeRegistration) => void): Cancel {
+    const leasesNow = () => new Map(this.mirror.entries().map(({ key, lease }) => [key.toString('latin1'), lease]));
+    let leases = leasesNow();
+    return this.onChange(() => {
+      for (const entry of this.mirror.entries()) {
+        const earlier = leases.get(entry.key.toString('latin1')) ?? entry.lease;
+        const node = earlier === entry.lease ? undefined : this.read(entry);
+        if (node !== undefined) listener(node);
+      }
+      leases = leasesNow();
+    });
+  }
+
   /** Waits until `find` returns a value. Calls it with the running nodes, first immediately and then after every change. */
   waitFor<T>(find: (nodes: NodeRegistration[]) => T | undefined, service?: Service): Promise<T> {
     return this.mirror.waitFor(() => find(this.nodes(service)));

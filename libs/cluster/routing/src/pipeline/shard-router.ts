@@ -19,6 +19,7 @@ import {
 import type { ClusterRecord } from '@synod/metadata';
 import {
   type Call,
+  type Cancel,
   type Delivery,
   type StoreFeature,
   SynodError,
@@ -55,6 +56,7 @@ export class ShardRouter {
   readonly divider: Divider;
   /** Ports for waits and pauses that end with `close`. */
   readonly waits: WaitPorts & Pick<ClientPorts, 'random'>;
+  private readonly stopFollowing: Cancel;
   private readonly failover: FailoverClient<StorageRequest, StorageResponse>;
   private readonly attested: AttestedReads;
   /** Features that a read has confirmed before the cache had them. A cluster never loses a feature. */
@@ -65,6 +67,7 @@ export class ShardRouter {
     readonly routing: Routing,
   ) {
     this.failover = new FailoverClient(ports, storageProtocol(), () => routing.cluster?.clusterId, emptyRead(0));
+    this.stopFollowing = routing.onRestart(({ address }) => this.failover.reconnect(address));
     this.waits = { clock: ports.clock, timers: ports.timers, random: ports.random, closed: this.closed };
     this.pages = new Turnstile(this.waits, PAGES_MAX);
     this.divider = new Divider(this.waits, routing);
@@ -179,6 +182,7 @@ export class ShardRouter {
   }
 
   close(): void {
+    this.stopFollowing();
     this.failover.close();
   }
 

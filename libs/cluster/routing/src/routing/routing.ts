@@ -203,6 +203,10 @@ export class Routing {
     return () => cancels.forEach((cancel) => cancel());
   }
 
+  onRestart(listener: (node: NodeRegistration) => void): Cancel {
+    return this.directory.onRestart(listener);
+  }
+
   close(): void {
     this.directory.close();
     this.view.close();

@@ -5,7 +5,7 @@ import {
   type CoordinatorResponse,
   type Footprint,
 } from '@synod/messages';
-import type { Call, Delivery, Target } from '@synod/runtime';
+import type { Call, Cancel, Delivery, Target } from '@synod/runtime';
 import type { Decision, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { ShardRouter } from '../pipeline/shard-router';
@@ -31,6 +31,7 @@ const OUTCOME_TRY_US = 3_000_000;
  * must then ask for the result with `outcome`.
  */
 export class Committer {
+  private readonly stopFollowing: Cancel;
   private readonly failover: FailoverClient<CoordinatorRequest, CoordinatorResponse>;
   private readonly coordinators: Target;
 
@@ -40,6 +41,7 @@ export class Committer {
   ) {
     const { routing } = router;
     this.failover = new FailoverClient(ports, coordinatorProtocol(), () => routing.cluster?.clusterId);
+    this.stopFollowing = routing.onRestart(({ address }) => this.failover.reconnect(address));
     this.coordinators = routing.service('txn-coordinator', ports.random.below(1 << 16));
   }
 
@@ -64,6 +66,7 @@ export class Committer {
   }
 
   close(): void {
+    this.stopFollowing();
     this.failover.close();
   }
 

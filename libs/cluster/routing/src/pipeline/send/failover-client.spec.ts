@@ -34,3 +34,24 @@ it('a call reaches a leader soon after its restart, and all calls share one prob
   await time.until(Promise.all(calls));
   expect(received).toMatchObject([probe, request, request, request]);
 });
+
+it.each([
+  ['ends the requests on a connection that has fallen silent', SECOND_US / 2, 'rejected'],
+  ['lets a connection that has just answered finish its requests', 0, 'fulfilled'],
+])('the news of a restart %s', async (_, silenceUs, status) => {
+  const cluster = new MemoryCluster();
+  const { time } = cluster;
+  serveRequests<TimestampRequest, TimestampResponse>(
+    cluster.ports('node:1'),
+    oracleProtocol(),
+    async () => ({ kind: 'timestamps', first: 1n, count: 1 }),
+    { inflightMax: 100 },
+  );
+  const client = new FailoverClient(cluster.ports('client:1'), oracleProtocol());
+  const ask = () => client.askAt('node:1', { kind: 'timestamps', count: 1 }, SECOND_US);
+  await time.until(ask());
+  await time.advance(silenceUs);
+  const before = ask();
+  client.reconnect('node:1');
+  expect(await time.until(Promise.allSettled([before, ask()]))).toMatchObject([{ status }, { status: 'fulfilled' }]);
+});

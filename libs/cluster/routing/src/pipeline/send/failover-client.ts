@@ -10,6 +10,8 @@ import type { ClientPorts } from '../../ports';
 
 /** Time limit of a probe. It outlasts the stream's check for silence. */
 const PROBE_TIMEOUT_US = 2_000_000;
+/** Time without an answer after which a connection to a restarted node counts as one from before the restart. */
+const STALE_US = 250_000;
 
 interface TryRules extends Pick<FailoverRules, 'tryTimeoutUs' | 'delivery'> {
   /** Whether a try outlasts `tryTimeoutUs` while the node reports that it works on the request. */
@@ -20,8 +22,10 @@ interface TryRules extends Pick<FailoverRules, 'tryTimeoutUs' | 'delivery'> {
 export class FailoverClient<Req extends Message, Res extends Message> {
   private readonly failover: Failover;
   private readonly streams = new Map<string, RequestStream<Req, Res>>();
-  /** Streams that were opened with a previous access token. Each stream stays open until its pending requests are answered. */
+  /** Streams that were opened with a previous access token, or before a node's restart. Each stream stays open until its pending requests are answered. */
   private readonly retired = new Set<RequestStream<Req, Res>>();
+  /** Time at which the latest request ended on an open stream. */
+  private readonly answeredUs = new WeakMap<RequestStream<Req, Res>, number>();
   /** Addresses with a probe in flight. */
   private readonly probed = new Set<string>();
 
@@ -73,10 +77,24 @@ export class FailoverClient<Req extends Message, Res extends Message> {
       checkAnswer(this.declarationOf(request), request, answer, address);
       return answer as Message as AnswerTo<R>;
     } finally {
-      if (stream.isOpen) this.failover.markUp(address);
-      else this.failover.markDown(address);
+      if (stream.isOpen) {
+        this.failover.markUp(address);
+        this.answeredUs.set(stream, this.ports.clock.monotonicUs());
+      } else if (this.streams.get(address) === stream) this.failover.markDown(address);
       if (stream.inflight === 0 && this.retired.delete(stream)) stream.close();
     }
+  }
+
+  /**
+   * Replaces the connection to a node that has restarted. After a power cut, the old one looks open, and a call that tries several such
+   * nodes would wait for the silence of each in turn.
+   */
+  reconnect(address: string): void {
+    const stream = this.streams.get(address);
+    if (stream === undefined) return;
+    this.streams.delete(address);
+    this.retire(stream);
+    if (this.ports.clock.monotonicUs() - (this.answeredUs.get(stream) ?? Infinity) > STALE_US) stream.close();
   }
 
   /** Closes all connections. Writes in progress fail with `outcome-unknown`, and reads with `unavailable`. */
@@ -97,12 +115,16 @@ export class FailoverClient<Req extends Message, Res extends Message> {
     this.probed.delete(address);
   }
 
+  private retire(stream: RequestStream<Req, Res>): void {
+    if (stream.inflight === 0) stream.close();
+    else this.retired.add(stream);
+  }
+
   private stream(address: string): RequestStream<Req, Res> {
     const known = this.streams.get(address);
     if (known !== undefined) {
       if (known.token === this.ports.tokens?.token) return known;
-      if (known.inflight === 0) known.close();
-      else this.retired.add(known);
+      this.retire(known);
     }
     const stream = new RequestStream(this.ports, this.protocol, address);
     this.streams.set(address, stream);
