@@ -70,7 +70,7 @@ it(
     await synod.kv.put('counter', '0');
     const shardOf = (key: string): number => routing.shardOf(Buffer.from(key));
     const key = [...'abcdefgh'].find((each) => shardOf(each) !== shardOf('counter'))!;
-    for (const _ of range(6)) await synod.kv.put(key, '0').then(() => synod.kv.get(key));
+    for (let sample = 0; sample < 6; sample++) await synod.kv.put(key, '0').then(() => synod.kv.get(key));
     const holder = other.transaction(async (tx) => {
       await tx.get('counter', { lock: true });
       await sleep(700);
