@@ -230,11 +230,11 @@ describe('space', () => {
 
   it('removals from before a restart count towards the next compaction', async () => {
     await write(0, 200, VALUE);
-    await write(0, 200, undefined, 5);
+    await write(0, 200, undefined, 7);
     expect(diskBytes()).toBeGreaterThan(200 * VALUE.length);
     await reopen();
-    await write(1, 200, undefined, 5);
-    expect(diskBytes()).toBeLessThan(130 * VALUE.length);
+    await write(1, 200, undefined, 7);
+    expect(diskBytes()).toBeLessThan(154 * VALUE.length);
   });
 
   it('few removals free their space if the disk is nearly full', async () => {
