@@ -306,10 +306,11 @@ export class Attempts<T> {
     await claims.queue();
     if (ports.clock.monotonicUs() >= time.limit.deadlineUs) throw aborted(ended, attempt);
     if (ended.conflict) time.retryAfterConflict(ended.reason);
-    if (action !== 'commit-again') return undefined;
-    if (!(await this.wasOvertaken(run))) return run;
-    this.runs++;
-    return undefined;
+    if (action === 'commit-again' && (await this.wasOvertaken(run))) {
+      this.runs++;
+      return undefined;
+    }
+    return action === 'commit-again' ? run : undefined;
   }
 
   /**

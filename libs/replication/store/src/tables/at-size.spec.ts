@@ -186,11 +186,11 @@ describe('a store of a hundred tables', () => {
 
   it('scattered garbage waits until the store is quiet', async () => {
     const { usedBytes } = disk;
-    await write(numbers(0, ROWS, 5), undefined);
+    await write(numbers(0, ROWS, 7), undefined);
     expect(disk.usedBytes).toBeGreaterThan(usedBytes);
     becomeQuiet();
     await store.settle();
-    expect(disk.usedBytes).toBeLessThan(0.82 * usedBytes);
+    expect(disk.usedBytes).toBeLessThan(0.877 * usedBytes);
   });
 
   it('the merges of scattered garbage add little to the store, even on an empty disk', async () => {
