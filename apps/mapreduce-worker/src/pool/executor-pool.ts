@@ -19,6 +19,8 @@ interface Waiting extends Assignment {
  * that slot would need a new process for every task.
  */
 export const EXECUTORS_PER_SLOT = 3;
+/** Part of the pool's memory by which idle executors may exceed it. Otherwise jobs that take turns would start a process for each task. */
+const IDLE_EXCESS = 1 / 8;
 /** Delay before a spare executor starts. Starting it at once would slow down the commit of the job that has just finished. */
 const SPARE_DELAY_US = 30_000;
 
@@ -118,7 +120,8 @@ export class ExecutorPool {
     this.executors.delete(executor);
     this.executors.add(executor);
     const ended = executor.run(assignment, limits);
-    for (const idle of this.idle) if (this.freeMb < 0) idle.kill();
+    const excessMb = IDLE_EXCESS * (this.options.executorsMb ?? 0);
+    for (const idle of this.idle) if (this.freeMb < -excessMb) idle.kill();
     return ended;
   }
 

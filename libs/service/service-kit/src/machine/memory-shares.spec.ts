@@ -3,7 +3,9 @@ import { cacheScale, memoryShareMb } from './memory-shares';
 
 it.each([1_024, 2_048, 8_192, 65_536])('the nodes of a machine with %i MiB together get less than it has', (sizeMb) => {
   for (const nodes of [SERVICES, [...SERVICES, ...SERVICES, ...SERVICES]]) {
-    const shares = nodes.map((service) => memoryShareMb(service, nodes, { sizeMb, isShared: true }));
+    // The workers of a local cluster have one share together.
+    const owners = [...nodes.filter((service) => service !== 'mapreduce-worker'), 'mapreduce-worker' as const];
+    const shares = owners.map((service) => memoryShareMb(service, nodes, { sizeMb, isShared: true }));
     expect(shares.reduce((sum, each) => sum + each)).toBeLessThan(sizeMb);
   }
 });

@@ -2,7 +2,7 @@ import { type Service, SERVICES } from '@synod/metadata';
 import type { ConfigSources } from '../config';
 import { type Memory, readMemory } from './machine-memory';
 
-/** Memory for a busy node with caches of full size, in MiB. Workers divide what the others leave. */
+/** Memory for a busy node with caches of full size, in MiB. Workers get what the others leave. */
 const WANTED_MB: Readonly<Record<Service, number>> = {
   consensus: 512,
   'storage-shard': 1_024,
@@ -28,8 +28,8 @@ export function memoryShareMb(service: Service, nodes: readonly Service[], { siz
   const workers = all.filter((each) => each === 'mapreduce-worker').length;
   const wantedMb = all.reduce((sum, each) => sum + WANTED_MB[each], SYSTEM_MB);
   const grantedMb = Math.min(wantedMb, workers === 0 ? sizeMb : sizeMb * (1 - WORKERS_PART_MIN));
-  const shareMb =
-    service === 'mapreduce-worker' ? (sizeMb - grantedMb) / workers : (WANTED_MB[service] * grantedMb) / wantedMb;
+  // Several workers share a machine only in a local cluster. A fixed part for each would fail tasks for which a laptop has room.
+  const shareMb = service === 'mapreduce-worker' ? sizeMb - grantedMb : (WANTED_MB[service] * grantedMb) / wantedMb;
   return Math.max(1, Math.floor(shareMb));
 }
 
