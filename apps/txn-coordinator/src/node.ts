@@ -9,13 +9,7 @@ import {
   TransactionClient,
 } from '@synod/routing';
 import { type Coordination, Registration } from '@synod/metadata';
-import {
-  coordinatorProtocol,
-  type CoordinatorRequest,
-  type CoordinatorResponse,
-  VALUE_BYTES_MAX,
-  valueBytesOf,
-} from '@synod/messages';
+import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse, valueBytesOf } from '@synod/messages';
 import {
   type Caller,
   type Clock,
@@ -213,11 +207,13 @@ export class CoordinatorNode {
   }
 }
 
+/** Most that the values of one commit count. A few commits must not fill the lane, because they may wait for locks. */
+const COUNTED_VALUE_BYTES_MAX = 64 << 10;
+
 /** Returns the needs of a request for the scheduler. A commit that has started is never dropped, because its locks would stay. */
 function demandOf(request: CoordinatorRequest): Demand | undefined {
   if (request.kind !== 'commit') return undefined;
-  // The values of one transaction must not fill the lane alone, because it may wait for a lock.
-  const valueBytes = Math.min(valueBytesOf(request), VALUE_BYTES_MAX);
+  const valueBytes = Math.min(valueBytesOf(request), COUNTED_VALUE_BYTES_MAX);
   return {
     lane: 'write',
     bytes: (request.reads.length + request.writes.length) * KEY_COST_BYTES + valueBytes,

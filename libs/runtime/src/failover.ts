@@ -29,6 +29,8 @@ export type Effect = 'read' | 'idempotent' | 'once';
 export interface Delivery {
   /** Whether a copy of the request may have taken effect, or still may. `Failover` maintains it. */
   inDoubt: boolean;
+  /** Whether an earlier try may have taken effect. `Failover` maintains it. */
+  hasLostCopy?: boolean;
   /** Error of the latest try. `Failover` maintains it. */
   failure: SynodError | undefined;
   /** Reports whether the request should still be sent. Called before each try. */
@@ -143,7 +145,11 @@ export class Failover {
       } catch (error) {
         if (!(error instanceof SynodError)) throw error;
         if (error.kind === 'outcome-unknown' && effect !== 'read') lost = error;
-        if (delivery !== undefined) [delivery.inDoubt, delivery.failure] = [lost !== undefined, error];
+        if (delivery !== undefined) {
+          delivery.inDoubt = lost !== undefined;
+          if (delivery.inDoubt) delivery.hasLostCopy = true;
+          delivery.failure = error;
+        }
         // A shard looks for an earlier copy before it refuses a key, and never gets the key back. So no copy has run, and none will.
         if (error.kind === 'wrong-shard') throw error;
         if (isAborted(call)) continue;

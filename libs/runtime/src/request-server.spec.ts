@@ -11,25 +11,30 @@ import type { Connection, ConnectionHandler, Transport } from './transport';
 /** Connects a client to a server whose requests take a number of slices, one in each turn. */
 function connected() {
   const time = new SteppedTime();
-  const seen = { slices: 0, unsentBytes: 0, dropsAnswers: false };
+  const seen = { slices: 0, unsentBytes: 0, dropsAnswers: false, delayUs: 0 };
   let accept: (connection: Connection<unknown>) => ConnectionHandler<unknown>;
   const endOf = (other: () => ConnectionHandler<unknown>, isLossy = () => false): Connection<unknown> => ({
     get unsentBytes() {
       return seen.unsentBytes;
     },
-    send: (message) => isLossy() || Boolean(time.after(0, () => other().receive(message))),
+    send: (message) => isLossy() || Boolean(time.after(seen.delayUs, () => other().receive(message))),
     close: () => other().closed('closed'),
   });
   const transport = {
     serve: (_: unknown, given: typeof accept) => (accept = given),
     connect: (_: unknown, _address: string, client: ConnectionHandler<unknown>) => {
+      let isClosed = false;
       const server = accept(
         endOf(
-          () => client,
+          () => (isClosed ? { ...client, receive: () => undefined } : client),
           () => seen.dropsAnswers,
         ),
       );
-      return endOf(() => server);
+      const close = () => {
+        isClosed = true;
+        server.closed('closed');
+      };
+      return { ...endOf(() => server), close };
     },
   } as unknown as Transport;
   const ports = { ...time.ports, transport, random: systemRandom, log: silentLog };
@@ -103,15 +108,13 @@ it('a client waits longer for a server that it has wrongly taken for dead, but o
 it('a client reaches a server whose first answer on each connection takes 2 s', async () => {
   const { time, seen, ask } = connected();
   const answers = [];
+  seen.delayUs = 1e6;
   for (let count = 0; count < 4; count++) {
-    seen.dropsAnswers = true;
-    const answer = ask(210, { timeoutUs: 5e6 });
-    await time.pass(2e6);
-    seen.dropsAnswers = false;
-    await time.pass(300_000);
+    const answer = ask(0, { timeoutUs: 5e6 });
+    await time.pass(2_300_000);
     answers.push((await answer).kind);
   }
-  expect(answers).toEqual(['outcome-unknown', 'outcome-unknown', 'done', 'done']);
+  expect(answers).toEqual(['outcome-unknown', 'outcome-unknown', 'outcome-unknown', 'done']);
 });
 
 it('a server builds no answers for a client that does not read them', async () => {

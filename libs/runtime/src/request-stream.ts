@@ -3,6 +3,7 @@ import type { TokenSource } from './caller';
 import type { Cancel, Clock, Timers } from './clock';
 import { SynodError, type ErrorKind } from './errors';
 import { Patience } from './patience';
+import type { Delivery } from './failover';
 import { LARGE_WRITE_BYTES, WriteCredit } from './overload/write-credit';
 import type { Random } from './random';
 import {
@@ -51,6 +52,8 @@ interface RequestOptions {
   /** Signal that ends the wait for the response. */
   readonly signal?: AbortSignal | undefined;
   readonly clusterId?: string | undefined;
+  /** Progress of a write that carries several calls, which may end while the write waits for credit. */
+  readonly delivery?: Delivery | undefined;
 }
 
 interface Waiting<Res> {
@@ -164,10 +167,14 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     const { clock } = this.ports;
     const startUs = clock.monotonicUs();
     const endUs = options.patientUntilUs ?? startUs + options.timeoutUs;
+    const { delivery } = options;
+    if (delivery !== undefined) delivery.inDoubt = delivery.hasLostCopy === true;
     return this.credit.spend(bytes, endUs - startUs, options.signal, () => {
+      if (delivery?.isWanted() === false) return refuse('overloaded', `${this.address} had no room for the write`);
       const timeoutUs = Math.min(options.timeoutUs, endUs - clock.monotonicUs());
       if (timeoutUs <= 0)
         return refuse('unavailable', `the time limit ended before a write to ${this.address} was sent`);
+      if (delivery !== undefined) delivery.inDoubt = true;
       return this.sendNow(body, { ...options, timeoutUs }, traceparent);
     });
   }
@@ -266,7 +273,12 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
         this.cancelCheck = undefined;
         this.clearAlarm();
       } else if (++this.silentChecks * CHECK_US >= this.silenceLimitUs) this.leaveSilent();
-      else this.cancelCheck = this.ports.timers.after(CHECK_US, check);
+      else {
+        this.cancelCheck = this.ports.timers.after(CHECK_US, check);
+        // Callers do not wait for the end of a long try.
+        if (this.silentChecks * CHECK_US >= this.patience.us)
+          for (const id of this.waiting.keys()) this.giveUp(id, 'after it fell silent');
+      }
     };
     return this.ports.timers.after(CHECK_US, check);
   }

@@ -6,6 +6,8 @@ const RANGE = 8;
 const GROWTH = 32;
 /** Share of its time limit for which a write should run at most. It may also have waited at its sender, and for its start. */
 const RUNNING_SHARE = 1 / 4;
+/** Time for which any write may run. One hasty caller must not narrow the window of all others. */
+const RUNNING_US_MIN = 250_000;
 
 /**
  * Size of the running requests of a lane at which further ones wait. It bounds work that is done elsewhere, such as the apply of writes.
@@ -41,7 +43,7 @@ export class LaneWindow {
     this.timed.set(task, {
       atUs: this.clock.monotonicUs(),
       loadBytes: this.runningBytes,
-      targetUs: RUNNING_SHARE * timeoutUs,
+      targetUs: Math.max(RUNNING_US_MIN, RUNNING_SHARE * timeoutUs),
     });
   }
 
@@ -65,6 +67,7 @@ export class LaneWindow {
       2 * this.bytes,
       (loadBytes * targetUs) / Math.max(1, this.clock.monotonicUs() - atUs),
     );
-    return ((fittingBytes - this.bytes) * task.bytes) / loadBytes;
+    // A lone write weighs little, because it may have waited for a lock or an election.
+    return ((fittingBytes - this.bytes) * task.bytes) / Math.max(loadBytes, this.bytes);
   }
 }

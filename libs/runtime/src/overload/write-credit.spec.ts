@@ -96,6 +96,16 @@ it.each(['abort', 'close'])('a write that waits for credit is never sent after i
   expect([await outcome, seen.received]).toEqual(['unavailable', 0]);
 });
 
+it('a batch that waits for credit is not in doubt, and is not sent once its calls have ended', async () => {
+  const { time, seen, stream } = await withoutCredit();
+  await time.pass(6e6);
+  const delivery = { inDoubt: true, failure: undefined, isWanted: jest.fn(() => false) };
+  const outcome = stream.request(LARGE, { timeoutUs: 30e6, delivery }).catch(({ kind }: SynodError) => kind);
+  expect([delivery.inDoubt, delivery.isWanted.mock.calls.length]).toEqual([false, 0]);
+  await time.pass(1e6);
+  expect([await outcome, seen.received, delivery.isWanted.mock.calls.length]).toEqual(['overloaded', 0, 1]);
+});
+
 it('a sender holds nothing back after the overload', async () => {
   const { time, seen, stream } = await withoutCredit();
   await time.pass(9e6);

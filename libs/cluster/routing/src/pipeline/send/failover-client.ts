@@ -5,7 +5,7 @@ import {
   type Message,
   type RequestDeclaration,
 } from '@synod/messages';
-import { type Call, Failover, type FailoverRules, RequestStream, type Target } from '@synod/runtime';
+import { type Call, type Delivery, Failover, type FailoverRules, RequestStream, type Target } from '@synod/runtime';
 import type { ClientPorts } from '../../ports';
 
 /** Time limit of a probe. It outlasts the stream's check for silence. */
@@ -53,7 +53,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
   ): Promise<AnswerTo<R>> {
     const { effect } = this.declarationOf(request);
     return this.failover.run(target, call, { effect, tryTimeoutUs, delivery }, (address, timeoutUs) =>
-      this.askAt(address, request, timeoutUs, call.signal, isPatient === true ? call.deadlineUs : undefined),
+      this.askAt(address, request, timeoutUs, call.signal, isPatient === true ? call.deadlineUs : undefined, delivery),
     );
   }
 
@@ -64,6 +64,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
     timeoutUs: number,
     signal?: AbortSignal,
     patientUntilUs?: number,
+    delivery?: Delivery,
   ): Promise<AnswerTo<R>> {
     this.closed.throwIfAborted();
     const stream = this.stream(address);
@@ -72,6 +73,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
         timeoutUs,
         patientUntilUs,
         signal,
+        delivery,
         clusterId: this.clusterId?.(),
       });
       checkAnswer(this.declarationOf(request), request, answer, address);
