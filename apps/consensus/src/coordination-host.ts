@@ -7,6 +7,7 @@ import {
   type Random,
   type Scheduler,
   type Store,
+  type StoreReader,
   type Timers,
   type Tracer,
   URGENT,
@@ -46,6 +47,7 @@ import { MemberCommands } from './commands/member-commands';
 import { Proposals } from './requests/proposals';
 import { ReadGate } from './requests/read-gate';
 import { readInSlices } from './requests/sliced-read';
+import { TombstoneSurvey } from './requests/tombstone-survey';
 import { resultOf } from './commands/result-of';
 import { SnapshotViews } from './snapshot/snapshot-views';
 import { checkAuthCommand, type AuthCommand } from './state/auth/auth-commands';
@@ -218,6 +220,7 @@ export class CoordinationHost {
       digests,
       new StateReporter(nodeId, group, (report) => access.ask({ kind: 'report-state', report })),
       new CompactionSteps(ports.timers, keySpace, store, commands),
+      new TombstoneSurvey(keySpace, store, ports.scheduler),
       this.waits,
       this.leaderWatch,
       corruption,
@@ -284,7 +287,7 @@ export class CoordinationHost {
     if (this.gatekeeper.enabled) await this.demandOperation(request, caller);
     return granted(
       await readInSlices(this.options.store, work, (rows) =>
-        readRange(this.keySpaceOf(request, serializable), rows, request),
+        readRange(this.keySpaceOf(request, serializable, rows), rows, request),
       ),
     );
   }
@@ -316,7 +319,7 @@ export class CoordinationHost {
     if (this.gatekeeper.enabled) await this.demandOperation(request, caller);
     return granted(
       await readInSlices(this.options.store, work, (rows) =>
-        readTxn(this.keySpaceOf(request, serializable), rows, request),
+        readTxn(this.keySpaceOf(request, serializable, rows), rows, request),
       ),
     );
   }
@@ -392,10 +395,12 @@ export class CoordinationHost {
     }
   }
 
-  private keySpaceOf(request: RangeRequest | TxnRequest, serializable: boolean): KeySpace {
+  private keySpaceOf(request: RangeRequest | TxnRequest, serializable: boolean, rows: StoreReader): KeySpace {
     // An operator needs serializable reads to compare the members, and the internal keys to see the state of the cluster.
     if (this.alarms.isDisputed && !serializable && !usesReservedOnly(request)) throw new EtcdError('corrupt');
-    return this.machine.keySpaces.usedBy(this.options.store, request);
+    const keySpace = this.machine.keySpaces.usedBy(this.options.store, request);
+    // A long read keeps its rows even if the leader's snapshot replaces the state meanwhile, so it must keep their prefix too.
+    return rows === this.options.store ? keySpace : keySpace.copy();
   }
 
   private demandOperation(request: RangeRequest | TxnRequest, caller: Caller): Promise<void> {

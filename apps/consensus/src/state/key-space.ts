@@ -9,6 +9,7 @@ import {
   type StoreTransaction,
 } from '@synod/runtime';
 import { readAlarm, writeAlarm } from './alarm-codec';
+import { DeletedRuns } from './deleted-runs';
 import { KeyBuffer } from './key-buffer';
 import type { Alarm, KeyValue, LeaseId, Revision } from './requests';
 import type { VersionPlace } from './results';
@@ -97,6 +98,7 @@ const RECORD_BYTES = 32;
 export class KeySpace {
   /** Sum of the changes that this object has made to the live bytes; see `liveBytesOf`. */
   addedBytes = 0;
+  deletedRuns!: DeletedRuns;
   private metaKey!: Buffer;
   private latestKeys!: KeyBuffer;
   private versionKeys!: KeyBuffer;
@@ -114,7 +116,9 @@ export class KeySpace {
 
   /** Returns a copy of this key space that is unaffected by later changes to the original's key prefix. */
   copy(): KeySpace {
-    return new KeySpace(this.prefix);
+    const copy = new KeySpace(this.prefix);
+    copy.deletedRuns = this.deletedRuns;
+    return copy;
   }
 
   /** Sets the key prefix of the records. The prefix changes when a snapshot replaces the state. */
@@ -124,6 +128,7 @@ export class KeySpace {
     this.latestKeys = new KeyBuffer(this.at(LATEST));
     this.versionKeys = new KeyBuffer(this.at(VERSION));
     this.known = undefined;
+    this.deletedRuns = new DeletedRuns();
   }
 
   meta(reader: StoreReader): Meta {
@@ -190,6 +195,8 @@ export class KeySpace {
 
   /** Adds a version to the history, and makes it the newest version of its key. */
   addVersion(transaction: StoreTransaction, version: Version): void {
+    if (version.version === 0n) this.deletedRuns.record('deleted', version.key, version.place.revision);
+    else if (version.version === 1n) this.deletedRuns.record('created', version.key, version.place.revision);
     const encoded = encodeVersion(version);
     this.addedBytes += RECORD_BYTES + encoded.length;
     if (version.previous === undefined) this.addedBytes += RECORD_BYTES + version.key.length;

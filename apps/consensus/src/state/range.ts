@@ -1,5 +1,6 @@
 import type { StoreReader } from '@synod/runtime';
 import type { EtcdErrorName } from './errors';
+import { scanKeys } from './key-scan';
 import { entryWith, type KeySpace, type Latest } from './key-space';
 import type { KeyValue, RangeRequest, Revision, SortTarget } from './requests';
 import type { RangeResult } from './results';
@@ -48,7 +49,7 @@ export function* rangeInSteps(
 ): Steps<RangeResult> {
   const span = spanOf(request.key, request.rangeEnd);
   const revision = request.revision > 0n ? request.revision : revisionNow;
-  const passing = yield* collect(candidates(keySpace, reader, span), request, (latest) =>
+  const passing = yield* collect(candidates(keySpace, reader, span, revision, revisionNow), request, (latest) =>
     revision >= revisionNow ? latest : latestAt(keySpace, reader, latest, revision),
   );
   const count = BigInt(passing.count);
@@ -85,15 +86,21 @@ export function* aliveIn(
   revision: Revision,
   revisionNow: Revision,
 ): Generator<Alive> {
-  for (const { key, latest } of candidates(keySpace, reader, span)) {
+  for (const { key, latest } of candidates(keySpace, reader, span, revision, revisionNow)) {
     const then = revision >= revisionNow ? latest : latestAt(keySpace, reader, latest, revision);
     if (then !== undefined && then.version > 0n) yield { key, latest: then };
   }
 }
 
-function candidates(keySpace: KeySpace, reader: StoreReader, span: Span): Iterable<Alive> {
+function candidates(
+  keySpace: KeySpace,
+  reader: StoreReader,
+  span: Span,
+  revision: Revision,
+  revisionNow: Revision,
+): Iterable<Alive> {
   const single = span.end?.length === span.start.length + 1 && span.end.subarray(0, -1).equals(span.start);
-  if (!single || span.end?.at(-1) !== 0) return keySpace.latestIn(reader, span);
+  if (!single || span.end?.at(-1) !== 0) return scanKeys(keySpace, reader, span, revision, revisionNow);
   const latest = keySpace.latest(reader, span.start);
   return latest === undefined ? [] : [{ key: span.start, latest }];
 }
