@@ -2,6 +2,7 @@ import type { MessageTypes } from '@synod/messages';
 import { type CallContext, type ServiceHandlers, status, StatusError } from '@synod/rpc';
 import { deleteRangeRequest, putRequest, rangeRequest, type OperationRequest } from '../../state/requests';
 import type { TxnResult } from '../../state/results';
+import { BidAdmission } from './bid-admission';
 import { PlaceLost, LockQueue } from './lock-queue';
 import { callerOf } from '../guards/caller-of';
 import { encodeEntry } from '../wire/encode';
@@ -19,25 +20,29 @@ const POINT = Buffer.alloc(0);
  */
 export function electionService(member: ServedMember): ServiceHandlers<'v3electionpb.Election'> {
   const { header, host } = member;
+  const bids = new BidAdmission(member.node.ports.clock);
   const candidates = (name: Buffer, context: CallContext): LockQueue =>
     new LockQueue(host, Buffer.concat([name, Buffer.from('/')]), callerOf(context));
   return {
     Campaign: ({ name, lease, value }, context) =>
-      member.answer(context, async () => {
-        const leaseId = await sessionLease(member, BigInt(lease), callerOf(context));
+      member.answer(context, () => {
         const queue = candidates(name, context);
-        const place = await queue.enlist(leaseId, value);
-        const leader = { name, key: place.key, rev: place.createRevision.toString(), lease: leaseId.toString() };
-        try {
-          // A candidate that campaigns a second time keeps its position in the queue, but may change its value.
-          if (place.present !== undefined && !place.present.value.equals(value)) {
-            await asLeader(member, leader, [putRequest(place.key, value, { lease: leaseId })], context);
+        const hasPlace = (): Promise<boolean> => queue.includes(BigInt(lease));
+        return bids.run(name, context, hasPlace, async () => {
+          const leaseId = await sessionLease(member, BigInt(lease), callerOf(context));
+          const place = await queue.enlist(leaseId, value);
+          const leader = { name, key: place.key, rev: place.createRevision.toString(), lease: leaseId.toString() };
+          try {
+            // A candidate that campaigns a second time keeps its position in the queue, but may change its value.
+            if (place.present !== undefined && !place.present.value.equals(value)) {
+              await asLeader(member, leader, [putRequest(place.key, value, { lease: leaseId })], context);
+            }
+            return { header: header(await queue.waitForTurn(place, context.signal)), leader };
+          } catch (error) {
+            await queue.leave(place);
+            throw error instanceof PlaceLost ? new StatusError(status.UNKNOWN, 'election: session expired') : error;
           }
-          return { header: header(await queue.waitForTurn(place, context.signal)), leader };
-        } catch (error) {
-          await queue.leave(place);
-          throw error instanceof PlaceLost ? new StatusError(status.UNKNOWN, 'election: session expired') : error;
-        }
+        });
       }),
     Proclaim: ({ leader, value }, context) =>
       member.answer(context, async () => {

@@ -7,8 +7,10 @@ import {
   rangeRequest,
   type KeyValue,
   type LeaseId,
+  type RangeRequest,
   type Revision,
 } from '../../state/requests';
+import type { RangeResult } from '../../state/results';
 import { prefixRangeEnd, spanOf, type Span } from '../../state/span';
 
 const POINT = Buffer.alloc(0);
@@ -44,9 +46,14 @@ export class LockQueue {
     private readonly caller: Caller,
   ) {}
 
+  /** Reports whether a lease has a position in the queue, as far as this member has applied the log. */
+  async includes(lease: LeaseId): Promise<boolean> {
+    return (await this.host.range(rangeRequest(this.keyOf(lease), POINT), true, this.caller)).count > 0n;
+  }
+
   /** Enqueues a waiter, identified by its lease, and returns its position. A waiter that is already queued keeps its position. */
   async enlist(lease: LeaseId, value: Buffer): Promise<Place & { readonly present: KeyValue | undefined }> {
-    const key = Buffer.concat([this.prefix, Buffer.from(BigInt.asUintN(64, lease).toString(16))]);
+    const key = this.keyOf(lease);
     const result = await this.host.txn(
       {
         kind: 'txn',
@@ -87,9 +94,11 @@ export class LockQueue {
     }
     // The lease may have expired although its key still exists. In that case, do not grant the lock, because the holder would lose it at
     // once.
-    const { remainingSeconds } = await this.host.leases.timeToLive(place.lease, false, this.caller);
+    const [{ remainingSeconds }, held] = await Promise.all([
+      this.host.leases.timeToLive(place.lease, false, this.caller),
+      this.host.range(rangeRequest(place.key, POINT), false, this.caller).then((own) => revisionWith(place, own)),
+    ]);
     if (remainingSeconds <= 0n) throw new PlaceLost(place.key);
-    const held = await this.requireOwn(place);
     // At revision `turn`, the keys of all earlier holders are deleted. Each earlier holder got its revision while its key still existed. So
     // all these revisions are lower than `turn`.
     invariant(held >= turn, 'fencing-revision-grows', () => `${held} of a turn at ${turn}`);
@@ -110,14 +119,25 @@ export class LockQueue {
   }
 
   /**
-   * Checks that a waiter is still in the lock queue.
+   * Checks that a waiter is still in the lock queue, as far as this member has applied the log.
    * @returns the revision of the store
    * @throws {PlaceLost} if the waiter's key is gone
    */
   private async requireOwn(place: Place): Promise<Revision> {
-    const own = await this.host.range(rangeRequest(place.key, POINT), false, this.caller);
-    if (own.entries[0]?.createRevision !== place.createRevision) throw new PlaceLost(place.key);
-    return own.revision;
+    return revisionWith(place, await this.readSince(place, rangeRequest(place.key, POINT)));
+  }
+
+  /**
+   * Reads a state that is at least as new as a position. No key can join the queue before that position any more, so a stale state only
+   * makes the waiter wait longer, and the read needs no round trip to the leader.
+   */
+  private async readSince(place: Place, request: RangeRequest): Promise<RangeResult> {
+    const local = await this.host.range(request, true, this.caller);
+    return local.revision >= place.revision ? local : this.host.range(request, false, this.caller);
+  }
+
+  private keyOf(lease: LeaseId): Buffer {
+    return Buffer.concat([this.prefix, Buffer.from(BigInt.asUintN(64, lease).toString(16))]);
   }
 
   /**
@@ -198,18 +218,23 @@ export class LockQueue {
   }
 
   private async lastBefore(place: Place): Promise<{ entry: KeyValue | undefined; revision: Revision }> {
-    const result = await this.host.range(
+    const result = await this.readSince(
+      place,
       rangeRequest(this.prefix, prefixRangeEnd(this.prefix), {
         sortTarget: 'create',
         sortOrder: 'descend',
         limit: 1n,
         maxCreateRevision: place.createRevision - 1n,
       }),
-      false,
-      this.caller,
     );
     return { entry: result.entries[0], revision: result.revision };
   }
+}
+
+/** Returns the revision of a read of a waiter's key. @throws {PlaceLost} if the key is gone */
+function revisionWith(place: Place, own: RangeResult): Revision {
+  if (own.entries[0]?.createRevision !== place.createRevision) throw new PlaceLost(place.key);
+  return own.revision;
 }
 
 /** Waits for the first of several events, then cancels the other waits. */

@@ -1,6 +1,7 @@
 import { type ServiceHandlers, status, StatusError } from '@synod/rpc';
 import type { Caller } from '../../auth/caller';
 import { deleteRangeRequest, type LeaseId } from '../../state/requests';
+import { BidAdmission } from './bid-admission';
 import { PlaceLost, LockQueue } from './lock-queue';
 import { callerOf } from '../guards/caller-of';
 import type { ServedMember } from '../member';
@@ -16,20 +17,24 @@ const POINT = Buffer.alloc(0);
  */
 export function lockService(member: ServedMember): ServiceHandlers<'v3lockpb.Lock'> {
   const { header, host } = member;
+  const bids = new BidAdmission(member.node.ports.clock);
   return {
     Lock: ({ name, lease }, context) =>
-      member.answer(context, async () => {
+      member.answer(context, () => {
         const caller = callerOf(context);
         const queue = new LockQueue(host, Buffer.concat([name, Buffer.from('/')]), caller);
-        const place = await queue.enlist(await sessionLease(member, BigInt(lease), caller), POINT);
-        try {
-          const revision = await queue.waitForTurn(place, context.signal);
-          return { header: header(revision), key: place.key };
-        } catch (error) {
-          // Remove the waiter from the queue. Otherwise a client that has disconnected could get the lock later.
-          await queue.leave(place);
-          throw error instanceof PlaceLost ? new StatusError(status.UNKNOWN, 'mutex: session is expired') : error;
-        }
+        const hasPlace = (): Promise<boolean> => queue.includes(BigInt(lease));
+        return bids.run(name, context, hasPlace, async () => {
+          const place = await queue.enlist(await sessionLease(member, BigInt(lease), caller), POINT);
+          try {
+            const revision = await queue.waitForTurn(place, context.signal);
+            return { header: header(revision), key: place.key };
+          } catch (error) {
+            // Remove the waiter from the queue. Otherwise a client that has disconnected could get the lock later.
+            await queue.leave(place);
+            throw error instanceof PlaceLost ? new StatusError(status.UNKNOWN, 'mutex: session is expired') : error;
+          }
+        });
       }),
     Unlock: ({ key }, context) =>
       member.answer(context, async () => {

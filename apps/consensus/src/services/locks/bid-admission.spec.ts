@@ -1,0 +1,86 @@
+import { ManualTime } from '@synod/metadata/testing';
+import { BidAdmission } from './bid-admission';
+
+const HOLD_MS = 50;
+
+/** Lock that passes to the next bid in its queue every `HOLD_MS`. */
+class Bench {
+  readonly time = new ManualTime();
+  readonly written: number[] = [];
+  readonly winners: number[] = [];
+  private readonly admission = new BidAdmission(this.time);
+  private readonly queue = new Set<() => void>();
+  private count = 0;
+
+  constructor() {
+    this.passOn();
+  }
+
+  bid(timeoutMs: number, { hasPlace = false } = {}): number {
+    const { time, queue } = this;
+    const id = this.count++;
+    const controller = new AbortController();
+    const deadlineMs = time.monotonicUs() / 1_000 + timeoutMs;
+    if (timeoutMs < Infinity) time.after(timeoutMs * 1_000, () => controller.abort());
+    const bid = {
+      signal: controller.signal,
+      get remainingMs(): number {
+        return deadlineMs - time.monotonicUs() / 1_000;
+      },
+    };
+    const compete = (): Promise<void> =>
+      new Promise((win, lose) => {
+        this.written.push(id);
+        queue.add(win);
+        bid.signal.addEventListener('abort', () => {
+          queue.delete(win);
+          lose(new Error('too late'));
+        });
+      });
+    this.admission
+      .run(Buffer.from('lock'), bid, async () => hasPlace, compete)
+      .then(
+        () => this.winners.push(id),
+        () => undefined,
+      );
+    return id;
+  }
+
+  /** Bids ten times as often as the lock passes on. */
+  async flood(count: number, timeoutMs: number): Promise<void> {
+    for (let sent = 0; sent < count; sent++) {
+      this.bid(timeoutMs);
+      await this.time.advance(HOLD_MS * 100);
+    }
+  }
+
+  private passOn(): void {
+    const [win] = this.queue;
+    if (win !== undefined && this.queue.delete(win)) win();
+    this.time.after(HOLD_MS * 1_000, () => this.passOn());
+  }
+}
+
+it('in a flood, the lock stays busy, and nearly all bids that lose have written nothing', async () => {
+  const bench = new Bench();
+  await bench.flood(1_000, 1_000);
+  await bench.time.advance(2_000_000);
+  expect(bench.winners.length).toBeGreaterThanOrEqual(100);
+  // Of about 900 losers, some enter before the pace is known, and some when no newer bid is left.
+  expect(bench.written.length - bench.winners.length).toBeLessThan(20);
+});
+
+it.each([6_000, Infinity])('a crowd whose time limit of %d ms suffices wins in order', async (timeoutMs) => {
+  const bench = new Bench();
+  await bench.flood(100, timeoutMs);
+  await bench.time.advance(6_000_000);
+  expect(bench.winners).toEqual(Array.from({ length: 100 }, (_, id) => id));
+});
+
+it('a flood defers neither a patient bid nor the repetition of a queued one', async () => {
+  const bench = new Bench();
+  await bench.flood(100, 1_000);
+  const ids = [bench.bid(Infinity), bench.bid(10, { hasPlace: true })];
+  await bench.time.settle();
+  expect(bench.written.slice(-2)).toEqual(ids);
+});

@@ -1,0 +1,118 @@
+import { ABANDONED, type Clock, onAbort } from '@synod/runtime';
+
+/** Number of bids for one name up to which all enter the queue, whatever their time limits. */
+const CROWD = 8;
+/** Share of its remaining time that a bid from a crowd should spend in the queue. */
+const TARGET_SHARE = 1 / 4;
+/** Weight of a new sample in the average pace. */
+const GAIN = 1 / 4;
+
+/** Call of `Lock` or `Campaign`. */
+export interface Bid {
+  /** Infinity if the call has no deadline. */
+  readonly remainingMs: number;
+  /** Signal that aborts at the deadline, and when the caller leaves. */
+  readonly signal: AbortSignal;
+}
+
+interface Deferred {
+  readonly bid: Bid;
+  readonly timeoutMs: number;
+  readonly admit: () => void;
+}
+
+/** Bids of this member for one name. */
+class Contest {
+  /** Number of bids in the lock queue. */
+  queued = 0;
+  /** Bids that have written nothing, oldest first. */
+  readonly deferred: Deferred[] = [];
+  /** Average wait for each of this member's bids in the queue. It includes the turns of the other members' bids between them. */
+  private paceMs = 0;
+
+  record(paceMs: number, outcome: 'won' | 'lost'): void {
+    // A bid that has lost shows only that the pace is no quicker.
+    if (outcome === 'won' || paceMs > this.paceMs)
+      this.paceMs += (this.paceMs === 0 ? 1 : GAIN) * (paceMs - this.paceMs);
+  }
+
+  /** Reports whether the lock can serve all bids in order within a time limit. */
+  servesAll(timeoutMs: number): boolean {
+    const count = this.queued + this.deferred.length;
+    return count < CROWD || count * this.paceMs <= timeoutMs;
+  }
+
+  /** Moves deferred bids into the queue: in order if the crowd is over, and otherwise the newest, which have the most time left. */
+  admitDeferred(): void {
+    if (this.servesAll(this.deferred.at(-1)?.timeoutMs ?? 0)) {
+      for (const each of this.deferred.splice(0)) {
+        if (this.winsWithin(each.bid.remainingMs)) each.admit();
+        else this.deferred.push(each);
+      }
+    }
+    for (let newest = this.deferred.at(-1); newest !== undefined; newest = this.deferred.at(-1)) {
+      if (!this.winsWithin(TARGET_SHARE * newest.bid.remainingMs)) return;
+      this.deferred.pop();
+      newest.admit();
+    }
+  }
+
+  /** One bid may always try, so that a wrong estimate cannot leave the lock idle. */
+  private winsWithin(ms: number): boolean {
+    return this.queued === 0 || (this.queued + 1) * this.paceMs <= ms;
+  }
+}
+
+/**
+ * Keeps bids that cannot win in time out of the lock queues. In a queue that only grows, every bid expires just before its turn, and has
+ * cost two writes. Such a bid waits in memory instead, until the queue is short or its caller leaves. It is not refused, because the
+ * estimate may be wrong, and most etcd clients do not retry.
+ */
+export class BidAdmission {
+  private readonly contests = new Map<string, Contest>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /**
+   * Runs `compete`, which takes a place in the queue and waits for its turn, once the bid can win in time.
+   * @param hasPlace reports whether the bid repeats one that is in the queue already
+   * @throws {SynodError} `unavailable` if the caller has left before; the errors of the callbacks
+   */
+  async run<T>(name: Buffer, bid: Bid, hasPlace: () => Promise<boolean>, compete: () => Promise<T>): Promise<T> {
+    const id = name.toString('latin1');
+    const mustWait = this.contests.get(id)?.servesAll(bid.remainingMs) === false && !(await hasPlace());
+    if (bid.signal.aborted) throw ABANDONED;
+    const contest = this.contests.get(id) ?? new Contest();
+    this.contests.set(id, contest);
+    const position = mustWait ? await defer(contest, bid) : ++contest.queued;
+    const startUs = this.clock.monotonicUs();
+    let outcome: 'won' | 'lost' = 'lost';
+    try {
+      const result = await compete();
+      outcome = 'won';
+      return result;
+    } finally {
+      contest.record((this.clock.monotonicUs() - startUs) / 1_000 / position, outcome);
+      contest.queued--;
+      contest.admitDeferred();
+      if (contest.queued === 0) this.contests.delete(id);
+    }
+  }
+}
+
+/** Waits until a bid is admitted. Returns its position among this member's bids in the queue, counted from 1. */
+function defer(contest: Contest, bid: Bid): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const stopListening = onAbort(bid.signal, () => {
+      contest.deferred.splice(contest.deferred.indexOf(deferred), 1);
+      reject(ABANDONED);
+    });
+    const admit = (): void => {
+      stopListening();
+      resolve(++contest.queued);
+    };
+    const deferred: Deferred = { bid, timeoutMs: bid.remainingMs, admit };
+    contest.deferred.push(deferred);
+    contest.admitDeferred();
+  });
+}
