@@ -4,7 +4,6 @@ import { InvariantViolation } from '@synod/invariant';
 import {
   type Demand,
   exceedsShare,
-  type Lane,
   type Log,
   type Scheduler,
   type Span,
@@ -12,9 +11,10 @@ import {
   type Tracer,
 } from '@synod/runtime';
 import { CallContext } from './call-context';
-import { CallTask, patienceOf } from './call-task';
+import { CallTask } from './call-task';
 import { failedStatus, StatusError, type FailedStatus } from '../error-table';
 import type { IncomingCall } from './incoming-call';
+import { RefusedUnread, type UnreadRules } from './refused-unread';
 import type { RpcLimits } from '../limits';
 import type { RpcObserver } from '../observer';
 import { TRACE_ID_KEY, traceIdFrom, TRACEPARENT_KEY, withTraceId } from '../trace';
@@ -50,8 +50,8 @@ export interface CallSchedule {
   readonly scheduler?: Scheduler;
   /** Needs of the methods whose calls wait for the scheduler before they start, by `/package.Service/Method`. */
   readonly demands?: ReadonlyMap<string, Demand>;
-  /** Methods that are costly to decode. A call is refused unread if its connection has a standing queue in one of the lanes. */
-  readonly refusedUnread?: { readonly lanes: ReadonlyMap<string, readonly Lane[]>; readonly error: unknown };
+  /** Unary methods whose calls are refused unread if their connection has a standing queue. */
+  readonly refusedUnread?: UnreadRules;
 }
 
 /** Calls that share a limit. */
@@ -89,6 +89,7 @@ export class CallGate {
   private readonly pools: Readonly<Record<'calls' | 'streams' | 'probes', Pool>>;
   /** Pools of the methods that are counted apart, by method. */
   private readonly apart: ReadonlyMap<string, Pool>;
+  private readonly unread: RefusedUnread | undefined;
   private stopping = false;
   private whenIdle: (() => void) | undefined;
 
@@ -103,6 +104,8 @@ export class CallGate {
     countedApart: readonly string[] = [],
     private readonly schedule: CallSchedule = {},
   ) {
+    const { scheduler, refusedUnread } = schedule;
+    this.unread = scheduler && refusedUnread && new RefusedUnread(scheduler, refusedUnread);
     this.pools = {
       calls: new Pool(limits.inflightMax, 'calls are being served'),
       streams: new Pool(limits.streamsMax, 'streams are open'),
@@ -111,6 +114,15 @@ export class CallGate {
     this.apart = new Map(
       countedApart.map((method) => [method, new Pool(limits.apartMax, `calls of ${method} are open`)]),
     );
+  }
+
+  /** Ends a call at once if it belongs to a flood, and reports whether it did. Creates no context, promise or error. */
+  shed(call: IncomingCall, { method }: CallPolicy): boolean {
+    if (this.unread?.refuses(call, method, Date.now()) !== true) return false;
+    call.finish(this.unread.status);
+    this.noteShed(method, call.peer);
+    this.observer.callEnded(method, status[this.unread.status.code], 0);
+    return true;
   }
 
   /** Runs one call. The promise never rejects, because a failure is part of the result. */
@@ -166,7 +178,6 @@ export class CallGate {
     policy: CallPolicy,
     work: (context: CallContext) => Promise<T>,
   ): Promise<Outcome<T>> {
-    if (this.isRefusedUnread(context)) return this.failed(this.schedule.refusedUnread?.error, context);
     const pool = this.poolOf(policy);
     const start = (): Promise<T> => {
       this.admit(policy, pool, context.peer);
@@ -183,15 +194,8 @@ export class CallGate {
     }
   }
 
-  private isRefusedUnread(context: CallContext): boolean {
-    const { scheduler, refusedUnread } = this.schedule;
-    const lanes = refusedUnread?.lanes.get(context.method);
-    if (scheduler === undefined || lanes === undefined) return false;
-    return lanes.some(
-      (lane) =>
-        scheduler.waitingIn(lane) > 0 &&
-        scheduler.refuses({ lane, flow: context.peer, patienceUs: patienceOf(context.remainingMs) }),
-    );
+  private noteShed(method: string, peer: string): void {
+    this.schedule.scheduler?.shedding.note(method.slice(method.lastIndexOf('.') + 1), peer);
   }
 
   private scheduled<T>(context: CallContext, start: () => Promise<T>): Promise<T> {
@@ -264,8 +268,7 @@ export class CallGate {
     const { method, aborted, traceId } = context;
     const failure = failedStatus(error, traceId);
     if (error instanceof InvariantViolation) this.fault(error);
-    if (failure.code === status.RESOURCE_EXHAUSTED && isOverload(error))
-      this.schedule.scheduler?.shedding.note(method.slice(method.lastIndexOf('.') + 1), context.peer);
+    if (failure.code === status.RESOURCE_EXHAUSTED && isOverload(error)) this.noteShed(method, context.peer);
     if (failure.bug && !aborted) {
       const stack = error instanceof Error ? error.stack : String(error);
       this.log.error('a call failed for a reason that nobody foresaw', { method, traceId, stack });

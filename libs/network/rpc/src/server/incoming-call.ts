@@ -30,6 +30,9 @@ const ENCODINGS = { 'grpc-accept-encoding': 'identity' };
 const TIMEOUT = /^(\d{1,8})([HMSmun])$/;
 const TIMEOUT_UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 
+/** Latest status that was sent without a message, with its header block. The refused calls of a flood share one status. */
+let lastRefusal: { readonly final: FinalStatus; readonly block: Buffer } | undefined;
+
 /**
  * Server side of one gRPC call: receives complete request messages, sends responses, and ends with a status. Each HTTP/2 engine has its own
  * implementation.
@@ -167,12 +170,13 @@ export class Http2IncomingCall implements IncomingCall {
     this.end(headerBlock({ 'grpc-status': status.OK, ...metadata }));
   }
 
-  finish({ code, details, metadata }: FinalStatus): void {
+  finish(final: FinalStatus): void {
     if (this.isOver) return;
-    const message: Record<string, string> = details === '' ? {} : { 'grpc-message': percentEncoded(details) };
-    const trailers = headerBlock({ 'grpc-status': code, ...message, ...metadata });
+    if (this.responded) return this.end(trailersOf(final));
     // Without a message, a single header block contains everything.
-    this.end(this.responded ? trailers : Buffer.concat([RESPONSE_HEADERS, trailers]));
+    if (lastRefusal?.final !== final)
+      lastRefusal = { final, block: Buffer.concat([RESPONSE_HEADERS, trailersOf(final)]) };
+    this.end(lastRefusal.block);
   }
 
   private get isOver(): boolean {
@@ -241,6 +245,11 @@ export function timeoutMs(header: string | string[] | undefined): number | undef
   const [, amount, unit = ''] = TIMEOUT.exec(String(header)) ?? [];
   const unitMs = TIMEOUT_UNIT_MS[unit];
   return unitMs === undefined ? undefined : Math.ceil(Number(amount) * unitMs);
+}
+
+function trailersOf({ code, details, metadata }: FinalStatus): Buffer {
+  const message: Record<string, string> = details === '' ? {} : { 'grpc-message': percentEncoded(details) };
+  return headerBlock({ 'grpc-status': code, ...message, ...metadata });
 }
 
 /** Percent-encodes text for the `grpc-message` trailer. Escapes `%` and every UTF-8 byte that is not printable ASCII. */
