@@ -1,6 +1,6 @@
 import type { nodeV1 } from '@synod/messages';
 import type { GrpcChannels, GrpcServer, RpcObserver } from '@synod/rpc';
-import type { Demand, Transport } from '@synod/runtime';
+import type { Demand, Lane, Transport } from '@synod/runtime';
 import type { OpenNode, Vitals } from '@synod/service-kit';
 import type { ConsensusConfig } from './config/config';
 import type { MemberHashes } from './health/initial-check';
@@ -42,10 +42,19 @@ const DEMANDS = new Map<string, Demand>([
   ['/v3electionpb.Election/Observe', LASTING],
   ['/etcdserverpb.Lease/LeaseGrant', { lane: 'write', bytes: 128 << 10 }],
 ]);
+/** Lanes of the methods that a flooding connection is refused unread. `Range` is absent, because a flood of pages must leave gets alone. */
+const REFUSED_UNREAD = new Map<string, readonly Lane[]>([
+  ['/etcdserverpb.KV/Txn', ['read', 'write']],
+  ['/etcdserverpb.KV/Put', ['write']],
+  ['/etcdserverpb.KV/DeleteRange', ['write']],
+  ['/etcdserverpb.Lease/LeaseGrant', ['write']],
+]);
 
 /** Servers and connections of a member. There are separate servers for peers, clients and monitoring, so that none of them can block the others. */
 export class MemberServers {
-  readonly transports: Readonly<Record<'peerTransport' | 'bulkTransport' | 'clientTransport', Transport>>;
+  readonly transports: Readonly<
+    Record<'peerTransport' | 'bulkTransport' | 'urgentTransport' | 'clientTransport', Transport>
+  >;
   readonly clients: GrpcServer;
   private readonly channels: GrpcChannels;
   private readonly peers: GrpcServer;
@@ -83,7 +92,7 @@ export class MemberServers {
       countedApart: COUNTED_APART,
       demands: DEMANDS,
       pacesReads: 'calls',
-      refusedUnread: { lanes: new Map([['/etcdserverpb.KV/Txn', ['read', 'write']]]), error: TOO_MANY },
+      refusedUnread: { lanes: REFUSED_UNREAD, error: TOO_MANY },
       pages: node.status.answer,
       pagesApart: config.clientHttp.length > 0,
       access: config.httpAccess,
@@ -91,6 +100,7 @@ export class MemberServers {
     this.transports = {
       peerTransport: node.transport(this.channels, this.peers),
       bulkTransport: node.transport(bulkChannels, this.peers),
+      urgentTransport: node.transport(node.peerChannels(peerTls)),
       clientTransport: node.transport(this.channels, this.clients),
     };
   }

@@ -67,6 +67,8 @@ export interface ConsensusNodeOptions {
   readonly peerTransport: Transport;
   /** Separate transport for snapshots between the members. The default is `peerTransport`. */
   readonly bulkTransport?: Transport;
+  /** Separate transport for renewals and read barriers on their way to the leader. The default is `peerTransport`. */
+  readonly urgentTransport?: Transport;
   /** Transport for timestamp requests of clients. In simulation, this is `peerTransport`. */
   readonly clientTransport: Transport;
   /** Called once if the log or the store fails, or if this member was removed from the cluster. The process must then end. */

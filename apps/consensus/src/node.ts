@@ -85,8 +85,11 @@ export class ConsensusNode {
       strict,
     });
     const { membership } = this;
-    this.links = new LeaderLinks({ ...ports, transport: peerTransport }, membership.addresses, (member) =>
-      replicas.versionOf(member),
+    const { urgentTransport = peerTransport } = options;
+    this.links = new LeaderLinks(
+      { ...ports, transport: peerTransport, urgentTransport },
+      membership.addresses,
+      (member) => replicas.versionOf(member),
     );
     const tokens = options.tokens?.(clusterId);
     this.host = new CoordinationHost({

@@ -43,7 +43,7 @@ export class LeaderOperations {
       case 'barrier':
         return { kind: 'barrier', applied: await this.confirmLeadership() };
       case 'keep-alive':
-        return this.keepAlive(request.lease);
+        return this.lessor.whileRenewing(request.lease, () => this.keepAlive(request.lease));
       case 'time-to-live':
         return this.timeToLive(request.lease);
       case 'report-state':

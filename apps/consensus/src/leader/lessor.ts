@@ -37,7 +37,7 @@ interface Held {
    * Otherwise a new leader would count down from the old checkpoint and expire the lease early. Invariant `renewal-outlives-its-leader`.
    */
   checkpointed: boolean;
-  /** Number of renewals still being written to the log. The lease must not expire until they finish. */
+  /** Number of renewals that wait for a majority or for the log. The lease must not expire until they finish. */
   renewals: number;
   /** Whether the leader has proposed to revoke the lease. If so, the lease can no longer be renewed. */
   revoking: boolean;
@@ -90,6 +90,18 @@ export class Lessor implements BackgroundTask {
     }
   }
 
+  /** Runs steps of a renewal, and keeps the lease from expiring meanwhile. */
+  async whileRenewing<T>(id: LeaseId, steps: () => Promise<T>): Promise<T> {
+    const lease = this.held.get(id);
+    if (lease === undefined) return steps();
+    lease.renewals++;
+    try {
+      return await steps();
+    } finally {
+      lease.renewals--;
+    }
+  }
+
   /**
    * Renews a lease.
    * @returns the lease's new time to live in seconds; undefined if the lease does not exist or is being revoked
@@ -100,9 +112,8 @@ export class Lessor implements BackgroundTask {
     const lease = this.held.get(id);
     if (lease === undefined || lease.revoking) return undefined;
     if (lease.checkpointed) {
-      lease.renewals++;
-      const logged = await this.log.checkpoint([{ id, remainingSeconds: lease.ttlSeconds }]);
-      lease.renewals--;
+      const renewed = { id, remainingSeconds: lease.ttlSeconds };
+      const logged = await this.whileRenewing(id, () => this.log.checkpoint([renewed]));
       if (!logged) throw new SynodError('not-leader', 'the renewal of a lease could not be logged');
       this.mustLead();
       if (this.held.get(id) !== lease || lease.revoking) return undefined;

@@ -2,10 +2,12 @@ import { type Group, type NodeId, type ProposeResult, VALUE_BYTES_MAX } from '@s
 import { type Clock, mayResend, type Random, SynodError, type Timers, type Traced, type Tracer } from '@synod/runtime';
 import { failure } from '../commands/failure';
 import type { LeaderOperations } from '../leader/leader-operations';
-import { isDisplaced, LinkBroken, type LeaderLink } from './leader-link';
+import { isDisplaced, isRelease, LinkBroken, type LeaderLink } from './leader-link';
 import type { LeaderRequest, LeaderResponse } from '../leader/leader-requests';
+import type { Command } from '../state/command';
 import { decodeCommand } from '../state/command-codec';
 import { EtcdError } from '../state/errors';
+import type { OperationRequest } from '../state/requests';
 import type { ApplyResult } from '../state/results';
 
 /** Returns the time limit for a request: 5 s plus two election timeouts, as in etcd. This includes the time to find a leader. */
@@ -158,13 +160,13 @@ export class LeaderAccess {
     else this.forward(gathered);
   }
 
-  /** Sends the plain puts to the leader as one request, and every other command by itself. */
+  /** Sends the commands that return no values to the leader as one request, and every other command by itself. */
   private forward(gathered: readonly Gathered[]): void {
     const { leader = this.self } = this.group.status();
     const mayShare = gathered.length > 1 && leader !== this.self && this.link.takesBatches(leader);
     const shared: Gathered[] = [];
     for (const each of gathered) {
-      if (mayShare && each.span === undefined && hasSmallResult(each.command)) {
+      if (mayShare && each.span === undefined && hasSmallResult(decodeCommand(each.command).command)) {
         shared.push(each);
         continue;
       }
@@ -180,8 +182,11 @@ export class LeaderAccess {
       const { results } = await this.ask({ kind: 'propose-all', commands: gathered.map(({ command }) => command) });
       this.succeedAll(gathered, results);
     } catch (error) {
-      if (error instanceof TakesNoBatches) for (const each of gathered) this.forwardAlone(each);
-      else for (const each of gathered) this.fail(each, error);
+      const wasFull = error instanceof EtcdError && error.code === 'too-many-requests';
+      for (const each of gathered) {
+        if (error instanceof TakesNoBatches || (wasFull && isRelease(each.command))) this.forwardAlone(each);
+        else this.fail(each, error);
+      }
     }
   }
 
@@ -269,9 +274,10 @@ function isIdempotent({ kind }: LeaderRequest): boolean {
 }
 
 /** Reports whether a command returns no values. The results of other commands might not fit into one message. */
-function hasSmallResult(encoded: Buffer): boolean {
-  const { command } = decodeCommand(encoded);
-  return command.kind === 'put' && !command.previous;
+function hasSmallResult(command: Command | OperationRequest): boolean {
+  if (command.kind === 'txn') return command.success.every(hasSmallResult) && command.failure.every(hasSmallResult);
+  if (command.kind === 'put' || command.kind === 'delete-range') return !command.previous;
+  return command.kind === 'lease-grant' || command.kind === 'lease-revoke';
 }
 
 function asEtcdError(error: SynodError): EtcdError {

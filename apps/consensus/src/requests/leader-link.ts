@@ -43,6 +43,8 @@ export interface LeaderLink {
 
 interface LinkPorts {
   readonly transport: Transport;
+  /** Transport whose sockets carry no commands and no log entries. */
+  readonly urgentTransport: Transport;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
@@ -63,12 +65,14 @@ interface Link {
   probed: Promise<void> | undefined;
 }
 
-/** Connections to the other members. Tests each new connection before sending requests. */
+/** Connections to the other members. Tests each new connection before sending commands. */
 export class LeaderLinks implements LeaderLink {
   private readonly protocol = forwardProtocol();
   private readonly links = new Map<NodeId, Link>();
-  /** Connections for renewals and releases that find the usual connection full. */
+  /** Connections for releases that find the usual connection full. */
   private readonly spares = new Map<NodeId, Link>();
+  /** Connections for renewals and read barriers. */
+  private readonly urgent = new Map<NodeId, Link>();
 
   constructor(
     private readonly ports: LinkPorts,
@@ -83,6 +87,9 @@ export class LeaderLinks implements LeaderLink {
   }
 
   async ask(leader: NodeId, request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse> {
+    // An urgent request may be repeated, so it need not wait for a probe.
+    if (isUrgent(request))
+      return this.linkTo(leader, this.urgent, this.ports.urgentTransport).stream.request(request, { timeoutUs });
     try {
       return await this.askOn(this.linkTo(leader, this.links), request, timeoutUs);
     } catch (error) {
@@ -103,14 +110,14 @@ export class LeaderLinks implements LeaderLink {
     }
   }
 
-  private linkTo(member: NodeId, links: Map<NodeId, Link>): Link {
+  private linkTo(member: NodeId, links: Map<NodeId, Link>, transport = this.ports.transport): Link {
     let line = links.get(member);
     const address = this.addresses.get(member);
     if (address === undefined) throw new SynodError('unavailable', `the address of member ${member} is not known`);
     if (line?.stream.address !== address) {
       line?.stream.close();
       // A silent leader is replaced by an election, which ends the requests to it (see `LeaderAccess`).
-      const stream = new RequestStream(this.ports, this.protocol, address, false);
+      const stream = new RequestStream({ ...this.ports, transport }, this.protocol, address, false);
       line = { stream, probed: undefined };
       links.set(member, line);
     }
@@ -139,15 +146,25 @@ export class LeaderLinks implements LeaderLink {
   }
 
   close(): void {
-    for (const { stream } of [...this.links.values(), ...this.spares.values()]) stream.close();
+    for (const { stream } of [...this.links.values(), ...this.spares.values(), ...this.urgent.values()]) stream.close();
   }
 }
 
-/** Reports whether a renewal or a release was rejected for lack of room. Such a request is sent again, because a lock depends on it. */
+/** Reports whether a request is a renewal or a read barrier. Both are small, and must not wait behind commands. */
+function isUrgent({ kind }: LeaderRequest): boolean {
+  return kind === 'keep-alive' || kind === 'barrier';
+}
+
+/** Reports whether an urgent request or a release was rejected for lack of room. Such a request is sent again, because a lock depends on it. */
 export function isDisplaced(request: LeaderRequest, error: unknown): boolean {
   if (!(error instanceof SynodError) || error.kind !== 'overloaded') return false;
-  if (request.kind !== 'propose') return request.kind === 'keep-alive';
-  const { command } = decodeCommand(request.command);
+  if (request.kind !== 'propose') return isUrgent(request);
+  return isRelease(request.command);
+}
+
+/** Reports whether a command may release a lock. */
+export function isRelease(encoded: Buffer): boolean {
+  const { command } = decodeCommand(encoded);
   return (
     command.kind === 'lease-revoke' || command.kind === 'delete-range' || (command.kind === 'txn' && !addsData(command))
   );

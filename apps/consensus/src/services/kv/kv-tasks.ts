@@ -6,7 +6,7 @@ import { asStatus } from '../member';
 export type KvHandlers = Required<ServiceHandlers<'etcdserverpb.KV'>>;
 type Body = Partial<Pick<consensusV1.KvRequest__Output, 'put' | 'range' | 'txn' | 'deleteRange'>>;
 
-/** Weight of a transaction beside its operations. Unlike puts, transactions travel to the leader one by one. */
+/** Weight of a transaction beside its operations. It costs more to decode than a put, and travels to the leader alone if it reads. */
 const TXN_BYTES = 8 << 10;
 /** Weight of a byte of a value. The writes of all members meet in one log, and reads and lease renewals wait behind them. */
 const VALUE_WEIGHT = 4;
