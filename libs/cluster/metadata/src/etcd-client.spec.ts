@@ -318,3 +318,16 @@ it('a watch logs in when a member refuses its stream', async () => {
   clientWith({ user: 'ann', password: 'right' }, address).watch({ key, startRevision: 1n }, handler);
   expect(await admitted).toBe('token-1');
 });
+
+// Bug etcd#13156: clients of one busy follower lost their leases.
+it('asks a second member for a renewal while the first is still awaited', async () => {
+  let isAwaited = false;
+  const busy = await member({}, undefined, async (requests) => {
+    for await (const { ID } of requests) isAwaited = ID === '1';
+    isAwaited = false;
+  });
+  const idle = await member({}, undefined, async (requests, responses) => {
+    for await (const { ID } of requests) responses.send({ ID, TTL: isAwaited ? '5' : '0' });
+  });
+  expect(await client(busy, idle).keepLeaseAlive(1n)).toBe(5);
+});

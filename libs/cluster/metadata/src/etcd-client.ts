@@ -3,8 +3,10 @@ import { statusOf } from '@synod/rpc';
 import {
   type Call,
   type CallOptions,
+  type Cancel,
   type Channels,
   type Clock,
+  type Delivery,
   type Effect,
   Failover,
   failureOfRead,
@@ -57,6 +59,8 @@ export interface EtcdOptions {
 const CALL_US = 8_000_000;
 /** Time limit for a read at one member. After this time, the client asks the next member. */
 const READ_TRY_US = 2_500_000;
+/** Longest wait for a renewal before a second member is asked too. A short lease waits for a quarter of its remaining time. */
+const HEDGE_US = 500_000;
 
 /** Size above which a request is not sent. No member accepts more, whatever its `--max-request-bytes`. */
 const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
@@ -72,6 +76,7 @@ interface CallRules {
   readonly defaultUs: number;
   /** See `FailoverRules.isUrgent`. */
   readonly isUrgent?: boolean;
+  readonly delivery?: Delivery;
 }
 const READ: CallRules = { effect: 'read', tryTimeoutUs: READ_TRY_US, defaultUs: CALL_US };
 const RENEWAL: CallRules = { ...READ, isUrgent: true };
@@ -199,11 +204,35 @@ export class EtcdCoordination implements Coordination {
     return BigInt((await this.call(LEASE.LeaseGrant, { TTL: ttlSeconds }, READ, call)).ID);
   }
 
-  keepLeaseAlive(lease: bigint, call = UNLIMITED): Promise<number> {
-    return this.attempts(RENEWAL, call, (address, deadlineMs) => {
+  /** Renews a lease. If a member is slow, asks another one too, and takes the first answer. */
+  async keepLeaseAlive(lease: bigint, given = UNLIMITED): Promise<number> {
+    const { clock, timers } = this.ports;
+    const call = orWithin(given, clock, RENEWAL.defaultUs);
+    let isWanted = true;
+    let asked: string | undefined;
+    // The slower try is not aborted, so that it can still show that its member is down.
+    const rules = { ...RENEWAL, delivery: { inDoubt: false, failure: undefined, isWanted: () => isWanted } };
+    const renewAt = (address: string, deadlineMs: number): Promise<number> => {
+      asked = address;
       const stream = this.streamTo(address, this.renewalStreams, (member, closed) => new RenewalStream(member, closed));
       return stream.renew(lease, Math.ceil(deadlineMs * 1_000), call.signal);
+    };
+    const first = this.attempts(rules, call, renewAt);
+    let cancelSecond: Cancel | undefined;
+    const second = new Promise<number>((resolve) => {
+      const leftUs = Math.max(0, call.deadlineUs - clock.monotonicUs());
+      cancelSecond = timers.after(Math.min(HEDGE_US, Math.floor(leftUs / 4)), () => {
+        const others = this.members.candidates().filter((address) => address !== asked);
+        const target = { ...this.members, candidates: () => others, leader: undefined };
+        if (others.length > 0) resolve(this.attempts(rules, call, renewAt, target).catch(() => first));
+      });
     });
+    try {
+      return await Promise.race([first, second]);
+    } finally {
+      isWanted = false;
+      cancelSecond?.();
+    }
   }
 
   /** Revokes a lease. Succeeds also if the lease is already gone, as it is after a try whose answer was lost. */
@@ -334,10 +363,11 @@ export class EtcdCoordination implements Coordination {
     rules: CallRules,
     given: Call,
     ask: (address: string, deadlineMs: number) => Promise<T>,
+    target = this.members,
   ): Promise<T> {
     const { failover, ports } = this;
     const call = orWithin(given, ports.clock, rules.defaultUs);
-    return failover.run(this.members, call, rules, async (address, timeoutUs) => {
+    return failover.run(target, call, rules, async (address, timeoutUs) => {
       try {
         const answer = await this.admitted(address, call, timeoutUs, ask);
         failover.markUp(address);
