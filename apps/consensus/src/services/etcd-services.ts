@@ -5,6 +5,7 @@ import { accessService } from './access';
 import { guarded, type ServedService } from './guards/access-rules';
 import { authService } from './auth';
 import { clusterService } from './cluster';
+import { BidAdmission } from './locks/bid-admission';
 import { electionService } from './locks/election';
 import { kvService } from './kv/kv';
 import { type KvStreamPorts, kvStreamService } from './kv/kv-stream';
@@ -41,6 +42,7 @@ export function addEtcdServices(
   served?: KvStreamPorts['served'],
 ): void {
   const member = new ServedMember(node);
+  const bids = new BidAdmission(node.ports.clock);
   const { gatekeeper, limits, security } = node.host;
   const etcds: ServiceOptions = {
     messageBytesMax: limits.requestBytesMax + OVERHEAD_BYTES,
@@ -64,12 +66,12 @@ export function addEtcdServices(
   const kv = behindRules('etcdserverpb.KV', kvService(member));
   server.addService('etcdserverpb.KV', scheduled(kv, node.ports.scheduler), etcds);
   add('etcdserverpb.Watch', watchService(member));
-  add('etcdserverpb.Lease', leaseService(member));
+  add('etcdserverpb.Lease', leaseService(member, bids));
   add('etcdserverpb.Cluster', clusterService(member));
   add('etcdserverpb.Maintenance', maintenanceService(member));
   add('etcdserverpb.Auth', authService(member, passwords));
-  add('v3lockpb.Lock', lockService(member), { ...etcds, ...WAITING });
-  add('v3electionpb.Election', electionService(member), { ...etcds, ...WAITING });
+  add('v3lockpb.Lock', lockService(member, bids), { ...etcds, ...WAITING });
+  add('v3electionpb.Election', electionService(member, bids), { ...etcds, ...WAITING });
   // This service does not exist in etcd. Every member forwards its requests to the leader.
   const oracle = 'synod.consensus.v1.TimestampOracle';
   server.addService(oracle, checked(oracle, timestampOracleService(member)), SMALL);

@@ -1,10 +1,12 @@
 import { PassThrough } from 'node:stream';
 import type { CallContext, StatusError } from '@synod/rpc';
+import { systemClock } from '@synod/runtime';
 import type { ConsensusNode } from '../node';
 import { ClusterBench } from '../testing/cluster-bench';
 import { leaseService } from './lease';
 import { electionService } from './locks/election';
 import { ServedMember } from './member';
+import { BidAdmission } from './locks/bid-admission';
 import { watchService } from './watch';
 
 /** Election timeout of the simulated members. */
@@ -14,13 +16,14 @@ const NO_LEADER = 'etcdserver: no leader';
 type Open = (member: ServedMember, context: CallContext) => Promise<unknown>;
 
 const silence = (): PassThrough => new PassThrough({ objectMode: true });
+const bids = new BidAdmission(systemClock);
 const responses = { send: () => true, drained: () => Promise.resolve() };
 
 const STREAMS: Readonly<Record<string, Open>> = {
   Watch: (member, context) => watchService(member).Watch!(silence(), responses, context),
-  LeaseKeepAlive: (member, context) => leaseService(member).LeaseKeepAlive!(silence(), responses, context),
+  LeaseKeepAlive: (member, context) => leaseService(member, bids).LeaseKeepAlive!(silence(), responses, context),
   Observe: (member, context) => {
-    const leaders = electionService(member).Observe!({ name: Buffer.from('e') }, context);
+    const leaders = electionService(member, bids).Observe!({ name: Buffer.from('e') }, context);
     return leaders[Symbol.asyncIterator]().next();
   },
 };

@@ -1,16 +1,19 @@
 import type { etcdserverpb } from '@synod/messages';
 import type { CallContext, ResponseWriter, ServiceHandlers } from '@synod/rpc';
+import { SHED } from '@synod/runtime';
 import { callerOf } from './guards/caller-of';
+import type { BidAdmission } from './locks/bid-admission';
 import type { ServedMember } from './member';
 
 /** Maximum number of renewals in progress on one stream. Concurrent renewals share the leader's round trip to a majority. */
 const RENEWALS_MAX = 256;
 
-export function leaseService(member: ServedMember): ServiceHandlers<'etcdserverpb.Lease'> {
+export function leaseService(member: ServedMember, bids: BidAdmission): ServiceHandlers<'etcdserverpb.Lease'> {
   const { header, host } = member;
   return {
     LeaseGrant: ({ ID, TTL }, context) =>
       member.answer(context, async () => {
+        if (bids.refusesGrant(context.peer)) throw SHED;
         const { revision, id, ttlSeconds } = await host.leases.grant(BigInt(ID), BigInt(TTL), callerOf(context));
         return { header: header(revision), ID: id.toString(), TTL: ttlSeconds.toString() };
       }),

@@ -8,11 +8,12 @@ class Bench {
   readonly time = new ManualTime();
   readonly written: number[] = [];
   readonly winners: number[] = [];
-  private readonly admission = new BidAdmission(this.time);
+  readonly members: BidAdmission[];
   private readonly queue = new Set<() => void>();
   private count = 0;
 
-  constructor() {
+  constructor(memberCount = 1) {
+    this.members = Array.from({ length: memberCount }, () => new BidAdmission(this.time));
     this.passOn();
   }
 
@@ -23,6 +24,7 @@ class Bench {
     const deadlineMs = time.monotonicUs() / 1_000 + timeoutMs;
     if (timeoutMs < Infinity) time.after(timeoutMs * 1_000, () => controller.abort());
     const bid = {
+      peer: 'flood',
       signal: controller.signal,
       get remainingMs(): number {
         return deadlineMs - time.monotonicUs() / 1_000;
@@ -37,7 +39,7 @@ class Bench {
           lose(new Error('too late'));
         });
       });
-    this.admission
+    (this.members[id % this.members.length] as BidAdmission)
       .run(Buffer.from('lock'), bid, async () => hasPlace, compete)
       .then(
         () => this.winners.push(id),
@@ -68,6 +70,26 @@ it('in a flood, the lock stays busy, and nearly all bids that lose have written 
   expect(bench.winners.length).toBeGreaterThanOrEqual(100);
   // Of about 900 losers, some enter before the pace is known, and some when no newer bid is left.
   expect(bench.written.length - bench.winners.length).toBeLessThan(20);
+});
+
+it('members keep a queue short together, although each has only a few bids', async () => {
+  const bench = new Bench(3);
+  for (let sent = 0; sent < 300; sent++) {
+    bench.bid(8 * HOLD_MS);
+    await bench.time.advance(400 * HOLD_MS);
+  }
+  expect(bench.winners.length).toBeGreaterThan(110);
+  expect(bench.written.length).toBeLessThan(150);
+});
+
+it('a connection gets fewer leases only while many of its bids are deferred', async () => {
+  const bench = new Bench();
+  const refusals = (peer: string): number =>
+    Array.from({ length: 8 }).filter(() => bench.members[0]?.refusesGrant(peer)).length;
+  await bench.flood(100, 1_000);
+  expect([refusals('flood'), refusals('other')]).toEqual([6, 0]);
+  await bench.time.advance(1_000_000);
+  expect(refusals('flood')).toBe(0);
 });
 
 it.each([6_000, Infinity])('a crowd whose time limit of %d ms suffices wins in order', async (timeoutMs) => {

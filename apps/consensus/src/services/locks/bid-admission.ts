@@ -1,14 +1,20 @@
 import { ABANDONED, type Clock, onAbort } from '@synod/runtime';
 
-/** Number of bids for one name up to which all enter the queue, whatever their time limits. */
+/** Number of bids for one name that always enter the queue. It is small, because every member adds as many. */
+const QUEUED_MIN = 2;
+/** Number of deferred bids from which a connection gets fewer leases. */
 const CROWD = 8;
 /** Share of its remaining time that a bid from a crowd should spend in the queue. */
 const TARGET_SHARE = 1 / 4;
 /** Weight of a new sample in the average pace. */
 const GAIN = 1 / 4;
+/** Number of grants, from a connection with a crowd of deferred bids, of which one passes. */
+const GRANTS_PER_PASS = 4;
 
 /** Call of `Lock` or `Campaign`. */
 export interface Bid {
+  /** Address of the connection. */
+  readonly peer: string;
   /** Infinity if the call has no deadline. */
   readonly remainingMs: number;
   /** Signal that aborts at the deadline, and when the caller leaves. */
@@ -36,10 +42,10 @@ class Contest {
       this.paceMs += (this.paceMs === 0 ? 1 : GAIN) * (paceMs - this.paceMs);
   }
 
-  /** Reports whether the lock can serve all bids in order within a time limit. */
+  /** Reports whether the lock can serve all bids, and one more, in order within a time limit. */
   servesAll(timeoutMs: number): boolean {
     const count = this.queued + this.deferred.length;
-    return count < CROWD || count * this.paceMs <= timeoutMs;
+    return count < QUEUED_MIN || (count + 1) * this.paceMs <= timeoutMs;
   }
 
   /** Moves deferred bids into the queue: in order if the crowd is over, and otherwise the newest, which have the most time left. */
@@ -70,6 +76,8 @@ class Contest {
  */
 export class BidAdmission {
   private readonly contests = new Map<string, Contest>();
+  /** Counts of the connections that have deferred bids, by address. */
+  private readonly bidders = new Map<string, { deferred: number; grants: number }>();
 
   constructor(private readonly clock: Clock) {}
 
@@ -84,7 +92,7 @@ export class BidAdmission {
     if (bid.signal.aborted) throw ABANDONED;
     const contest = this.contests.get(id) ?? new Contest();
     this.contests.set(id, contest);
-    const position = mustWait ? await defer(contest, bid) : ++contest.queued;
+    const position = mustWait ? await this.wait(contest, bid) : ++contest.queued;
     const startUs = this.clock.monotonicUs();
     let outcome: 'won' | 'lost' = 'lost';
     try {
@@ -96,6 +104,27 @@ export class BidAdmission {
       contest.queued--;
       contest.admitDeferred();
       if (contest.queued === 0) this.contests.delete(id);
+    }
+  }
+
+  /**
+   * Counts a request for a lease, and reports whether to refuse it. Many clients take a lease for each bid. Its grant and its revocation are
+   * two writes even if the bid is deferred, and they delay the handovers of the lock.
+   */
+  refusesGrant(peer: string): boolean {
+    const bidder = this.bidders.get(peer);
+    return bidder !== undefined && bidder.deferred >= CROWD && bidder.grants++ % GRANTS_PER_PASS !== 0;
+  }
+
+  private async wait(contest: Contest, bid: Bid): Promise<number> {
+    const { peer } = bid;
+    const bidder = this.bidders.get(peer) ?? { deferred: 0, grants: 0 };
+    this.bidders.set(peer, bidder);
+    bidder.deferred++;
+    try {
+      return await defer(contest, bid);
+    } finally {
+      if (--bidder.deferred === 0) this.bidders.delete(peer);
     }
   }
 }

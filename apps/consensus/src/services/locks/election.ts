@@ -2,7 +2,7 @@ import type { MessageTypes } from '@synod/messages';
 import { type CallContext, type ServiceHandlers, status, StatusError } from '@synod/rpc';
 import { deleteRangeRequest, putRequest, rangeRequest, type OperationRequest } from '../../state/requests';
 import type { TxnResult } from '../../state/results';
-import { BidAdmission } from './bid-admission';
+import type { BidAdmission } from './bid-admission';
 import { PlaceLost, LockQueue } from './lock-queue';
 import { callerOf } from '../guards/caller-of';
 import { encodeEntry } from '../wire/encode';
@@ -18,9 +18,8 @@ const POINT = Buffer.alloc(0);
  * Serves the gRPC service `Election`. Candidates wait in a queue to become the leader. The leader can change its value or resign. The
  * errors are the same as in etcd's concurrency package.
  */
-export function electionService(member: ServedMember): ServiceHandlers<'v3electionpb.Election'> {
+export function electionService(member: ServedMember, bids: BidAdmission): ServiceHandlers<'v3electionpb.Election'> {
   const { header, host } = member;
-  const bids = new BidAdmission(member.node.ports.clock);
   const candidates = (name: Buffer, context: CallContext): LockQueue =>
     new LockQueue(host, Buffer.concat([name, Buffer.from('/')]), callerOf(context));
   return {

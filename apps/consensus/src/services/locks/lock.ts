@@ -1,7 +1,7 @@
 import { type ServiceHandlers, status, StatusError } from '@synod/rpc';
 import type { Caller } from '../../auth/caller';
 import { deleteRangeRequest, type LeaseId } from '../../state/requests';
-import { BidAdmission } from './bid-admission';
+import type { BidAdmission } from './bid-admission';
 import { PlaceLost, LockQueue } from './lock-queue';
 import { callerOf } from '../guards/caller-of';
 import type { ServedMember } from '../member';
@@ -15,9 +15,8 @@ const POINT = Buffer.alloc(0);
  * Serves the gRPC service `Lock`. The revision in the header of a `Lock` response is a fencing token: each holder gets a higher token than
  * all earlier holders (invariant `fencing-revision-grows`).
  */
-export function lockService(member: ServedMember): ServiceHandlers<'v3lockpb.Lock'> {
+export function lockService(member: ServedMember, bids: BidAdmission): ServiceHandlers<'v3lockpb.Lock'> {
   const { header, host } = member;
-  const bids = new BidAdmission(member.node.ports.clock);
   return {
     Lock: ({ name, lease }, context) =>
       member.answer(context, () => {
