@@ -3,7 +3,7 @@ export { GrpcServer, type GrpcServerOptions, type ServiceOptions } from './grpc-
 export type { Undecodable } from './server/served-method';
 export type { Handler, ResponseWriter, ServiceHandlers } from './server/handlers';
 export type { CallContext } from './server/call-context';
-export { CallTask, patienceOf } from './server/call-task';
+export { CallTask, patienceOf, runningLimitOf } from './server/call-task';
 export type { Health } from './server/health';
 export { listenAt } from './server/listen';
 export { acceptedConnections, type Callers } from './accepted/accepted-connections';

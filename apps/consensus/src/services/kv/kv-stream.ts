@@ -1,7 +1,14 @@
 import type { consensusV1 } from '@synod/messages';
 import { invariant } from '@synod/invariant';
 import { spanNameOf } from '@synod/metadata';
-import { type CallContext, failureOf, patienceOf, type ResponseWriter, type ServiceHandlers } from '@synod/rpc';
+import {
+  type CallContext,
+  failureOf,
+  patienceOf,
+  runningLimitOf,
+  type ResponseWriter,
+  type ServiceHandlers,
+} from '@synod/rpc';
 import {
   type Clock,
   exceedsShare,
@@ -68,6 +75,7 @@ class StreamTask implements Task, Starter {
   readonly lane: Lane;
   readonly bytes: number;
   readonly patienceUs: number;
+  readonly timeoutUs: number;
   deadlineUs: number;
   /** Whether the scheduler counts the request as running. */
   isRunning = false;
@@ -82,6 +90,7 @@ class StreamTask implements Task, Starter {
     this.lane = lane;
     this.bytes = bytes;
     this.patienceUs = patienceOf(timeoutMs);
+    this.timeoutUs = runningLimitOf(timeoutMs);
     this.deadlineUs = arrivedUs + timeoutMs * 1_000;
   }
 

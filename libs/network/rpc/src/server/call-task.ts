@@ -3,11 +3,20 @@ import type { CallContext } from './call-context';
 
 /** Longest wait of a request in a queue. It is long, because most etcd clients do not repeat a refused request. */
 const PATIENCE_US_MAX = 7_000_000;
+const RUNNING_LIMIT_US_MAX = 4_000_000;
 const ONE_READ: Demand = { lane: 'read', bytes: KEY_COST_BYTES };
 
 /** Returns the longest wait in a queue for a request with a time limit. */
 export function patienceOf(timeoutMs: number): number {
   return Math.min(PATIENCE_US_MAX, (timeoutMs * 1_000) / 3);
+}
+
+/**
+ * Returns the time limit by which the scheduler sizes its window of writes. It is half of the caller's, because the writes of all members
+ * meet in one log. It is bounded even for a patient caller, because the reads of others wait until the writes are applied.
+ */
+export function runningLimitOf(timeoutMs: number): number {
+  return Math.min(RUNNING_LIMIT_US_MAX, (timeoutMs * 1_000) / 2);
 }
 
 /** Work on behalf of one gRPC call. */
@@ -27,7 +36,7 @@ export class CallTask implements Task, Work {
     this.bytes = demand.bytes;
     const { remainingMs } = context;
     this.patienceUs = patienceOf(remainingMs);
-    this.timeoutUs = remainingMs * 1_000;
+    this.timeoutUs = runningLimitOf(remainingMs);
   }
 
   get flow(): string {
