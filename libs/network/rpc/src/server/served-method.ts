@@ -44,8 +44,8 @@ export class ServedMethod {
 
   unary(handler: AnyUnaryHandler): ServeCall {
     return (call) => {
+      if (this.gate.shed(call, this.policy)) return;
       call.receiveOne((request) => {
-        if (this.gate.shed(call, this.policy)) return;
         void this.gate
           .run(call, this.policy, async (context) => {
             if (this.identify && request.length > UNIDENTIFIED_BYTES_MAX) await this.identify(context);
