@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { formatAddress, GrpcChannels, GrpcServer, type ServiceHandlers, status, StatusError } from '@synod/rpc';
 import { silentLog, SynodError, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import { messageCodec } from '@synod/messages';
@@ -330,4 +331,10 @@ it('asks a second member for a renewal while the first is still awaited', async 
     for await (const { ID } of requests) responses.send({ ID, TTL: isAwaited ? '5' : '0' });
   });
   expect(await client(busy, idle).keepLeaseAlive(1n)).toBe(5);
+});
+
+it('gives a read more time after a living member has missed the limit', async () => {
+  const Range = jest.fn(() => sleep(2_600, {}));
+  await client(await member({ Range }), await member({ Range }), await member({ Range })).range(key);
+  expect(Range.mock.calls.length).toBeLessThanOrEqual(2);
 });

@@ -10,8 +10,8 @@ import {
   type Effect,
   Failover,
   failureOfRead,
-  waitFor,
   orWithin,
+  Patience,
   type Random,
   serverAttributes,
   SynodError,
@@ -19,6 +19,7 @@ import {
   type Timers,
   type Tracer,
   UNLIMITED,
+  waitFor,
 } from '@synod/runtime';
 import { entryFromWire, rangeEndToWire, toCompare, toOperation } from './etcd-messages';
 import { EtcdSession, type EtcdCredentials } from './etcd-session';
@@ -57,7 +58,7 @@ export interface EtcdOptions {
 
 /** Time limit for a call whose caller has set none. It allows for about two elections. */
 const CALL_US = 8_000_000;
-/** Time limit for a read at one member. After this time, the client asks the next member. */
+/** Usual time limit for a read at one member. After this time, the client asks the next member. */
 const READ_TRY_US = 2_500_000;
 /** Longest wait for a renewal before a second member is asked too. A short lease waits for a quarter of its remaining time. */
 const HEDGE_US = 500_000;
@@ -100,6 +101,8 @@ export class EtcdCoordination implements Coordination {
   private relogin: Promise<void> | undefined;
   private login: Promise<void> | undefined;
   private readonly silence: SilenceDetector;
+  /** Time limit for a read at a member that is not silent. If the leader is slow, the next member would be no quicker. */
+  private readonly readPatience: Patience;
 
   constructor(
     private readonly ports: EtcdPorts,
@@ -112,6 +115,7 @@ export class EtcdCoordination implements Coordination {
     const endpoints = [...options.endpoints.slice(first), ...options.endpoints.slice(0, first)];
     this.members = { name: 'the consensus service', candidates: () => endpoints, led: true, leader: undefined };
     this.silence = new SilenceDetector(ports);
+    this.readPatience = new Patience(ports.clock, READ_TRY_US, 2 * READ_TRY_US);
     const identity: Record<string, string> = options.identity === 'service' ? { 'synod-identity': 'service' } : {};
     this.session = new EtcdSession(ports.channels, { hasleader: 'true', ...identity }, options.credentials);
     this.sharedWatches = this.openWatches();
@@ -367,7 +371,10 @@ export class EtcdCoordination implements Coordination {
   ): Promise<T> {
     const { failover, ports } = this;
     const call = orWithin(given, ports.clock, rules.defaultUs);
-    return failover.run(target, call, rules, async (address, timeoutUs) => {
+    return failover.run(target, call, rules, async (address, usualUs) => {
+      const startUs = ports.clock.monotonicUs();
+      const patience = rules.tryTimeoutUs === READ_TRY_US ? this.readPatience : undefined;
+      const timeoutUs = Math.max(usualUs, Math.min(patience?.us ?? 0, call.deadlineUs - startUs));
       try {
         const answer = await this.admitted(address, call, timeoutUs, ask);
         failover.markUp(address);
@@ -379,6 +386,8 @@ export class EtcdCoordination implements Coordination {
         const isDown = failure.kind === 'unavailable' || (failure.kind === 'outcome-unknown' && !isAnswer(failure));
         if (isDown && call.signal?.aborted !== true) failover.markDown(address);
         throw failure;
+      } finally {
+        patience?.recordDelay(ports.clock.monotonicUs() - startUs);
       }
     });
   }

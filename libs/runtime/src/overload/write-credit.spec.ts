@@ -98,7 +98,7 @@ it.each(['abort', 'close'])('a write that waits for credit is never sent after i
 
 it('a batch that waits for credit is not in doubt, and is not sent once its calls have ended', async () => {
   const { time, seen, stream } = await withoutCredit();
-  await time.pass(6e6);
+  await time.pass(1.2e6);
   const delivery = { inDoubt: true, failure: undefined, isWanted: jest.fn(() => false) };
   const outcome = stream.request(LARGE, { timeoutUs: 30e6, delivery }).catch(({ kind }: SynodError) => kind);
   expect([delivery.inDoubt, delivery.isWanted.mock.calls.length]).toEqual([false, 0]);
