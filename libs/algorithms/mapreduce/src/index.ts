@@ -10,6 +10,7 @@ export {
 } from './scheduler/attempt-id';
 // Scheduler of all jobs, as a state machine without I/O.
 export { Scheduler, TICK_MS, type SchedulerOptions } from './scheduler/scheduler';
+export { RECONNECT_MS } from './scheduler/roster';
 export type { AttemptReport, AttemptResult, JobOutcome, JobPlan, Payloads } from './scheduler/model';
 export type {
   Assignment,

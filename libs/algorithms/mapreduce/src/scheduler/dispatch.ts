@@ -5,7 +5,7 @@ import type { MapSource } from './events';
 import type { Context, Job } from './job/job';
 import type { Task } from './job/task-table';
 import type { Payloads } from './model';
-import { nextInTurn } from './policies/fair-queue';
+import type { FairQueue } from './policies/fair-queue';
 import { hasData } from './policies/partition-sizes';
 import { backupsMax, isStraggler } from './policies/stragglers';
 import type { Worker } from './roster';
@@ -28,7 +28,11 @@ const STEP_WORK_MAX = 100_000;
 export const BACKLOG_MAX = 4_096;
 
 /** Assigns idle tasks to the least loaded workers, sharing the slots fairly between jobs. */
-export function fillSlots<P extends Payloads>(jobs: ReadonlyMap<JobId, Job<P>>, { roster, effects }: Context<P>): void {
+export function fillSlots<P extends Payloads>(
+  jobs: ReadonlyMap<JobId, Job<P>>,
+  queue: FairQueue,
+  { roster, effects }: Context<P>,
+): void {
   if (effects.backlog >= BACKLOG_MAX) return;
   const workers = [...roster.connected.values()];
   for (let work = 0; work < STEP_WORK_MAX; work += jobs.size) {
@@ -42,6 +46,8 @@ export function fillSlots<P extends Payloads>(jobs: ReadonlyMap<JobId, Job<P>>, 
       const eligible = job.eligible(workers);
       const worker = eligible === workers ? idlest : leastLoaded(eligible);
       if (worker !== undefined) offers.set(job, { task, worker });
+      // Competing jobs get only free slots. Most steps of a busy cluster end here, however many jobs wait.
+      if (offers.size > 1 && loadOf(idlest) >= 1) return;
     }
     // Tasks may queue only if no other job waits. Otherwise a job of tiny tasks would never leave a slot free.
     const contested = offers.size > 1;
@@ -50,7 +56,7 @@ export function fillSlots<P extends Payloads>(jobs: ReadonlyMap<JobId, Job<P>>, 
       const queuedMax = contested ? 0 : Math.min(QUEUED_MAX, Math.floor(QUEUE_MS / expectedMs));
       if (loadOf(worker) >= 1 + queuedMax) offers.delete(job);
     }
-    const job = offers.size === 0 ? undefined : nextInTurn(offers.keys(), jobs.values());
+    const job = offers.size === 0 ? undefined : queue.next(offers.keys(), jobs.values());
     const offer = job && offers.get(job);
     if (job === undefined || offer === undefined) return;
     assign(job, offer.task, offer.worker);
@@ -81,7 +87,7 @@ export function backUpStraggler<P extends Payloads>(job: Job<P>): void {
 function assign<P extends Payloads>(job: Job<P>, task: Task<P>, { worker, node, busy, slots }: Worker): void {
   const { context, state } = job;
   const { kind, index, blame } = task;
-  job.lastTurn = ++context.counter;
+  context.counter++;
   const id = formatAttemptId({ job: state.id, kind, index, epoch: context.epoch, counter: context.counter });
   const ahead = Math.floor(busy.size / slots);
   state.table(kind).start({ id, task, worker, node, ahead, startedMs: context.nowMs, adopted: false, fraction: 0 });

@@ -23,7 +23,11 @@ export interface Registration<P extends Payloads = Payloads> {
 /** Input event of the scheduler. The host forwards a worker's messages in order, and only from that worker's latest session. */
 export type SchedulerEvent<P extends Payloads = Payloads> =
   /** Passage of time. The host sends a tick right after creating the scheduler, and then every `TICK_MS` while a job runs. */
-  | { readonly kind: 'tick' }
+  | {
+      readonly kind: 'tick';
+      /** Time that absent workers get beyond `RECONNECT_MS` and `ADOPTION_MS`, because nodes have been slow lately. */
+      readonly graceMs?: number;
+    }
   /** All journal writes up to and including `position` are durable. */
   | { readonly kind: 'journaled'; readonly position: number }
 

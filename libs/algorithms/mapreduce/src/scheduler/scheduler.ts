@@ -13,6 +13,7 @@ import { applyReport, discardIfUnused } from './job/reports';
 import { inReplayOrder, type JournalEntry, runningPrefix } from './journal';
 import type { AttemptReport, JobPlan, Payloads } from './model';
 import { EffectQueue } from './effect-queue';
+import { FairQueue } from './policies/fair-queue';
 import { recallQueued } from './recall';
 import { Roster, type Worker } from './roster';
 import type { JobView, TaskView } from './views';
@@ -46,6 +47,7 @@ export class Scheduler<P extends Payloads = Payloads> {
   private readonly roster = new Roster(this.effects);
   private readonly history = new History(this.effects);
   private readonly jobs = new Map<JobId, Job<P>>();
+  private readonly queue = new FairQueue();
   private readonly context: Context<P>;
 
   /** Replays the journal. The first `step` returns the effects that resume the jobs. */
@@ -65,7 +67,7 @@ export class Scheduler<P extends Payloads = Payloads> {
   step(event: SchedulerEvent<P>, nowMs: number): readonly SchedulerEffect<P>[] {
     this.context.nowMs = nowMs;
     this.handle(event);
-    if (event.kind !== 'progress') fillSlots(this.jobs, this.context);
+    if (event.kind !== 'progress') fillSlots(this.jobs, this.queue, this.context);
     if (event.kind === 'tick') {
       for (const job of this.jobs.values()) {
         recallQueued(job, this.jobs.values());
@@ -120,7 +122,8 @@ export class Scheduler<P extends Payloads = Payloads> {
     const { nowMs } = this.context;
     switch (event.kind) {
       case 'tick':
-        for (const { worker } of this.roster.overdue(nowMs)) this.lose(worker, 'it did not reconnect');
+        for (const { worker } of this.roster.overdue(nowMs - (event.graceMs ?? 0)))
+          this.lose(worker, 'it did not reconnect');
         return limitCounterBytes(this.jobs.values());
       case 'journaled':
         return this.effects.journaled(event.position);

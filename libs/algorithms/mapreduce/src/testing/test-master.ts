@@ -64,9 +64,14 @@ export class TestMaster {
     return last === undefined ? this : this.step({ kind: 'journaled', position: last.position });
   }
 
-  tick(ms: number): this {
+  /** Lets time pass without a tick. */
+  pass(ms: number): this {
     this.nowMs += ms;
-    return this.step({ kind: 'tick' });
+    return this;
+  }
+
+  tick(ms: number): this {
+    return this.pass(ms).step({ kind: 'tick' });
   }
 
   register(worker: string, state: Partial<Registration> = {}): this {

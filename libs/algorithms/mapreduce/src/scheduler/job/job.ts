@@ -40,7 +40,6 @@ export class Job<P extends Payloads> {
   readonly involved = new Set<WorkerId>();
   faultCount = 0;
   backupCount = 0;
-  lastTurn = 0;
   /** Number of pending journal writes that block each kind of work. The kinds are new map attempts, new reduce attempts and the shuffle. */
   private readonly blockers = { map: 0, reduce: 0, shuffle: 0 };
   /** State of the job's final output. Tasks that write this output start only once it is open (invariant `output-opens-before-use`). */
@@ -62,6 +61,13 @@ export class Job<P extends Payloads> {
 
   get runningCount(): number {
     return this.state.maps.running.size + this.state.reduces.running.size;
+  }
+
+  /** Number of planned tasks. Reduces that are planned by size count as one, so that a job does not fall back when its maps end. */
+  get taskCount(): number {
+    const { maps, plan, shuffles } = this.state;
+    if (plan === undefined || !shuffles) return maps.tasks.length;
+    return maps.tasks.length + (plan.reduceStarts === 'by-size' ? 1 : plan.reduceStarts.length);
   }
 
   /** Returns the task table (maps or reduces) from which tasks may start now. Returns undefined if the job must wait. */
