@@ -1,26 +1,19 @@
 import { type CoordinationEntry, decodeHolder, encodeHolder } from '@synod/metadata';
-import {
-  type Call,
-  callWithin,
-  type Cancel,
-  onAbort,
-  orWithin,
-  SynodError,
-  Turnstiles,
-  UNLIMITED,
-  waitFor,
-} from '@synod/runtime';
+import { type Call, callWithin, onAbort, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
 import type { LeaseOptions } from '../api/coordination';
 import type { Lock } from '../api/locks';
 import type { Calls } from '../calls';
 import { guard } from '../signatures/guard';
 import { LOCK } from '../signatures/signatures';
+import { BidAdmission } from './bid-admission';
 import { type LeasePorts, type Leases, leaveToExpire, ttlSecondsOf } from './leases';
 import { LockBusyError } from './lock-busy-error';
-import { LockQueue, type Place, PlaceLost } from './lock-queue';
+import { LockQueue, type Place, PlaceLost, readQueue } from './lock-queue';
 
 /** Time limit for a release, and for an attempt that does not wait in the queue. */
 const DEFAULT_US = 8_000_000;
+/** Time after which a holder that had to wait writes the time of its win into its key. A brief holder saves that write. */
+const ANNOUNCE_US = 100_000;
 /** Number of bytes of a leader's value that an error message shows. */
 const SHOWN_BYTES = 100;
 
@@ -45,11 +38,9 @@ interface Bid {
 /** Wins locks and leaderships for one client. Both wait in a `LockQueue`. */
 export class Bidder {
   private readonly queues = new Map<string, LockQueue>();
-  private readonly turnstiles: Turnstiles;
+  private readonly admissions = new Map<string, BidAdmission>();
 
-  constructor(private readonly ports: LockPorts) {
-    this.turnstiles = new Turnstiles({ clock: ports.clock, timers: ports.timers, closed: ports.calls.closed });
-  }
+  constructor(private readonly ports: LockPorts) {}
 
   /** Begins a call of the application. */
   bid(name: Buffer, value: Buffer | undefined, options: LeaseOptions): Bid {
@@ -59,31 +50,49 @@ export class Bidder {
     return call.timeoutUs > 0 ? bid : { ...bid, waits: false, call: { ...UNLIMITED, signal: call.signal } };
   }
 
-  /**
-   * Waits for a lock or a leadership. A place in the queue costs two writes even if its bid gives up. So while this client's bids for a
-   * lock time out in crowds, further bids with a time limit wait in the process first.
-   */
+  /** Waits for a lock or a leadership. */
   async win(bid: Bid): Promise<Lock> {
+    if (!bid.waits) return this.takeIfFree({ ...bid, call: orWithin(bid.call, this.ports.clock, DEFAULT_US) });
     if (bid.call.deadlineUs === Infinity) return this.awaitTurn(bid);
     const id = bid.name.toString('latin1');
-    const entered = this.turnstiles.of(id).enter(bid.call);
+    const admission = this.admissionOf(id);
     const notEntered = (error: unknown): never => {
       const holder = this.queues.get(id)?.holder;
       const isTimeout =
         error instanceof SynodError && error.kind !== 'failed-precondition' && bid.call.signal?.aborted !== true;
       throw isTimeout && holder !== undefined ? busy(bid, holder) : error;
     };
-    const leave: Cancel = entered instanceof Promise ? await entered.catch(notEntered) : entered;
+    const entered = admission.enter(bid.call);
+    if (entered !== undefined) await entered.catch(notEntered);
     try {
       return await this.awaitTurn(bid);
     } finally {
-      leave();
+      admission.leave(bid.call);
     }
   }
 
+  private admissionOf(id: string): BidAdmission {
+    const { clock, timers, closed } = this.ports;
+    const admission =
+      this.admissions.get(id) ??
+      new BidAdmission(
+        { clock, timers, closed },
+        (unseenCount) => this.queues.get(id)?.expectedWaitUs(unseenCount) ?? 0,
+        () => this.admissions.delete(id),
+      );
+    this.admissions.set(id, admission);
+    return admission;
+  }
+
+  /** Reads the queue before it takes a place, so that polling a held lock costs no writes. */
+  private async takeIfFree(bid: Bid): Promise<Lock> {
+    const [holder] = (await readQueue(this.ports, bid.name, bid.call)).entries;
+    if (holder !== undefined) throw busy(bid, holder);
+    return this.awaitTurn(bid);
+  }
+
   /** Waits for the turn. If the place is lost before that, for example during a freeze, takes a new place at the end of the queue. */
-  private async awaitTurn(given: Bid): Promise<Lock> {
-    const bid = given.waits ? given : { ...given, call: orWithin(given.call, this.ports.clock, DEFAULT_US) };
+  private async awaitTurn(bid: Bid): Promise<Lock> {
     for (;;) {
       const { place, turn } = await this.enter(bid);
       try {
@@ -135,11 +144,12 @@ export class Bidder {
         reject(place.signal.reason as Error);
       };
       place.moved = (holder, revision) => {
+        this.admissions.get(id)?.recordPlace(call);
         if (holder !== undefined) return waits ? void (hasWaited = true) : place.end(busy(bid, holder));
         stop();
         // The tokens are those of the services `Lock` and `Election`, so that they also grow between different kinds of client.
         resolve(value === undefined ? revision : (place.created as bigint));
-        if (value === undefined && hasWaited) queue.rewrite(place, this.holderValue()).catch(() => undefined);
+        if (value === undefined && hasWaited) this.announce(queue, place);
       };
       if (call.signal?.aborted === true) place.end(call.signal.reason);
       else if (place.signal.aborted) ended();
@@ -147,6 +157,13 @@ export class Bidder {
     // The caller attaches its handler a moment later.
     turn.catch(() => undefined);
     return { place, turn };
+  }
+
+  /** Replaces the time of the bid in a holder's key by the time of its win. */
+  private announce(queue: LockQueue, place: Place): void {
+    const value = this.holderValue();
+    const cancel = this.ports.timers.after(ANNOUNCE_US, () => void queue.rewrite(place, value).catch(() => undefined));
+    onAbort(place.signal, cancel);
   }
 
   private lockOf(place: Place, fencingToken: bigint): Lock {

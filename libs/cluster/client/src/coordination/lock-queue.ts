@@ -6,9 +6,10 @@ import {
   placeKey,
   queueRange,
 } from '@synod/metadata';
-import { type Cancel, onAbort, SynodError } from '@synod/runtime';
+import { type Call, type Cancel, onAbort, SynodError } from '@synod/runtime';
 import { checkedController, type HeldLease, type LeasePorts, type Leases } from './leases';
-import { ENDLESS, follow, readAll } from './ranges';
+import { ENDLESS, follow, readAll, type Reading } from './ranges';
+import { Turnover } from './turnover';
 
 /** Place of one caller in a lock queue. It is one key, attached to a shared lease. */
 export class Place {
@@ -69,17 +70,25 @@ export class LockQueue {
   private revision = 0n;
   private isCurrent = false;
   private stopFollowing: Cancel | undefined;
+  private readonly turnover: Turnover;
 
   /** @param emptied called when the client has no place left */
   constructor(
     private readonly ports: LeasePorts & { readonly leases: Leases },
     private readonly name: Buffer,
     private readonly emptied: () => void,
-  ) {}
+  ) {
+    this.turnover = new Turnover(ports.clock);
+  }
 
   /** Key of the holder; undefined if there is none, or if the client has lost contact with the cluster. */
   get holder(): CoordinationEntry | undefined {
     return this.isCurrent ? this.line.values().next().value : undefined;
+  }
+
+  /** Returns the probable wait of a new place. @param unseenCount number of earlier places that the queue does not show yet */
+  expectedWaitUs(unseenCount: number): number {
+    return this.turnover.expectedWaitUs(this.line.size + unseenCount);
   }
 
   /**
@@ -198,16 +207,14 @@ export class LockQueue {
     };
     const read = async (): Promise<void> => {
       this.isCurrent = false;
-      const known = await readAll(this.ports, range, { ...ENDLESS, signal: reading.signal }, (entry) =>
-        this.isPlace(entry),
-      );
+      const known = await readQueue(this.ports, this.name, { ...ENDLESS, signal: reading.signal });
       if (reading.signal.aborted) return;
-      const entries = known.entries.sort((a, b) => Number(a.createRevision - b.createRevision));
       [this.line, this.revision, this.isCurrent] = [
-        new Map(entries.map((entry) => [idOf(entry), entry])),
+        new Map(known.entries.map((entry) => [idOf(entry), entry])),
         known.revision,
         true,
       ];
+      this.turnover.see(known.entries[0]?.createRevision);
       stopWatching = follow(etcd, { ...range, startRevision: known.revision + 1n }, known, {
         events: (events, revision) => this.apply(events, revision),
         compacted: () => void read().catch(fail),
@@ -226,10 +233,11 @@ export class LockQueue {
 
   private apply(events: readonly CoordinationEvent[], revision: bigint): void {
     for (const { type, entry } of events) {
-      if (type === 'put' && this.isPlace(entry)) this.line.set(idOf(entry), entry);
+      if (type === 'put' && isPlace(this.name, entry)) this.line.set(idOf(entry), entry);
       else this.line.delete(idOf(entry));
     }
     this.revision = revision;
+    this.turnover.see(this.line.values().next().value?.createRevision);
     for (const id of [...events.map(({ entry }) => idOf(entry)), this.line.keys().next().value]) {
       const place = id === undefined ? undefined : this.places.get(id);
       if (place !== undefined) this.review(place);
@@ -250,10 +258,17 @@ export class LockQueue {
     const [holder] = this.line.values();
     place.moved?.(holder === entry ? undefined : holder, this.revision);
   }
+}
 
-  private isPlace(entry: CoordinationEntry): boolean {
-    return lockNameOf(entry)?.equals(this.name) === true;
-  }
+/** Reads the keys of a lock's queue, oldest first. */
+export async function readQueue(ports: LeasePorts, name: Buffer, call: Call): Promise<Reading> {
+  const reading = await readAll(ports, queueRange(name), call, (entry) => isPlace(name, entry));
+  reading.entries.sort((a, b) => Number(a.createRevision - b.createRevision));
+  return reading;
+}
+
+function isPlace(name: Buffer, entry: CoordinationEntry): boolean {
+  return lockNameOf(entry)?.equals(name) === true;
 }
 
 function idOf({ key }: { readonly key: Buffer }): string {
