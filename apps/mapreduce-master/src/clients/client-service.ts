@@ -1,7 +1,7 @@
 import { type Guard, guardedService, type Permit } from '@synod/access';
 import { serviceDefinition } from '@synod/messages';
 import type { CallContext, GrpcChannels, ServiceHandlers } from '@synod/rpc';
-import { type CalledMethod, callWithin, SynodError, systemClock, systemTimers, Turnstile } from '@synod/runtime';
+import { type CalledMethod, callWithin, SynodError, Turnstile, type WaitPorts } from '@synod/runtime';
 import { Leader } from '../leader/leader';
 import type { Master, RemoteLeader } from '../master';
 import { either } from '../waiting';
@@ -15,7 +15,7 @@ const FORWARD_MS = 60_000;
 /** Number of submissions that the leader prepares at a time. The others wait, and are dropped if their callers leave. */
 const SUBMISSIONS_MAX = 8;
 
-export interface ClientServiceParts extends RequestParts {
+export interface ClientServiceParts extends RequestParts, WaitPorts {
   readonly master: Master;
   readonly guard: Guard;
   readonly channels: Pick<GrpcChannels, 'callUnary' | 'callServerStream'>;
@@ -25,11 +25,12 @@ export interface ClientServiceParts extends RequestParts {
 export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof SERVICE> {
   const { master, guard, channels } = parts;
   const methods = serviceDefinition(SERVICE);
-  const submissions = new Turnstile({ clock: systemClock, timers: systemTimers }, SUBMISSIONS_MAX);
+  const submissions = new Turnstile(parts, SUBMISSIONS_MAX);
 
-  async function route({ signal }: CallContext, permit: Permit): Promise<JobRequests | RemoteLeader> {
+  async function route({ remainingMs, signal }: CallContext, permit: Permit): Promise<JobRequests | RemoteLeader> {
+    const call = { ...callWithin(parts.clock, remainingMs * 1_000), signal };
     const leader = await master.findLeader(signal);
-    if (leader instanceof Leader) return new JobRequests(parts, leader, permit, signal);
+    if (leader instanceof Leader) return new JobRequests(parts, leader, submissions, permit, call);
     if (permit.user === undefined) return leader;
     // A standby cannot present the user's certificate, so the user must call the leader.
     throw new SynodError('not-leader', `the master at ${leader.address} leads`, { hint: leader.address });
@@ -37,14 +38,15 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
 
   function unary<Request, Response, Answer>(
     method: CalledMethod<NoInfer<Request>, Response>,
-    answer: (requests: JobRequests, request: Request, context: CallContext) => Answer | Promise<Answer>,
+    answer: (requests: JobRequests, request: Request) => Answer | Promise<Answer>,
     forwarded: (response: Response, leader: string) => Response = (response) => response,
   ) {
     return async (request: Request, context: CallContext, permit: Permit): Promise<Answer | Response> => {
       const to = await route(context, permit);
-      if (to instanceof JobRequests) return answer(to, request, context);
+      if (to instanceof JobRequests) return answer(to, request);
       const { signal, unlink } = either(context.signal, to.ended);
-      const response = channels.callUnary(to.address, method, request, { deadlineMs: FORWARD_MS, signal });
+      const deadlineMs = Math.min(FORWARD_MS, context.remainingMs);
+      const response = channels.callUnary(to.address, method, request, { deadlineMs, signal });
       return forwarded(await response.finally(unlink), to.address);
     };
   }
@@ -71,8 +73,7 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
       handle: trusted(
         unary(
           methods.SubmitJob,
-          (to, request, { remainingMs, signal }) =>
-            submissions.run(callWithin(systemClock, remainingMs * 1_000, signal), () => to.submit(request)),
+          (to, request) => to.submit(request),
           (response, leader) => ({ ...response, leader }),
         ),
       ),

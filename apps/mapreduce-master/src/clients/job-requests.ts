@@ -1,7 +1,7 @@
 import type { Permit } from '@synod/access';
 import type { JobId, JobView } from '@synod/mapreduce';
 import { collectionPrefix, type mapreduceV1 } from '@synod/messages';
-import { prefixEnd, type Random, SynodError } from '@synod/runtime';
+import { type Call, prefixEnd, type Random, SynodError, type Turnstile } from '@synod/runtime';
 import type { JobFolders } from '../files/job-folders';
 import { bytesOf, inputPrefixes, type JobPayloads, type JobSpec } from '../job';
 import { deposed } from '../journal/fenced-writer';
@@ -35,13 +35,17 @@ export class JobRequests {
   constructor(
     private readonly parts: RequestParts,
     private readonly leader: Leader,
+    private readonly submissions: Turnstile,
     private permit: Permit,
-    private readonly signal: AbortSignal,
+    private readonly call: Call & { readonly signal: AbortSignal },
   ) {}
 
   async submit({ requestId, spec }: mapreduceV1.SubmitJobRequest__Output): Promise<mapreduceV1.SubmitJobResponse> {
-    const bundle = bundleOf(spec?.user);
-    return { jobId: await this.start(requestId, jobSpecOf(spec, bundle), bundle) };
+    const jobId = await this.start(() => {
+      const bundle = bundleOf(spec?.user);
+      return this.accept(requestId, jobSpecOf(spec, bundle), bundle);
+    });
+    return { jobId };
   }
 
   async retry({ requestId, jobId }: mapreduceV1.RetryJobRequest__Output): Promise<mapreduceV1.RetryJobResponse> {
@@ -62,7 +66,7 @@ export class JobRequests {
     }
     const writes = spec.output.kind === 'store' ? ', and writes all results again' : '';
     const repeats = `The new job runs the same code over the whole input as it is now${writes}.`;
-    return { jobId: await this.start(requestId, spec, bundle), repeats };
+    return { jobId: await this.start(() => this.accept(requestId, spec, bundle)), repeats };
   }
 
   async get(request: mapreduceV1.GetJobRequest__Output): Promise<mapreduceV1.GetJobResponse> {
@@ -93,7 +97,7 @@ export class JobRequests {
     const { user } = this.permit;
     await this.find(jobId);
     this.leader.cancel(jobId, user === undefined ? 'cancelled by a client' : `cancelled by user ${user.name}`);
-    await this.leader.awaitEnd(jobId, CANCEL_US, this.signal);
+    await this.leader.awaitEnd(jobId, CANCEL_US, this.call.signal);
     const view = await this.find(jobId);
     if (view.outcome !== undefined || view.phase === 'committing') return { job: this.describe(view) };
     throw new SynodError('outcome-unknown', `job ${jobId} has not ended yet; cancel the job again`);
@@ -102,14 +106,14 @@ export class JobRequests {
   /** Yields the state of a job until the job ends. @param readmit returns the caller's current rights */
   async *watch(jobId: JobId, readmit: () => Promise<Permit> | Permit): AsyncGenerator<mapreduceV1.WatchJobResponse> {
     let shown = '';
-    for (let interval = 0; !this.signal.aborted; interval++) {
+    for (let interval = 0; !this.call.signal.aborted; interval++) {
       const view = await this.find(jobId);
       const job = this.describe(view);
       const news = JSON.stringify({ ...job, elapsedMs: 0 });
       if (news !== shown || interval % QUIET_INTERVALS_MAX === 0) yield { job };
       if (view.outcome !== undefined) return;
       shown = news;
-      await this.leader.awaitEnd(jobId, WATCH_INTERVAL_US, this.signal);
+      await this.leader.awaitEnd(jobId, WATCH_INTERVAL_US, this.call.signal);
       this.permit = await readmit();
       if (!this.sees(view)) this.permit.deny('watch the jobs of other users any more');
     }
@@ -121,7 +125,14 @@ export class JobRequests {
     if (this.leader.term.ended.aborted) throw deposed(); // Some workers may not have answered.
   }
 
-  private async start(requestId: string, spec: JobSpec, bundle: Buffer | undefined): Promise<JobId> {
+  /** Accepts a job in its turn. The wait for the job's plan comes afterwards, so that a slow store delays no other submission. */
+  private async start(accept: () => Promise<JobId>): Promise<JobId> {
+    const id = await this.submissions.run(this.call, accept);
+    await this.leader.refuseEmptyInput(id, this.call);
+    return id;
+  }
+
+  private async accept(requestId: string, spec: JobSpec, bundle: Buffer | undefined): Promise<JobId> {
     if (requestId.length > REQUEST_ID_LENGTH_MAX) {
       throw new SynodError('invalid-argument', `request_id is longer than ${REQUEST_ID_LENGTH_MAX} characters`);
     }
@@ -141,7 +152,7 @@ export class JobRequests {
         checkPath,
         requestId: requestId || parts.random.bytes(16).toString('hex'),
       },
-      this.signal,
+      this.call.signal,
     );
   }
 

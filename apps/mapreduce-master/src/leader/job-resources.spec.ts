@@ -3,6 +3,7 @@ import { silentLog } from '@synod/runtime';
 import type { AcceptedJob } from '../job';
 import { JobResources, type ResourcePorts } from './job-resources';
 import type { JobTokens } from './job-tokens';
+import type { StoreTurns } from './store-turns';
 
 it('removes an object that an attempt uploads after the end of its job', async () => {
   const staging = 's3://bucket/.out.synod-job';
@@ -19,6 +20,7 @@ it('removes an object that an attempt uploads after the end of its job', async (
     'job',
     { output: { kind: 'folder', path: 's3://bucket/out' } } as AcceptedJob,
     { ended: new AbortController().signal, confirm: async () => undefined },
+    {} as StoreTurns,
   );
 
   await resources.release({ revoke: async () => undefined } as unknown as JobTokens);

@@ -11,6 +11,7 @@ import type { JobStore } from '../store/job-store';
 import { pause, RETRY_US, sharedController } from '../waiting';
 import { jobError } from './job-error';
 import type { JobTokens } from './job-tokens';
+import type { StoreTurns } from './store-turns';
 
 type Answer = Promise<SchedulerEvent<JobPayloads>>;
 
@@ -40,6 +41,7 @@ export class JobResources {
     private readonly id: JobId,
     private readonly job: AcceptedJob,
     private readonly term: Pick<Term, 'ended' | 'confirm'>,
+    private readonly turns: StoreTurns,
   ) {
     this.hold = job.readTs === undefined ? undefined : ports.store.hold(BigInt(job.readTs));
   }
@@ -58,11 +60,12 @@ export class JobResources {
   }
 
   async open(): Answer {
-    const { id, job, ports, term } = this;
+    const { id, job, term } = this;
+    const store = this.turns.stepsOf(job.owner, this.planning.signal);
     try {
       await (this.opening = this.persist(
         this.planning.signal,
-        () => this.folder()?.prepare() ?? ports.store.openOutput(id, job, () => term.confirm()),
+        () => this.folder()?.prepare() ?? store.openOutput(id, job, () => term.confirm()),
       ));
       return { kind: 'opened', job: id };
     } catch (error) {
@@ -131,7 +134,7 @@ export class JobResources {
     this.filesListed = 0;
     const seen = (files: number): void => void (this.filesListed += files);
     const inputs = await findInputs(job, ports.fileSystem, await ports.folders.checkFor(job.owner), { signal, seen });
-    return planJob(job, inputs, { slots, store: ports.store, signal });
+    return planJob(job, inputs, { slots, store: this.turns.stepsOf(job.owner, signal), signal });
   }
 
   /** Repeats an action after transient errors, because a fault of a machine must not fail a job. */

@@ -4,6 +4,7 @@ import { localFiles } from '@synod/files';
 import { SynodError } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
 import { Deferred } from '../waiting';
+import { STEPS_MAX } from './store-turns';
 
 const user = { name: 'job.ts', bundle: Buffer.from('code') };
 const SUCCEEDED = { state: 'JOB_STATE_SUCCEEDED' };
@@ -295,13 +296,39 @@ describe('a worker', () => {
     zombie.finish();
     await bench.time.advance(4 * SECOND_US);
     expect(first.sessions.size).toBe(1);
-    await bench.time.advance(2 * SECOND_US);
+    // The first silence of 4 s has raised the limit to 8 s.
+    await bench.time.advance(4.5 * SECOND_US);
     const other = await bench.addWorker('w2');
     zombie.finish();
     other.finish();
     await bench.time.advance(SECOND_US);
     await first.runToEnd(id, () => other.finish());
     expect(readFileSync(bench.at('out/part-00000'), 'utf8')).toBe('w2');
+  });
+
+  it('that stalls again and again is given up only once, and as soon as ever after a calm time', async () => {
+    const worker = await bench.addWorker('w1');
+    const id = await first.submit();
+    for (const seconds of [7, 7, 7, 7, 7, 7, ...new Array<number>(31).fill(1)]) {
+      await bench.time.advance(seconds * SECOND_US);
+      if (first.sessions.size === 0) worker.connect(first.sessions);
+      else worker.send({ heartbeat: {} });
+    }
+    expect(await first.job(id)).toMatchObject({ machineFaults: 1 });
+    await bench.time.advance(5.2 * SECOND_US);
+    expect(first.sessions.size).toBe(0);
+  });
+
+  it('that is slow to reconnect again and again is given up only once', async () => {
+    const worker = await bench.addWorker('w1');
+    const id = await first.submit();
+    for (const seconds of [1.8, 1.8, 2.5, 2.5, 2.5]) {
+      worker.disconnect();
+      await bench.time.advance(seconds * SECOND_US);
+      worker.connect(first.sessions);
+      await bench.time.settle();
+    }
+    expect(await first.job(id)).toMatchObject({ machineFaults: 1 });
   });
 
   it('is refused with a reason if it speaks another protocol', () => {
@@ -322,6 +349,30 @@ describe('a submission', () => {
     jest.spyOn(bench.store, 'split').mockRejectedValueOnce(empty);
     for (let tries = 0; tries < 2; tries++) await expect(first.submit({ store: {} }, 'r')).rejects.toEqual(empty);
     expect([bench.list(), bench.holds.size]).toEqual([['in'], 0]);
+  });
+
+  it('in a burst has its id in time while the store is slow, and only a few jobs at a time use the store', async () => {
+    const [surveyed, opened] = [new Deferred(), new Deferred()];
+    const splits = [{ split: { store: { readTs: '42' } }, bytes: 1 }];
+    const split = jest.spyOn(bench.store, 'split').mockImplementation(() => surveyed.promise.then(() => splits));
+    const open = jest.spyOn(bench.store, 'openOutput').mockReturnValue(opened.promise);
+    const { SubmitJob } = first.service;
+    jest
+      .spyOn(first.service, 'SubmitJob')
+      .mockImplementation((request, context) => SubmitJob(request, Object.assign(context, { remainingMs: 2_000 })));
+    const spec = { store: {}, storeOutput: { prefix: Buffer.from('out/') } };
+    const submitted = Promise.all(Array.from({ length: 30 }, () => first.submit(spec)));
+    await bench.until(() => first.master.leader?.state.views().length === 30);
+    await bench.time.advance(SECOND_US);
+    const ids = await submitted;
+    expect(split).toHaveBeenCalledTimes(STEPS_MAX);
+    surveyed.resolve();
+    await bench.until(() => ids.every((id) => first.master.leader?.state.plan(id) !== undefined));
+    expect(await first.cancel(ids.pop()!)).toMatchObject({ state: 'JOB_STATE_CANCELLED' });
+    expect(open).toHaveBeenCalledTimes(STEPS_MAX);
+    opened.resolve();
+    const worker = await bench.addWorker('w1');
+    for (const id of ids) await first.runToEnd(id, () => worker.finish());
   });
 
   it('is refused if another job is writing the output or a folder above it', async () => {

@@ -11,7 +11,7 @@ import {
   type SchedulerEvent,
   TICK_MS,
 } from '@synod/mapreduce';
-import { type Span, SynodError, Ticker } from '@synod/runtime';
+import { type Call, type Span, SynodError, Ticker } from '@synod/runtime';
 import { type AcceptedJob, inputPrefixes, type JobPayloads, type Program } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Term } from '../leadership/term';
@@ -23,6 +23,7 @@ import { Admission, jobIdOf, type Submission } from './admission';
 import { Bundles } from './bundles';
 import { JobResources, type ResourcePorts } from './job-resources';
 import { JobTokens } from './job-tokens';
+import { StoreTurns } from './store-turns';
 import { Timelines } from './timelines';
 
 /** Prefix of the scheduler's entries in the journal. */
@@ -56,6 +57,7 @@ export class Leader {
   private readonly scheduler: Scheduler<JobPayloads>;
   private readonly admission: Admission;
   private readonly tokens: JobTokens;
+  private readonly storeTurns: StoreTurns;
   /** Submissions in progress, each with the signals of the calls that wait for it. */
   private readonly submitting = new Map<JobId, { readonly done: Promise<void>; readonly callers: AbortSignal[] }>();
   private readonly running = new Map<JobId, RunningJob>();
@@ -87,6 +89,7 @@ export class Leader {
     this.bundles = new Bundles(term.journal, entries);
     this.admission = new Admission(parts, this.bundles, term.ended);
     this.tokens = new JobTokens(parts, term, (job, reason) => this.cancel(job, reason));
+    this.storeTurns = new StoreTurns(parts);
     this.ticker = new Ticker(parts, { busyUs: TICK_MS * 1_000, idleUs: IDLE_TICK_MS * 1_000 }, () => this.tick());
     this.inheritJobs();
     term.ended.addEventListener('abort', () => this.stop());
@@ -118,8 +121,28 @@ export class Leader {
     const job = this.scheduler.spec(id);
     if (job?.owner !== submission.owner || job.requestId !== submission.requestId)
       throw new SynodError('conflict', `another job has the id ${id}; submit the job with a new request_id`);
-    if (inputPrefixes(job).length > 0) await this.refuseEmptyInput(id);
     return id;
+  }
+
+  /**
+   * Waits briefly for a job's plan, and throws if the job's input in the store is empty. The check cannot run before the job is accepted:
+   * reading the store requires the job's token, and the token is valid only once the job is durable.
+   */
+  async refuseEmptyInput(id: JobId, { deadlineUs, timeoutUs }: Call): Promise<void> {
+    const job = this.scheduler.spec(id);
+    if (job === undefined || inputPrefixes(job).length === 0) return;
+    const running = this.running.get(id);
+    // The job runs in any case, so its caller must learn the id. The second half of the time limit is left for the answer.
+    const spareUs = timeoutUs === Infinity ? Infinity : deadlineUs - timeoutUs / 2 - this.parts.clock.monotonicUs();
+    if (running !== undefined && this.scheduler.plan(id) === undefined && spareUs > 0)
+      await pause(
+        this.parts.timers,
+        Math.min(SURVEY_US, spareUs),
+        running.resources.underway.signal,
+        running.over.signal,
+      );
+    const outcome = this.scheduler.view(id)?.outcome;
+    if (outcome?.kind === 'failed' && outcome.cause === 'not-found') throw new SynodError('not-found', outcome.reason);
   }
 
   cancel(job: JobId, reason: string): void {
@@ -184,20 +207,8 @@ export class Leader {
     this.parts.log.info('a job was submitted', { job: id, user: owner });
   }
 
-  /**
-   * Waits briefly for a job's plan, and throws if the job's input in the store is empty. The check cannot run before the job is accepted:
-   * reading the store requires the job's token, and the token is valid only once the job is durable.
-   */
-  private async refuseEmptyInput(id: JobId): Promise<void> {
-    const running = this.running.get(id);
-    if (running !== undefined && this.scheduler.plan(id) === undefined)
-      await pause(this.parts.timers, SURVEY_US, running.resources.underway.signal, running.over.signal);
-    const outcome = this.scheduler.view(id)?.outcome;
-    if (outcome?.kind === 'failed' && outcome.cause === 'not-found') throw new SynodError('not-found', outcome.reason);
-  }
-
   private track(id: JobId, job: AcceptedJob): RunningJob {
-    const resources = new JobResources(this.parts, id, job, this.term);
+    const resources = new JobResources(this.parts, id, job, this.term, this.storeTurns);
     const attributes = { 'synod.job': id, 'synod.program': job.program.name, 'synod.epoch': this.term.epoch };
     const span = this.parts.tracer?.resume(job.traceparent, 'job', attributes);
     const running = { job, resources, accepted: new Deferred(), over: sharedController(), span };
@@ -207,10 +218,13 @@ export class Leader {
 
   /** Returns whether a job runs. */
   private tick(): boolean {
+    const { sessions } = this.parts;
+    const gapMs = this.nowMs - this.tickedMs;
     // A longer gap is a pause of this master, which must not make the workers look silent.
-    this.parts.sessions.tick(Math.min(this.nowMs - this.tickedMs, this.running.size > 0 ? TICK_MS : IDLE_TICK_MS));
+    const elapsedMs = Math.min(gapMs, this.running.size > 0 ? TICK_MS : IDLE_TICK_MS);
+    sessions.tick(elapsedMs, gapMs - elapsedMs);
     this.tickedMs = this.nowMs;
-    this.step({ kind: 'tick' });
+    this.step({ kind: 'tick', graceMs: sessions.graceMs });
     this.timelines.sweep((attempt) => this.fateOf(attempt), this.nowMs);
     this.flush();
     return this.running.size > 0;

@@ -1,5 +1,5 @@
 import type { Coordination } from '@synod/metadata';
-import { untilNextTick } from '@synod/runtime';
+import { Patience, untilNextTick } from '@synod/runtime';
 import type { Ports } from '../ports';
 import { pause } from '../waiting';
 
@@ -7,27 +7,21 @@ const SECOND_US = 1_000_000;
 /** Time after which a standby replaces a silent leader. */
 const USUAL_SECONDS = 3;
 const SECONDS_MAX = 30;
+/** Factor for the extension of a lease. A usual lease grows only after a false alarm, which ends a term, so it grows in larger steps. */
+const EXTENSION_FACTOR = 2;
 const RENEW_US = 1_000_000;
-/** Gap between two confirmed renewals from which the master counts as slow. */
-const LATE_US = 2 * RENEW_US;
-/** Length of a long lease, as a multiple of the longest gap. */
-const GAPS_PER_LEASE = 3;
-/** Time without a late renewal after which the master no longer counts as slow. */
-const CALM_US = 60_000_000;
 
-/**
- * Lease under which a master leads. Its length adapts, as the timeout of an eventually perfect failure detector does (Chandra & Toueg,
- * "Unreliable Failure Detectors for Reliable Distributed Systems", 1996). With a fixed length, starved masters depose each other forever.
- */
+/** Lease under which a master leads. Its length follows the gaps between renewals. With a fixed length, starved masters depose each other forever. */
 export class LeaderLease {
   /** Id of the latest lease. */
   id: bigint | undefined;
   private seconds = USUAL_SECONDS;
   private confirmedAtUs = 0;
-  /** Time of the latest late renewal, and the longest gap since the master became slow. */
-  private late = { atUs: -Infinity, gapUs: 0 };
+  private readonly patience: Patience;
 
-  constructor(private readonly ports: Pick<Ports, 'clock' | 'timers'> & { readonly coordination: Coordination }) {}
+  constructor(private readonly ports: Pick<Ports, 'clock' | 'timers'> & { readonly coordination: Coordination }) {
+    this.patience = new Patience(ports.clock, USUAL_SECONDS * SECOND_US, SECONDS_MAX * SECOND_US);
+  }
 
   get isLong(): boolean {
     return this.seconds > USUAL_SECONDS;
@@ -82,17 +76,11 @@ export class LeaderLease {
   /** Records the time since the last confirmed renewal, and begins the next gap. */
   private noteGap(): void {
     const nowUs = this.ports.clock.monotonicUs();
-    const gapUs = nowUs - this.confirmedAtUs;
-    if (gapUs >= LATE_US) this.late = { atUs: nowUs, gapUs: Math.max(gapUs, this.longestGapUs()) };
+    this.patience.recordDelay(nowUs - this.confirmedAtUs);
     this.confirmedAtUs = nowUs;
   }
 
-  private longestGapUs(): number {
-    return this.ports.clock.monotonicUs() - this.late.atUs < CALM_US ? this.late.gapUs : 0;
-  }
-
   private adaptedSeconds(): number {
-    const wanted = Math.ceil((GAPS_PER_LEASE * this.longestGapUs()) / SECOND_US);
-    return Math.min(SECONDS_MAX, Math.max(USUAL_SECONDS, wanted));
+    return Math.min(SECONDS_MAX, USUAL_SECONDS + Math.ceil((EXTENSION_FACTOR * this.patience.extraUs) / SECOND_US));
   }
 }

@@ -192,7 +192,7 @@ describe('a standby replaces a frozen leader within 3 s', () => {
   it.each([
     ['on a calm machine', 0, 0],
     ['after a single pause', 1, 0],
-    ['a minute after the last of many pauses', 5, 62],
+    ['half a minute after the last of many pauses', 5, 32],
   ])('%s', async (_, pauses, calmSeconds) => {
     await machine.starve(4, pauses);
     await machine.time.advance(calmSeconds * SECOND_US);

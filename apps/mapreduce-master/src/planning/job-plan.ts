@@ -31,7 +31,7 @@ export type FoundInput = Omit<Source, 'input'> & ({ readonly found: InputFiles }
 export interface Planning {
   /** Number of tasks that the workers can run at once. */
   readonly slots: number;
-  readonly store: JobStore;
+  readonly store: Pick<JobStore, 'split' | 'sample'>;
   readonly signal: AbortSignal;
 }
 

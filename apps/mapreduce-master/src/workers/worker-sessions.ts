@@ -5,12 +5,13 @@ import type { JobPayloads } from '../job';
 import type { Ports } from '../ports';
 import { type MasterMessage, PROTOCOL_VERSION, type WorkerMessage } from './session-protocol';
 import { reportOf } from './task-messages';
+import { WorkerPatience } from './worker-patience';
 
 /** Interval at which workers send heartbeats while they hold work of a job. */
 const HEARTBEAT_MS = 500;
 
 export interface SessionPorts extends Ports {
-  /** Time without messages after which a worker is considered lost. */
+  /** Time without messages after which a worker is considered lost, unless workers have been slow lately. */
   readonly sessionTimeoutMs: number;
   readonly refusesConnections: (address: string) => Promise<boolean>;
 }
@@ -39,8 +40,16 @@ export class WorkerSessions {
   private readonly registered = new Map<WorkerId, Session>();
   private term: { readonly epoch: number; readonly step: (event: SchedulerEvent<JobPayloads>) => void } | undefined;
   private logRequests = 0;
+  private readonly patience: WorkerPatience;
 
-  constructor(private readonly ports: SessionPorts) {}
+  constructor(private readonly ports: SessionPorts) {
+    this.patience = new WorkerPatience(ports.clock, ports.sessionTimeoutMs);
+  }
+
+  /** Additional time that a worker without a session gets to register. */
+  get graceMs(): number {
+    return this.patience.absence.extraUs / 1_000;
+  }
 
   get size(): number {
     return this.greeted.size;
@@ -71,15 +80,22 @@ export class WorkerSessions {
     for (const session of this.greeted) this.drop(session);
   }
 
-  /** Sends delayed messages, and declares silent workers lost. `elapsedMs` is the time since the last call. */
-  tick(elapsedMs: number): void {
-    const { sessionTimeoutMs } = this.ports;
+  /**
+   * Sends delayed messages, and declares silent workers lost.
+   * @param elapsedMs time for which this master has run since the last call
+   * @param pausedMs time for which it was stalled, and so could not accept a registration
+   */
+  tick(elapsedMs: number, pausedMs: number): void {
+    this.patience.absence.recordDelay(pausedMs * 1_000);
+    const limitMs = Math.round(this.patience.silence.us / 1_000);
     for (const session of this.greeted) {
       this.flush(session);
       session.silentMs += elapsedMs;
-      if (session.silentMs <= sessionTimeoutMs) continue;
+      if (session.silentMs <= limitMs) continue;
       this.drop(session);
-      if (session.worker !== undefined) this.lose(session.worker.id, `it was silent for ${sessionTimeoutMs} ms`);
+      if (session.worker === undefined) continue;
+      this.patience.recordMissing(session.worker.id, 'silence', session.silentMs * 1_000);
+      this.lose(session.worker.id, `it was silent for ${limitMs} ms`);
     }
   }
 
@@ -132,6 +148,8 @@ export class WorkerSessions {
 
   private receive(session: Session, { register, heartbeat, report, logs }: WorkerMessage): void {
     if (this.term === undefined) return;
+    this.patience.silence.recordDelay(session.silentMs * 1_000);
+    if (register) this.patience.absence.recordDelay(session.silentMs * 1_000);
     session.silentMs = 0;
     if (session.worker === undefined) return register ? this.register(session, register) : undefined;
     const worker = session.worker.id;
@@ -152,6 +170,7 @@ export class WorkerSessions {
     const worker = `${node}#${incarnation}`;
     session.worker = { id: worker, address: rest.address };
     this.registered.set(worker, session);
+    this.patience.recordReturn(worker);
     this.ports.log.info('a worker joined', { worker, slots: rest.slots, running: rest.running.length });
     this.term?.step({ kind: 'register', worker, node, reports: reports.map(reportOf), ...rest });
   }
@@ -162,6 +181,7 @@ export class WorkerSessions {
     if (session.worker === undefined) return;
     const { id: worker, address } = session.worker;
     this.ports.log.info('a worker has disconnected', { worker, reason });
+    this.patience.recordMissing(worker, 'absence');
     this.term?.step({ kind: 'worker-disconnected', worker });
     this.ports
       .refusesConnections(address)

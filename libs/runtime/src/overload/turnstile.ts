@@ -94,17 +94,21 @@ export class Turnstile {
   }
 }
 
-/** One turnstile for each name that has calls, such as a lock. It sets no limit until calls of that name reach their deadlines. */
+/** One turnstile for each name that has calls, such as a key. Without `runningMax`, it sets no limit until calls reach their deadlines. */
 export class Turnstiles {
   private readonly byName = new Map<string, Turnstile>();
   private readonly progress = { atUs: -Infinity };
 
-  constructor(private readonly ports: WaitPorts) {}
+  constructor(
+    private readonly ports: WaitPorts,
+    private readonly runningMax = Infinity,
+  ) {}
 
   /** The caller must enter the turnstile at once. */
   of(name: string): Turnstile {
     const turnstile =
-      this.byName.get(name) ?? new Turnstile(this.ports, Infinity, this.progress, () => this.byName.delete(name));
+      this.byName.get(name) ??
+      new Turnstile(this.ports, this.runningMax, this.progress, () => this.byName.delete(name));
     this.byName.set(name, turnstile);
     return turnstile;
   }

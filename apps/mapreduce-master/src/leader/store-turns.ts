@@ -1,0 +1,31 @@
+import { Turnstiles, type WaitPorts } from '@synod/runtime';
+import type { JobStore } from '../store/job-store';
+
+/** Number of jobs of one user that take the same step in the store at a time. */
+export const STEPS_MAX = 4;
+/** Limits of a wait that only its signal ends. */
+const ENDLESS = { deadlineUs: Number.MAX_SAFE_INTEGER, timeoutUs: Number.MAX_SAFE_INTEGER };
+
+/**
+ * Limits the work that starting jobs cause in the store. After a burst of submissions or a failover, up to 2,000 jobs would otherwise survey
+ * their inputs and open their outputs at once. Each user and step has its own queue, so an old job never waits for the surveys of new ones.
+ */
+export class StoreTurns {
+  private readonly turnstiles: Turnstiles;
+
+  constructor(private readonly ports: WaitPorts & { readonly store: JobStore }) {
+    this.turnstiles = new Turnstiles(ports, STEPS_MAX);
+  }
+
+  /** Returns the steps of one job. Each waits for its turn, and throws the reason of `signal` if that aborts first. */
+  stepsOf(owner: string, signal: AbortSignal): Pick<JobStore, 'split' | 'sample' | 'openOutput'> {
+    const { store } = this.ports;
+    const inTurn = <T>(step: string, work: () => Promise<T>): Promise<T> =>
+      this.turnstiles.of(`${step}/${owner}`).run({ ...ENDLESS, signal }, work);
+    return {
+      split: (...request) => inTurn('split', () => store.split(...request)),
+      sample: (...request) => inTurn('sample', () => store.sample(...request)),
+      openOutput: (...request) => inTurn('open', () => store.openOutput(...request)),
+    };
+  }
+}
