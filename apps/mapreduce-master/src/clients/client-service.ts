@@ -25,7 +25,8 @@ export interface ClientServiceParts extends RequestParts, WaitPorts {
 export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof SERVICE> {
   const { master, guard, channels } = parts;
   const methods = serviceDefinition(SERVICE);
-  const submissions = new Turnstile(parts, SUBMISSIONS_MAX);
+  // Submissions share their writes to the journal, so fewer at a time would be no quicker.
+  const submissions = new Turnstile(parts, { fixed: SUBMISSIONS_MAX });
 
   async function route({ remainingMs, signal }: CallContext, permit: Permit): Promise<JobRequests | RemoteLeader> {
     const call = { ...callWithin(parts.clock, remainingMs * 1_000), signal };

@@ -1,4 +1,4 @@
-import { callWithin, waitFor } from '../call';
+import { callWithin, pause, waitFor } from '../call';
 import { SteppedTime } from '../testing/stepped-time';
 import { Turnstile } from './turnstile';
 
@@ -29,4 +29,21 @@ it.each([8, 200])('at ten times the capacity, calls keep succeeding behind a tur
 
 it('a burst that fits its time limit loses no call', async () => {
   expect((await answersOf(4, (tick) => (tick === 0 ? 80 : 0)))[0]).toBe(80);
+});
+
+it('a fixed turnstile keeps its places after calls have missed their deadlines', async () => {
+  const time = new SteppedTime();
+  const turnstile = new Turnstile(time.ports, { fixed: 8 });
+  let running = 0;
+  for (let tick = 0; tick < 500; tick++) {
+    const call = callWithin(time, 1_000_000);
+    const work = async (): Promise<void> => {
+      running++;
+      await pause(time.ports, call, 600_000);
+      running--;
+    };
+    turnstile.run(call, work).catch(() => undefined);
+    await time.pass(10_000);
+  }
+  expect(running).toBe(8);
 });

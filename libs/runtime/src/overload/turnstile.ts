@@ -22,12 +22,14 @@ export class Turnstile {
 
   constructor(
     private readonly ports: WaitPorts,
-    runningMax: number,
+    /** Most calls at a time. An overload lowers a plain number down to 1, which does not help calls that share their slow work. */
+    limit: number | { readonly fixed: number },
     progress?: { atUs: number },
     /** Called when the last call has left. */
     private readonly emptied?: () => void,
   ) {
-    this.window = new AdmissionWindow({ min: 1, max: runningMax, growth: (size) => 1 / size }, progress);
+    const [min, max] = typeof limit === 'number' ? [1, limit] : [limit.fixed, limit.fixed];
+    this.window = new AdmissionWindow({ min, max, growth: (size) => 1 / size }, progress);
   }
 
   /** @throws the errors of `work` and of `enter` */
