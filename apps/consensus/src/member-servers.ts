@@ -42,11 +42,13 @@ const DEMANDS = new Map<string, Demand>([
   ['/v3electionpb.Election/Observe', LASTING],
   ['/etcdserverpb.Lease/LeaseGrant', { lane: 'write', bytes: 128 << 10 }],
 ]);
-/** Lanes of the methods that a flooding connection is refused unread. `Range` is absent, because a flood of pages must leave gets alone. */
+/**
+ * Lanes of the methods that a flooding connection is refused unread. `Range` is absent, because a flood of pages must leave gets alone.
+ * `DeleteRange` is absent, because clients release locks with it.
+ */
 const REFUSED_UNREAD = new Map<string, readonly Lane[]>([
   ['/etcdserverpb.KV/Txn', ['read', 'write']],
   ['/etcdserverpb.KV/Put', ['write']],
-  ['/etcdserverpb.KV/DeleteRange', ['write']],
   ['/etcdserverpb.Lease/LeaseGrant', ['write']],
 ]);
 

@@ -29,7 +29,8 @@ export function* scanKeys(
     start = undefined;
     for (const row of rows) {
       yield row;
-      if (row.latest.version > 0n) {
+      // A key that was deleted after `revision` may exist for this read, so no skip can pass it.
+      if (row.latest.version > 0n || row.latest.place.revision > revision) {
         run = undefined;
         continue;
       }

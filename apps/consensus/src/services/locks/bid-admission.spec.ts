@@ -10,6 +10,7 @@ class Bench {
   readonly winners: number[] = [];
   readonly members: BidAdmission[];
   private readonly queue = new Set<() => void>();
+  isHeld = false;
   private count = 0;
 
   constructor(memberCount = 1) {
@@ -58,7 +59,7 @@ class Bench {
 
   private passOn(): void {
     const [win] = this.queue;
-    if (win !== undefined && this.queue.delete(win)) win();
+    if (!this.isHeld && win !== undefined && this.queue.delete(win)) win();
     this.time.after(HOLD_MS * 1_000, () => this.passOn());
   }
 }
@@ -85,7 +86,7 @@ it('members keep a queue short together, although each has only a few bids', asy
 it('a connection gets fewer leases only while many of its bids are deferred', async () => {
   const bench = new Bench();
   const refusals = (peer: string): number =>
-    Array.from({ length: 8 }).filter(() => bench.members[0]?.refusesGrant(peer)).length;
+    Array.from({ length: 40 }).filter(() => bench.members[0]?.refusesGrant(peer)).length;
   await bench.flood(100, 1_000);
   expect([refusals('flood'), refusals('other')]).toEqual([6, 0]);
   await bench.time.advance(1_000_000);
@@ -105,4 +106,16 @@ it('a flood defers neither a patient bid nor the repetition of a queued one', as
   const ids = [bench.bid(Infinity), bench.bid(10, { hasPlace: true })];
   await bench.time.settle();
   expect(bench.written.slice(-2)).toEqual(ids);
+});
+
+it('one long hold does not cost a later bid its place in the queue', async () => {
+  const bench = new Bench();
+  bench.isHeld = true;
+  for (let count = 0; count < 5; count++) bench.bid(Infinity);
+  await bench.time.advance(30_000_000);
+  bench.isHeld = false;
+  await bench.time.advance(2_000 * HOLD_MS);
+  const id = bench.bid(10 * HOLD_MS);
+  await bench.time.settle();
+  expect(bench.written).toContain(id);
 });

@@ -10,6 +10,8 @@ const TARGET_SHARE = 1 / 4;
 const GAIN = 1 / 4;
 /** Number of grants, from a connection with a crowd of deferred bids, of which one passes. */
 const GRANTS_PER_PASS = 4;
+/** Number of grants that pass before that. A crowd behind one long hold is no flood. */
+const FREE_GRANTS = 32;
 
 /** Call of `Lock` or `Campaign`. */
 export interface Bid {
@@ -35,8 +37,15 @@ class Contest {
   readonly deferred: Deferred[] = [];
   /** Average wait for each of this member's bids in the queue. It includes the turns of the other members' bids between them. */
   private paceMs = 0;
+  private latestSampleMs = 0;
+  private wonAtMs = -Infinity;
 
-  record(paceMs: number, outcome: 'won' | 'lost'): void {
+  /** Records a bid's wait for each place in the queue. One long hold delays all bids behind it, but says nothing about the next holds. */
+  record(waitMs: number, outcome: 'won' | 'lost', nowMs: number): void {
+    const sampleMs = Math.min(waitMs, nowMs - this.wonAtMs);
+    const paceMs = Math.min(sampleMs, 2 * this.latestSampleMs);
+    this.latestSampleMs = outcome === 'won' ? sampleMs : Math.max(sampleMs, this.latestSampleMs);
+    if (outcome === 'won') this.wonAtMs = nowMs;
     // A bid that has lost shows only that the pace is no quicker.
     if (outcome === 'won' || paceMs > this.paceMs)
       this.paceMs += (this.paceMs === 0 ? 1 : GAIN) * (paceMs - this.paceMs);
@@ -100,7 +109,8 @@ export class BidAdmission {
       outcome = 'won';
       return result;
     } finally {
-      contest.record((this.clock.monotonicUs() - startUs) / 1_000 / position, outcome);
+      const nowUs = this.clock.monotonicUs();
+      contest.record((nowUs - startUs) / 1_000 / position, outcome, nowUs / 1_000);
       contest.queued--;
       contest.admitDeferred();
       if (contest.queued === 0) this.contests.delete(id);
@@ -113,7 +123,9 @@ export class BidAdmission {
    */
   refusesGrant(peer: string): boolean {
     const bidder = this.bidders.get(peer);
-    return bidder !== undefined && bidder.deferred >= CROWD && bidder.grants++ % GRANTS_PER_PASS !== 0;
+    if (bidder === undefined || bidder.deferred < CROWD) return false;
+    bidder.grants++;
+    return bidder.grants > FREE_GRANTS && bidder.grants % GRANTS_PER_PASS !== 0;
   }
 
   private async wait(contest: Contest, bid: Bid): Promise<number> {

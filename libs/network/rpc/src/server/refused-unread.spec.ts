@@ -35,10 +35,11 @@ it('after a standing queue, a connection may have only a short one for 5 s', () 
     { waitingIn: () => 1, refuses },
     { lanes: new Map([['Put', ['write']]]), error: SHED },
   );
-  const isRefused = (peer: string, nowMs: number, ageMs: number): boolean => {
+  const isRefused = (peer: string, nowMs: number, ageMs: number, leftMs = 3_000): boolean => {
     queueAgeUs = 1_000 * ageMs;
-    return unread.refuses({ peer, deadlineAtMs: nowMs + 3_000 }, 'Put', nowMs);
+    return unread.refuses({ peer, deadlineAtMs: nowMs + leftMs }, 'Put', nowMs);
   };
+  expect([isRefused('hasty', 0, 20, 100), isRefused('hasty', 0, 100)]).toEqual([true, false]);
   expect([isRefused('flood', 0, 100), isRefused('flood', 0, 600)]).toEqual([false, true]);
   expect([isRefused('flood', 4_000, 100), isRefused('flood', 4_000, 10)]).toEqual([true, false]);
   expect([isRefused('other', 4_000, 100), isRefused('flood', 5_000, 100)]).toEqual([false, false]);

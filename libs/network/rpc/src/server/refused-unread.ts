@@ -7,6 +7,8 @@ import type { FinalStatus, IncomingCall } from './incoming-call';
 const FLOOD_MS = 5_000;
 /** Factor by which that queue is shorter. */
 const FLOOD_DIVISOR = 16;
+/** Least patience of a call whose refusal shows a flood. A call with little time left is refused behind a very short queue. */
+const FLOOD_PATIENCE_US = 500_000;
 
 /** Methods whose calls are refused before they are decoded. */
 export interface UnreadRules {
@@ -42,7 +44,8 @@ export class RefusedUnread {
       const isFlooding = nowMs < (floods.get(call.peer) ?? 0);
       const patienceUs = patienceOf(Math.max(0, call.deadlineAtMs - nowMs)) / (isFlooding ? FLOOD_DIVISOR : 1);
       if (!scheduler.refuses({ lane, flow: call.peer, patienceUs })) continue;
-      if (!isFlooding) this.beginFlood(call.peer, nowMs);
+      if (!isFlooding && scheduler.refuses({ lane, flow: call.peer, patienceUs: FLOOD_PATIENCE_US }))
+        this.beginFlood(call.peer, nowMs);
       return true;
     }
     return false;
