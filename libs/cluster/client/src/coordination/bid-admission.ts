@@ -2,6 +2,8 @@ import { type Call, waitFor, type WaitPorts } from '@synod/runtime';
 
 /** Share of its time limit that a bid may expect to wait in the cluster. A longer queue would not make the lock change hands sooner. */
 const WAIT_SHARE = 1 / 4;
+/** Time that a bid must have to spare after its expected wait, in order to take a place at once. Its turn is then worth its writes. */
+const SPARE_US = 2_000_000;
 /** Multiple of the expected wait that a bid must have left. */
 const MARGIN = 2;
 /**
@@ -78,9 +80,15 @@ export class BidAdmission {
     }
   }
 
-  private hasRoom({ timeoutUs }: Call, waitUs: number): boolean {
+  private hasRoom(call: Call, waitUs: number): boolean {
+    const { timeoutUs } = call;
     if (this.admittedCount === 0) return true;
-    return !this.isOverloaded && waitUs <= WAIT_SHARE * timeoutUs && this.unseen.size * UNSEEN_PLACE_US < timeoutUs;
+    if (this.isOverloaded || this.unseen.size * UNSEEN_PLACE_US >= timeoutUs) return false;
+    return waitUs <= WAIT_SHARE * timeoutUs || this.hasTimeToSpare(call, waitUs);
+  }
+
+  private hasTimeToSpare({ deadlineUs }: Call, waitUs: number): boolean {
+    return deadlineUs - this.ports.clock.monotonicUs() >= waitUs + SPARE_US;
   }
 
   /** Admits the bids that will probably win, oldest first. */
@@ -88,7 +96,7 @@ export class BidAdmission {
     const nowUs = this.ports.clock.monotonicUs();
     let waitUs = this.expectedWaitUs(this.unseen.size);
     for (const call of this.waiting.keys()) {
-      if (call.deadlineUs - nowUs <= MARGIN * waitUs) {
+      if (call.deadlineUs - nowUs <= MARGIN * waitUs && !this.hasTimeToSpare(call, waitUs)) {
         this.isOverloaded = true;
         continue;
       }
