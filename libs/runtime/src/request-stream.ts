@@ -78,6 +78,8 @@ interface Waiting<Res> {
 export class RequestStream<Req, Res extends { readonly kind: string }> {
   /** Access token with which this stream was opened. To use a new token, the client must open a new stream. */
   readonly token: string | undefined;
+  /** Time of the latest message from the server, or at which the present connection was opened. */
+  quietSinceUs = 0;
   private connection: Connection<Numbered<Req>> | undefined;
   private readonly waiting = new Map<number, Waiting<Exclude<Res, ErrorResponse>>>();
   private readonly credit: WriteCredit;
@@ -249,6 +251,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private connected(): Connection<Numbered<Req>> | undefined {
     if (this.connection !== undefined) return this.connection;
     if (this.ports.clock.monotonicUs() < this.brokenUntilUs) return undefined;
+    this.quietSinceUs = this.ports.clock.monotonicUs();
     this.connection = this.ports.transport.connect(
       this.protocol,
       this.address,
@@ -298,6 +301,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   }
 
   private settle(response: Numbered<Res | ErrorResponse>): void {
+    this.quietSinceUs = this.ports.clock.monotonicUs();
     this.patience.recordLife();
     this.silentConnections = 0;
     // Checks do not run while this process is paused, so its own pause is not held against the server.
@@ -306,7 +310,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     this.unanswered = false;
     const { body } = response;
     if (isError(body) && body.error.oldestId !== undefined) {
-      this.progress = { oldestId: body.error.oldestId, atUs: this.ports.clock.monotonicUs() };
+      this.progress = { oldestId: body.error.oldestId, atUs: this.quietSinceUs };
       this.credit.renew(body.error.creditBytes);
     }
     const waiting = this.take(response.id);

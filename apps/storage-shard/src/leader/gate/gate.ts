@@ -25,6 +25,8 @@ import { ShardClaims } from './shard-claims';
 
 /** Amount by which a change of a definition counts as older in the queues. It exceeds every timestamp. */
 const CHANGE_HEAD_START = 1n << 63n;
+/** Number of attempts in which a change of a definition yields to old locks. Writers that are all slow would otherwise starve it. */
+const YIELDING_ATTEMPTS = 16;
 
 /** Attempt of a transaction that asks for a vote. `alone` is set if it uses no other shard. */
 type Voter = Pick<Work<Update>, 'attempt'> & { readonly alone: boolean };
@@ -255,8 +257,8 @@ export class Gate {
     const isChange = writes.some(({ key }) => isDefinition(key));
     const meetsChange = this.state.locks.prepared(holder.txn)?.exclusive.some(isDefinition) === true;
     if (isChange === meetsChange) return waitOrDie(attempt, holder) === 'wait';
-    // A waiting change stops all writers, so it does not wait for a transaction that seems to be abandoned.
-    return isChange && !this.parts.recovery.overdue().includes(holder);
+    // A waiting change stops all writers, so at first it does not wait for a transaction that seems to be abandoned.
+    return isChange && (attempt.attempt > YIELDING_ATTEMPTS || !this.parts.recovery.overdue().includes(holder));
   }
 
   /**

@@ -3,7 +3,7 @@ import { SnapshotInstalls } from './snapshot-installs';
 
 it.each([
   ['follower', 7],
-  ['candidate', 1],
+  ['candidate', 7],
   ['leader', 1],
 ])('a %s whose peers may have archives fetches a snapshot at refusal number %i', (role, expected) => {
   const info = jest.fn();

@@ -96,7 +96,7 @@ export class SnapshotInstalls {
   /** Records that a member refused a catch-up request. Reports whether it is still worth asking other members for the missing log entries. */
   private mayFindArchive(group: HostedGroup<unknown>): boolean {
     // The whole group waits for an elected replica. Its search for an archive goes on beside the download.
-    if (group.replica.role !== 'follower') return false;
+    if (group.replica.role === 'leader') return false;
     const earlier = this.refusals.get(group);
     const at = group.state.appliedThrough;
     // No archive helps a new replica, or one whose state is wrong.

@@ -10,7 +10,7 @@ import type { ClientPorts } from '../../ports';
 
 /** Time limit of a probe. It outlasts the stream's check for silence. */
 const PROBE_TIMEOUT_US = 2_000_000;
-/** Time without an answer after which a connection to a restarted node counts as one from before the restart. */
+/** Time without a message after which a connection to a restarted node counts as one from before the restart. */
 const STALE_US = 250_000;
 
 interface TryRules extends Pick<FailoverRules, 'tryTimeoutUs' | 'delivery'> {
@@ -24,8 +24,6 @@ export class FailoverClient<Req extends Message, Res extends Message> {
   private readonly streams = new Map<string, RequestStream<Req, Res>>();
   /** Streams that were opened with a previous access token, or before a node's restart. Each stream stays open until its pending requests are answered. */
   private readonly retired = new Set<RequestStream<Req, Res>>();
-  /** Time at which the latest request ended on an open stream. */
-  private readonly answeredUs = new WeakMap<RequestStream<Req, Res>, number>();
   /** Addresses with a probe in flight. */
   private readonly probed = new Set<string>();
 
@@ -79,10 +77,8 @@ export class FailoverClient<Req extends Message, Res extends Message> {
       checkAnswer(this.declarationOf(request), request, answer, address);
       return answer as Message as AnswerTo<R>;
     } finally {
-      if (stream.isOpen) {
-        this.failover.markUp(address);
-        this.answeredUs.set(stream, this.ports.clock.monotonicUs());
-      } else if (this.streams.get(address) === stream) this.failover.markDown(address);
+      if (stream.isOpen) this.failover.markUp(address);
+      else if (this.streams.get(address) === stream) this.failover.markDown(address);
       if (stream.inflight === 0 && this.retired.delete(stream)) stream.close();
     }
   }
@@ -96,7 +92,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
     if (stream === undefined) return;
     this.streams.delete(address);
     this.retire(stream);
-    if (this.ports.clock.monotonicUs() - (this.answeredUs.get(stream) ?? Infinity) > STALE_US) stream.close();
+    if (this.ports.clock.monotonicUs() - stream.quietSinceUs > STALE_US) stream.close();
   }
 
   /** Closes all connections. Writes in progress fail with `outcome-unknown`, and reads with `unavailable`. */
