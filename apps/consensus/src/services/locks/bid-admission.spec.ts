@@ -88,7 +88,7 @@ it('a connection gets fewer leases only while many of its bids are deferred', as
   const refusals = (peer: string): number =>
     Array.from({ length: 40 }).filter(() => bench.members[0]?.refusesGrant(peer)).length;
   await bench.flood(100, 1_000);
-  expect([refusals('flood'), refusals('other')]).toEqual([6, 0]);
+  expect([refusals('flood'), refusals('other')]).toEqual([8, 0]);
   await bench.time.advance(1_000_000);
   expect(refusals('flood')).toBe(0);
 });

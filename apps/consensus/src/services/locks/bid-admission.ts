@@ -2,16 +2,18 @@ import { ABANDONED, type Clock, onAbort } from '@synod/runtime';
 
 /** Number of bids for one name that always enter the queue. It is small, because every member adds as many. */
 const QUEUED_MIN = 2;
-/** Number of deferred bids from which a connection gets fewer leases. */
+/** Number of waiting bids from which a connection may get fewer leases. */
 const CROWD = 8;
 /** Share of its remaining time that a bid from a crowd should spend in the queue. */
 const TARGET_SHARE = 1 / 4;
 /** Weight of a new sample in the average pace. */
 const GAIN = 1 / 4;
-/** Number of grants, from a connection with a crowd of deferred bids, of which one passes. */
-const GRANTS_PER_PASS = 4;
-/** Number of grants that pass before that. A crowd behind one long hold is no flood. */
-const FREE_GRANTS = 32;
+/** Wait for one place from which a sample counts only if the one before was long too. */
+const LONG_HOLD_MS = 1_000;
+/** Grants that a connection with a crowd gets anyway: at once, and then in each second. A crowd behind one long hold is no flood. */
+const FREE_GRANTS = { burst: 32, perSecond: 2 };
+/** Time after a deferred bid or a refused grant during which a connection counts as flooding. */
+const FLOOD_US = 2_000_000;
 
 /** Call of `Lock` or `Campaign`. */
 export interface Bid {
@@ -29,6 +31,14 @@ interface Deferred {
   readonly admit: () => void;
 }
 
+/** Connection with waiting bids that have a deadline. */
+interface Bidder {
+  waiting: number;
+  floodsUntilUs: number;
+  /** Time at which all of its free grants are available again. */
+  refilledAtUs: number;
+}
+
 /** Bids of this member for one name. */
 class Contest {
   /** Number of bids in the lock queue. */
@@ -43,7 +53,7 @@ class Contest {
   /** Records a bid's wait for each place in the queue. One long hold delays all bids behind it, but says nothing about the next holds. */
   record(waitMs: number, outcome: 'won' | 'lost', nowMs: number): void {
     const sampleMs = Math.min(waitMs, nowMs - this.wonAtMs);
-    const paceMs = Math.min(sampleMs, 2 * this.latestSampleMs);
+    const paceMs = sampleMs < LONG_HOLD_MS ? sampleMs : Math.min(sampleMs, 2 * this.latestSampleMs);
     this.latestSampleMs = outcome === 'won' ? sampleMs : Math.max(sampleMs, this.latestSampleMs);
     if (outcome === 'won') this.wonAtMs = nowMs;
     // A bid that has lost shows only that the pace is no quicker.
@@ -85,8 +95,9 @@ class Contest {
  */
 export class BidAdmission {
   private readonly contests = new Map<string, Contest>();
-  /** Counts of the connections that have deferred bids, by address. */
-  private readonly bidders = new Map<string, { deferred: number; grants: number }>();
+  private readonly bidders = new Map<string, Bidder>();
+  /** Bidders without a waiting bid. A flood whose bids expire together must not get its free grants anew. */
+  private readonly idle = new Map<string, Bidder>();
 
   constructor(private readonly clock: Clock) {}
 
@@ -96,6 +107,25 @@ export class BidAdmission {
    * @throws {SynodError} `unavailable` if the caller has left before; the errors of the callbacks
    */
   async run<T>(name: Buffer, bid: Bid, hasPlace: () => Promise<boolean>, compete: () => Promise<T>): Promise<T> {
+    if (bid.remainingMs === Infinity) return this.contend(name, bid, hasPlace, compete);
+    const bidder = this.bidders.get(bid.peer) ?? { waiting: 0, floodsUntilUs: 0, refilledAtUs: 0 };
+    this.bidders.set(bid.peer, bidder);
+    this.idle.delete(bid.peer);
+    bidder.waiting++;
+    try {
+      return await this.contend(name, bid, hasPlace, compete);
+    } finally {
+      if (--bidder.waiting === 0) this.idle.set(bid.peer, bidder);
+      this.forgetIdleBidders();
+    }
+  }
+
+  private async contend<T>(
+    name: Buffer,
+    bid: Bid,
+    hasPlace: () => Promise<boolean>,
+    compete: () => Promise<T>,
+  ): Promise<T> {
     const id = name.toString('latin1');
     const mustWait = this.contests.get(id)?.servesAll(bid.remainingMs) === false && !(await hasPlace());
     if (bid.signal.aborted) throw ABANDONED;
@@ -123,21 +153,31 @@ export class BidAdmission {
    */
   refusesGrant(peer: string): boolean {
     const bidder = this.bidders.get(peer);
-    if (bidder === undefined || bidder.deferred < CROWD) return false;
-    bidder.grants++;
-    return bidder.grants > FREE_GRANTS && bidder.grants % GRANTS_PER_PASS !== 0;
+    if (bidder === undefined || bidder.waiting < CROWD) return false;
+    const nowUs = this.clock.monotonicUs();
+    const grantUs = 1_000_000 / FREE_GRANTS.perSecond;
+    const refilledAtUs = Math.max(nowUs, bidder.refilledAtUs) + grantUs;
+    if (refilledAtUs <= nowUs + FREE_GRANTS.burst * grantUs) {
+      bidder.refilledAtUs = refilledAtUs;
+      return false;
+    }
+    if (nowUs >= bidder.floodsUntilUs) return false;
+    bidder.floodsUntilUs = nowUs + FLOOD_US;
+    return true;
   }
 
-  private async wait(contest: Contest, bid: Bid): Promise<number> {
-    const { peer } = bid;
-    const bidder = this.bidders.get(peer) ?? { deferred: 0, grants: 0 };
-    this.bidders.set(peer, bidder);
-    bidder.deferred++;
-    try {
-      return await defer(contest, bid);
-    } finally {
-      if (--bidder.deferred === 0) this.bidders.delete(peer);
+  private forgetIdleBidders(): void {
+    for (const [peer, { floodsUntilUs }] of this.idle) {
+      if (this.clock.monotonicUs() < floodsUntilUs) return;
+      this.idle.delete(peer);
+      this.bidders.delete(peer);
     }
+  }
+
+  private wait(contest: Contest, bid: Bid): Promise<number> {
+    const bidder = this.bidders.get(bid.peer);
+    if (bidder !== undefined) bidder.floodsUntilUs = this.clock.monotonicUs() + FLOOD_US;
+    return defer(contest, bid);
   }
 }
 
