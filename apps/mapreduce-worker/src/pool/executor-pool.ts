@@ -19,8 +19,11 @@ interface Waiting extends Assignment {
  * that slot would need a new process for every task.
  */
 export const EXECUTORS_PER_SLOT = 3;
-/** Part of the pool's memory by which idle executors may exceed it. Otherwise jobs that take turns would start a process for each task. */
-const IDLE_EXCESS = 1 / 8;
+/**
+ * Amount by which idle executors may exceed the pool's memory: a part of what lies above a small pool. Otherwise jobs that take turns would
+ * start a process for each task.
+ */
+const IDLE_EXCESS = { part: 1 / 4, aboveMb: 1_024, mbMax: 256 };
 /** Delay before a spare executor starts. Starting it at once would slow down the commit of the job that has just finished. */
 const SPARE_DELAY_US = 30_000;
 
@@ -120,7 +123,8 @@ export class ExecutorPool {
     this.executors.delete(executor);
     this.executors.add(executor);
     const ended = executor.run(assignment, limits);
-    const excessMb = IDLE_EXCESS * (this.options.executorsMb ?? 0);
+    const spareMb = Math.max(0, (this.options.executorsMb ?? 0) - IDLE_EXCESS.aboveMb);
+    const excessMb = Math.min(IDLE_EXCESS.mbMax, IDLE_EXCESS.part * spareMb);
     for (const idle of this.idle) if (this.freeMb < -excessMb) idle.kill();
     return ended;
   }
