@@ -25,7 +25,9 @@ type Finding = 'down' | 'inconclusive' | { readonly mismatch: string };
 
 function probe(address: string, tls: TlsFiles | undefined): Promise<Finding> {
   return new Promise((resolve) => {
-    const ca = tls?.ca && readFileSync(tls.ca.path);
+    // A client without TLS checks no certificate. Without the empty list, Node would load its own authorities, which takes as much
+    // processor time as connecting does. The check often runs only because the process is short of that time.
+    const ca = tls === undefined ? [] : tls.ca && readFileSync(tls.ca.path);
     const target = { ...parseAddress(address), lookup: hostNames.lookup };
     const socket = connect({ ...target, ca, rejectUnauthorized: false, timeout: PROBE_MS }).unref();
     const end = (finding: Finding): void => {
