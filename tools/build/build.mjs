@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
 import { WORKSPACE } from './workspace.mjs';
+import { lineTable } from './line-table.mjs';
 import { importNames, projectsBelow } from './projects.mjs';
 export { WORKSPACE };
 
@@ -80,7 +81,7 @@ export async function addTracing(folder, overrides = {}) {
   writeFileSync(path.join(folder, `${TRACING.required}.js`), (await tracingBundle).outputFiles[0].contents);
 }
 
-/** Bundles each entry point into NAME.bundle.js. Also copies program-loader.cjs to NAME.js, which loads that bundle. */
+/** Bundles each entry point into NAME.bundle.js, with its line table. Also copies program-loader.cjs to NAME.js, which loads that bundle. */
 async function buildWithLoader(options) {
   const { outputFiles } = await build({
     ...options,
@@ -90,7 +91,10 @@ async function buildWithLoader(options) {
     write: false,
   });
   mkdirSync(options.outdir, { recursive: true });
-  for (const file of outputFiles) writeFileSync(file.path, asAscii(file.text));
+  for (const { path: file, text } of outputFiles) {
+    writeFileSync(file, asAscii(text));
+    if (file.endsWith('.map')) writeFileSync(file.replace(/map$/, 'lines'), lineTable(JSON.parse(text)));
+  }
   for (const name of Object.keys(options.entryPoints)) {
     copyFileSync(path.join(import.meta.dirname, 'program-loader.cjs'), path.join(options.outdir, `${name}.js`));
   }

@@ -18,7 +18,6 @@ const CACHE = `${BUNDLE}.${cachedDataVersionTag()}.cache`;
  */
 const WARM_UP_MS = 2_000;
 const CHECKSUM_BYTES = 4;
-const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 
 function main() {
   const source = readFileSync(BUNDLE);
@@ -77,45 +76,23 @@ function mapStackTraces() {
   Error.prepareStackTrace = (error, frames) => {
     const stack = format(error, frames);
     try {
-      originOf ??= lineMap(JSON.parse(readFileSync(`${BUNDLE}.map`, 'utf8')));
+      originOf ??= originsIn(readFileSync(`${BUNDLE}.lines`));
     } catch {
-      originOf = () => undefined; // The npm package has no source maps.
+      originOf = () => undefined; // The npm package has no line tables.
     }
     return stack.replaceAll(position, (text, line) => originOf(Number(line)) ?? text);
   };
 }
 
-/**
- * Returns a function that translates a line number of the bundle to `FILE:LINE` in the sources.
- * Source: ECMA-426, "Source map format". Keeps only the first segment of each line, which is much faster than Node's `SourceMap`.
- */
-function lineMap({ sources, mappings }) {
-  const digits = Int8Array.from({ length: 128 }, (_, code) => BASE64.indexOf(String.fromCharCode(code)));
-  const origins = [];
-  let [bundleLine, file, line, field, bits, shift] = [1, 0, 1, 0, 0, 0];
-  for (let at = 0; at < mappings.length; at++) {
-    const digit = digits[mappings.charCodeAt(at)];
-    if (digit < 0) {
-      // A comma ends a segment. A semicolon also ends a line.
-      if (mappings[at] === ';') bundleLine++;
-      field = 0;
-      continue;
-    }
-    // A digit has five bits of a number. The sixth bit announces another digit.
-    bits |= (digit & 31) << shift;
-    shift += 5;
-    if (digit & 32) continue;
-    const delta = bits & 1 ? -(bits >> 1) : bits >> 1;
-    // The fields of a segment are: bundle column, file, line, column, name.
-    if (field === 1) file += delta;
-    if (field === 2) line += delta;
-    if (field === 3) origins[bundleLine] ??= { file, line };
-    field++;
-    bits = shift = 0;
-  }
+/** Returns a function that translates a line number of the bundle to `FILE:LINE` in the sources. line-table.mjs describes the table. */
+function originsIn(table) {
+  const start = table.indexOf('\n') + 1;
+  const sources = JSON.parse(table.toString('utf8', 0, start));
+  // The copy aligns the numbers.
+  const rows = new Uint32Array(new Uint8Array(table.subarray(start)).buffer);
   return (number) => {
-    const origin = origins[number];
-    return origin && `${path.resolve(__dirname, sources[origin.file])}:${origin.line}`;
+    const [file, line] = rows.subarray(2 * (number - 1), 2 * number);
+    return line > 0 ? `${path.resolve(__dirname, sources[file])}:${line}` : undefined;
   };
 }
 

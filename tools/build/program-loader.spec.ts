@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
+import { lineTable } from './line-table.mjs';
 
 let folder: string;
 let cache: string;
@@ -23,6 +24,8 @@ const run = (...flags: string[]): string =>
 function bundle(source: string): void {
   writeFileSync(at('main.ts'), source);
   buildSync({ entryPoints: [at('main.ts')], outfile: at('main.bundle.js'), bundle: true, sourcemap: true });
+  const map = JSON.parse(readFileSync(at('main.bundle.js.map'), 'utf8')) as Parameters<typeof lineTable>[0];
+  writeFileSync(at('main.bundle.js.lines'), lineTable(map));
 }
 
 beforeEach(() => {
@@ -58,8 +61,15 @@ it('a program runs even if its cache cannot be written', () => {
   expect(run()).toBe('hello');
 });
 
-it('a stack trace names source files and lines', () => {
+it('a stack trace names source files and lines, without the source map', () => {
   writeFileSync(at('trace.ts'), `${'\n'.repeat(99)}export const trace = () => new Error().stack;`);
   bundle('import { trace } from "./trace";\n\nconsole.log(trace());');
+  rmSync(at('main.bundle.js.map'));
   expect(run('--enable-source-maps')).toMatch(/\/trace\.ts:100\)\n.*\/main\.ts:3\n/);
+});
+
+it('without a line table, a stack trace names the lines of the bundle', () => {
+  bundle('console.log(new Error().stack);');
+  rmSync(at('main.bundle.js.lines'));
+  expect(run('--enable-source-maps')).toMatch(/^Error\n.*\/main\.bundle\.js:\d+:\d+\n/);
 });

@@ -123,7 +123,7 @@ async function addEntry(name, { file, source, names, types }) {
 /** Copies the bundles of the CLI and of all services. They share the folder `protos` at the root of the package. */
 function addPrograms() {
   const apps = path.join(WORKSPACE, 'dist/apps');
-  const filter = (source) => !/\.(map|cache)$/.test(source) && path.basename(source) !== 'protos';
+  const filter = (source) => !/\.(map|lines|cache)$/.test(source) && path.basename(source) !== 'protos';
   cpSync(apps, path.join(TARGET, 'programs'), { recursive: true, filter });
   const stamped = `${BANNER} var PACKAGED_COMMIT = ${JSON.stringify(commit())};`;
   mkdirSync(path.join(TARGET, 'bin'));
