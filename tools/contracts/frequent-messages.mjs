@@ -38,7 +38,7 @@ const decision = variants(
 );
 
 // Gets and plain puts.
-const put = kind('put', { key: plain, value: field({ from: 'put' }), ttlMs: rare });
+const put = kind('put', { key: plain, value: field({ from: 'put' }), ttlMs: rare, deadline: rare });
 const versions = [
   message({ value: nullable, version: plain, deadline: rare, claimed: rare }),
   message({ value: plain, version: plain, deadline: field({ absent: 'omitted' }), claimed: rare }),
@@ -100,7 +100,7 @@ export const FREQUENT_MESSAGES = {
       got: kind('got', { values: field({ of: variants(...versions, literal('locked', { locked: true })) }), lead }),
       mutated: kind('mutated', {
         firstTs: plain,
-        results: field({ of: message({ outcome: constant('written'), number: constant(0) }) }),
+        results: field({ of: message({ outcome: constant('written'), number: constant(0), deadline: rare }) }),
       }),
       attestations: kind('attestations', {
         attestations: field({ of: message({ shard: plain, attester: plain, round: count, replica: plain }) }),

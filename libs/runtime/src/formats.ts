@@ -106,7 +106,7 @@ export const STORE_VERSIONS = [
   {
     version: 6,
     peerProtocol: 8,
-    features: ['queries', 'record-increments', 'partial-indexes', 'live-checks', 'chains'],
+    features: ['queries', 'record-increments', 'partial-indexes', 'live-checks', 'chains', 'extended-mutations'],
   },
 ] as const;
 

@@ -9,8 +9,7 @@ import { onePhaseOf } from '../testing/requests';
 
 const context = { remainingMs: 5_000, token: 'ada' } as CallContext;
 
-async function served(guard = openGuard) {
-  const cluster = new MemoryCluster();
+async function served(guard = openGuard, cluster = new MemoryCluster()) {
   const { routing, router, timestamps, direct, recent } = cluster.client();
   const parts = { nodeId: 's1', routing, router, direct, recent, timestamps };
   const statuses = () => [
@@ -180,6 +179,30 @@ it('a mutation whose keys lie on several shards gets an error, and does not look
   jest.spyOn(direct, 'mutate').mockResolvedValue({ outcome: 'spread', number: 0, ts: 0n });
   const { results } = await mutate([{ key: Buffer.from('b'), change: 'delete', delete: {} }]);
   expect(results).toMatchObject([{ written: false, error: { kind: 'wrong-shard' } }]);
+});
+
+describe('Mutate with the fields of store version 6', () => {
+  const key = Buffer.from('n');
+  const counted = { key, change: 'increment', increment: '2', deadline: '9000000', reportDeadline: true } as const;
+
+  it('returns the deadline of a counter, and whether a deleted key existed', async () => {
+    const cluster = new MemoryCluster();
+    cluster.finalizeUpgrade();
+    const { mutate } = await served(openGuard, cluster);
+    expect((await mutate([counted])).results).toMatchObject([{ number: 2, deadline: '9000000' }]);
+    for (const written of [true, false])
+      expect((await mutate([{ key, change: 'deleteIfExists' }])).results).toMatchObject([{ written }]);
+  });
+
+  it('fails before the upgrade is finalized', async () => {
+    const { mutate } = await served();
+    expect((await mutate([counted])).results).toMatchObject([{ error: { kind: 'failed-precondition' } }]);
+  });
+
+  it('refuses report_deadline without an increment', async () => {
+    const { mutate } = await served();
+    await expect(mutate([{ key, change: 'renew', reportDeadline: true }])).rejects.toThrow('needs an increment');
+  });
 });
 
 it('Mutate refuses a write that follows another', async () => {

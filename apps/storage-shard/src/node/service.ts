@@ -185,14 +185,14 @@ function rowsMaxOf(limit: number): number {
 
 function mutationResult(settled: PromiseSettledResult<Mutated>): storageV1.MutationResult {
   if (settled.status === 'fulfilled') {
-    const { outcome, ts, number } = settled.value;
+    const { outcome, ts, number, deadline } = settled.value;
     if (outcome === 'spread')
       return {
         written: false,
         error: { kind: 'wrong-shard', message: 'the keys lie on several shards; use a transaction' },
       };
     return outcome === 'written'
-      ? { written: true, version: ts.toString(), number }
+      ? { written: true, ...timesToWire(ts, deadline), number }
       : { written: false, ...(number > 0 && { number }) };
   }
   const error: unknown = settled.reason;

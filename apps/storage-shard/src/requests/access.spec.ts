@@ -77,6 +77,7 @@ it.each<[string, string[], (key: Buffer, name: string) => StorageRequest]>([
   ['watch of a prefix', READABLE, (key) => changesOf(key, true)],
   ['put', WRITABLE, (key) => mutate({ kind: 'put', key: OWN, value }, { kind: 'put', key, value })],
   ['compare-and-set', BOTH, (key) => mutate({ kind: 'compare-and-set', key, expected: value, value })],
+  ['delete-if-exists', BOTH, (key) => mutate({ kind: 'delete-if-exists', key })],
   ['increment', BOTH, (key) => mutate({ kind: 'increment', key, by: 0 })],
   ['append', BOTH, (key) => mutate({ kind: 'append', key, value })],
   ['committed read', READABLE, (_, name) => commit({ reads: { [name]: 0n } })],

@@ -38,6 +38,20 @@ const command: fc.Arbitrary<ShardCommand> = fc.oneof(
   fc.record({ kind: fc.constant('resolve' as const), txn: handle, outcome: decision }),
 );
 
+it('the extended mutations of store version 6 keep their bytes', () => {
+  const key = Buffer.from('k');
+  const mutations = [
+    { kind: 'delete-if-exists', key },
+    { kind: 'increment', key, by: 2, deadline: 9n, reportDeadline: true },
+  ] as const;
+  const batch = { session: 3n, sequence: 4, mutations };
+  const original = { kind: 'mutate', batch, firstTs: 1n, sessionExpiryTs: 2n } as const;
+  const frozen =
+    '0900000000000000010000000000000002000000000000000300000004020e016b0f00000000000000091003016b0000000000000002';
+  expect(encodeCommand(original).toString('hex')).toBe(frozen);
+  expect(decodeCommand(Buffer.from(frozen, 'hex'))).toEqual(original);
+});
+
 describe('commands', () => {
   it('come back from their bytes as they were, and always as the same bytes', () => {
     fc.assert(

@@ -121,13 +121,25 @@ const EPOCH_KIND = 51;
 export const DIGEST_KIND = 19;
 /** Type bytes of the commands in the log format of release 0.1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
-const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4, renew: 6, conditional: 12 } as const;
+const MUTATION_KIND = {
+  put: 1,
+  'compare-and-set': 2,
+  increment: 3,
+  append: 4,
+  renew: 6,
+  conditional: 12,
+  'delete-if-exists': 14,
+} as const;
 /** Kinds of garbage-collected versions. A command encodes a kind as its index in this list. */
 const VERSION_KINDS = ['linked', 'plain', 'copy'] as const;
 /** Tag byte that precedes an encoded mutation with a time to live. */
 const TTL_KIND = 5;
 /** Tag byte that precedes an encoded conditional write with `follows` (store version 6). */
 const FOLLOWS_KIND = 13;
+/** Tag byte that precedes an encoded mutation with a deadline (store version 6). */
+const DEADLINE_KIND = 15;
+/** Tag byte that precedes an encoded increment with `reportDeadline` (store version 6). */
+const REPORT_KIND = 16;
 /** Bit in the length of a read's key that marks a live check (store version 6). No key is that long. */
 const LIVE_BIT = 0x8000;
 /**
@@ -305,6 +317,8 @@ function readCommand(from: ByteReader): ShardCommand {
 
 function writeMutation(to: ByteWriter, mutation: Mutation): ByteWriter {
   if (mutation.ttlMs !== undefined) to.byte(TTL_KIND).int64(BigInt(mutation.ttlMs));
+  if (mutation.deadline !== undefined) to.byte(DEADLINE_KIND).int64(mutation.deadline);
+  if (mutation.kind === 'increment' && mutation.reportDeadline) to.byte(REPORT_KIND);
   if (mutation.kind === 'conditional' && mutation.follows) to.byte(FOLLOWS_KIND);
   to.byte(MUTATION_KIND[mutation.kind]).blob(mutation.key);
   switch (mutation.kind) {
@@ -317,6 +331,7 @@ function writeMutation(to: ByteWriter, mutation: Mutation): ByteWriter {
     case 'append':
       return to.blob(mutation.value);
     case 'renew':
+    case 'delete-if-exists':
       return to;
     case 'conditional':
       return writeConditional(to, mutation);
@@ -326,6 +341,9 @@ function writeMutation(to: ByteWriter, mutation: Mutation): ByteWriter {
 function readMutation(from: ByteReader): Mutation {
   const kind = from.byte();
   if (kind === TTL_KIND) return { ttlMs: Number(from.int64()), ...(readMutation(from) as KeyMutation) };
+  if (kind === DEADLINE_KIND) return { deadline: from.int64(), ...(readMutation(from) as KeyMutation) };
+  if (kind === REPORT_KIND)
+    return { ...(readMutation(from) as Mutation & { kind: 'increment' }), reportDeadline: true };
   if (kind === FOLLOWS_KIND) return { ...(readMutation(from) as ConditionalWrite), follows: true };
   const key = from.blob();
   switch (kind) {
@@ -339,6 +357,8 @@ function readMutation(from: ByteReader): Mutation {
       return { kind: 'append', key, value: from.blob() };
     case MUTATION_KIND.renew:
       return { kind: 'renew', key };
+    case MUTATION_KIND['delete-if-exists']:
+      return { kind: 'delete-if-exists', key };
     case MUTATION_KIND.conditional:
       return readConditional(from, key);
     default:

@@ -44,7 +44,15 @@ const mostly = <A, B>(frequent: fc.Arbitrary<A>, rare: fc.Arbitrary<B>): fc.Arbi
   fc.oneof({ weight: 9, arbitrary: frequent }, { weight: 1, arbitrary: rare });
 
 const put = fc.record({ kind: kind('put'), key: bytes, value: mostly(bytes, fc.constant(undefined)) });
-const mutation = mostly(put, fc.record({ kind: kind('put'), key: bytes, value: bytes, ttlMs: uint32 }));
+const mutation = mostly(
+  put,
+  fc.oneof(
+    fc.record({ kind: kind('put'), key: bytes, value: bytes, ttlMs: uint32 }),
+    fc.record({ kind: kind('put'), key: bytes, value: bytes, deadline: uint64 }),
+    fc.record({ kind: kind('increment'), key: bytes, by: fc.integer(), reportDeadline: fc.constant(true as const) }),
+    fc.record({ kind: kind('delete-if-exists'), key: bytes }),
+  ),
+);
 const attested = fc.option(fc.constant(true as const), { nil: undefined });
 const ballot = { round: fc.maxSafeNat(), replica: uint32 };
 const lead = fc.option(fc.record({ ...ballot, attesters: few(uint32) }), { nil: undefined });
@@ -83,7 +91,10 @@ const value = mostly(
   ),
   kind('locked'),
 );
-const result = fc.record({ outcome: mostly(kind('written'), kind('mismatch')), number: fc.constant(0) });
+const result = mostly(
+  fc.record({ outcome: mostly(kind('written'), kind('mismatch')), number: fc.constant(0) }),
+  fc.record({ outcome: kind('written'), number: fc.nat(1), deadline: uint64 }),
+);
 const error = fc.constant({ kind: 'error', error: { kind: 'overloaded', message: 'back off' } } as const);
 const version = { value: fc.option(bytes, { nil: undefined }), version: uint64 };
 const outcome = fc.record({

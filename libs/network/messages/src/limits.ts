@@ -66,7 +66,11 @@ export function checkExpiry({ ttlMs, deadline }: Expiry, field: string): void {
   checkTtl(ttlMs, `${field}.ttl_ms`);
   if (deadline === undefined) return;
   if (ttlMs !== undefined) throw invalid(`${field} has both a time to live and a deadline`);
-  if (deadline < 1n || deadline >= TIMESTAMP_MAX) throw invalid(`${field}.deadline is ${deadline}: not a timestamp`);
+  checkDeadline(deadline, `${field}.deadline`);
+}
+
+function checkDeadline(deadline: bigint, field: string): void {
+  if (deadline < 1n || deadline >= TIMESTAMP_MAX) throw invalid(`${field} is ${deadline}: not a timestamp`);
 }
 
 /** Checks the number of operations in a batch. */
@@ -104,7 +108,11 @@ function checkMutation(mutation: Mutation): void {
   checkKey(mutation.key, 'key');
   checkHashedKey(mutation.key, 'key');
   checkTtl(mutation.ttlMs, 'ttl_ms');
-  if (mutation.kind === 'renew') return;
+  if (mutation.deadline !== undefined) {
+    if (mutation.ttlMs !== undefined) throw invalid('deadline cannot be combined with ttl_ms');
+    checkDeadline(mutation.deadline, 'deadline');
+  }
+  if (mutation.kind === 'renew' || mutation.kind === 'delete-if-exists') return;
   if (mutation.kind === 'increment') return checkInteger(mutation.by, 'increment');
   if (mutation.value !== undefined) checkValue(mutation.value, VALUE_FIELDS[mutation.kind]);
   if (mutation.kind === 'compare-and-set' && mutation.expected !== undefined)

@@ -10,3 +10,7 @@ it.each([
 ])('a full disk accepts only the rows that a deletion needs: %s', (_name, key, size, isRefused) => {
   expect(addsData({ key: Buffer.from(key), value: Buffer.alloc(size) })).toBe(isRefused);
 });
+
+it('a full disk accepts a deletion that reports whether its key existed', () => {
+  expect(addsData({ kind: 'delete-if-exists', key: Buffer.from('a') })).toBe(false);
+});

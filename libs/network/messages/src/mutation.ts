@@ -17,6 +17,7 @@ export interface ConditionalWrite {
   readonly follows?: true;
   /** Each write has an expiry of its own. */
   readonly ttlMs?: undefined;
+  readonly deadline?: undefined;
 }
 
 /** Atomic change of one key. */
@@ -26,6 +27,8 @@ export type KeyMutation = ValueChange & {
    * key has one.
    */
   readonly ttlMs?: number | undefined;
+  /** Timestamp at which the key expires, in place of `ttlMs`. Needs store version 6. */
+  readonly deadline?: Timestamp | undefined;
 };
 
 /** Effect of a mutation on the value of its key. An undefined value stands for a key that does not exist. */
@@ -38,10 +41,18 @@ type ValueChange =
       readonly value: Buffer | undefined;
     }
   /** Adds to an integer that is stored as decimal text. A missing key counts as 0. */
-  | { readonly kind: 'increment'; readonly key: Buffer; readonly by: number }
+  | {
+      readonly kind: 'increment';
+      readonly key: Buffer;
+      readonly by: number;
+      /** Mark of an increment whose result has the key's deadline. Needs store version 6. */
+      readonly reportDeadline?: true;
+    }
   | { readonly kind: 'append'; readonly key: Buffer; readonly value: Buffer }
   /** Writes the key's value again. The outcome is `mismatch` if the key does not exist. Needs store version 4. */
-  | { readonly kind: 'renew'; readonly key: Buffer };
+  | { readonly kind: 'renew'; readonly key: Buffer }
+  /** Deletes the key. The outcome is `mismatch` if the key does not exist. Needs store version 6. */
+  | { readonly kind: 'delete-if-exists'; readonly key: Buffer };
 
 /** All outcomes of a mutation. Shards store an outcome as its index in this list, so the order must never change. */
 export const MUTATION_OUTCOMES = ['written', 'mismatch', 'locked', 'not-an-integer', 'too-large'] as const;
@@ -51,6 +62,8 @@ export interface MutationResult {
   readonly outcome: (typeof MUTATION_OUTCOMES)[number];
   /** New value after an increment, new length after an append, or index of the first failed check. Otherwise 0. */
   readonly number: number;
+  /** Deadline of the key after an increment with `reportDeadline`, if the key has one. */
+  readonly deadline?: Timestamp;
 }
 
 /** Results of a batch of mutations, in the order of the request. */
@@ -81,6 +94,7 @@ const UPKEEP_BYTES_MAX = 64 << 10;
 /** Reports whether a write needs free space. All do, except deletions and the small rows that deleting from a collection must write. */
 export function addsData(write: Mutation | Write): boolean {
   if ('writes' in write) return write.writes.some(addsData);
+  if ('kind' in write && write.kind === 'delete-if-exists') return false;
   if ('by' in write || !('value' in write)) return true;
   return write.value !== undefined && (write.value.length > UPKEEP_BYTES_MAX || !isUpkeepKey(write.key));
 }
@@ -91,7 +105,8 @@ export function mutationBytes(mutation: Mutation): number {
     const checked = mutation.checks.reduce((sum, { key }) => sum + key.length, mutation.key.length);
     return mutation.writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), checked);
   }
-  if (mutation.kind === 'increment' || mutation.kind === 'renew') return mutation.key.length;
+  if (mutation.kind === 'increment' || mutation.kind === 'renew' || mutation.kind === 'delete-if-exists')
+    return mutation.key.length;
   const expected = mutation.kind === 'compare-and-set' ? (mutation.expected?.length ?? 0) : 0;
   return mutation.key.length + expected + (mutation.value?.length ?? 0);
 }

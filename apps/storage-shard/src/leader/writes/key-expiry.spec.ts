@@ -133,6 +133,46 @@ describe('a key with a time to live', () => {
   });
 });
 
+describe('a key with a deadline', () => {
+  const inMs = (ms: number): bigint => bench.clock + (BigInt(ms) << LOGICAL_BITS);
+
+  it('keeps exactly the deadline of its put or renewal, and is deleted then', async () => {
+    const [soon, later] = [inMs(1_000), inMs(2_000)];
+    const puts = ['a', 'b'].map((name) => ({ ...put(name), deadline: soon }) as Mutation);
+    await write(...puts, { kind: 'renew', key: keyOf('b'), deadline: later });
+    expect(await rowsAt()).toMatchObject([{ deadline: soon }, { deadline: later }]);
+    await sweepAfter(1_100);
+    expect(await names()).toEqual(['b']);
+  });
+
+  it('is missing at once if the deadline has passed', async () => {
+    await write(put('a'), { kind: 'renew', key: keyOf('a'), deadline: 1n });
+    expect(await bench.ask({ kind: 'get', shard: 0, keys: [keyOf('a')], wait: false })).toMatchObject({
+      values: [{ value: undefined }],
+    });
+  });
+
+  it.each([
+    [{ deadline: 0n }, 'mutations[0].deadline is 0'],
+    [{ deadline: 1n << 63n }, 'not a timestamp'],
+    [{ deadline: 1n, ttlMs: 1 }, 'cannot be combined'],
+  ])('is refused with %p', async (expiry, message) => {
+    await expect(write({ kind: 'renew', key: keyOf('a'), ...expiry })).rejects.toThrow(message);
+  });
+
+  it('reports its deadline only to an increment that asks for it', async () => {
+    const deadline = inMs(1_000);
+    const asking = (name: string, ttlMs?: number) => ({ ...increment(name, ttlMs), reportDeadline: true }) as const;
+    const first = { kind: 'increment', key: keyOf('a'), by: 1, deadline } as const;
+    const answer = await write(first, asking('a', 9_000), asking('permanent'));
+    expect(answer.kind === 'mutated' && answer.results).toStrictEqual([
+      { outcome: 'written', number: 1 },
+      { outcome: 'written', number: 2, deadline },
+      { outcome: 'written', number: 1 },
+    ]);
+  });
+});
+
 describe('an expired key before the sweep', () => {
   const get = (wait: boolean, ...keys: string[]) => bench.ask({ kind: 'get', shard: 0, keys: keys.map(keyOf), wait });
   let version: bigint;
@@ -153,6 +193,14 @@ describe('an expired key before the sweep', () => {
     await sweepAfter(0);
     expect(await names()).toEqual(['a', 'live']);
     expect((await rowsAt(before))[0]?.version).toBe(version);
+  });
+
+  it('did not exist for a deletion', async () => {
+    const deletions = ['a', 'live'].map((name) => ({ kind: 'delete-if-exists', key: keyOf(name) }) as const);
+    expect(await write(...deletions)).toMatchObject({ results: [{ outcome: 'mismatch' }, { outcome: 'written' }] });
+    expect(await names()).toEqual([]);
+    await sweepAfter(60_000);
+    expect(await indexRowCount()).toBe(0);
   });
 
   it('is missing for a write while a new leader searches its deadlines', async () => {

@@ -27,6 +27,7 @@ const swap = (key: string, expected?: string, value?: string): Mutation => ({
   expected: bytes(expected),
   value: bytes(value),
 });
+const remove = (key: string): Mutation => ({ kind: 'delete-if-exists', key: keyOf(key) });
 const getOf = (...keys: string[]) => ({ kind: 'get', shard: 0, keys: keys.map(keyOf), wait: false }) as const;
 
 let bench: ShardBench;
@@ -61,6 +62,11 @@ describe('a mutation', () => {
     );
     expect(await ask(batch)).toEqual(['written', 'mismatch', 5, 2, 'written', -2, 'written', 1]);
     expect(await ask(getOf('a', 'b'))).toEqual(['x', undefined]);
+  });
+
+  it('reports whether a deleted key existed', async () => {
+    const batch = batchOf(remove('a'), put('a', ''), remove('a'), remove('a'), increment('a'));
+    expect(await ask(batch)).toEqual(['mismatch', 'written', 'written', 'mismatch', 1]);
   });
 
   it('distinguishes an empty value from a missing key', async () => {
@@ -158,6 +164,18 @@ describe('a session', () => {
     await bench.failOver(0);
     expect(await bench.ask(batch)).toEqual(first);
     expect(await ask(getOf('n', 'a'))).toEqual(['1', 'later']);
+  });
+
+  it('answers a repeat with the first deadline and the first existence of its keys, also after a restart', async () => {
+    await ask(batchOf(put('a', '1')));
+    const deadline = bench.clock + (60_000n << LOGICAL_BITS);
+    const counted = { kind: 'increment', key: keyOf('n'), by: 0, deadline, reportDeadline: true } as const;
+    const batch = batchOf(remove('a'), remove('b'), counted);
+    const answer = await bench.ask(batch);
+    expect(answer).toMatchObject({ results: [{ outcome: 'written' }, { outcome: 'mismatch' }, { deadline }] });
+    await ask(batchOf(put('b', '1'), put('n', '7')));
+    await bench.failOver(0);
+    expect(await bench.ask(batch)).toEqual(answer);
   });
 
   it('is separate for each owner, also after a restart', async () => {

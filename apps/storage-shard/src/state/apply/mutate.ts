@@ -52,7 +52,7 @@ export function mutate(
     const { result, value } = evaluate(mutation, before?.value);
     readBytes += before?.value?.length ?? 0;
     const deadline = result.outcome === 'written' ? deadlineOf(mutation, ts, before) : before?.deadline;
-    const evaluated = { result, value, deadline };
+    const evaluated = { result: withDeadline(result, mutation, deadline), value, deadline };
     current.set(key, evaluated);
     return evaluated;
   };
@@ -92,7 +92,14 @@ export function beforeStaleRead(mutations: readonly Mutation[]): readonly Mutati
 function deadlineOf(mutation: KeyMutation, ts: Timestamp, before?: KeyState): Timestamp | undefined {
   const asked = deadlineAt(ts, mutation);
   if (mutation.kind === 'increment' || mutation.kind === 'append') return before?.deadline ?? asked;
+  if (mutation.kind === 'delete-if-exists') return undefined;
   return mutation.kind !== 'renew' && mutation.value === undefined ? undefined : asked;
+}
+
+/** Adds the deadline only on request. The session stores the result, and the replicas of 0.3.0 must store the same row. */
+function withDeadline(result: MutationResult, mutation: KeyMutation, deadline: Timestamp | undefined): MutationResult {
+  const isWanted = mutation.kind === 'increment' && mutation.reportDeadline && result.outcome === 'written';
+  return isWanted && deadline !== undefined ? { ...result, deadline } : result;
 }
 
 function evaluate(mutation: Exclude<KeyMutation, { kind: 'put' }>, before: Value): Evaluated {
@@ -104,6 +111,8 @@ function evaluate(mutation: Exclude<KeyMutation, { kind: 'put' }>, before: Value
     }
     case 'renew':
       return before === undefined ? refused('mismatch', before) : { result: WRITTEN, value: before };
+    case 'delete-if-exists':
+      return before === undefined ? refused('mismatch', before) : { result: WRITTEN, value: undefined };
     case 'increment': {
       const number = addToCounter(before, mutation.by);
       if (typeof number === 'string') return refused(number, before);

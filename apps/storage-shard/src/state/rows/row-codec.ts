@@ -17,6 +17,8 @@ import type { Session } from './sessions';
 const TXN_ID_BYTES = 16;
 /** Flag bit indicating that an encoded mutation result includes a numeric value. */
 const HAS_NUMBER = 0x80;
+/** Flag bit indicating that an encoded mutation result ends with a deadline (store version 6). */
+const HAS_DEADLINE = 0x40;
 /** Tag of an increment, in the place of a value's tag. */
 const INCREMENT_KIND = 2;
 /** Tags of a time to live and of a deadline, which precede an encoded value or increment. */
@@ -172,9 +174,11 @@ export function decodeIntent(row: Uint8Array): { lock: Lock; value: Value } & Ex
 
 export function encodeSession({ id, owner, sequence, checksum, firstTs, results }: Session): Buffer {
   const to = new ByteWriter().int64(id).uint32(sequence).uint32(checksum).int64(firstTs).varint(results.length);
-  for (const { outcome, number } of results) {
-    to.byte(MUTATION_OUTCOMES.indexOf(outcome) | (number === 0 ? 0 : HAS_NUMBER));
+  for (const { outcome, number, deadline } of results) {
+    const flags = (number === 0 ? 0 : HAS_NUMBER) | (deadline === undefined ? 0 : HAS_DEADLINE);
+    to.byte(MUTATION_OUTCOMES.indexOf(outcome) | flags);
     if (number !== 0) to.int64(BigInt(number));
+    if (deadline !== undefined) to.int64(deadline);
   }
   if (owner !== undefined) to.int64(owner);
   return to.finish();
@@ -185,9 +189,10 @@ export function decodeSession(row: Uint8Array): Session {
   const [id, sequence, checksum, firstTs] = [from.int64(), from.uint32(), from.uint32(), from.int64()];
   const results = Array.from({ length: from.varint() }, () => {
     const tag = from.byte();
-    const outcome = MUTATION_OUTCOMES[tag & ~HAS_NUMBER];
+    const outcome = MUTATION_OUTCOMES[tag & ~(HAS_NUMBER | HAS_DEADLINE)];
     if (outcome === undefined) throw laterRelease('mutation outcome', tag);
-    return { outcome, number: (tag & HAS_NUMBER) === 0 ? 0 : Number(from.int64()) };
+    const result = { outcome, number: (tag & HAS_NUMBER) === 0 ? 0 : Number(from.int64()) };
+    return (tag & HAS_DEADLINE) === 0 ? result : { ...result, deadline: from.int64() };
   });
   const owner = from.isAtEnd ? undefined : from.int64();
   from.end();

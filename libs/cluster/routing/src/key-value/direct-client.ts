@@ -117,7 +117,10 @@ export class DirectClient {
     return this.inSession(
       batch,
       (session, sequence) => this.router.send({ kind: 'mutate', shard, session, sequence, mutations, wait }, batch),
-      ({ outcome, number }, ts) => (outcome === 'locked' ? outcome : { outcome, number, ts }),
+      ({ outcome, number, deadline }, ts) => {
+        if (outcome === 'locked') return outcome;
+        return deadline === undefined ? { outcome, number, ts } : { outcome, number, ts, deadline };
+      },
     );
   }
 

@@ -84,8 +84,8 @@ export class MemoryCluster {
   }
 
   /** Raises the store version from 1 to the present one, which watches and queues need. */
-  finalizeUpgrade(): void {
-    this.coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION }));
+  finalizeUpgrade(storeVersion = STORE_VERSION): void {
+    this.coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion }));
   }
 
   nextTs(count = 1): Timestamp {

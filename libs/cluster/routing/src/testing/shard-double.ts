@@ -1,13 +1,17 @@
 import { unreachable } from '@synod/invariant';
-import type {
-  Change,
-  ConditionalWrite,
-  MutationResult,
-  Row,
-  StorageRequest,
-  StorageResponse,
-  WatchedKeys,
+import {
+  addToCounter,
+  type Change,
+  type ConditionalWrite,
+  isOrderedKey,
+  type KeyMutation,
+  type MutationResult,
+  type Row,
+  type StorageRequest,
+  type StorageResponse,
+  type WatchedKeys,
 } from '@synod/messages';
+import { deadlineAt } from '@synod/metadata';
 import { decodeStep, Layout, type RowView, runStep } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import {
@@ -23,8 +27,11 @@ import { MemoryShard } from '@synod/two-phase-commit/testing';
 type Value = Buffer | undefined;
 type Asked<K extends StorageRequest['kind']> = Extract<StorageRequest, { kind: K }>;
 
+/** Deadline of each stored value of `kv` that has one. */
+const deadlines = new WeakMap<Buffer, Timestamp>();
+
 /**
- * Test double of a shard. It supports no range locks. A request that meets a lock does not wait, but fails with `unavailable` or
+ * Test double of a shard. It supports no range locks, and a get shows the deadline of a key, but no key expires. A request that meets a lock does not wait, but fails with `unavailable` or
  * `conflict`.
  */
 export class ShardDouble {
@@ -71,7 +78,7 @@ export class ShardDouble {
     const { state } = this;
     switch (request.kind) {
       case 'get':
-        return { kind: 'got', values: request.keys.map((key) => this.at(key.toString('latin1'), this.nextTs())) };
+        return { kind: 'got', values: request.keys.map((key) => this.withDeadline(key, this.nextTs())) };
       case 'get-recent':
       case 'read-index':
       case 'digest':
@@ -110,7 +117,7 @@ export class ShardDouble {
         return this.put(request);
       case 'read': {
         const ts = request.newest ? this.nextTs() : request.readTs;
-        return { kind: 'read', values: request.keys.map((key) => this.at(key.toString('latin1'), ts)) };
+        return { kind: 'read', values: request.keys.map((key) => this.withDeadline(key, ts)) };
       }
       case 'scan':
         return this.scan(request);
@@ -151,23 +158,47 @@ export class ShardDouble {
     return { kind: 'listed', rows: ordered.slice(0, limit), resume: ordered[limit]?.key, skippedShards: otherShards };
   }
 
-  /** Executes puts, compare-and-sets and conditional writes. This test double supports no other mutations, no sessions and no locks. */
+  /** Executes all mutations but appends. This test double supports no sessions and no locks. */
   private put({ mutations }: Asked<'mutate'>): StorageResponse {
     const firstTs = this.nextTs() + 1n;
-    const results = mutations.map((mutation) => {
-      if (mutation.kind === 'conditional') return this.writeIf(mutation);
-      if (mutation.kind !== 'put' && mutation.kind !== 'compare-and-set')
-        throw new SynodError('unimplemented', `the double cannot ${mutation.kind}`);
-      const [key, ts] = [mutation.key.toString('latin1'), this.nextTs()];
-      if (
-        mutation.kind === 'compare-and-set' &&
-        this.at(key, ts).value?.toString('latin1') !== mutation.expected?.toString('latin1')
-      )
-        return { outcome: 'mismatch', number: 0 } as const;
-      this.state.write(key, ts, mutation.value);
-      return { outcome: 'written', number: 0 } as const;
-    });
+    const results = mutations.map((each) => (each.kind === 'conditional' ? this.writeIf(each) : this.change(each)));
     return { kind: 'mutated', firstTs, results };
+  }
+
+  private change(mutation: KeyMutation): MutationResult {
+    const ts = this.nextTs();
+    const write = (value: Value, deadline = deadlineAt(ts, mutation)): MutationResult => {
+      this.state.write(mutation.key.toString('latin1'), ts, expiring(value, deadline));
+      return { outcome: 'written', number: 0 };
+    };
+    if (mutation.kind === 'put') return write(mutation.value);
+    const before = this.withDeadline(mutation.key, ts);
+    const mismatch = { outcome: 'mismatch', number: 0 } as const;
+    switch (mutation.kind) {
+      case 'compare-and-set':
+        return before.value?.toString('latin1') === mutation.expected?.toString('latin1')
+          ? write(mutation.value)
+          : mismatch;
+      case 'renew':
+        return before.value ? write(before.value) : mismatch;
+      case 'delete-if-exists':
+        return before.value ? write(undefined) : mismatch;
+      case 'increment': {
+        const number = addToCounter(before.value, mutation.by);
+        if (typeof number === 'string') return { outcome: number, number: 0 };
+        const deadline = before.deadline ?? deadlineAt(ts, mutation);
+        const result = { ...write(Buffer.from(String(number)), deadline), number };
+        return mutation.reportDeadline && deadline !== undefined ? { ...result, deadline } : result;
+      }
+      case 'append':
+        throw new SynodError('unimplemented', 'the double cannot append');
+    }
+  }
+
+  private withDeadline(key: Buffer, readTs: Timestamp): { value: Value; version: Timestamp; deadline?: Timestamp } {
+    const found = this.at(key.toString('latin1'), readTs);
+    const deadline = found.value && deadlines.get(found.value);
+    return deadline === undefined ? found : { ...found, deadline };
   }
 
   private writeIf({ checks, writes }: ConditionalWrite): MutationResult {
@@ -229,6 +260,16 @@ function workOf({ attempt, reads, writes }: Asked<'prepare' | 'commit-one-phase'
   return {
     attempt,
     reads: reads.map(({ key, version }) => ({ key: key.toString('latin1'), version })),
-    writes: writes.map(({ key, value }) => ({ key: key.toString('latin1'), value })),
+    writes: writes.map(({ key, value, deadline }) => ({
+      key: key.toString('latin1'),
+      value: isOrderedKey(key) ? value : expiring(value, deadline),
+    })),
   };
+}
+
+/** Returns a copy of a value that has the deadline. */
+function expiring(value: Value, deadline: Timestamp | undefined): Value {
+  const copy = value && Buffer.from(value);
+  if (copy && deadline !== undefined) deadlines.set(copy, deadline);
+  return copy;
 }

@@ -38,3 +38,13 @@ it('a batch needs the newest feature of its mutations, in any order', () => {
       expect(declarationOf(request).needs?.(request)?.feature).toBe(feature);
   });
 });
+
+it.each<Mutation>([
+  { kind: 'put', key, value: key, deadline: 1n },
+  { kind: 'renew', key, deadline: 1n },
+  { kind: 'increment', key, by: 1, reportDeadline: true },
+  { kind: 'delete-if-exists', key },
+])('a batch with an extended $kind needs store version 6, also after a conditional write', (mutation) => {
+  const request = mutate({ kind: 'conditional', key, checks: [], writes: [] }, mutation);
+  expect(declarationOf(request).needs?.(request)?.feature).toBe('extended-mutations');
+});
