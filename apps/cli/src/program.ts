@@ -15,6 +15,7 @@ import { kvCommand } from './commands/kv';
 import { lockCommand } from './commands/lock';
 import { memberCommand } from './members/member';
 import { mrCommand } from './jobs/mr';
+import { namespaceCommand } from './commands/namespace';
 import { playCommand } from './commands/play';
 import { queueCommand } from './commands/queue';
 import { serveCommand } from './commands/serve';
@@ -53,7 +54,7 @@ export const COMMANDS = {
     upgradeCommand(),
   ],
   'Use the sharded store': () => [
-    ...[kvCommand(), collectionCommand(), txnCommand(), queueCommand()].map(refusingRepeats),
+    ...[kvCommand(), collectionCommand(), txnCommand(), queueCommand(), namespaceCommand()].map(refusingRepeats),
     backupCommand(),
   ],
   'Run jobs': () => [mrCommand()],

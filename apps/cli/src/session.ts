@@ -3,7 +3,7 @@ import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
 import { type Client, openClient } from '@synod/client';
 import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
-import { serviceDefinition } from '@synod/messages';
+import { Namespace, serviceDefinition } from '@synod/messages';
 import {
   addressOfEndpoint,
   channelTls,
@@ -31,6 +31,8 @@ export const CONNECTION_OPTIONS = 'Connection:';
 /** Options that all client commands share: addresses, certificates and credentials for the cluster. */
 export interface EndpointOptions extends IdentityOptions {
   readonly endpoints?: string;
+  /** Only the commands of `withNamespace` have this option. */
+  readonly namespace?: string | undefined;
 }
 
 /** Cluster that a command connects to: the addresses of its running consensus members, and the credentials to use. */
@@ -65,6 +67,23 @@ export function withEndpoints(command: Command): Command {
     .option('--cert <file>', 'with --cacert: client certificate')
     .option('--key <file>', 'private key of the client certificate')
     .optionsGroup('Options:');
+}
+
+/** Adds the connection options of a command that works with the data of one namespace. */
+export function withNamespace(command: Command): Command {
+  const option = new Option('--namespace <name>', 'namespace of the data')
+    .env('SYNOD_NAMESPACE')
+    .argParser(namespaceName);
+  return withEndpoints(command).addOption(option.helpGroup(CONNECTION_OPTIONS));
+}
+
+/** Checks the name of a namespace on the command line. */
+export function namespaceName(text: string): string {
+  try {
+    return Namespace.of(text, JSON.stringify(text)).name;
+  } catch (error) {
+    throw new UsageError((error as Error).message);
+  }
 }
 
 /**
@@ -144,7 +163,7 @@ export async function withClient<T>(
   warnings?: { readonly warn: (text: string) => void },
 ): Promise<T> {
   const target = await targetOf(options);
-  const client = await openClient({ ...target, ...warnings });
+  const client = await openClient({ ...target, ...warnings, namespace: options.namespace });
   try {
     return await work(client, target);
   } catch (error) {

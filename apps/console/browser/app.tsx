@@ -10,6 +10,7 @@ import { Queues } from './pages/queues';
 import { Shards } from './pages/shards';
 import { SignIn } from './pages/sign-in';
 import { Store } from './pages/store';
+import { Namespaces } from './parts/namespaces';
 import { Notice } from './parts/panel';
 import { Verdict } from './parts/verdict';
 import { linkTo, type PageName, PAGES, usePlace } from './place';
@@ -85,6 +86,7 @@ function Frame({ children }: { children: preact.ComponentChildren }) {
           ))}
         </nav>
         <span class="tools">
+          {cluster !== undefined && <Namespaces key={cluster.user} />}
           {cluster?.user !== undefined && (
             <button onClick={() => void signOut().then(refresh)}>{words.signOut(cluster.user)}</button>
           )}

@@ -12,6 +12,9 @@ const REFUSED_MS = 30_000;
 const REST_FACTOR = 4;
 const REST_MS_MAX = 10_000;
 
+/** Namespace that this tab shows, as in `/?namespace=staging`; undefined for the default one. */
+export const NAMESPACE = new URLSearchParams(location.search).get('namespace') || undefined;
+
 /** Calls the server. Never rejects: a server that does not answer is a failure of kind `no-console`. */
 export async function call<Name extends CallName>(
   name: Name,
@@ -26,7 +29,7 @@ export async function call<Name extends CallName>(
     const response = await fetch(`api/${name}`, {
       method: 'POST',
       headers: { 'content-type': 'application/json', 'x-synod-token': sessionStorage.getItem(TOKEN) ?? '' },
-      body: JSON.stringify(request),
+      body: JSON.stringify({ ...request, namespace: NAMESPACE }),
       signal: limit.signal,
     });
     if (!response.ok) return { failure: { kind: 'no-console', message: await response.text() } };

@@ -1,6 +1,7 @@
 import { permissionOf, type Right } from '@synod/access';
 import { eventually, installedChromium, processesNaming, succeeds, whereInstalled } from '@synod/harness';
 import { collectionPrefix, serviceDefinition } from '@synod/messages';
+import { connect } from '@synod/sdk';
 import { type Browser, chromium } from 'playwright-core';
 import { ODD_KEY, persistently, ShownCluster } from './shown-cluster';
 import { Visitor } from './visitor';
@@ -393,6 +394,40 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.found', /Done.*21/s);
     await worker.close();
     expect(await queues.settings('reports')).toEqual({ paused: false, perKey: { rate: { max: 5, perMs: 1_000 } } });
+  });
+
+  it('shows and edits the data of the namespace that the menu names', async () => {
+    const { consensus: endpoints, certsDir = '' } = cluster.ready;
+    await using staging = await persistently(() => connect({ endpoints, certsDir, namespace: 'staging' }));
+    await persistently(() => staging.kv.put('trial/theme', 'dark'));
+    await persistently(() => staging.coordination.put('trial/flag', 'on'));
+    await persistently(() => staging.queues.enqueue('trial-mail', 1));
+    await persistently(() => staging.collection('trials', { key: ['id'] }));
+    await using _ = await persistently(() => staging.locks.acquire('trial-lock'));
+    for (const view of ['coordination', 'store', 'collections', 'queues']) {
+      await visitor.open(view);
+      expect(await visitor.text('main')).not.toMatch(view === 'coordination' ? /trial\/flag/ : /trial/);
+    }
+
+    const choose = async (name: string, address: RegExp) => {
+      await visitor.page.getByLabel('Namespace').selectOption(name);
+      await visitor.page.waitForURL(address);
+    };
+    await choose('staging', /\?namespace=staging#queues$/);
+    await visitor.sees('main', 'trial-mail');
+    await visitor.open('collections');
+    await visitor.sees('main', 'trials');
+    await visitor.open('coordination');
+    await visitor.sees('.locks tr', /^trial-lock.*holds/);
+    await visitor.page.getByRole('link', { name: 'trial/flag', exact: true }).click();
+    await visitor.sees('.history', 'on');
+    await visitor.open('store');
+    await visitor.sees('main', /trial\/theme.*dark/);
+    expect(await visitor.text('main')).not.toContain('orders/');
+    expect(await visitor.inaccessible()).toEqual([]);
+    await answerTo('addRow', { key: 'added', text: 'here', namespace: 'staging' });
+    expect(await staging.kv.get('added')).toBe('here');
+    await choose('', /\/#store$/);
   });
 
   it("shows a job's tasks, its logs, and a failed record with the source line", async () => {

@@ -1,4 +1,5 @@
 // Calls from the page to the server. Each call is `POST /api/NAME` with a JSON body. The page imports only this file, so it has no imports.
+// The body may name a `namespace`, in which the calls on keys, collections, queues and jobs then work.
 // Keys and values travel as text, with `\xNN` for bytes that cannot be shown (byte-text.ts). Times are in milliseconds since 1970.
 
 export interface Calls {
@@ -7,6 +8,7 @@ export interface Calls {
   signIn: [{ user: string; password: string }, { token: string }];
   signOut: [object, object];
   cluster: [object, ClusterView];
+  namespaces: [object, string[]];
   rates: [{ rangeMs: number }, Record<WorkKind, { perSecond: Series; p50Ms: Series; p99Ms: Series }>];
   nodeHistory: [{ node: string; rangeMs: number }, { memoryBytes: Series; loopDelayMs: Series }];
   nodeLog: [{ node: string }, LogLine[]];

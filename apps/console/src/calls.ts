@@ -1,3 +1,5 @@
+import { listNamespaces } from '@synod/client';
+import { Namespace } from '@synod/messages';
 import { channelTls, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog, SynodError, systemClock } from '@synod/runtime';
 import * as z from 'zod';
@@ -34,7 +36,7 @@ import {
   readQueueSettings,
 } from './views/queues';
 import { listShards } from './views/shards';
-import { addRow, deleteRow, listRows, readActivity, readRow, saveRow } from './views/store';
+import { addRow, deleteRow, keysOf, listRows, readActivity, readRow, saveRow } from './views/store';
 
 const SWEEP_MS = 10_000;
 const LOG_LINES = 200;
@@ -56,6 +58,7 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   signIn: z.object({ user: text.min(1).max(256), password: text.max(1_024) }),
   signOut: nothing,
   cluster: nothing,
+  namespaces: nothing,
   rates: z.object({ rangeMs }),
   nodeHistory: z.object({ node: text, rangeMs }),
   nodeLog: z.object({ node: text }),
@@ -106,12 +109,17 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   cancelJob: z.object({ id: text }),
 };
 
+/** Sender of a call. */
+interface Visitor {
+  readonly token: string;
+  /** IP address. */
+  readonly host: string;
+  /** Namespace that the page shows; undefined for the default one. */
+  readonly namespace: string | undefined;
+}
+
 type Handlers = {
-  readonly [Name in CallName]: (
-    request: RequestOf<Name>,
-    token: string,
-    host: string,
-  ) => ResultOf<Name> | Promise<ResultOf<Name>>;
+  readonly [Name in CallName]: (request: RequestOf<Name>, visitor: Visitor) => ResultOf<Name> | Promise<ResultOf<Name>>;
 };
 
 /** Answers the calls of the page. The cluster checks the rights for each call, because each session calls as its own user. */
@@ -143,9 +151,11 @@ export class Calls {
       throw new SynodError('unauthenticated', 'the session has ended');
     const parsed = REQUESTS[name as CallName].safeParse(body);
     if (!parsed.success) throw new SynodError('invalid-argument', z.prettifyError(parsed.error));
-    const handle = this.handlers[name as CallName] as (request: unknown, token: string, host: string) => unknown;
+    const handle = this.handlers[name as CallName] as (request: unknown, visitor: Visitor) => unknown;
+    const { namespace } = body as { readonly namespace?: string };
+    Namespace.of(namespace);
     try {
-      return await handle(parsed.data, token, host);
+      return await handle(parsed.data, { token, host, namespace });
     } catch (error) {
       // The user was removed, or has a new password.
       if (name === 'cluster' && isKind(error, 'unauthenticated')) this.sessions.end(token);
@@ -167,66 +177,68 @@ export class Calls {
   }
 
   private createHandlers(): Handlers {
-    const client = (token: string) => this.observer(token).connection.client();
-    const etcd = async (token: string) => (await client(token)).etcd;
-    const queues = async (token: string) => (await client(token)).queues;
-    const jobs = async (token: string) => (await client(token)).masters;
+    const client = ({ token, namespace }: Visitor) => this.observer(token).connection.client(namespace);
+    const etcd = async (visitor: Visitor) => (await client(visitor)).etcd;
+    const queues = async (visitor: Visitor) => (await client(visitor)).queues;
+    const jobs = async (visitor: Visitor) => (await client(visitor)).masters;
     return {
       hello: () => ({ token: this.sessions.ownToken }),
-      signIn: async (credentials, _, host) => ({ token: await this.sessions.signIn(credentials, host) }),
-      signOut: (_, token) => {
+      signIn: async (credentials, { host }) => ({ token: await this.sessions.signIn(credentials, host) }),
+      signOut: (_, { token }) => {
         if (token !== this.sessions.ownToken) this.sessions.end(token);
         return {};
       },
-      cluster: async (_, token) => {
+      cluster: async (_, { token }) => {
         const observer = this.observer(token);
         const view = await observer.look();
         const local = observer.isOperator ? this.local : undefined;
         return { ...view, nodes: view.nodes.map((node) => ({ ...node, actions: local?.actionsFor(node.id) ?? [] })) };
       },
-      rates: async (request, token) => (await this.observer(token).measurements()).rates(request.rangeMs, Date.now()),
-      nodeHistory: async (request, token) =>
+      namespaces: async (_, visitor) => listNamespaces(await client({ ...visitor, namespace: undefined })),
+      rates: async (request, { token }) =>
+        (await this.observer(token).measurements()).rates(request.rangeMs, Date.now()),
+      nodeHistory: async (request, { token }) =>
         (await this.observer(token).measurements()).ofNode(request.node, request.rangeMs, Date.now()),
-      nodeLog: async ({ node }, token) => {
+      nodeLog: async ({ node }, { token }) => {
         const observer = this.observer(token);
         return observer.connection.nodes.log(await observer.node(node), LOG_LINES);
       },
-      nodeAction: ({ node, action }, token) => this.act(this.observer(token), node, action),
-      keys: async (request, token) => listKeys(await etcd(token), request),
-      keyHistory: async ({ key }, token) => keyHistory(await etcd(token), key),
-      leases: async (_, token) => listLeases(await etcd(token)),
-      locks: async ({ prefix }, token) => listLocks(await etcd(token), prefix),
-      watches: (_, token) => listWatches(this.observer(token)),
-      shards: async (request, token) => listShards(await client(token), request),
-      rows: async (request, token) => listRows(await client(token), request),
-      prefixes: async (request, token) => listPrefixes((await client(token)).store, request),
-      addRow: async (request, token) => addRow(await client(token), request),
-      row: async ({ key }, token) => readRow(await client(token), key),
-      saveRow: async (request, token) => saveRow(await client(token), request),
-      deleteRow: async (request, token) => deleteRow(await client(token), request),
-      collections: async (_, token) => (await (await client(token)).collections()).map(({ name }) => name),
-      collection: async ({ collection }, token) => (await (await client(token)).collection(collection)).describe(),
-      records: async (request, token) => listRecords(await client(token), request),
-      recordPlan: async (request, token) => explainRecords(await client(token), request),
-      recordCount: async (request, token) => countRecords(await client(token), request),
-      record: async (request, token) => readRecord(await client(token), request),
-      saveRecord: async (request, token) => saveRecord(await client(token), request),
-      activity: (_, token) => readActivity(this.observer(token)),
-      queues: async (_, token) => listQueues(await queues(token)),
-      schedules: async (_, token) => listSchedules(await queues(token)),
-      messages: async (request, token) => listMessages(await queues(token), request),
-      deadLetters: async (request, token) => handleDeadLetters(await queues(token), request),
-      message: async (request, token) => readMessage(await client(token), request),
-      enqueue: async (request, token) => enqueue(await queues(token), request),
-      cancelMessage: async (request, token) => cancelMessage(await queues(token), request),
-      queueSettings: async (request, token) => readQueueSettings(await queues(token), request),
-      configureQueue: async (request, token) => configureQueue(await queues(token), request),
-      pauseQueue: async (request, token) => pauseQueue(await queues(token), request),
-      scheduleAction: async (request, token) => actOnSchedule(await queues(token), request),
-      jobs: async (request, token) => listJobs(await jobs(token), request),
-      job: async ({ id }, token) => readJob(await jobs(token), id),
-      jobLogs: async ({ id }, token) => readJobLogs(await jobs(token), id),
-      cancelJob: async ({ id }, token) => (await jobs(token)).cancel(id).then(() => ({})),
+      nodeAction: ({ node, action }, { token }) => this.act(this.observer(token), node, action),
+      keys: async (request, visitor) => listKeys(await client(visitor), request),
+      keyHistory: async ({ key }, visitor) => keyHistory(await client(visitor), key),
+      leases: async (_, visitor) => listLeases(await etcd(visitor)),
+      locks: async ({ prefix }, visitor) => listLocks(await client(visitor), prefix),
+      watches: (_, { token }) => listWatches(this.observer(token)),
+      shards: async (request, visitor) => listShards(await client(visitor), request),
+      rows: async (request, visitor) => listRows(await client(visitor), request),
+      prefixes: async (request, visitor) => listPrefixes(keysOf(await client(visitor)), request),
+      addRow: async (request, visitor) => addRow(await client(visitor), request),
+      row: async ({ key }, visitor) => readRow(await client(visitor), key),
+      saveRow: async (request, visitor) => saveRow(await client(visitor), request),
+      deleteRow: async (request, visitor) => deleteRow(await client(visitor), request),
+      collections: async (_, visitor) => (await (await client(visitor)).collections()).map(({ name }) => name),
+      collection: async ({ collection }, visitor) => (await (await client(visitor)).collection(collection)).describe(),
+      records: async (request, visitor) => listRecords(await client(visitor), request),
+      recordPlan: async (request, visitor) => explainRecords(await client(visitor), request),
+      recordCount: async (request, visitor) => countRecords(await client(visitor), request),
+      record: async (request, visitor) => readRecord(await client(visitor), request),
+      saveRecord: async (request, visitor) => saveRecord(await client(visitor), request),
+      activity: (_, { token }) => readActivity(this.observer(token)),
+      queues: async (_, visitor) => listQueues(await queues(visitor)),
+      schedules: async (_, visitor) => listSchedules(await queues(visitor)),
+      messages: async (request, visitor) => listMessages(await queues(visitor), request),
+      deadLetters: async (request, visitor) => handleDeadLetters(await queues(visitor), request),
+      message: async (request, visitor) => readMessage(await client(visitor), request),
+      enqueue: async (request, visitor) => enqueue(await queues(visitor), request),
+      cancelMessage: async (request, visitor) => cancelMessage(await queues(visitor), request),
+      queueSettings: async (request, visitor) => readQueueSettings(await queues(visitor), request),
+      configureQueue: async (request, visitor) => configureQueue(await queues(visitor), request),
+      pauseQueue: async (request, visitor) => pauseQueue(await queues(visitor), request),
+      scheduleAction: async (request, visitor) => actOnSchedule(await queues(visitor), request),
+      jobs: async (request, visitor) => listJobs(await jobs(visitor), request),
+      job: async ({ id }, visitor) => readJob(await jobs(visitor), id),
+      jobLogs: async ({ id }, visitor) => readJobLogs(await jobs(visitor), id),
+      cancelJob: async ({ id }, visitor) => (await jobs(visitor)).cancel(id).then(() => ({})),
     };
   }
 

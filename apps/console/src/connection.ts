@@ -12,10 +12,14 @@ export interface Target {
 /** Error message for a request without a user, from a cluster that uses etcd-style authentication instead of secure mode. */
 const NO_USER = 'etcdserver: user name is empty';
 
-/** Client that acts for one visitor. It connects when it is first needed, and again after `close`. */
+/** Number of namespaces, the default one included, for which a visitor keeps a client. */
+const CLIENTS_MAX = 5;
+
+/** Client that acts for one visitor, in each namespace. It connects when it is first needed, and again after `close`. */
 export class Connection {
   readonly nodes: NodeClient;
-  private connecting: Promise<Client> | undefined;
+  /** Clients by namespace, the least recently used first. */
+  private readonly clients = new Map<string | undefined, Promise<Client>>();
   private coordination: EtcdCoordination | undefined;
 
   /** @param running returns the nodes that are known to run */
@@ -34,36 +38,44 @@ export class Connection {
   }
 
   /** @throws {SynodError} `unavailable` if no consensus member answers; `unauthenticated` if the cluster does not accept the visitor */
-  client(): Promise<Client> {
-    if (this.connecting !== undefined) return this.connecting;
-    const connecting = (this.connecting = this.connect());
-    connecting.catch(() => {
-      if (this.connecting === connecting) this.connecting = undefined;
-    });
+  client(namespace?: string): Promise<Client> {
+    const { clients } = this;
+    const known = clients.get(namespace);
+    const connecting = known ?? this.connect(namespace);
+    clients.delete(namespace);
+    clients.set(namespace, connecting);
+    if (known !== undefined) return known;
+    connecting.catch(() => clients.get(namespace) === connecting && clients.delete(namespace));
+    // The client of the default namespace also observes the cluster, so it stays.
+    if (clients.size > CLIENTS_MAX) this.closeIn([...clients.keys()].find((name) => name !== undefined));
     return connecting;
   }
 
   close(): void {
-    this.connecting?.then(
+    for (const namespace of this.clients.keys()) this.closeIn(namespace);
+  }
+
+  private closeIn(namespace: string | undefined): void {
+    this.clients.get(namespace)?.then(
       (client) => client.close(),
       () => undefined,
     );
-    this.connecting = undefined;
+    this.clients.delete(namespace);
   }
 
   private get secure(): boolean {
     return this.target.tls?.cluster !== undefined;
   }
 
-  private async connect(): Promise<Client> {
-    const synod = await openClient({ ...this.target, credentials: this.credentials, cacheBytes: 0 }).catch(
+  private async connect(namespace: string | undefined): Promise<Client> {
+    const synod = await openClient({ ...this.target, credentials: this.credentials, cacheBytes: 0, namespace }).catch(
       (error: unknown) => {
         throw statusOf(error)?.details === NO_USER
           ? new SynodError('unauthenticated', 'this cluster has users')
           : error;
       },
     );
-    this.coordination = synod.etcd;
+    if (namespace === undefined) this.coordination = synod.etcd;
     return synod;
   }
 }

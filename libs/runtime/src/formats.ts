@@ -33,6 +33,8 @@ export const FORMATS = {
    * 2: its restore is unfinished. 3: an index has `where` or `ignoreCase`. Every other collection keeps format 1.
    */
   collectionRows: 3,
+  /** Prefixes of the keys and collections of a namespace, which clients write. Another layout would get other prefixes. */
+  namespaceKeys: 1,
   /** Cursor of a list or a query, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
   listCursor: 2,
   /** Cursor of a query with a condition. A query that names its index has the cursors of a list. */
@@ -106,7 +108,15 @@ export const STORE_VERSIONS = [
   {
     version: 6,
     peerProtocol: 8,
-    features: ['queries', 'record-increments', 'partial-indexes', 'live-checks', 'chains', 'extended-mutations'],
+    features: [
+      'queries',
+      'record-increments',
+      'partial-indexes',
+      'live-checks',
+      'chains',
+      'extended-mutations',
+      'namespaces',
+    ],
   },
 ] as const;
 

@@ -12,7 +12,7 @@ import { type CollectionOptions, restoreOneCollection } from './restore-collecti
 import { addForgetCommand, recordSaved } from './record/record';
 import type { FolderOptions } from './stopped-folders';
 import { repeated } from '../security/repeated';
-import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { type EndpointOptions, withClient, withEndpoints, withNamespace } from '../session';
 
 type SaveOptions = EndpointOptions & Partial<FolderOptions> & { readonly storeOnly?: boolean; readonly json?: boolean };
 
@@ -38,7 +38,7 @@ export function backupCommand(): Command {
   addFollowCommand(backup);
   addForgetCommand(backup);
   addInspectCommands(backup);
-  withEndpoints(backup.command('restore'))
+  withNamespace(backup.command('restore'))
     .description(
       'Write a backup into an empty cluster, or one collection into a running one. Repeat it after an interruption.',
     )
@@ -58,10 +58,13 @@ export function backupCommand(): Command {
 function restoreChosen(
   folder: string,
   { collection, ...options }: RestoreOptions & Partial<CollectionOptions>,
+  command: Command,
 ): Promise<void> {
   if (collection !== undefined) return restoreOneCollection(folder, { ...options, collection });
   if (options.as !== undefined) throw new UsageError('--as needs --collection');
-  return restore(folder, options);
+  if (command.getOptionValueSource('namespace') === 'cli')
+    throw new UsageError('--namespace needs --collection; a whole backup restores all namespaces');
+  return restore(folder, { ...options, namespace: undefined });
 }
 
 async function save(folder: string, { dataDir, ...options }: SaveOptions): Promise<void> {

@@ -1,4 +1,5 @@
 import { type MomentOptions, openSaved, restoreCollection, type RowSource } from '@synod/backup';
+import { Namespace } from '@synod/messages';
 import { asDeclared, type DeclaredIndex, Layout } from '@synod/records';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { Synod } from '@synod/sdk';
@@ -19,7 +20,8 @@ const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outco
 
 /** Runs `synod backup restore --collection`. */
 export async function restoreOneCollection(place: string, options: CollectionOptions): Promise<void> {
-  const [from, to] = [new Layout(options.collection), new Layout(options.as ?? options.collection)];
+  const namespace = Namespace.of(options.namespace);
+  const [from, to] = [Layout.in(namespace, options.collection), Layout.in(namespace, options.as ?? options.collection)];
   await withClient(options, async (synod) => {
     const { timestamp, definition, records, expired, tookOver } = await withScratch((scratch) =>
       withBar((onProgress) =>

@@ -2,7 +2,7 @@ import type { DeclaredIndex } from '@synod/records';
 import type { Collection, CollectionInfo } from '@synod/sdk';
 import { Command } from 'commander';
 import { table } from '../format';
-import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { print, SYNOD, warn } from '../terminal';
 import { countText } from '../units';
 import { dropCollection, dropIndex } from './drop';
@@ -14,7 +14,7 @@ import { parseNames, withFileOptions } from './import/options';
 export function collectionCommand(): Command {
   const collection = new Command('collection').description('Query, export, import, check and drop collections.');
   const subcommand = (name: string, description: string): Command =>
-    withEndpoints(collection.command(name)).description(description);
+    withNamespace(collection.command(name)).description(description);
   subcommand('list', 'Show the collections with their keys and indexes.').option('--json', 'print JSON').action(list);
   defineFind(subcommand('find', 'Print a page of records as JSON lines, or their count, totals or plan.'));
   subcommand('export', 'Print all records as JSON lines, with their deadlines, from one snapshot.')

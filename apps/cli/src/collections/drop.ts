@@ -1,4 +1,6 @@
 import { abandonRestore, storedDefinition } from '@synod/backup';
+import type { Client } from '@synod/client';
+import { Namespace } from '@synod/messages';
 import { checkName, Layout } from '@synod/records';
 import { SynodError } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
@@ -12,16 +14,22 @@ interface DropOptions extends EndpointOptions {
 const REFUSAL = 'nothing was dropped';
 
 export function dropCollection(name: string, options: DropOptions): Promise<void> {
-  const layout = new Layout(name);
+  const layout = Layout.in(Namespace.of(options.namespace), name);
   return withClient(options, async (synod) => {
-    const stored = await storedDefinition(synod.store, layout);
-    if (stored === undefined) throw layout.error('not-found', 'it does not exist');
+    if ((await storedDefinition(synod.store, layout)) === undefined)
+      throw layout.error('not-found', 'it does not exist');
     if (options.yes !== true) await confirm(`Drop the collection ${name} with all its records?`, REFUSAL);
-    // The SDK opens no half-restored collection.
-    if (stored.restoring) await abandonRestore(synod.store, layout);
-    await (await synod.collection(name)).drop();
+    await dropStored(synod, name);
     process.stdout.write(`Dropped the collection ${name}.\n`);
   });
+}
+
+/** Drops a collection in any state. */
+export async function dropStored(synod: Client, name: string): Promise<void> {
+  const layout = Layout.in(synod.namespace, name);
+  // The SDK opens no half-restored collection.
+  if ((await storedDefinition(synod.store, layout))?.restoring) await abandonRestore(synod.store, layout);
+  await (await synod.collection(name)).drop();
 }
 
 /** Drops one index. As an optional argument of `drop`, an empty shell variable would drop the whole collection. */

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Command } from 'commander';
 import type { KeyChange } from '@synod/sdk';
 import { escapeBytes } from '../format';
-import { withClient, withEndpoints, type EndpointOptions } from '../session';
+import { withClient, withNamespace, type EndpointOptions } from '../session';
 import { colorsOf } from '../terminal';
 
 interface WatchOptions extends EndpointOptions {
@@ -16,7 +16,7 @@ interface WatchOptions extends EndpointOptions {
 
 /** Adds `kv watch`, which prints changes in the sharded store until it is stopped. */
 export function addWatchCommand(kv: Command): void {
-  withEndpoints(kv.command('watch'))
+  withNamespace(kv.command('watch'))
     .description('Print each committed change of the keys with a prefix, in commit order, until Ctrl-C.')
     .argument('<prefix>', 'prefix of the keys, or "" for all keys')
     .option('--exact', 'watch only the key that equals the prefix')

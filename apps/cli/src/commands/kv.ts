@@ -7,7 +7,7 @@ import { fitsNumber, isDecimal } from '../exact-values';
 import { ConditionError } from '../failure';
 import { escapeBytes } from '../format';
 import { addRangeCommands } from '../keys/range-commands';
-import { withClient, withEndpoints, type EndpointOptions } from '../session';
+import { withClient, withNamespace, type EndpointOptions } from '../session';
 import { SYNOD } from '../terminal';
 import { parseDuration } from '../units';
 import { addWatchCommand } from './kv-watch';
@@ -31,7 +31,7 @@ const VALUE_HELP = 'the value, or - to read it from standard input';
 export function kvCommand(): Command {
   const kv = new Command('kv').description('Read and write the keys of the store.');
   const onKey = (name: string, description: string): Command =>
-    withEndpoints(kv.command(name)).description(description).argument('<key>', '1 to 1,024 bytes', keyOf);
+    withNamespace(kv.command(name)).description(description).argument('<key>', '1 to 1,024 bytes', keyOf);
   const writing = (name: string, description: string): Command =>
     onKey(name, description).option(
       '--ttl <duration>',
@@ -65,7 +65,7 @@ export function kvCommand(): Command {
       text === 'forever' ? Infinity : parseDuration(text),
     )
     .action(renew);
-  withEndpoints(kv.command('scan'))
+  withNamespace(kv.command('scan'))
     .description('Print all keys with a prefix and their values, in byte order, from one snapshot.')
     .argument('<prefix>')
     .option('--limit <count>', 'maximum number of keys', atLeast(1))

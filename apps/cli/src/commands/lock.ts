@@ -2,14 +2,14 @@ import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { Command } from 'commander';
 import { connect, type ConnectOptions, type Lock } from '@synod/sdk';
-import { targetOf, type Target, withEndpoints, type EndpointOptions } from '../session';
+import { targetOf, type Target, withNamespace, type EndpointOptions } from '../session';
 
 /** Delay before telling the user that the command is waiting for the lock. */
 const PATIENCE_MS = 1_000;
 
 /** Returns the `lock` command, which holds a lock while another command runs. */
 export function lockCommand(): Command {
-  return withEndpoints(new Command('lock'))
+  return withNamespace(new Command('lock'))
     .description('Hold a lock while a command runs. Others wait in a queue.')
     .argument('<name>', 'name of the lock')
     .argument('[command...]', 'command to run, after --; if absent, hold the lock until Ctrl-C')
@@ -28,7 +28,7 @@ async function lock(name: string, command: readonly string[], options: EndpointO
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => interruption.abort(new Error(`${signal} ended the wait for the lock ${name}`)));
   }
-  const synod = await connect(sdkOptionsOf(await targetOf(options)));
+  const synod = await connect({ ...sdkOptionsOf(await targetOf(options)), namespace: options.namespace });
   const report = setTimeout(() => {
     if (process.stderr.isTTY) process.stderr.write(`Waiting for the lock ${name} …\n`);
   }, PATIENCE_MS);

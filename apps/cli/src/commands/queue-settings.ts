@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { QueueLimits, QueueSettings, Rate } from '@synod/sdk';
 import { table } from '../format';
-import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { durationText, parseDuration } from '../units';
 
 interface ConfigureOptions extends EndpointOptions {
@@ -16,7 +16,7 @@ interface ConfigureOptions extends EndpointOptions {
 /** Adds the commands for the settings of a queue to `synod queue`. */
 export function addSettingsCommands(queue: Command): void {
   const onQueue = (name: string, description: string): Command =>
-    withEndpoints(queue.command(name)).description(description).argument('<queue>');
+    withNamespace(queue.command(name)).description(description).argument('<queue>');
   onQueue(
     'configure',
     'Print or change the settings of a queue, for all its workers. The value "none" removes a setting.',

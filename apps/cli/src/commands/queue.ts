@@ -4,7 +4,7 @@ import type { MessageOptions, MessageState, QueueCounts, Schedule, StoredMessage
 import { UsageError } from '@synod/service-kit';
 import { lossIn, parseTime } from '../exact-values';
 import { escapeBytes, table } from '../format';
-import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { parseDuration } from '../units';
 import { addSettingsCommands, countOf } from './queue-settings';
 
@@ -33,13 +33,13 @@ export function queueCommand(): Command {
     'Look at queues and schedules, limit or pause queues, and add, retry or delete messages.',
   );
   const onQueue = (name: string, description: string): Command =>
-    withEndpoints(queue.command(name))
+    withNamespace(queue.command(name))
       .description(description)
       .argument('<queue>')
       .option('--id <id>', 'only the messages with this id');
   const state = (states: readonly string[]): Option =>
     new Option('--state <state>', 'only the messages in this state').choices(states);
-  withEndpoints(queue.command('list'))
+  withNamespace(queue.command('list'))
     .description('Print the number of messages of each queue, or of the named queues.')
     .argument('[queues...]')
     .option('--exact', 'read the messages of a queue whose counts would be lower bounds')
@@ -57,12 +57,12 @@ export function queueCommand(): Command {
     .addOption(new Option('--all', 'waiting, delayed and dead messages').conflicts(['state', 'id']))
     .action(purge);
   const onMessage = (name: string, description: string): Command =>
-    withEndpoints(queue.command(name)).description(description).argument('<queue>').argument('<id>');
+    withNamespace(queue.command(name)).description(description).argument('<queue>').argument('<id>');
   onMessage('get', 'Print the latest message with an id.')
     .option('--json', 'as a JSON object, with its whole data and error')
     .action(get);
   onMessage('cancel', 'Delete a waiting or delayed message, and free its id.').action(cancel);
-  withEndpoints(queue.command('enqueue'))
+  withNamespace(queue.command('enqueue'))
     .description('Add a message, or replace one, and print its id.')
     .argument('<queue>')
     .argument('<data>', 'JSON', jsonOf)
@@ -80,12 +80,12 @@ export function queueCommand(): Command {
     .option('--wait <duration>', 'longest wait (default: no limit)', parseDuration)
     .action(result);
   addSettingsCommands(queue);
-  withEndpoints(queue.command('schedules'))
+  withNamespace(queue.command('schedules'))
     .description('Print the schedules with their next due times.')
     .option('--json', 'one JSON object for each schedule')
     .action(schedules);
   const onSchedule = (name: string, description: string): Command =>
-    withEndpoints(queue.command(name)).description(description).argument('<schedule>');
+    withNamespace(queue.command(name)).description(description).argument('<schedule>');
   onSchedule('trigger', 'Enqueue a run of a schedule now, and print its id.').action(trigger);
   onSchedule('unschedule', 'Remove a schedule, until a process declares it again.').action(unschedule);
   return queue;

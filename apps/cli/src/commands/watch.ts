@@ -3,7 +3,7 @@ import { follow, readFirst } from '@synod/client';
 import type { CoordinationEvent } from '@synod/metadata';
 import { prefixEnd, SynodError, UNLIMITED } from '@synod/runtime';
 import { escapeBytes } from '../format';
-import { withClient, withEndpoints, type EndpointOptions } from '../session';
+import { withClient, withNamespace, type EndpointOptions } from '../session';
 import { colorsOf } from '../terminal';
 
 /** Amount of unread output at which the command gives up. A watch cannot pause, and must not drop a change. */
@@ -15,7 +15,7 @@ interface WatchOptions extends EndpointOptions {
 
 /** Returns the `watch` command, which prints changes in the coordination store until it is stopped. */
 export function watchCommand(): Command {
-  return withEndpoints(new Command('watch'))
+  return withNamespace(new Command('watch'))
     .description('Print each change of the keys with a prefix, until Ctrl-C.')
     .argument('<prefix>', 'prefix of the keys, or "" for all keys')
     .option('--json', 'one JSON object for each change, with key and value in base64')
@@ -23,8 +23,8 @@ export function watchCommand(): Command {
 }
 
 async function watch(prefix: string, { json = false, ...options }: WatchOptions): Promise<void> {
-  await withClient(options, async ({ etcd }) => {
-    const range = rangeOf(prefix);
+  await withClient(options, async ({ etcd, namespace: { coordination: keys } }) => {
+    const range = rangeOf(keys.text + prefix);
     const { clusterId, revision } = await readFirst(etcd, { key: range.key }, UNLIMITED);
     if (process.stderr.isTTY) process.stderr.write(`Waiting for changes after revision ${revision}. Ctrl-C ends.\n`);
     await new Promise<never>((_resolve, reject) => {
@@ -38,7 +38,11 @@ async function watch(prefix: string, { json = false, ...options }: WatchOptions)
             isBehind ||= process.stdout.writableLength > UNREAD_BYTES_MAX;
             if (isBehind)
               return reject(new Error(`the reader is too slow, so the output ends before revision ${changed}`));
-            for (const event of events) process.stdout.write(json ? jsonOf(event, changed) : textOf(event));
+            for (const { type, entry } of events) {
+              if (keys.hides(entry.key, range.key)) continue;
+              const event = { type, entry: { ...entry, key: keys.remove(entry.key) } };
+              process.stdout.write(json ? jsonOf(event, changed) : textOf(event));
+            }
           },
           refused: reject,
           compacted: (until) =>

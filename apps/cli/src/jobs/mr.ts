@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Command } from 'commander';
 import { lastOf, type Masters, resultsOf } from '@synod/client';
 import { SynodError, UNLIMITED } from '@synod/runtime';
-import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { colorsOf, progressBar, SYNOD } from '../terminal';
 import { sizeText } from '../units';
 import { type JobFlags, requestOf, withJobArguments } from './job-arguments';
@@ -42,7 +42,7 @@ export function mrCommand(): Command {
 }
 
 function command(name: string, description: string): Command {
-  return withEndpoints(new Command(name)).description(description);
+  return withNamespace(new Command(name)).description(description);
 }
 
 /** Returns a command that acts on one existing job. */

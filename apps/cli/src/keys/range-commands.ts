@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
-import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { progressBar, warn } from '../terminal';
 import { countText } from '../units';
 import { type Imported, importKeys } from './import';
@@ -23,16 +23,16 @@ const CHUNK_BYTES = 1 << 16;
 
 /** Adds the commands of `synod kv` that work on all keys with a prefix. */
 export function addRangeCommands(kv: Command): void {
-  withEndpoints(kv.command('del-range'))
+  withNamespace(kv.command('del-range'))
     .description('Delete all keys with a prefix, page by page, and print their number.')
     .argument('<prefix>')
     .option('--all', 'allow the empty prefix, which deletes all keys of the store')
     .action(deleteRange);
-  withEndpoints(kv.command('export'))
+  withNamespace(kv.command('export'))
     .description('Print all keys with a prefix as JSON lines, with values and deadlines, from one snapshot.')
     .argument('<prefix>', '"" for all keys')
     .action(exportKeys);
-  withEndpoints(kv.command('import'))
+  withNamespace(kv.command('import'))
     .description('Write the keys of an export. Checks the whole file first.')
     .argument('[file]', 'JSON lines such as {"key":"a","value":"1"}, or - for standard input', '-')
     .option('--prefix <prefix>', 'import only the keys with this prefix')

@@ -1,6 +1,6 @@
 import { type EtcdPermission, type KeyUse, permissionOf, rightOf } from '@synod/access';
 import { queueKeys } from '@synod/client';
-import { collectionPrefix, isDefinitionKey, ORDERED_PREFIX } from '@synod/messages';
+import { collectionPrefix, isDefinitionKey, isOrderedKey, Namespace } from '@synod/messages';
 import { prefixEnd, SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { escapeBytes } from '../format';
@@ -17,6 +17,8 @@ export interface RightOptions {
   readonly readCollection?: readonly string[];
   /** Whether the prefixes refer to the coordination store instead of the sharded store. */
   readonly coordination?: boolean;
+  /** Namespace of the rights above. Without any of them, the whole namespace. */
+  readonly namespace?: string | undefined;
   readonly jobs?: boolean;
   readonly operate?: boolean;
 }
@@ -37,16 +39,27 @@ export function permissionsIn(options: RightOptions): EtcdPermission[] {
     );
   if (coordination === true && collection.length + readCollection.length > 0)
     throw new UsageError('collections are not among the coordination keys; give --coordination in a separate command');
-  const prefixOf = (name: string): string => collectionPrefix(name).toString();
-  const queues = queue.map((name) => queueKeys(name).prefix);
-  const read = [...(options.read ?? []), ...queues, ...[...collection, ...readCollection].map(prefixOf)];
-  const write = [...(options.write ?? []), ...queues, ...collection.map(prefixOf)];
+  const namespace = Namespace.of(options.namespace);
+  const { text: own } = coordination === true ? namespace.coordination : namespace.keys;
+  const keysOf = (prefixes: readonly string[] = []): string[] => prefixes.map((prefix) => own + prefix);
+  const prefixOf = (name: string): string => collectionPrefix(namespace.qualify(name)).toString();
+  const queues = queue.map((name) => queueKeys(name, namespace).prefix);
+  const read = [...keysOf(options.read), ...queues, ...[...collection, ...readCollection].map(prefixOf)];
+  const write = [...keysOf(options.write), ...queues, ...collection.map(prefixOf)];
+  // In every namespace, the empty prefix of the store includes all collections.
+  if (!namespace.isDefault && coordination !== true)
+    for (const prefixes of [read, write]) if (prefixes.includes(own)) prefixes.push(namespace.collections.toString());
   const permissions = [...new Set([...read, ...write])].map((prefix) => {
     const onlyUse: KeyUse = read.includes(prefix) ? 'read' : 'write';
     const use = read.includes(prefix) && write.includes(prefix) ? 'read-write' : onlyUse;
     const permission = permissionOf({ kind: 'store', prefix: Buffer.from(prefix), use });
     return coordination === true ? { ...permission, ...coordinationRange(prefix) } : permission;
   });
+  if (!namespace.isDefault && permissions.length === 0) {
+    if (coordination === true) throw new UsageError('--coordination needs --read or --write');
+    const all = { namespace: namespace.name, read: [''], write: [''] };
+    permissions.push(...permissionsIn(all), ...permissionsIn({ ...all, coordination: true }));
+  }
   if (jobs === true) permissions.push(permissionOf({ kind: 'jobs' }));
   if (operate === true) permissions.push(permissionOf({ kind: 'operate' }));
   return permissions;
@@ -81,14 +94,30 @@ export function describePermission(permission: EtcdPermission): string {
   const right = rightOf(permission);
   if (right?.kind === 'jobs') return 'run jobs';
   if (right?.kind === 'operate') return 'operate the cluster';
-  const keys = right === undefined ? `coordination ${describeRange(permission)}` : describePrefix(right.prefix);
+  const keys = right === undefined ? describeCoordination(permission) : describePrefix(right.prefix);
   return `${USES[permission.permType]} ${keys}`;
 }
 
 function describePrefix(prefix: Buffer): string {
-  return isDefinitionKey(prefix)
-    ? `collection ${quoted(prefix.subarray(ORDERED_PREFIX.length, -1))}`
-    : `store prefix ${quoted(prefix)}`;
+  const namespace = Namespace.ofKey(prefix, isOrderedKey(prefix) ? 'collections' : 'keys');
+  const { collections, keys } = namespace;
+  if (isDefinitionKey(prefix))
+    return `collection ${quoted(prefix.subarray(collections.length, -1))}${inText(namespace)}`;
+  if (!namespace.isDefault && prefix.equals(collections)) return `all collections${inText(namespace)}`;
+  if (isOrderedKey(prefix)) return `store prefix ${quoted(prefix)}`;
+  return `store prefix ${quoted(keys.remove(prefix))}${inText(namespace)}`;
+}
+
+function describeCoordination(permission: EtcdPermission): string {
+  const { key, rangeEnd } = permission;
+  const namespace = Namespace.ofKey(key, 'coordination');
+  if (namespace.isDefault || prefixEnd(key)?.equals(rangeEnd) !== true)
+    return `coordination ${describeRange(permission)}`;
+  return `coordination prefix ${quoted(namespace.coordination.remove(key))}${inText(namespace)}`;
+}
+
+function inText({ isDefault, name }: Namespace): string {
+  return isDefault ? '' : ` in the namespace ${name}`;
 }
 
 function describeRange({ key, rangeEnd }: EtcdPermission): string {

@@ -2,7 +2,7 @@ import { UsageError } from '@synod/service-kit';
 import { Command } from 'commander';
 import type { EtcdCoordination } from '@synod/metadata';
 import { table } from '../format';
-import { type EndpointOptions, withEndpoints } from '../session';
+import { type EndpointOptions, namespaceName, withEndpoints } from '../session';
 import { colorsOf } from '../terminal';
 import { administer, AUTH, ROOT } from './auth-api';
 import { repeated } from './repeated';
@@ -47,6 +47,11 @@ function withRights(command: Command): Command {
     .option('--collection <name>', 'declare, read and write a collection; may be repeated', repeated)
     .option('--read-collection <name>', 'only read a collection; may be repeated', repeated)
     .option('--coordination', 'apply --read and --write to coordination keys and lock names instead')
+    .option(
+      '--namespace <name>',
+      'use all of a namespace, or with the options above only those parts of it',
+      namespaceName,
+    )
     .option('--jobs', "run jobs, and so any code, on the workers; see and cancel one's own jobs")
     .option('--operate', "call the Status methods of nodes; see and cancel everybody's jobs");
 }
@@ -67,7 +72,7 @@ async function remove(role: string, options: EndpointOptions): Promise<void> {
 async function change(role: string, options: RoleOptions, changeOf: typeof granting): Promise<void> {
   const named = permissionsIn(options);
   if (named.length === 0)
-    throw new UsageError('name a right: --read, --write, --collection, --queue, --jobs or --operate');
+    throw new UsageError('name a right: --read, --write, --collection, --queue, --namespace, --jobs or --operate');
   if (role === ROOT) throw new UsageError('the role root always has all rights; use another role');
   await administer(options, async (auth) => {
     const { perm: held } = await auth.read(AUTH.RoleGet, { role });

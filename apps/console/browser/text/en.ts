@@ -14,6 +14,8 @@ export const EN = {
     shards: 'Shards',
     nodes: 'Nodes',
   },
+  namespace: 'Namespace',
+  defaultNamespace: '(default namespace)',
   skip: 'Skip to the content',
   loading: 'Asking the cluster …',
   close: 'Close',

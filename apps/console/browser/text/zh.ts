@@ -13,6 +13,8 @@ export const ZH: Words = {
     shards: '分片',
     nodes: '节点',
   },
+  namespace: '命名空间',
+  defaultNamespace: '（默认命名空间）',
   skip: '跳到正文',
   loading: '正在查询集群……',
   close: '关闭',

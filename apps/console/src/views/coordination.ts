@@ -1,4 +1,5 @@
-import { type etcdserverpb, serviceDefinition } from '@synod/messages';
+import type { Client } from '@synod/client';
+import { type etcdserverpb, Namespace, NAMESPACE_MARKS, serviceDefinition } from '@synod/messages';
 import { decodeHolder, type EtcdCoordination, lockNameOf, queueRange } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { prefixEnd, successor } from '@synod/runtime';
@@ -15,6 +16,7 @@ const WATCHERS = serviceDefinition('synod.consensus.v1.Watchers');
 
 /** Single zero byte. In etcd's API, it is the lowest possible key; as a range end, it means that the range has no upper bound. */
 const ZERO = Buffer.from([0]);
+const AFTER_NAMESPACES = prefixEnd(Buffer.from(NAMESPACE_MARKS.coordination.first)) as Buffer;
 /** Limits on a key's history: the number of versions, the total bytes read, and the bytes shown per version. */
 const HISTORY = { versionsMax: 20, readBytesMax: 2 << 20, shownBytes: 4_096 };
 const LEASES_MAX = 50;
@@ -22,8 +24,10 @@ const LEASE_KEYS_SHOWN = 3;
 /** Limits on the lock listing: the number of keys scanned, locks shown, and queue entries shown per lock. */
 const LOCKS = { keysMax: 200, queueKeysMax: 2_000, locksMax: 20, queueMax: 10 };
 
-export async function listKeys(etcd: EtcdCoordination, listing: Listing): Promise<ResultOf<'keys'>> {
-  const { kvs, more } = await etcd.read(KV.Range, { ...rangeOf(listing), keysOnly: true, limit: PAGE_ROWS });
+type Keys = Pick<Client, 'etcd' | 'namespace'>;
+
+export async function listKeys(client: Keys, listing: Listing): Promise<ResultOf<'keys'>> {
+  const { kvs, more } = await readKeys(client, listing, PAGE_ROWS);
   const last = kvs.at(-1)?.key;
   // A key can be larger than a request to the console. The next page then skips the keys that begin like the truncated key.
   const next = last && (last.length > KEY_SHOWN_BYTES ? prefixEnd(last.subarray(0, KEY_SHOWN_BYTES)) : successor(last));
@@ -36,12 +40,13 @@ export async function listKeys(etcd: EtcdCoordination, listing: Listing): Promis
 }
 
 /** Returns a key's versions, newest first. Finds each older version by reading the key at the revision just before the newer one. */
-export async function keyHistory(etcd: EtcdCoordination, key: string): Promise<KeyHistory> {
+export async function keyHistory({ etcd, namespace }: Keys, text: string): Promise<KeyHistory> {
+  const key = namespace.coordination.add(bytesOf(text));
   const versions: KeyHistory['versions'] = [];
   let [revision, readBytes] = [0n, 0];
   while (versions.length < HISTORY.versionsMax && readBytes < HISTORY.readBytesMax) {
     try {
-      const [entry] = (await etcd.read(KV.Range, { key: bytesOf(key), revision: revision.toString() })).kvs;
+      const [entry] = (await etcd.read(KV.Range, { key, revision: revision.toString() })).kvs;
       if (entry === undefined) return { versions };
       const { version, modRevision, value } = entry;
       versions.push({ version, revision: modRevision, value: shownValue(value, HISTORY.shownBytes) });
@@ -73,13 +78,18 @@ export async function listLeases(etcd: EtcdCoordination): Promise<ResultOf<'leas
  * Lists the locks and elections under a key prefix. Each is a queue of keys named `NAME/LEASE`, in which the oldest key is the holder. Only
  * a limited number of keys under the prefix are scanned. If the user may list leases, the keys attached to leases are scanned too.
  */
-export async function listLocks(etcd: EtcdCoordination, prefix: string): Promise<Lock[]> {
-  const { kvs } = await etcd.read(KV.Range, { ...rangeOf({ prefix, from: '' }), keysOnly: true, limit: LOCKS.keysMax });
+export async function listLocks(client: Keys, prefix: string): Promise<Lock[]> {
+  const { etcd, namespace } = client;
+  const { kvs } = await readKeys(client, { prefix, from: '' }, LOCKS.keysMax);
   const { leases } = await readLeases(etcd).catch((error: unknown) => {
     if (!isKind(error, 'permission-denied')) throw error;
     return { leases: [] };
   });
-  const leased = leases.flatMap(({ ID, keys }) => keys.map((key) => ({ key, lease: ID })));
+  const leased = leases.flatMap(({ ID, keys }) =>
+    keys
+      .filter((key) => Namespace.ofKey(key, 'coordination').name === namespace.name)
+      .map((key) => ({ key: namespace.coordination.remove(key), lease: ID })),
+  );
   const start = bytesOf(prefix).toString('latin1');
   const names = [...kvs, ...leased].flatMap(
     ({ key, lease }) => lockNameOf({ key, lease: BigInt(lease) })?.toString('latin1') ?? [],
@@ -89,7 +99,7 @@ export async function listLocks(etcd: EtcdCoordination, prefix: string): Promise
     [...below]
       .sort()
       .slice(0, LOCKS.locksMax)
-      .map((name) => readLock(etcd, Buffer.from(name, 'latin1'))),
+      .map((name) => readLock(client, Buffer.from(name, 'latin1'))),
   ).then((locks) => locks.filter(({ queue }) => queue.length > 0));
 }
 
@@ -117,7 +127,8 @@ async function readLeases(etcd: EtcdCoordination) {
   return { count: all.length, leases: leases.filter(({ TTL }) => Number(TTL) >= 0) };
 }
 
-async function readLock(etcd: EtcdCoordination, name: Buffer): Promise<Lock> {
+async function readLock({ etcd, namespace }: Keys, ownName: Buffer): Promise<Lock> {
+  const name = namespace.coordination.add(ownName);
   const order = { sortTarget: 'CREATE', sortOrder: 'ASCEND' } as const;
   const request = { ...queueRange(name), keysOnly: true, limit: LOCKS.queueKeysMax, ...order };
   const { kvs, count } = await etcd.read(KV.Range, request);
@@ -125,7 +136,7 @@ async function readLock(etcd: EtcdCoordination, name: Buffer): Promise<Lock> {
   const [first] = places[0] === undefined ? [] : (await etcd.read(KV.Range, { key: places[0].key })).kvs;
   const holder = first && decodeHolder(first.value);
   return {
-    name: shownKey(name),
+    name: shownKey(ownName),
     queue: places.slice(0, LOCKS.queueMax).map(({ lease }) => hexOf(lease)),
     // The keys that were not read count as waiters.
     waiterCount: Number(count) - (kvs.length - places.length) - 1,
@@ -133,10 +144,21 @@ async function readLock(etcd: EtcdCoordination, name: Buffer): Promise<Lock> {
   };
 }
 
-function rangeOf({ prefix, from }: Listing): etcdserverpb.RangeRequest {
-  const [start, resumed] = [bytesOf(prefix), bytesOf(from)];
-  const key = Buffer.compare(resumed, start) > 0 ? resumed : start;
-  return { key: key.length === 0 ? ZERO : key, rangeEnd: prefixEnd(start) ?? ZERO };
+/** Reads the first keys of a listing, as the namespace names them. The default namespace steps over the keys of the others. */
+async function readKeys(
+  { etcd, namespace: { coordination: own } }: Keys,
+  { prefix, from }: Listing,
+  limit: number,
+): Promise<Pick<etcdserverpb.RangeResponse__Output, 'kvs' | 'more'>> {
+  const [start, resumed] = [own.add(bytesOf(prefix)), own.add(bytesOf(from))];
+  const rangeEnd = prefixEnd(start) ?? ZERO;
+  const read = (key: Buffer, count: number): Promise<etcdserverpb.RangeResponse__Output> =>
+    etcd.read(KV.Range, { key: key.length === 0 ? ZERO : key, rangeEnd, keysOnly: true, limit: count });
+  const first = await read(Buffer.compare(resumed, start) > 0 ? resumed : start, limit);
+  const hiddenAt = first.kvs.findIndex(({ key }) => own.hides(key, start));
+  const rest = hiddenAt < 0 ? undefined : await read(AFTER_NAMESPACES, limit - hiddenAt);
+  const kvs = rest === undefined ? first.kvs : [...first.kvs.slice(0, hiddenAt), ...rest.kvs];
+  return { kvs: kvs.map((entry) => ({ ...entry, key: own.remove(entry.key) })), more: (rest ?? first).more };
 }
 
 /** Formats a lease id as etcdctl does. */

@@ -1,4 +1,5 @@
 import { type Client, queueKeys } from '@synod/client';
+import { Namespace } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { LimitChanges, StoredMessage } from '@synod/sdk';
 import { readableText } from '@synod/service-kit';
@@ -35,7 +36,8 @@ export async function readMessage({ queues, kv }: Client, request: RequestOf<'me
   const [queue, id] = [nameOf(request.queue), nameOf(request.id)];
   const message = await queues.get(queue, id);
   if (message !== undefined) return { message: shownMessage(message) };
-  const result = await kv.get(queueKeys(queue).result(id));
+  // `kv` adds the prefix of the namespace.
+  const result = await kv.get(queueKeys(queue, Namespace.DEFAULT).result(id));
   return { result: result === undefined ? undefined : shownJson(result) };
 }
 

@@ -1,7 +1,7 @@
 import type { Client } from '@synod/client';
 import { type Row, serviceDefinition } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { rangeOf } from '@synod/routing';
+import { rangeOf, type StoreClient } from '@synod/routing';
 import { successor } from '@synod/runtime';
 import { readableText } from '@synod/service-kit';
 import { type Listing, PAGE_ROWS, type RequestOf, type ResultOf, type StoreRow } from '../api';
@@ -16,9 +16,19 @@ const STORAGE = serviceDefinition('synod.storage.v1.Storage');
 const SHOWN_BYTES = { listed: 120, chosen: 16_384 };
 const HOT_KEYS_MAX = 10;
 
+/** Returns a reader of the keys of the client's namespace. */
+export function keysOf({ store, namespace: { keys } }: Client): Pick<StoreClient, 'firstPage'> {
+  return {
+    async firstPage(range, options) {
+      const page = await store.firstPage(keys.range(range), options);
+      return { ...page, rows: page.rows.map((row) => ({ ...row, key: keys.remove(row.key) })) };
+    },
+  };
+}
+
 export async function listRows(synod: Client, { prefix, from }: Listing): Promise<ResultOf<'rows'>> {
   const range = { prefix: bytesOf(prefix), ...(from !== '' && { after: bytesOf(from) }) };
-  const { rows, more, readTs } = await synod.store.firstPage(rangeOf(range), { limit: PAGE_ROWS });
+  const { rows, more, readTs } = await keysOf(synod).firstPage(rangeOf(range), { limit: PAGE_ROWS });
   const last = rows.at(-1);
   return {
     rows: rows.map((row) => shownRow(synod, row, readTs, SHOWN_BYTES.listed)),
@@ -29,7 +39,7 @@ export async function listRows(synod: Client, { prefix, from }: Listing): Promis
 /** Reads one value. Uses a scan instead of a get, so that the console's page refreshes do not make the key show up as a hot key. */
 export async function readRow(synod: Client, text: string): Promise<ResultOf<'row'>> {
   const key = bytesOf(text);
-  const { rows, readTs } = await synod.store.firstPage(rangeOf({ start: key, end: successor(key) }), { limit: 1 });
+  const { rows, readTs } = await keysOf(synod).firstPage(rangeOf({ start: key, end: successor(key) }), { limit: 1 });
   const [row] = rows;
   if (row === undefined) return {};
   const shown = shownRow(synod, row, readTs, SHOWN_BYTES.chosen);
@@ -68,7 +78,7 @@ function shownRow(synod: Client, { key, value, version, deadline }: Row, now: bi
   return {
     key: shownKey(key),
     value: shownValue(value, bytesMax),
-    shard: synod.store.routing.shardOf(key),
+    shard: synod.store.routing.shardOf(synod.namespace.keys.add(key)),
     writtenMs: msOf(version),
     expiry: deadline === undefined ? undefined : { atMs: msOf(deadline), leftMs: Math.max(0, msOf(deadline - now)) },
   };

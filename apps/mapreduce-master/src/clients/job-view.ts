@@ -1,5 +1,5 @@
 import type { JobView, TaskView } from '@synod/mapreduce';
-import type { mapreduceV1 } from '@synod/messages';
+import { type mapreduceV1, Namespace } from '@synod/messages';
 import { bytesOf, type JobPayloads, type JobSpec } from '../job';
 
 /** Causes of job failure that the scheduler itself detects. All other causes are `SynodError` kinds. */
@@ -34,6 +34,7 @@ export function jobMessage(view: JobView<JobPayloads>): mapreduceV1.Job {
     jobId: view.job,
     state: stateOf(view),
     program: spec.program.name,
+    namespace: spec.settings.namespace ?? '',
     output: outputText(spec),
     reason: outcome !== undefined && 'reason' in outcome ? outcome.reason : '',
     ...(outcome?.kind === 'failed' && {
@@ -79,6 +80,8 @@ function stateOf({ outcome, phase, maps, reduces }: JobView): mapreduceV1.JobSta
 }
 
 function outputText({ output, settings: { outputCollection } }: JobSpec): string {
-  if (outputCollection !== undefined) return `collection:${outputCollection.collection}`;
-  return output.kind === 'folder' ? output.path : `store:${bytesOf(output.prefix).toString()}`;
+  if (outputCollection !== undefined) return `collection:${Namespace.split(outputCollection.collection).name}`;
+  if (output.kind === 'folder') return output.path;
+  const prefix = bytesOf(output.prefix);
+  return `store:${Namespace.ofKey(prefix).keys.remove(prefix).toString()}`;
 }

@@ -1,5 +1,13 @@
 import { rangeOf, type Routing, scanRoot, type ShardRouter, surveyRoot } from '@synod/routing';
-import { collectionOf, collectionPrefix, type Row, SCAN_ROWS_MAX, type ScanRange } from '@synod/messages';
+import {
+  collectionOf,
+  collectionPrefix,
+  Namespace,
+  type Row,
+  SCAN_ROWS_MAX,
+  type ScanRange,
+  visibleParts,
+} from '@synod/messages';
 import {
   checkNotRestoring,
   CollectionReader,
@@ -105,18 +113,15 @@ export class InputSurvey {
     });
   }
 
-  /** Returns one key range for each shard, with the estimated size of the input in that shard. */
+  /** Returns the key ranges of the input in each shard, with their estimated sizes. Leaves out the keys of other namespaces. */
   private async wholeShards(limit: number, range: ScanRange = rangeOf({ prefix: this.rows.prefix })): Promise<Piece[]> {
     const { map } = this.routing;
     const waiting = map.rootsOf(range).flatMap((shard) => {
       const later = shard < map.hashedCount ? [] : map.heirsOf(shard, range).slice(1);
       const edges = later.map((heir) => Buffer.from(map.spanOf(heir)?.start ?? '', 'latin1'));
-      return [range.start, ...edges].map((start, at) => ({
-        start,
-        end: edges[at] ?? range.end,
-        shard,
-        bytes: ASSUMED_BYTES,
-      }));
+      return [range.start, ...edges]
+        .flatMap((start, at) => visibleParts({ start, end: edges[at] ?? range.end }))
+        .map((part) => ({ ...part, shard, bytes: ASSUMED_BYTES }));
     });
     const pieces: Piece[] = [];
     while (waiting.length > 0) {
@@ -137,8 +142,16 @@ export class InputSurvey {
       if ((await this.firstRows(shard, 1)).length > 0) return;
     const collection = collectionOf(this.rows.prefix);
     if (collection !== undefined)
-      throw new SynodError('not-found', `the collection ${collection} is empty, or does not exist`);
-    throw new SynodError('not-found', `no key of the store begins with ${JSON.stringify(this.rows.prefix.toString())}`);
+      throw new SynodError(
+        'not-found',
+        `the collection ${Namespace.split(collection).name} is empty, or does not exist`,
+      );
+    const { keys, name, isDefault } = Namespace.ofKey(this.rows.prefix);
+    const prefix = JSON.stringify(keys.remove(this.rows.prefix).toString());
+    throw new SynodError(
+      'not-found',
+      `no key of the ${isDefault ? 'store' : `namespace ${name}`} begins with ${prefix}`,
+    );
   }
 
   /** Refuses a collection whose restore is unfinished. */

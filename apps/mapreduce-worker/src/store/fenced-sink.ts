@@ -1,7 +1,7 @@
 import type { StoreClient, Transaction } from '@synod/routing';
 import type { Checkpoint, JobSettings, LeftAlone, ResultSink } from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
-import { isJobRowKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
+import { isJobRowKey, isNamespacedKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import type { Clock, Entry } from '@synod/runtime';
 import { Rewrite } from './rewrite';
 import { TaskFence } from './task-fence';
@@ -63,6 +63,7 @@ export class FencedSink implements ResultSink {
       return `the key has ${whole.length} bytes with its prefix, but keys of the store have 1 to ${KEY_BYTES_MAX}`;
     if (value.length > VALUE_BYTES_MAX)
       return `the value has ${value.length} bytes, but values of the store have at most ${VALUE_BYTES_MAX}`;
+    if (isNamespacedKey(whole) && !isNamespacedKey(this.prefix)) return 'the key is reserved for namespaces';
     return isJobRowKey(whole) ? 'the key is reserved for the progress of jobs' : undefined;
   }
 

@@ -2,7 +2,10 @@ import { type Guard, identifyWith } from '@synod/access';
 import {
   type ChangesRequest,
   dispatchProtocol,
+  findNamespaces,
   type MessageCounts,
+  Namespace,
+  NAMESPACE_MARKS,
   type QueueRequest,
   type QueueResponse,
   QUEUES_PREFIX,
@@ -37,7 +40,7 @@ export class DispatchService implements BackgroundTask {
   private readonly dispatchers: Dispatchers;
   private discoveredUs = -Infinity;
   /** Queues of this node that were bare at the last search. */
-  private bare: readonly string[] = [];
+  private bare: readonly QueueKeys[] = [];
 
   constructor(
     private readonly node: Pick<RequestNode, 'hostOf' | 'replicas'>,
@@ -63,7 +66,7 @@ export class DispatchService implements BackgroundTask {
 
   leadershipChanged(): void {
     this.discoveredUs = -Infinity;
-    this.bare = this.bare.filter((name) => this.leads(new QueueKeys(name)));
+    this.bare = this.bare.filter((keys) => this.leads(keys));
     for (const dispatcher of this.dispatchers.all) if (!this.leads(dispatcher.keys)) dispatcher.stop();
   }
 
@@ -80,8 +83,9 @@ export class DispatchService implements BackgroundTask {
     this.discover().catch((error: unknown) =>
       this.ports.log.debug('the search for queues failed', { error: String(error) }),
     );
-    const byQueue = new Map<string, MessageCounts | undefined>(this.bare.map((queue) => [queue, BARE_COUNTS]));
-    for (const dispatcher of this.dispatchers.all) byQueue.set(dispatcher.keys.queue, dispatcher.sample());
+    const labelOf = ({ namespace, queue }: QueueKeys): string => namespace.qualify(queue);
+    const byQueue = new Map<string, MessageCounts | undefined>(this.bare.map((keys) => [labelOf(keys), BARE_COUNTS]));
+    for (const dispatcher of this.dispatchers.all) byQueue.set(labelOf(dispatcher.keys), dispatcher.sample());
     return [...byQueue].flatMap(([queue, counts]) => (counts === undefined ? [] : { queue, ...counts }));
   }
 
@@ -101,7 +105,7 @@ export class DispatchService implements BackgroundTask {
   }
 
   private async handle(request: QueueRequest, caller: Caller | undefined, work: Work): Promise<QueueResponse> {
-    const keys = new QueueKeys(request.queue);
+    const keys = new QueueKeys(request.queue, Namespace.of(request.namespace));
     const permit = await this.guard.admit(caller, request.kind, ['store-user']);
     const { start, end } = watchedRange({ key: Buffer.from(keys.prefix), isPrefix: true });
     permit.checkScan(start, end);
@@ -119,13 +123,26 @@ export class DispatchService implements BackgroundTask {
     if (nowUs - this.discoveredUs < DISCOVERY_US || !routing.store.supports('dispatchers')) return;
     this.discoveredUs = nowUs;
     const paging = { readTs: await timestamps.nextFor(UNLIMITED), keysOnly: true };
-    const found = await findQueues(async (start, _, limit) =>
-      (await readPage(router, QUEUES_PREFIX, start, { ...paging, limit })).rows.map(({ key }) => key),
+    const firstKeys = async (prefix: string, start: Buffer, limit: number): Promise<Buffer[]> =>
+      (await readPage(router, prefix, start, { ...paging, limit })).rows.map(({ key }) => key);
+    const namespaces = await findNamespaces(
+      'keys',
+      async ({ start }) => (await firstKeys(NAMESPACE_MARKS.keys.first, start, 1))[0],
     );
-    const led = found.filter(({ name }) => this.leads(new QueueKeys(name)));
+    const led: { readonly keys: QueueKeys; readonly isBare: boolean }[] = [];
+    for (const namespace of [Namespace.DEFAULT, ...namespaces]) {
+      const prefix = namespace.keys.text + QUEUES_PREFIX;
+      for (const { name, isBare } of await findQueues(
+        (start, _, limit) => firstKeys(prefix, start, limit),
+        namespace,
+      )) {
+        const keys = new QueueKeys(name, namespace);
+        if (this.leads(keys)) led.push({ keys, isBare });
+      }
+    }
     // The name of a queue outlasts its workers. Thousands of dispatchers for the queues of the past would overload the node.
-    this.bare = led.flatMap(({ name, isBare }) => (isBare ? name : [])).slice(0, BARE_SAMPLES_MAX);
-    for (const { name, isBare } of led) if (!isBare) this.dispatchers.open(name);
+    this.bare = led.flatMap(({ keys, isBare }) => (isBare ? keys : [])).slice(0, BARE_SAMPLES_MAX);
+    for (const { keys, isBare } of led) if (!isBare) this.dispatchers.open(keys);
   }
 
   private leads(keys: QueueKeys): boolean {

@@ -5,6 +5,7 @@ import {
   isJobRowKey,
   isOrderedKey,
   jobRowKey,
+  Namespace,
   queueNameOf,
 } from '@synod/messages';
 import { prefixEnd, SynodError } from '@synod/runtime';
@@ -105,7 +106,7 @@ export class Permit {
    * @param noun text before the key in the error
    */
   private denyKeys(use: KeyUse, key: Buffer, noun: string): never {
-    const { named, unnamed, flags } = deniedThing(use, key, noun);
+    const { named, unnamed, flags } = deniedIn(use, key, noun);
     this.refused(this.denial(`${use} ${unnamed} of this request`, grantHint(flags)));
     throw this.denial(`${use} ${named}`, grantHint(flags));
   }
@@ -122,10 +123,26 @@ export class Permit {
   }
 }
 
-/** Describes denied keys, and the flags that grant them. Users of a collection or a queue never see its keys, so these go by their names. */
-function deniedThing(use: KeyUse, key: Buffer, noun: string): { named: string; unnamed: string; flags: string } {
+interface Denied {
+  readonly named: string;
+  /** Text for the log, without keys and names. */
+  readonly unnamed: string;
+  /** Flags of `synod role grant` that would allow the access. */
+  readonly flags: string;
+}
+
+function deniedIn(use: KeyUse, key: Buffer, noun: string): Denied {
+  const namespace = Namespace.ofKey(key, isOrderedKey(key) ? 'collections' : 'keys');
+  if (namespace.isDefault) return deniedThing(use, key, noun);
+  const { named, unnamed } = deniedThing(use, isOrderedKey(key) ? key : namespace.keys.remove(key), noun);
+  return { named: `${named} in the namespace ${namespace.name}`, unnamed, flags: '--namespace NAME' };
+}
+
+/** Describes denied keys. Users of a collection or a queue never see its keys, so these go by their names. */
+function deniedThing(use: KeyUse, key: Buffer, noun: string): Denied {
   if (isOrderedKey(key)) {
-    const collection = collectionOf(key);
+    const qualified = collectionOf(key);
+    const collection = qualified && Namespace.split(qualified).name;
     const named = collection === undefined ? 'the collections' : `the collection ${JSON.stringify(collection)}`;
     return { named, unnamed: 'a collection', flags: use === 'read' ? '--read-collection NAME' : '--collection NAME' };
   }

@@ -1,4 +1,4 @@
-import { ORDERED_PREFIX } from '@synod/messages';
+import { NAMESPACE_MARKS, ORDERED_PREFIX } from '@synod/messages';
 import { rangeOf, type StoreClient } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { sha256 } from './files';
@@ -46,8 +46,7 @@ export class RestoreMarker {
       throw refusal(
         `the restore of another backup is unfinished (${this.value}); finish that restore, or ${NEW_CLUSTER}`,
       );
-    if ((await this.hasKeys('')) || ((await this.store.spans.exists()) && (await this.hasKeys(ORDERED_PREFIX))))
-      throw refusal(`the store is not empty; ${NEW_CLUSTER}`);
+    if (!(await this.isEmpty())) throw refusal(`the store is not empty; ${NEW_CLUSTER}`);
     await this.advance(0);
     return 0;
   }
@@ -58,6 +57,11 @@ export class RestoreMarker {
 
   remove(): Promise<void> {
     return this.replace(undefined);
+  }
+
+  private async isEmpty(): Promise<boolean> {
+    if ((await this.hasKeys('')) || (await this.hasKeys(NAMESPACE_MARKS.keys.first))) return false;
+    return !(await this.store.spans.exists()) || !(await this.hasKeys(ORDERED_PREFIX));
   }
 
   private async hasKeys(prefix: string): Promise<boolean> {

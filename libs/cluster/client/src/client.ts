@@ -1,3 +1,4 @@
+import { Namespace } from '@synod/messages';
 import { EtcdCoordination, underReplicated } from '@synod/metadata';
 import { DispatchClient, Executor } from '@synod/queues';
 import { type ClientPorts, dialCluster, type DialOptions, StoreClient } from '@synod/routing';
@@ -32,6 +33,8 @@ export interface ClientOptions {
   /** Connection to the consensus members; by default one without credentials. The client closes it. */
   readonly etcd?: EtcdCoordination;
   readonly cacheBytes?: number | undefined;
+  /** Name of the namespace in which all calls work; by default none. */
+  readonly namespace?: string | undefined;
   /** Number of rows that an iteration fetches at a time. No result depends on it. */
   readonly pageRows?: number;
   /** Tells a person about an error that no caller receives; by default a process warning. */
@@ -44,6 +47,8 @@ export interface ClientOptions {
 
 /** The public client, and the parts behind it. Synod's own tools use the parts for what only an operator needs. */
 export interface Client extends Synod {
+  /** Namespace of the public calls. `store` and `etcd` take stored keys. */
+  readonly namespace: Namespace;
   readonly store: StoreClient;
   readonly masters: Masters;
   readonly etcd: EtcdCoordination;
@@ -53,16 +58,20 @@ const PAGE_ROWS = 1_000;
 
 /** Connects a client with real ports. Throws the errors of `dialCluster`. */
 export async function openClient(
-  options: DialOptions & Pick<ClientOptions, 'cacheBytes' | 'warn'>,
+  options: DialOptions & Pick<ClientOptions, 'cacheBytes' | 'namespace' | 'warn'>,
   call?: Call,
 ): Promise<Client> {
+  const { cacheBytes, namespace, warn = warnProcess } = options;
+  // A wrong name must not leave a connection open.
+  Namespace.of(namespace);
   const link = await dialCluster(options, call);
-  return createClient(link.ports, { ...link, cacheBytes: options.cacheBytes, warn: options.warn ?? warnProcess });
+  return createClient(link.ports, { ...link, cacheBytes, namespace, warn });
 }
 
 /** Assembles a client. Its functions need no `this`, so an application may destructure it. */
 export function createClient(ports: Ports, options: ClientOptions): Client {
   const { endpoints, cacheBytes, pageRows = PAGE_ROWS, release } = options;
+  const namespace = Namespace.of(options.namespace);
   const etcd = options.etcd ?? new EtcdCoordination(ports, { endpoints, identity: 'client' });
   const { warn = warnProcess } = options;
   const calls = new Calls(ports.clock, warn);
@@ -73,16 +82,30 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     { ...ports, onWrites: (writes) => outside.note(writes) },
     { cacheBytes },
   );
-  const masters = new Masters(ports, () => store.routing.nodes('mapreduce-master').map(({ address }) => address));
+  const masters = new Masters(
+    ports,
+    () => store.routing.nodes('mapreduce-master').map(({ address }) => address),
+    namespace,
+  );
   const losses = new JsonLosses('putJson', warn);
-  const transactions = new Transactions(store, calls, pageRows, losses);
-  const coordinating = openCoordination(ports, etcd, calls);
-  const kv = new StoredKeyValues(store, calls, pageRows, losses);
+  const keysIn = ({ keys }: Namespace): { kv: StoredKeyValues; transactions: Transactions } => ({
+    kv: new StoredKeyValues(store, calls, pageRows, losses, keys),
+    transactions: new Transactions(store, calls, pageRows, losses, keys),
+  });
+  // Queues share their code with the dispatchers of the nodes, and so use stored keys.
+  const stored = keysIn(Namespace.DEFAULT);
+  const { kv, transactions } = namespace.isDefault ? stored : keysIn(namespace);
+  const coordinating = openCoordination(ports, etcd, calls, namespace.coordination);
   const jobs = new ClusterJobs(ports, masters, calls);
-  const snapshot: Synod['snapshot'] = (work, options) => transactions.snapshot(work, options);
   const dispatch = new DispatchClient(ports, store);
   const queuing = openQueues(
-    { kv, executor: new Executor(store), snapshot, transaction: (...args) => transactions.run(...args) },
+    {
+      namespace,
+      kv: stored.kv,
+      executor: new Executor(store),
+      snapshot: (work, options) => stored.transactions.snapshot(work, options),
+      transaction: (...args) => stored.transactions.run(...args),
+    },
     dispatch,
     {
       run: (program, options) => jobs.run(program, options),
@@ -111,6 +134,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
 
   const collections = openCollections({
     store,
+    namespace,
     calls,
     outside,
     pageRows,
@@ -129,7 +153,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     coordination: guard(calls, COORDINATION, coordinating.coordination),
     jobs: guard(calls, JOBS, jobs),
     transaction: queuing.transaction,
-    snapshot,
+    snapshot: (work, options) => transactions.snapshot(work, options),
     execute: (transaction, options) => transactions.execute(transaction, options),
     status: async (options) => {
       const { nodes, shards: all, store: state } = await store.status(calls.begin(options));
@@ -147,6 +171,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     metrics: () => ({ cache: store.recent.cache.metrics(), queues: queuing.metrics() }),
     close,
     [Symbol.asyncDispose]: close,
+    namespace,
     store,
     masters,
     etcd,

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { Namespace } from '@synod/messages';
 import { ZONE_NAME, ZONE_WANTED } from '@synod/metadata';
 import { dialCluster } from '@synod/routing';
 import { listening, localAddress } from '@synod/rpc';
@@ -34,6 +35,7 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
   const zone = options.zone ?? (process.env['SYNOD_ZONE'] || undefined);
   if (zone !== undefined && !ZONE_NAME.test(zone))
     throw wrong(zone, options.zone === undefined ? 'SYNOD_ZONE' : 'zone', ZONE_WANTED);
+  const namespace = namespaceOf(options, process.env);
   const endpoints = options.endpoints ?? (await endpointsIn(process.env));
   const tracer = options.tracing === false ? undefined : clientTracing();
   const link = await dialCluster({ ...identity, endpoints, tracer }, call).catch(async (error: unknown) => {
@@ -46,11 +48,11 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
   };
   const client = createClient(
     { ...link.ports, zone, callContext: new AsyncLocalStorage() },
-    { ...link, cacheBytes: options.cacheBytes, release, suspects },
+    { ...link, cacheBytes: options.cacheBytes, namespace, release, suspects },
   );
   // The parts are no public interface.
   // oxlint-disable-next-line no-unused-vars
-  const { store, masters, etcd, ...synod } = client;
+  const { namespace: _, store, masters, etcd, ...synod } = client;
   return tracer === undefined ? synod : traced(synod, tracer);
 }
 
@@ -74,6 +76,13 @@ function checkConnectOptions(calls: Calls, options: unknown): void {
         calls.warnOnce(`connect ignores ${field}, because it has ${name}.${field}`);
     }
   }
+}
+
+function namespaceOf({ namespace }: ConnectOptions, environment: NodeJS.ProcessEnv): string | undefined {
+  if (namespace === null) return undefined;
+  const name = namespace ?? environment['SYNOD_NAMESPACE'];
+  Namespace.of(name, namespace === undefined ? 'SYNOD_NAMESPACE' : 'namespace');
+  return name;
 }
 
 async function endpointsIn(environment: NodeJS.ProcessEnv): Promise<readonly string[]> {

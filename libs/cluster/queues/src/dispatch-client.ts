@@ -30,19 +30,21 @@ export class DispatchClient {
   }
 
   async take(keys: QueueKeys, take: Take, call: Call): Promise<Offers> {
-    const request = { kind: 'take', queue: keys.queue, ...take } as const;
+    const request = { kind: 'take', ...addressOf(keys), ...take } as const;
     const { router, routing } = this.store;
+    if (!keys.namespace.isDefault) await this.requireNamespaces(call);
     const isServed =
       this.own.all.length > 0 ? routing.store.supports('dispatchers') : await router.supports('dispatchers', { call });
     if (isServed) return this.ask(keys, request, call);
-    const offers = this.own.open(keys.queue).take(take, () => call.signal?.aborted === true);
+    const offers = this.own.open(keys).take(take, () => call.signal?.aborted === true);
     return waitFor(this.ports, call, offers, 'a message');
   }
 
   /** Returns no counts if the cluster has no dispatchers yet. */
   async count(keys: QueueKeys, call: Call): Promise<Counted> {
+    if (!keys.namespace.isDefault) await this.requireNamespaces(call);
     if (!(await this.store.router.supports('dispatchers', { call }))) return { counts: undefined, enforced: false };
-    return this.ask(keys, { kind: 'count', queue: keys.queue }, call);
+    return this.ask(keys, { kind: 'count', ...addressOf(keys) }, call);
   }
 
   /** @throws {SynodError} `failed-precondition` with the name of the feature, if the cluster has no dispatchers yet */
@@ -55,6 +57,11 @@ export class DispatchClient {
     this.failover?.close();
   }
 
+  /** A node of an earlier release would answer for the queue of that name in the default namespace. */
+  private requireNamespaces(call: Call): Promise<void> {
+    return this.store.router.require('namespaces', 'a queue in a namespace', { call });
+  }
+
   private ask<const R extends QueueRequest>(keys: QueueKeys, request: R, call: Call): Promise<AnswerTo<R>> {
     const { routing, router } = this.store;
     router.closed.throwIfAborted();
@@ -63,4 +70,8 @@ export class DispatchClient {
     const leader = routing.shard(routing.shardOf(Buffer.from(keys.settings)));
     return this.failover.ask(leader, request, orWithin(call, this.ports.clock, TIMEOUT_US), RULES);
   }
+}
+
+function addressOf({ queue, namespace }: QueueKeys): Pick<QueueRequest, 'queue' | 'namespace'> {
+  return namespace.isDefault ? { queue } : { queue, namespace: namespace.name };
 }

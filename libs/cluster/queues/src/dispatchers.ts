@@ -1,4 +1,4 @@
-import { HOLD_MS_MAX, type QueueRequest, type QueueResponse, TAKE_COUNT_MAX } from '@synod/messages';
+import { HOLD_MS_MAX, Namespace, type QueueRequest, type QueueResponse, TAKE_COUNT_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { Dispatcher } from './dispatcher';
 import type { DispatchParts } from './follower';
@@ -28,26 +28,28 @@ export class Dispatchers {
   /** @param isAbandoned reports whether the caller has stopped waiting */
   async handle(request: QueueRequest, isAbandoned: () => boolean): Promise<QueueResponse> {
     checkRange("the size of the queue's name", Buffer.byteLength(request.queue), 1, QUEUE_BYTES_MAX);
-    if (request.kind === 'count') return { kind: 'counted', ...(await this.open(request.queue).count()) };
+    const keys = new QueueKeys(request.queue, Namespace.of(request.namespace));
+    if (request.kind === 'count') return { kind: 'counted', ...(await this.open(keys).count()) };
     checkRange('the length of worker', request.worker.length, 1, WORKER_LENGTH_MAX);
     checkRange('count', request.count, 0, TAKE_COUNT_MAX);
     checkRange('hold_ms', request.holdMs, 1, HOLD_MS_MAX);
-    return { kind: 'offers', ...(await this.open(request.queue).take(request, isAbandoned)) };
+    return { kind: 'offers', ...(await this.open(keys).take(request, isAbandoned)) };
   }
 
   /** @throws {SynodError} `overloaded` if too many dispatchers run */
-  open(queue: string): Dispatcher {
+  open(keys: QueueKeys): Dispatcher {
     const { running } = this;
-    const known = running.get(queue)?.dispatcher;
+    const { prefix } = keys;
+    const known = running.get(prefix)?.dispatcher;
     if (known === undefined && running.size >= DISPATCHERS_MAX)
       throw new SynodError(
         'overloaded',
         `the node dispatches ${DISPATCHERS_MAX} queues; use limitKey or group instead of a queue for each tenant`,
       );
-    const dispatcher = known?.isStopped === false ? known : new Dispatcher(this.parts, new QueueKeys(queue));
-    running.set(queue, { dispatcher, usedUs: this.parts.ports.clock.monotonicUs() });
+    const dispatcher = known?.isStopped === false ? known : new Dispatcher(this.parts, keys);
+    running.set(prefix, { dispatcher, usedUs: this.parts.ports.clock.monotonicUs() });
     if (dispatcher !== known)
-      void dispatcher.stopped.then(() => running.get(queue)?.dispatcher === dispatcher && running.delete(queue));
+      void dispatcher.stopped.then(() => running.get(prefix)?.dispatcher === dispatcher && running.delete(prefix));
     return dispatcher;
   }
 

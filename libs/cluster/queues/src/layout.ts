@@ -1,7 +1,7 @@
-import { escapeName, queuePrefix } from '@synod/messages';
+import { escapeName, Namespace, queuePrefix } from '@synod/messages';
 import { FORMATS } from '@synod/runtime';
 
-/** Prefix of the rows that name the queue of each schedule. */
+/** Prefix of the rows that name the queue of each schedule, within a namespace. */
 export const SCHEDULES_PREFIX = 'synod/schedules/';
 
 /** With every byte escaped, a queue's name and one id or group still fit into a key. */
@@ -58,8 +58,11 @@ export class QueueKeys {
   readonly schedules: string;
   readonly places: string;
 
-  constructor(readonly queue: string) {
-    const prefix = (this.prefix = queuePrefix(queue));
+  constructor(
+    readonly queue: string,
+    readonly namespace: Namespace = Namespace.DEFAULT,
+  ) {
+    const prefix = (this.prefix = namespace.keys.text + queuePrefix(queue));
     this.about = `${prefix}about`;
     this.settings = `${prefix}settings`;
     this.due = `${prefix}due/`;

@@ -1,4 +1,4 @@
-import { type MessageCounts, queueNameOf, QUEUES_PREFIX, type Row } from '@synod/messages';
+import { type MessageCounts, Namespace, queueNameOf, QUEUES_PREFIX, type Row } from '@synod/messages';
 import { scanShards, type ShardRouter } from '@synod/routing';
 import { type Call, prefixEnd, successor } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
@@ -48,16 +48,18 @@ export const BARE_COUNTS: MessageCounts = {
 };
 
 /**
- * Returns all queues. Skips the rest of the queue in which a page ends. Pages grow only while they find many queues, so a long
+ * Returns the queues of a namespace. Skips the rest of the queue in which a page ends. Pages grow only while they find many queues, so a long
  * queue costs few keys, and a thousand empty ones few requests.
  * @param firstKeys returns the first keys of a range: at most `limit`, and none only if the range is empty
  */
 export async function findQueues(
   firstKeys: (start: Buffer, end: Buffer, limit: number) => Promise<readonly Uint8Array[]>,
+  namespace: Namespace = Namespace.DEFAULT,
 ): Promise<FoundQueue[]> {
+  const prefix = namespace.keys.text + QUEUES_PREFIX;
   const found = new Map<string, FoundQueue>();
-  for (let start: Buffer = Buffer.from(QUEUES_PREFIX), limit = NAME_PAGE.keysPerQueue; ;) {
-    const page = await firstKeys(start, endOf(QUEUES_PREFIX), limit);
+  for (let start: Buffer = Buffer.from(prefix), limit = NAME_PAGE.keysPerQueue; ;) {
+    const page = await firstKeys(start, endOf(prefix), limit);
     if (page.length === 0) return [...found.values()];
     const knownCount = found.size;
     for (const key of page.map((bytes) => Buffer.from(bytes))) {
@@ -73,8 +75,9 @@ export async function findQueues(
 
 /** Returns the queue to which a key belongs, if there is one. */
 export function queueOf(key: Buffer): QueueKeys | undefined {
-  const name = queueNameOf(key);
-  return name === undefined ? undefined : new QueueKeys(name);
+  const namespace = Namespace.ofKey(key);
+  const name = queueNameOf(namespace.keys.remove(key));
+  return name === undefined ? undefined : new QueueKeys(name, namespace);
 }
 
 function endOf(prefix: string): Buffer {

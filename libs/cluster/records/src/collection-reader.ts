@@ -1,4 +1,4 @@
-import { ORDERED_PREFIX, type Row } from '@synod/messages';
+import { Namespace, NAMESPACE_MARKS, ORDERED_PREFIX, type Row } from '@synod/messages';
 import { prefixEnd, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { checkNotRestoring, type Declaration, decodeDefinition, type Definition } from './definition';
@@ -7,6 +7,9 @@ import { type Plan, planOf } from './plans/planner';
 import type { Query } from './plans/query';
 import { type QueryScope, WrongGuess } from './queries/execution';
 import type { RowView } from './row-view';
+
+/** Beginning of the rows of all collections outside the default namespace. */
+const OF_NAMESPACES = Buffer.from(NAMESPACE_MARKS.collections.first);
 
 /** One collection as a process has opened it. */
 export interface OpenCollection {
@@ -81,24 +84,39 @@ export class CollectionReader {
 }
 
 /**
- * Returns the definitions of collections, by name. A definition is the first row of its collection, so each costs one short scan.
+ * Returns the definitions of the collections of a namespace, by name. A definition is the first row of its collection, so each costs one short scan.
  * @param prefixes beginnings of their keys; by default that of all collections
  */
 export async function readDefinitions(
   view: RowView,
   prefixes: readonly Buffer[] = [Buffer.from(ORDERED_PREFIX)],
+  namespace: Namespace = Namespace.DEFAULT,
 ): Promise<Map<string, Definition>> {
   const definitions = new Map<string, Definition>();
-  for (const first of prefixes.toSorted((a, b) => a.compare(b))) {
+  for (const first of prefixes.flatMap((prefix) => prefixIn(namespace, prefix)).sort((a, b) => a.compare(b))) {
     const end = prefixEnd(first) as Buffer;
     for (let start = first; start.compare(end) < 0;) {
       const [row] = (await view.scan({ start, end, reverse: false, keysOnly: false }, 1)).rows;
       if (row === undefined) break;
+      if (namespace.isDefault && startsWith(row.key, OF_NAMESPACES)) {
+        start = prefixEnd(OF_NAMESPACES) as Buffer;
+        continue;
+      }
       const prefix = row.key.subarray(0, row.key.indexOf('/', ORDERED_PREFIX.length) + 1);
-      const name = prefix.subarray(ORDERED_PREFIX.length, -1).toString();
+      const { name } = Namespace.split(prefix.subarray(ORDERED_PREFIX.length, -1).toString());
       if (prefix.length === row.key.length) definitions.set(name, decodeDefinition(name, row.value));
       start = prefixEnd(prefix) as Buffer;
     }
   }
   return definitions;
+}
+
+/** Narrows a prefix to the collections of a namespace. Returns no prefix if the two share no collection. */
+function prefixIn({ collections }: Namespace, prefix: Buffer): Buffer[] {
+  if (startsWith(collections, prefix)) return [collections];
+  return startsWith(prefix, collections) ? [prefix] : [];
+}
+
+function startsWith(key: Buffer, prefix: Buffer): boolean {
+  return key.subarray(0, prefix.length).equals(prefix);
 }

@@ -12,6 +12,7 @@ import {
   decodeDependents,
   encodeDependents,
   KEY_BYTES_MAX,
+  Namespace,
   PROGRESS_MARK,
   TRANSACTION_KEYS_MAX,
   VALUE_BYTES_MAX,
@@ -86,13 +87,23 @@ export function recordOf(row: { readonly key: Buffer; readonly value: Buffer }):
 
 /** Converts between the records of one collection and its rows. All errors name the collection. */
 export class Layout {
+  /** Name of the collection within its namespace. */
+  readonly name: string;
   readonly prefix: Buffer;
   private readonly packedPrefix: Packed;
 
-  constructor(readonly name: string) {
-    checkName(name, 'a collection');
-    this.prefix = collectionPrefix(name);
+  /** @param qualifiedName name as `Namespace.qualify` gives it */
+  constructor(qualifiedName: string) {
+    this.name = Namespace.split(qualifiedName).name;
+    checkName(this.name, 'a collection');
+    this.prefix = collectionPrefix(qualifiedName);
     this.packedPrefix = packed(this.prefix);
+  }
+
+  /** Returns the layout for a name that an application has given, which cannot reach into another namespace. */
+  static in(namespace: Namespace, name: unknown): Layout {
+    checkName(name, 'a collection');
+    return new Layout(namespace.qualify(name));
   }
 
   keyAt(place: Place): Buffer {

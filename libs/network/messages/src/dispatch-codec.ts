@@ -22,13 +22,16 @@ export function dispatchProtocol(): DeclaredProtocol<QueueRequest, QueueResponse
 }
 
 function requestToWire({ id, body }: Numbered<QueueRequest>): storageV1.QueueRequest {
-  if (body.kind === 'count') return { id, queue: body.queue, count: {} };
-  const { queue, worker, count, holdMs } = body;
-  return { id, queue, take: { worker, count, holdMs } };
+  const { queue, namespace } = body;
+  const head = { id, queue, ...(namespace !== undefined && { namespace }) };
+  if (body.kind === 'count') return { ...head, count: {} };
+  const { worker, count, holdMs } = body;
+  return { ...head, take: { worker, count, holdMs } };
 }
 
-function requestFromWire({ queue, body, take }: storageV1.QueueRequest__Output): QueueRequest {
-  return body === 'count' ? { kind: 'count', queue } : { kind: 'take', queue, ...required(take, 'take') };
+function requestFromWire({ queue, namespace, body, take }: storageV1.QueueRequest__Output): QueueRequest {
+  const head = { queue, ...(namespace !== '' && { namespace }) };
+  return body === 'count' ? { kind: 'count', ...head } : { kind: 'take', ...head, ...required(take, 'take') };
 }
 
 const responseToWire = toWireByKind<QueueResponse | ErrorResponse, storageV1.QueueResponse>({

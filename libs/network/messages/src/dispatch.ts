@@ -44,7 +44,7 @@ export interface Counted {
   readonly enforced: boolean;
 }
 
-export type QueueRequest = { readonly queue: string } & (
+export type QueueRequest = { readonly queue: string; readonly namespace?: string } & (
   ({ readonly kind: 'take' } & Take) | { readonly kind: 'count' }
 );
 export type QueueResponse = ({ readonly kind: 'offers' } & Offers) | ({ readonly kind: 'counted' } & Counted);

@@ -101,6 +101,16 @@ export type { Counted, Fence, MessageCounts, Offer, Offers, QueueRequest, QueueR
 export { addToCounter, counterError, type CounterFault } from './counter';
 export { packRows, rowBounds } from './packed-rows';
 export { isJobRowKey, jobRowKey } from './job-rows';
+export {
+  findNamespaces,
+  isNamespacedKey,
+  type KeyPrefix,
+  Namespace,
+  NAMESPACE_MARKS,
+  NAMESPACED_KEYS,
+  passesNamespaces,
+  visibleParts,
+} from './namespace';
 export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, unescapeName } from './queue-keys';
 export {
   collectionOf,

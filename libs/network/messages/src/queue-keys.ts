@@ -1,4 +1,4 @@
-// The keys of a queue lie below `synod/queues/NAME/`. `@synod/queues` knows what follows that prefix.
+// The keys of a queue lie below `synod/queues/NAME/` of its namespace. `@synod/queues` knows what follows that prefix.
 
 export const QUEUES_PREFIX = 'synod/queues/';
 

@@ -47,6 +47,11 @@ export interface ConnectOptions extends CallOptions {
    * asks one in this zone.
    */
   readonly zone?: string;
+  /**
+   * Namespace of the connection's keys, collections, queues, schedules, locks and jobs, such as `staging`. The default comes from
+   * SYNOD_NAMESPACE; `null` ignores that variable. A namespace needs no creation.
+   */
+  readonly namespace?: string | null | undefined;
   /** Memory for the cache that serves gets with `maxAgeMs`, in bytes; 16 MiB by default. 0 turns the cache off. */
   readonly cacheBytes?: number;
   /**

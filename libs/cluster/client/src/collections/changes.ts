@@ -1,3 +1,4 @@
+import { Namespace } from '@synod/messages';
 import { type Condition, type Fields, namedQueryOf, recordOf, RECORDS, restrictionOf } from '@synod/records';
 import type { RecordChange, RecordWatch } from '../api/collections';
 import type { KeyChange } from '../api/watches';
@@ -16,7 +17,9 @@ export function watchRecords(context: Context, key: unknown, options: unknown = 
       'invalid-argument',
       `a watch takes values for leading fields of the key (${declared.key.join(', ')}), and then its options`,
     );
-  const watch = watchOf(store.watches, calls, pageRows, prefixOf(context, condition, declared.key), options);
+  // The keys of a collection have their namespace already.
+  const stored = prefixOf(context, condition, declared.key);
+  const watch = watchOf(store.watches, calls, pageRows, Namespace.DEFAULT.keys, stored, options);
   const changeOf = ({ keyBytes, bytes, version }: KeyChange): RecordChange<Fields, string[]> => {
     const change = { key: layout.keyFields(declared.key, layout.placeOf(keyBytes as Buffer)), version };
     if (bytes === undefined) return { type: 'delete', ...change, record: undefined };

@@ -1,3 +1,4 @@
+import type { Namespace } from '@synod/messages';
 import { checkSameIndex, type OpenCollection, type Plan } from '@synod/records';
 import { SnapshotView, type StoreClient } from '@synod/routing';
 import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
@@ -10,6 +11,7 @@ import type { RecordTurns } from './turns/record-turns';
 /** Parts of a client that its collections use. */
 export interface ClientParts {
   readonly store: StoreClient;
+  readonly namespace: Namespace;
   readonly calls: Calls;
   readonly outside: OutsideWrites;
   readonly waits: WaitPorts;

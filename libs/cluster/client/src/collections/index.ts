@@ -29,7 +29,12 @@ import { newestRow } from './writes/single-write';
 export function openCollections(client: Omit<ClientParts, 'shares' | 'turns'>): Collections {
   const parts: ClientParts = { ...client, shares: new Shares(), turns: new Map() };
   const collection = async (name: string, declaration?: unknown, options?: CollectionOptions): Promise<Collection> => {
-    const layout = new Layout(name);
+    const layout = Layout.in(parts.namespace, name);
+    // Nodes of an earlier release refuse the qualified name in queries.
+    if (!parts.namespace.isDefault)
+      await parts.store.router.require('namespaces', 'a collection in a namespace', {
+        call: parts.calls.begin(options),
+      });
     return declaration === undefined
       ? openStored(parts, layout, options)
       : parts.outside.allowing(() => openDeclared(parts, layout, declaration, options));
@@ -54,7 +59,7 @@ async function readableDefinitions(parts: ClientParts, call: Call): Promise<Map<
   return inSnapshot(
     parts,
     () => call,
-    (view) => readDefinitions(view, prefixes),
+    (view) => readDefinitions(view, prefixes, parts.namespace),
   );
 }
 

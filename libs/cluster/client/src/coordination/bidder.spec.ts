@@ -1,3 +1,4 @@
+import { Namespace } from '@synod/messages';
 import type { CoordinationEntry, EtcdCoordination, KvRequest, WatchHandler } from '@synod/metadata';
 import { ManualTime } from '@synod/metadata/testing';
 import type { SynodError } from '@synod/runtime';
@@ -31,7 +32,12 @@ class SlowCluster {
         return () => this.watches.delete(handler);
       },
     };
-    return openCoordination(ports, etcd as unknown as EtcdCoordination, new Calls(this.time, () => undefined)).locks;
+    return openCoordination(
+      ports,
+      etcd as unknown as EtcdCoordination,
+      new Calls(this.time, () => undefined),
+      Namespace.DEFAULT.coordination,
+    ).locks;
   }
 
   private get header(): { revision: number } {

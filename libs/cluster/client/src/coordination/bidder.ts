@@ -1,3 +1,4 @@
+import type { KeyPrefix } from '@synod/messages';
 import { type CoordinationEntry, decodeHolder, encodeHolder } from '@synod/metadata';
 import { type Call, callWithin, onAbort, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
 import type { LeaseOptions } from '../api/coordination';
@@ -20,13 +21,18 @@ const SHOWN_BYTES = 100;
 export interface LockPorts extends LeasePorts {
   readonly leases: Leases;
   readonly calls: Calls;
+  /** Prefix of the namespace's coordination keys. */
+  readonly prefix: KeyPrefix;
   /** Process that this client names as the holder of its locks. */
   readonly process: { readonly host: string; readonly pid: number };
 }
 
 /** Request for a lock or a leadership. */
 interface Bid {
+  /** Stored name, with the prefix of the namespace. */
   readonly name: Buffer;
+  /** Name as the application has given it. */
+  readonly givenName: string;
   /** Value of a candidate in an election; undefined for a lock. */
   readonly value: Buffer | undefined;
   readonly ttlSeconds: number;
@@ -45,7 +51,8 @@ export class Bidder {
   /** Begins a call of the application. */
   bid(name: Buffer, value: Buffer | undefined, options: LeaseOptions): Bid {
     const call = this.ports.calls.begin(options);
-    const bid = { name, value, ttlSeconds: ttlSecondsOf(options), waits: true, call };
+    const names = { name: this.ports.prefix.add(name), givenName: name.toString() };
+    const bid = { ...names, value, ttlSeconds: ttlSecondsOf(options), waits: true, call };
     // A time limit of 0 applies to the wait in the queue. Asking the cluster takes time even for a free lock.
     return call.timeoutUs > 0 ? bid : { ...bid, waits: false, call: { ...UNLIMITED, signal: call.signal } };
   }
@@ -194,8 +201,8 @@ export class Bidder {
 /** Reason for the end of a lock that its holder has released. */
 export class Released extends SynodError {}
 
-function whatOf({ name, value }: Bid): string {
-  return `the ${value === undefined ? 'lock' : 'leadership'} ${JSON.stringify(name.toString())}`;
+function whatOf({ givenName, value }: Bid): string {
+  return `the ${value === undefined ? 'lock' : 'leadership'} ${JSON.stringify(givenName)}`;
 }
 
 function busy(bid: Bid, { value, lease }: CoordinationEntry): LockBusyError {
@@ -205,5 +212,5 @@ function busy(bid: Bid, { value, lease }: CoordinationEntry): LockBusyError {
       ? `process ${holder.pid} on ${JSON.stringify(holder.host)} since ${holder.since.toISOString()}`
       : `${value.length === 0 ? 'a client' : JSON.stringify(value.toString('utf8', 0, SHOWN_BYTES))} with the lease ${lease.toString(16)}`;
   const waited = bid.waits ? `; waited ${bid.call.timeoutUs / 1_000} ms` : '';
-  return new LockBusyError(`${whatOf(bid)} is held by ${who}${waited}`, bid.name.toString(), holder);
+  return new LockBusyError(`${whatOf(bid)} is held by ${who}${waited}`, bid.givenName, holder);
 }

@@ -1,3 +1,4 @@
+import type { KeyPrefix } from '@synod/messages';
 import type { CoordinationEntry, CoordinationEvent, EtcdCoordination } from '@synod/metadata';
 import { type Cancel, onAbort, SynodError } from '@synod/runtime';
 import type { CoordinationChange, CoordinationKey } from '../api/coordination';
@@ -7,11 +8,14 @@ import { ENTRY_BYTES, follow, type Position, type Range } from './ranges';
 const UNREAD_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Converts an entry of the coordination store to the form that the SDK returns. */
-export function keyOf({ key, value, createRevision, modRevision, lease }: CoordinationEntry): CoordinationKey {
+export function keyOf(
+  prefix: KeyPrefix,
+  { key, value, createRevision, modRevision, lease }: CoordinationEntry,
+): CoordinationKey {
   // A copy, because the value is a view of a message that also holds the answers to other calls.
   const bytes = Buffer.from(value);
   return {
-    key: key.toString(),
+    key: prefix.remove(key).toString(),
     value: value.toString(),
     bytes,
     createRevision,
@@ -36,6 +40,7 @@ export class Changes implements AsyncIterable<CoordinationChange> {
   /** @param signals signals that each end the iteration */
   constructor(
     private readonly etcd: EtcdCoordination,
+    private readonly prefix: KeyPrefix,
     private readonly range: Range,
     private known: Position,
     private nextRevision: bigint,
@@ -100,7 +105,8 @@ export class Changes implements AsyncIterable<CoordinationChange> {
 
   private add(events: readonly CoordinationEvent[], revision: bigint): void {
     for (const { type, entry } of events) {
-      this.unread.add({ type, entry: keyOf(entry), revision });
+      if (this.prefix.hides(entry.key, this.range.key)) continue;
+      this.unread.add({ type, entry: keyOf(this.prefix, entry), revision });
       this.unreadBytes += entry.key.length + entry.value.length + ENTRY_BYTES;
     }
     this.nextRevision = revision + 1n;

@@ -1,3 +1,4 @@
+import type { KeyPrefix } from '@synod/messages';
 import { prefixEnd, SynodError } from '@synod/runtime';
 import type {
   Coordination,
@@ -31,19 +32,22 @@ export class CoordinationKeys implements Coordination {
 
   async get(key: Bytes, options: CallOptions = {}): Promise<CoordinationKey | undefined> {
     const call = this.ports.calls.begin(options);
-    const [entry] = (await readFirst(this.ports.etcd, { key: bytesOf(key, 'key') }, call)).entries;
-    return entry && keyOf(entry);
+    const [entry] = (await readFirst(this.ports.etcd, { key: this.storedKey(key) }, call)).entries;
+    return entry && keyOf(this.ports.prefix, entry);
   }
 
   async list(prefix: Bytes, options: CallOptions = {}): Promise<readonly CoordinationKey[]> {
     const call = this.ports.calls.begin(options);
-    return (await readAll(this.ports, rangeOf(prefix), call)).entries.map(keyOf);
+    const { prefix: namespace } = this.ports;
+    const range = rangeOf(namespace, prefix);
+    const { entries } = await readAll(this.ports, range, call, ({ key }) => !namespace.hides(key, range.key));
+    return entries.map((entry) => keyOf(namespace, entry));
   }
 
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<bigint | undefined> {
     const call = this.ports.calls.begin(options);
     const put = {
-      key: bytesOf(key, 'key'),
+      key: this.storedKey(key),
       value: bytesOf(value, 'value', VALUE_BYTES_MAX),
       lease: String(leaseIdOf(options)),
     };
@@ -56,18 +60,18 @@ export class CoordinationKeys implements Coordination {
 
   async delete(key: Bytes, options: CallOptions = {}): Promise<boolean> {
     const call = this.ports.calls.begin(options);
-    const deleteRange = { key: bytesOf(key, 'key') };
+    const deleteRange = { key: this.storedKey(key) };
     const answer = await this.ports.etcd.send({ body: { deleteRange }, bytes: deleteRange.key.length }, 'once', call);
     return Number(answer.deleteRange?.deleted) > 0;
   }
 
   async watch(prefix: Bytes, options: WatchOptions = {}): Promise<AsyncIterable<CoordinationChange>> {
-    const { etcd, calls } = this.ports;
+    const { etcd, calls, prefix: namespace } = this.ports;
     const call = calls.begin(options);
-    const range = rangeOf(prefix);
+    const range = rangeOf(namespace, prefix);
     const from = revisionOf(options.fromRevision, 'fromRevision') ?? 0n;
     const { clusterId, revision } = await readFirst(etcd, { key: range.key }, call);
-    return new Changes(etcd, range, { clusterId, revision }, from === 0n ? revision + 1n : from, [
+    return new Changes(etcd, namespace, range, { clusterId, revision }, from === 0n ? revision + 1n : from, [
       call.signal,
       calls.closed,
     ]);
@@ -96,14 +100,20 @@ export class CoordinationKeys implements Coordination {
       [Symbol.asyncDispose]: () => lock[Symbol.asyncDispose](),
     });
   }
+
+  /** An empty key stays empty, so that the member refuses it in every namespace. */
+  private storedKey(given: Bytes): Buffer {
+    const key = bytesOf(given, 'key');
+    return key.length === 0 ? key : this.ports.prefix.add(key);
+  }
 }
 
-function rangeOf(prefix: Bytes): Range {
+function rangeOf(namespace: KeyPrefix, prefix: Bytes): Range {
   const key = bytesOf(prefix, 'prefix');
   const rangeEnd = prefixEnd(key);
   if (rangeEnd === undefined)
     throw new SynodError('invalid-argument', 'the prefix is empty, or contains only 0xff bytes');
-  return { key, rangeEnd };
+  return { key: namespace.add(key), rangeEnd: namespace.add(rangeEnd) };
 }
 
 /** Checks a revision. Accepts a whole number too, which plain JavaScript is likely to pass. */

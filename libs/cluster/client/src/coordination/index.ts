@@ -1,4 +1,5 @@
 import { hostname } from 'node:os';
+import type { KeyPrefix } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
 import { Turnstile } from '@synod/runtime';
 import type { Coordination } from '../api/coordination';
@@ -19,6 +20,7 @@ export function openCoordination(
   { clock, timers, process: holder = { host: hostname(), pid: process.pid } }: Ports,
   etcd: EtcdCoordination,
   calls: Calls,
+  prefix: KeyPrefix,
 ): { readonly coordination: Coordination; readonly locks: Locks; close(): Promise<void> } {
   const time = { clock, timers };
   const leasePorts = {
@@ -29,7 +31,7 @@ export function openCoordination(
     revocations: new Turnstile(time, CALLS_MAX),
   };
   const leases = new Leases(leasePorts);
-  const ports = { ...leasePorts, leases, calls, process: holder };
+  const ports = { ...leasePorts, leases, calls, prefix, process: holder };
   const bidder = new Bidder(ports);
   return {
     coordination: new CoordinationKeys(ports, bidder),

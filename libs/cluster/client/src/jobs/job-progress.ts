@@ -18,6 +18,8 @@ export interface JobProgress {
   readonly program: string;
   /** User who submitted the job; empty unless the cluster is secure. */
   readonly owner: string;
+  /** Empty for the default namespace. */
+  readonly namespace: string;
   readonly output: string;
   /** Reason why the job failed or was cancelled; otherwise empty. */
   readonly reason: string;
@@ -101,10 +103,10 @@ const NO_TASKS: TaskCounts = { total: 0, running: 0, completed: 0, failures: 0 }
 
 export function progressOf(job: mapreduceV1.Job__Output | null): JobProgress {
   if (job === null) throw new SynodError('corrupt', 'the master answered without a job');
-  const { jobId, program, owner, output, reason, documents, mapsRerun, workers } = job;
+  const { jobId, program, owner, namespace, output, reason, documents, mapsRerun, workers } = job;
   const { progress, skipped, machineFaults, lastFault, backups, master } = job;
   return {
-    ...{ jobId, program, owner, output, reason, documents, mapsRerun, workers },
+    ...{ jobId, program, owner, namespace, output, reason, documents, mapsRerun, workers },
     ...{ progress, skipped, machineFaults, lastFault, backups, master },
     state: STATES[job.state],
     inputBytes: Number(job.inputBytes),

@@ -9,8 +9,8 @@ import {
 } from '@synod/engine';
 import { resolvePlace } from '@synod/files';
 import { escapeGlob } from '@synod/mapreduce';
-import type { mapreduceV1 } from '@synod/messages';
-import { recordsPrefix } from '@synod/records';
+import { collectionOf, collectionPrefix, type mapreduceV1, Namespace } from '@synod/messages';
+import { checkName, recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 
 const BUILT_INS = {
@@ -64,10 +64,10 @@ export async function loadProgram(name: string): Promise<JobRequest['program']> 
  * Converts a request into the message for the master. Makes paths absolute, because workers run in another folder.
  * @throws {SynodError} `invalid-argument` if the job has no input or no output
  */
-export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
+export function jobSpec(request: JobRequest, namespace: Namespace = Namespace.DEFAULT): mapreduceV1.JobSpec {
   const { program, reducers = 0, splitBytes = 0 } = request;
   const own = typeof program === 'string' ? undefined : program;
-  const input = inputFields(request, own);
+  const input = inputFields(request, own, namespace);
   const output = request.output ? outputIn(request.output, own?.output) : own?.output;
   // An empty text is usually an unset variable, and must not select the program's own choice.
   if (output === undefined || request.output === '')
@@ -90,7 +90,10 @@ export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
   const extras = {
     ...(Object.keys(params).length > 0 && { params }),
     ...(sideFiles.length > 0 && { sideFiles: true }),
-    ...('collection' in output && { outputCollection: output }),
+    ...(!namespace.isDefault && { namespace: namespace.name }),
+    ...('collection' in output && {
+      outputCollection: { ...output, collection: qualified(namespace, output.collection) },
+    }),
     ...conditionSettings(request.conditions ?? {}, own?.settings),
   };
   return {
@@ -100,7 +103,11 @@ export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
     ...input,
     ...('folder' in output
       ? { output: resolvePlace(output.folder) }
-      : { storeOutput: { prefix: Buffer.from('store' in output ? output.store : recordsPrefix(output.collection)) } }),
+      : {
+          storeOutput: {
+            prefix: storedPrefix(namespace, 'store' in output ? output.store : recordsPrefix(output.collection)),
+          },
+        }),
     reducers,
     splitBytes,
     settings: JSON.stringify({ ...own?.settings, ...request.settings, ...extras }),
@@ -136,25 +143,43 @@ function conditionSettings(
 function inputFields(
   { input, inputs = {} }: JobRequest,
   own: Partial<PreparedProgram> | undefined,
+  namespace: Namespace,
 ): Pick<mapreduceV1.JobSpec, 'files' | 'store' | 'inputs'> {
   const names = Object.keys(own?.inputs ?? {});
   const unknown = Object.keys(inputs).find((name) => !names.includes(name));
   if (unknown !== undefined) throw unknownSource(unknown, names);
-  if (names.length === 0) return inputMessage(input, own?.input);
+  if (names.length === 0) return inputMessage(input, own?.input, namespace);
   if (input !== undefined)
     throw new SynodError('invalid-argument', `the job has the named inputs ${names.join(', ')}; set inputs, not input`);
-  return { inputs: names.map((name) => ({ name, ...inputMessage(inputs[name], own?.inputs?.[name]) })) };
+  return { inputs: names.map((name) => ({ name, ...inputMessage(inputs[name], own?.inputs?.[name], namespace) })) };
 }
 
 /** Converts one input. The submitter's choice overrides the program's. */
 function inputMessage(
   given: JobRequest['input'],
   own: PreparedProgram['input'],
+  namespace: Namespace,
 ): Pick<mapreduceV1.JobSpec, 'files' | 'store'> {
   const input = given === undefined ? own : inputIn([given].flat());
   if (input === undefined)
     throw new SynodError('invalid-argument', 'the job has no input; name files, a folder or store:PREFIX');
-  return 'store' in input ? { store: { prefix: Buffer.from(input.store) } } : { files: fileInput(input.files) };
+  return 'store' in input
+    ? { store: { prefix: storedPrefix(namespace, input.store) } }
+    : { files: fileInput(input.files) };
+}
+
+/** Moves a prefix of keys, or the prefix of a collection's records, into a namespace. */
+function storedPrefix(namespace: Namespace, text: string): Buffer {
+  const prefix = Buffer.from(text);
+  const collection = collectionOf(prefix);
+  if (collection === undefined) return namespace.keys.add(prefix);
+  const rest = prefix.subarray(collectionPrefix(collection).length);
+  return Buffer.concat([collectionPrefix(qualified(namespace, collection)), rest]);
+}
+
+function qualified(namespace: Namespace, collection: string): string {
+  checkName(collection, 'a collection');
+  return namespace.qualify(collection);
 }
 
 function inputIn(places: readonly string[]): PreparedProgram['input'] {

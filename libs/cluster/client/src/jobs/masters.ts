@@ -1,4 +1,5 @@
-import { type mapreduceV1, serviceDefinition } from '@synod/messages';
+import { createHash } from 'node:crypto';
+import { type mapreduceV1, Namespace, serviceDefinition } from '@synod/messages';
 import {
   type Call,
   type CalledMethod,
@@ -60,6 +61,7 @@ export class Masters {
   constructor(
     private readonly ports: FailoverPorts & { readonly channels: Channels },
     addresses: () => readonly string[],
+    private readonly namespace: Namespace = Namespace.DEFAULT,
   ) {
     this.failover = new Failover(ports);
     this.target = { name: 'the MapReduce master', candidates: addresses, led: true, leader: undefined };
@@ -81,7 +83,7 @@ export class Masters {
    * answers; `outcome-unknown` if the job may be running
    */
   async submit(request: JobRequest, call = UNLIMITED, requestId = this.requestId()): Promise<string> {
-    const submission = { requestId, spec: jobSpec(request) };
+    const submission = { requestId: this.qualified(requestId), spec: jobSpec(request, this.namespace) };
     const { jobId, leader } = await this.ask(this.methods.SubmitJob, submission, CHANGE, call);
     // An unknown address may be out of this client's reach.
     if (this.target.candidates().includes(leader)) this.target.leader = leader;
@@ -120,8 +122,13 @@ export class Masters {
     return { job: progressOf(job), skipped: skipped.map(badRecordOf), timeline: timeline.map(attemptSpanOf) };
   }
 
-  /** Returns all running jobs and the most recent finished jobs, oldest first. */
+  /** Returns the jobs of this client's namespace. */
   async list(call = UNLIMITED): Promise<JobProgress[]> {
+    return (await this.listAll(call)).filter(({ namespace }) => namespace === this.namespace.name);
+  }
+
+  /** Returns all running jobs and the most recent finished jobs of all namespaces, oldest first. */
+  async listAll(call = UNLIMITED): Promise<JobProgress[]> {
     const all: JobProgress[] = [];
     let fromMs = '0';
     do {
@@ -168,6 +175,12 @@ export class Masters {
       seen.add(log.attempt);
       yield { ...log, droppedBytes: Number(log.droppedBytes) };
     }
+  }
+
+  /** Keeps the same request id in two namespaces apart. The hash keeps it within the master's limit. */
+  private qualified(requestId: string): string {
+    if (this.namespace.isDefault || requestId === '') return requestId;
+    return this.namespace.qualify(createHash('sha256').update(requestId).digest('hex'));
   }
 
   private requestId(): string {

@@ -1,3 +1,4 @@
+import type { Namespace } from '@synod/messages';
 import type { Executor } from '@synod/queues';
 import type { Clock, Random, Timers } from '@synod/runtime';
 import type { KeyValues } from '../api/key-values';
@@ -9,8 +10,9 @@ import type { Suspects } from './suspects';
 
 export type { StoreTransaction };
 
-/** Calls with which queues read and write their rows. */
+/** Calls with which queues read and write their rows. They take stored keys, which begin with the prefix of the namespace. */
 export interface Store extends Pick<Synod, 'snapshot'> {
+  readonly namespace: Namespace;
   readonly kv: KeyValues;
   readonly executor: Executor;
   transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions, source?: string): Promise<T>;

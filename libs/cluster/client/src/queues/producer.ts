@@ -107,7 +107,7 @@ export class Producer {
       };
       const cancel = async (queue: string, id: string): Promise<boolean> => {
         if (deferred === undefined) throw ended();
-        const messages = new ById(this.store, keysOf(queue), limits);
+        const messages = new ById(this.store, keysOf(queue, this.store.namespace), limits);
         checkName(id, 'id', ID_BYTES_MAX);
         const earlier = deferred.splice(0);
         cancelCount++;
@@ -119,9 +119,10 @@ export class Producer {
       };
       try {
         if (frame !== undefined) await frame.before(tx);
-        const result = await work(guard(this.calls, TRANSACTION, Object.assign(tx, { enqueue, cancel })));
+        const own = tx.within(this.store.namespace.keys);
+        const result = await work(guard(this.calls, TRANSACTION, Object.assign(own, { enqueue, cancel })));
         if (cancelCount > 0) throw unawaited();
-        checkReadsEnded(tx);
+        checkReadsEnded(own);
         // A cancel that failed may have written a part, so the transaction fails even if its function caught the error.
         if (cancelling !== undefined) await cancelling;
         if (frame !== undefined) await frame.after(tx, result);
@@ -181,7 +182,7 @@ export class Producer {
   }
 
   private request(queue: unknown, value: unknown, options: unknown = {}): Request {
-    const keys = keysOf(queue);
+    const keys = keysOf(queue, this.store.namespace);
     checkObject(options, 'options');
     const { id: given, idTtlMs = DAY_MS, replace = false, group } = options as MessageOptions;
     const [start, policy] = [startTimeOf(options), policyOf(options)];

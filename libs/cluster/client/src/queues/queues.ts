@@ -163,7 +163,7 @@ class StoredQueues implements Queues {
   }
 
   async get<T>(queue: string, id: string, options?: CallOptions): Promise<StoredMessage<T> | undefined> {
-    const [limits, keys] = [this.calls.steps(options), keysOf(queue)];
+    const [limits, keys] = [this.calls.steps(options), this.keysOf(queue)];
     checkName(id, 'id', ID_BYTES_MAX);
     return this.store.snapshot(async (now) => {
       const found = await new ById(this.store, keys, limits).find(now, id);
@@ -172,13 +172,13 @@ class StoredQueues implements Queues {
   }
 
   async cancel(queue: string, id: string, options?: CallOptions): Promise<boolean> {
-    const [limits, keys] = [this.calls.steps(options), keysOf(queue)];
+    const [limits, keys] = [this.calls.steps(options), this.keysOf(queue)];
     checkName(id, 'id', ID_BYTES_MAX);
     return this.store.transaction((tx) => new ById(this.store, keys, limits).cancel(tx, id), limits());
   }
 
   async result<T>(queue: string, id: string, options?: CallOptions): Promise<T> {
-    const [call, keys] = [this.calls.begin(options), keysOf(queue)];
+    const [call, keys] = [this.calls.begin(options), this.keysOf(queue)];
     checkName(id, 'id', ID_BYTES_MAX);
     return (await awaitResult(this.background.shared, keys, id, call)) as T;
   }
@@ -186,17 +186,17 @@ class StoredQueues implements Queues {
   async configure(queue: string, changes: QueueChanges): Promise<QueueSettings> {
     const limits = this.calls.steps(changes);
     checkRefused({ ...changes }, NOT_FOR_QUEUES);
-    return changeSettings(this.background.shared, keysOf(queue), changeOf(changes), limits);
+    return changeSettings(this.background.shared, this.keysOf(queue), changeOf(changes), limits);
   }
 
   async settings(queue: string, options?: CallOptions): Promise<QueueSettings> {
-    return decodeSettings(await this.store.kv.get(keysOf(queue).settings, this.calls.steps(options)()));
+    return decodeSettings(await this.store.kv.get(this.keysOf(queue).settings, this.calls.steps(options)()));
   }
 
   async pause(queue: string, options?: CallOptions): Promise<void> {
     await changeSettings(
       this.background.shared,
-      keysOf(queue),
+      this.keysOf(queue),
       (old) => ({ ...old, paused: true }),
       this.calls.steps(options),
     );
@@ -205,7 +205,7 @@ class StoredQueues implements Queues {
   async resume(queue: string, options?: CallOptions): Promise<void> {
     await changeSettings(
       this.background.shared,
-      keysOf(queue),
+      this.keysOf(queue),
       (old) => ({ ...old, paused: false }),
       this.calls.steps(options),
     );
@@ -216,13 +216,13 @@ class StoredQueues implements Queues {
     const settings = settingsOf(options);
     this.calls.begin({ signal: settings.signal });
     checkFunction(handler, 'the handler');
-    return this.background.work(keysOf(queue), settings, handler as Handler);
+    return this.background.work(this.keysOf(queue), settings, handler as Handler);
   }
 
   async schedule(name: string, options: ScheduleOptions): Promise<Schedule> {
     const limits = this.calls.steps(options);
     checkRefused({ ...options }, NOT_FOR_SCHEDULES);
-    const definition = definitionOf(name, options);
+    const definition = definitionOf(name, options, this.store.namespace);
     const { keys, job } = definition;
     if (job !== undefined) {
       const { program, ...jobOptions } = job;
@@ -249,24 +249,31 @@ class StoredQueues implements Queues {
 
   async list(options?: CountOptions): Promise<QueueCounts[]> {
     const [limits, countMax] = [this.calls.steps(options), countMaxOf(options)];
+    const { namespace } = this.store;
     const found = await findQueues(async (start, end, limit) => {
       const page = await this.store.kv.entries({ start, end }, { limit, keysOnly: true, ...limits() }).toArray();
       return page.map(({ keyBytes }) => keyBytes);
-    });
+    }, namespace);
     const count = async ({ name, isBare }: FoundQueue): Promise<QueueCounts> =>
-      isBare ? { name, ...BARE_COUNTS } : countOf(this.background.shared, new QueueKeys(name), countMax, limits);
+      isBare
+        ? { name, ...BARE_COUNTS }
+        : countOf(this.background.shared, new QueueKeys(name, namespace), countMax, limits);
     const all: QueueCounts[] = [];
     while (found.length > 0) all.push(...(await Promise.all(found.splice(0, COUNTS_AT_ONCE).map(count))));
     return all;
   }
 
   async counts(queue: string, options?: CountOptions): Promise<QueueCounts> {
-    const [limits, keys, countMax] = [this.calls.steps(options), keysOf(queue), countMaxOf(options)];
+    const [limits, keys, countMax] = [this.calls.steps(options), this.keysOf(queue), countMaxOf(options)];
     return countOf(this.background.shared, keys, countMax, limits);
   }
 
   async peek<T>(queue: string, options: Parameters<Queues['peek']>[1] = {}): Promise<StoredMessage<T>[]> {
-    const [limits, keys, choice] = [this.calls.steps(options), keysOf(queue), choiceOf(options, ['state', 'limit'])];
+    const [limits, keys, choice] = [
+      this.calls.steps(options),
+      this.keysOf(queue),
+      choiceOf(options, ['state', 'limit']),
+    ];
     this.calls.warnOfUndefined('queues.peek', options, ['id']);
     const { limit = PEEK_LIMIT } = options;
     if (limit !== Infinity) checkInteger(limit, 'limit', 1);
@@ -276,16 +283,20 @@ class StoredQueues implements Queues {
   async retry(queue: string, options: Omit<Selection, 'state'> = {}): Promise<number> {
     const limits = this.calls.steps(options);
     this.calls.warnOfUndefined('queues.retry', options, ['id']);
-    return retry(this.store, keysOf(queue), choiceOf(options, []).id, limits);
+    return retry(this.store, this.keysOf(queue), choiceOf(options, []).id, limits);
   }
 
   async purge(queue: string, options: Selection = {}): Promise<number> {
-    const [limits, keys, choice] = [this.calls.steps(options), keysOf(queue), choiceOf(options, ['state'])];
+    const [limits, keys, choice] = [this.calls.steps(options), this.keysOf(queue), choiceOf(options, ['state'])];
     if (choice.state === 'running') throw invalid('running messages cannot be purged; close their workers first');
     if ('id' in options && options.id === undefined && options.state === undefined)
       throw invalid('id is undefined; to purge the whole queue, pass no id');
     if (choice.id === undefined) this.calls.warnOfUndefined('queues.purge', options, ['id', 'state']);
     return purge(this.store, keys, choice, limits);
+  }
+
+  private keysOf(queue: unknown): QueueKeys {
+    return keysOf(queue, this.store.namespace);
   }
 }
 

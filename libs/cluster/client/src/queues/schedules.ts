@@ -1,4 +1,4 @@
-import { escapeName, unescapeName } from '@synod/messages';
+import { escapeName, type Namespace, unescapeName } from '@synod/messages';
 import { QueueKeys, SCHEDULES_PREFIX } from '@synod/queues';
 import { SynodError } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
@@ -30,7 +30,7 @@ export interface Definition {
 }
 
 /** Checks a schedule. Unknown fields are refused, because a misspelt time zone would run it at other times. */
-export function definitionOf(name: unknown, options: unknown): Definition {
+export function definitionOf(name: unknown, options: unknown, namespace: Namespace): Definition {
   checkName(name, 'the name of the schedule', NAME_BYTES_MAX);
   checkObject(options, 'the schedule');
   const { cron, timeZone = 'UTC', missed = 'latest', overlap = 'allow', queue, job, group } = options;
@@ -46,7 +46,7 @@ export function definitionOf(name: unknown, options: unknown): Definition {
   }
   const data = dataOf(job === undefined ? options['data'] : { program: job['program'] }, DATA_BYTES_MAX);
   return {
-    keys: keysOf(job === undefined ? queue : JOB_QUEUE + name),
+    keys: keysOf(job === undefined ? queue : JOB_QUEUE + name, namespace),
     times,
     row: {
       name,
@@ -85,8 +85,9 @@ async function save(
   limits: () => CallOptions,
 ): Promise<ScheduleRow> {
   const { name } = row;
-  const queue = await tx.get(pointerOf(name));
-  const oldKey = queue === undefined ? undefined : new QueueKeys(queue).schedule(name);
+  const { namespace } = keys;
+  const queue = await tx.get(pointerOf(namespace, name));
+  const oldKey = queue === undefined ? undefined : new QueueKeys(queue, namespace).schedule(name);
   const oldValue = oldKey === undefined ? undefined : await tx.get(oldKey);
   const old = decodeSchedule(oldValue);
   let saved: ScheduleRow = { ...row, nextAtMs: old?.nextAtMs, lastId: row.overlap && old?.lastId };
@@ -110,7 +111,7 @@ async function save(
   }
   if (queue !== keys.queue || oldValue !== encodeSchedule(saved)) {
     if (oldKey !== undefined) tx.delete(oldKey);
-    tx.put(pointerOf(name), keys.queue);
+    tx.put(pointerOf(namespace, name), keys.queue);
     tx.put(keys.schedule(name), encodeSchedule(saved));
   }
   return saved;
@@ -123,9 +124,10 @@ function hasSameTimes(a: Definition['row'], b: Definition['row']): boolean {
 /** Enqueues a run with the present as its due time, and returns its id. */
 export function triggerSchedule(shared: Shared, name: unknown, options: CallOptions): Promise<string> {
   checkName(name, 'the name of the schedule', NAME_BYTES_MAX);
+  const { namespace } = shared.store;
   return shared.store.transaction(async (tx) => {
-    const queue = await tx.get(pointerOf(name));
-    const keys = queue === undefined ? undefined : new QueueKeys(queue);
+    const queue = await tx.get(pointerOf(namespace, name));
+    const keys = queue === undefined ? undefined : new QueueKeys(queue, namespace);
     const schedule = keys && decodeSchedule(await tx.get(keys.schedule(name)));
     if (keys === undefined || schedule === undefined)
       throw new SynodError('not-found', `there is no schedule ${JSON.stringify(name)}`);
@@ -137,28 +139,31 @@ export function triggerSchedule(shared: Shared, name: unknown, options: CallOpti
 
 export function deleteSchedule(store: Store, name: unknown, options: CallOptions): Promise<boolean> {
   checkName(name, 'the name of the schedule', NAME_BYTES_MAX);
+  const { namespace } = store;
   return store.transaction(async (tx) => {
-    const queue = await tx.get(pointerOf(name));
+    const queue = await tx.get(pointerOf(namespace, name));
     if (queue === undefined) return false;
-    tx.delete(pointerOf(name));
-    tx.delete(new QueueKeys(queue).schedule(name));
+    tx.delete(pointerOf(namespace, name));
+    tx.delete(new QueueKeys(queue, namespace).schedule(name));
     return true;
   }, options);
 }
 
 export function listSchedules(store: Store, options: CallOptions): Promise<Schedule[]> {
+  const { namespace } = store;
+  const pointers = pointerOf(namespace, '');
   return store.snapshot(async (now) => {
     const read = async ({ key, value: queue }: { key: string; value: string }): Promise<Schedule[]> => {
-      const name = unescapeName(key.slice(SCHEDULES_PREFIX.length));
-      const row = decodeSchedule(await now.get(new QueueKeys(queue).schedule(name)));
+      const name = unescapeName(key.slice(pointers.length));
+      const row = decodeSchedule(await now.get(new QueueKeys(queue, namespace).schedule(name)));
       return row === undefined ? [] : [scheduleOf(row, queue)];
     };
-    return (await Promise.all((await now.entries(SCHEDULES_PREFIX).toArray()).map(read))).flat();
+    return (await Promise.all((await now.entries(pointers).toArray()).map(read))).flat();
   }, options);
 }
 
-function pointerOf(name: string): string {
-  return SCHEDULES_PREFIX + escapeName(name);
+function pointerOf(namespace: Namespace, name: string): string {
+  return namespace.keys.text + SCHEDULES_PREFIX + escapeName(name);
 }
 
 function scheduleOf({ name, cron, timeZone, missed, overlap, nextAtMs }: ScheduleRow, queue: string): Schedule {

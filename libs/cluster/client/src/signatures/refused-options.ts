@@ -101,7 +101,7 @@ export const NOT_FOR_CONNECT = refusing({
   'port connectionString servers nodes': 'use endpoints, as in ["host:2379"]',
   'username auth': 'use user and password',
   'ssl ca cert': 'use tls or certsDir',
-  'db database keyPrefix namespace': 'a cluster has one store; begin your keys with a prefix',
+  'db database keyPrefix': 'use namespace',
   'connectTimeout dialTimeout connectionTimeoutMillis': 'use timeoutMs',
 });
 

@@ -2,6 +2,7 @@ import {
   ALL_KEYS,
   cursorAfter,
   keyOfCursor,
+  type KeyPrefix,
   type ListOrder,
   rangeAfter,
   type Row,
@@ -26,6 +27,8 @@ export interface RowSource {
   readonly calls: Calls;
   /** Maximum number of rows to fetch at a time. */
   readonly pageRows: number;
+  readonly prefix: KeyPrefix;
+  /** Yields the rows of a stored range, with their stored keys. */
   pages(
     range: ScanRange,
     paging: { readonly limit: number; readonly reverse: boolean; readonly keysOnly: boolean },
@@ -63,12 +66,13 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
     const rest = after === undefined ? order : rangeAfter(order, keyOfCursor(order, after, 'after'), order);
     let left = limit;
     for await (const { rows, more } of source.pages(
-      rest,
+      source.prefix.range(rest),
       { limit: Math.min(limit, source.pageRows), reverse, keysOnly },
       ending,
       options,
     )) {
-      for (const [index, { key, value, version, deadline }] of rows.entries()) {
+      for (const [index, { key: stored, value, version, deadline }] of rows.entries()) {
+        const key = source.prefix.remove(stored);
         source.check?.(options);
         position = more || index + 1 < rows.length ? { order, key } : null;
         const entry = keysOnly ? { key: key.toString(), keyBytes: asBytes(key, key) } : entryOf(key, value);

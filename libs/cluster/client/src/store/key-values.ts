@@ -1,4 +1,4 @@
-import { checkTtl, type Mutation } from '@synod/messages';
+import { checkTtl, type KeyPrefix, type Mutation } from '@synod/messages';
 import { deleteRange, type Mutated, type StoreClient, type VersionedValue } from '@synod/routing';
 import type { Call } from '@synod/runtime';
 import type {
@@ -31,6 +31,7 @@ export class StoredKeyValues implements KeyValues {
     private readonly calls: Calls,
     private readonly pageRows: number,
     private readonly losses: JsonLosses,
+    private readonly prefix: KeyPrefix,
   ) {}
 
   get(key: Bytes, options?: GetOptions): Promise<string | undefined> {
@@ -47,25 +48,31 @@ export class StoredKeyValues implements KeyValues {
 
   async getEntry(given: Bytes, options?: GetOptions): Promise<Entry | undefined> {
     const call = this.calls.begin(options);
-    const key = keyOf(given);
+    const key = keyOf(this.prefix, given);
     // A node of an earlier release leaves out the deadline.
     await this.store.router.require('key-deadlines', 'getEntry', { call });
     const { value, version, deadline } = await this.fetch(key, options, call);
-    return value && versionedEntryOf({ key, value, version, deadline });
+    return value && versionedEntryOf({ key: this.prefix.remove(key), value, version, deadline });
   }
 
   async put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<void> {
-    await this.mutate({ kind: 'put', key: keyOf(key), value: valueOf(value), ttlMs: options?.ttlMs }, options);
+    await this.mutate(
+      { kind: 'put', key: keyOf(this.prefix, key), value: valueOf(value), ttlMs: options?.ttlMs },
+      options,
+    );
   }
 
   async putJson(key: Bytes, value: unknown, options?: WriteOptions): Promise<void> {
     const json = toJson(value);
     this.losses.check(value, json);
-    await this.mutate({ kind: 'put', key: keyOf(key), value: valueOf(json), ttlMs: options?.ttlMs }, options);
+    await this.mutate(
+      { kind: 'put', key: keyOf(this.prefix, key), value: valueOf(json), ttlMs: options?.ttlMs },
+      options,
+    );
   }
 
   async delete(key: Bytes, options?: CallOptions): Promise<void> {
-    await this.mutate({ kind: 'put', key: keyOf(key), value: undefined }, options);
+    await this.mutate({ kind: 'put', key: keyOf(this.prefix, key), value: undefined }, options);
   }
 
   async deleteRange(given: KeyRange | Bytes, options: DeleteRangeOptions = {}): Promise<number> {
@@ -76,7 +83,7 @@ export class StoredKeyValues implements KeyValues {
     warnOfLimits(this.calls, 'kv.deleteRange', given, options);
     const { onProgress } = options;
     if (onProgress !== undefined) checkFunction(onProgress, 'onProgress');
-    return deleteRange(this.store, range, {
+    return deleteRange(this.store, this.prefix.range(range), {
       limit: this.pageRows,
       nextCall,
       onProgress: (deleted) => onProgress?.({ deleted }),
@@ -85,12 +92,16 @@ export class StoredKeyValues implements KeyValues {
 
   async renew(key: Bytes, ttlMs: number, options?: CallOptions): Promise<boolean> {
     if (typeof ttlMs !== 'number') throw wrong(ttlMs, 'ttlMs', 'a number of milliseconds, or Infinity');
-    const mutation = { kind: 'renew', key: keyOf(key), ttlMs: ttlMs === Infinity ? undefined : ttlMs } as const;
+    const mutation = {
+      kind: 'renew',
+      key: keyOf(this.prefix, key),
+      ttlMs: ttlMs === Infinity ? undefined : ttlMs,
+    } as const;
     return (await this.mutate(mutation, options)).outcome === 'written';
   }
 
   async insert(key: Bytes, value: Bytes, options?: WriteOptions): Promise<boolean> {
-    return this.swap(keyOf(key), undefined, valueOf(value), options);
+    return this.swap(keyOf(this.prefix, key), undefined, valueOf(value), options);
   }
 
   async compareAndSet(
@@ -100,26 +111,33 @@ export class StoredKeyValues implements KeyValues {
     options?: WriteOptions,
   ): Promise<boolean> {
     const before = expected === undefined ? undefined : valueOf(expected, 'the expected value');
-    return this.swap(keyOf(key), before, value === undefined ? undefined : valueOf(value), options);
+    return this.swap(keyOf(this.prefix, key), before, value === undefined ? undefined : valueOf(value), options);
   }
 
   async increment(key: Bytes, by = 1, options?: WriteOptions): Promise<number> {
     checkInteger(by, 'the increment', Number.MIN_SAFE_INTEGER);
-    return (await this.mutate({ kind: 'increment', key: keyOf(key), by, ttlMs: options?.ttlMs }, options)).number;
+    return (await this.mutate({ kind: 'increment', key: keyOf(this.prefix, key), by, ttlMs: options?.ttlMs }, options))
+      .number;
   }
 
   async append(key: Bytes, value: Bytes, options?: WriteOptions): Promise<number> {
-    const mutation = { kind: 'append', key: keyOf(key), value: valueOf(value), ttlMs: options?.ttlMs } as const;
+    const mutation = {
+      kind: 'append',
+      key: keyOf(this.prefix, key),
+      value: valueOf(value),
+      ttlMs: options?.ttlMs,
+    } as const;
     return (await this.mutate(mutation, options)).number;
   }
 
   entries(range?: KeyRange | Bytes, options?: ListOptions & CallOptions): Entries<Entry> {
-    const { store, calls, pageRows } = this;
+    const { store, calls, pageRows, prefix } = this;
     const source: RowSource = {
       name: 'kv.entries',
       rules: ENTRIES_OPTIONS,
       calls,
       pageRows,
+      prefix,
       // The time limit applies to each page, because the time between pages is the caller's.
       pages: (rest, paging, ending, given) =>
         store.pages(rest, { ...paging, hidesOverdue: true, nextCall: () => ending.join(calls.begin(given)) }),
@@ -132,7 +150,7 @@ export class StoredKeyValues implements KeyValues {
   }
 
   watch(keys: WatchedKeys, options?: KeyWatchOptions): KeyWatch {
-    return watchOf(this.store.watches, this.calls, this.pageRows, keys, options);
+    return watchOf(this.store.watches, this.calls, this.pageRows, this.prefix, keys, options);
   }
 
   private async read<T>(
@@ -141,9 +159,9 @@ export class StoredKeyValues implements KeyValues {
     convert: (key: Buffer, value: Buffer) => T,
   ): Promise<T | undefined> {
     const call = this.calls.begin(options);
-    const key = keyOf(given);
+    const key = keyOf(this.prefix, given);
     const { value } = await this.fetch(key, options, call);
-    return value && convert(key, value);
+    return value && convert(this.prefix.remove(key), value);
   }
 
   private fetch(key: Buffer, options: GetOptions | undefined, call: Call): Promise<VersionedValue> {

@@ -1,3 +1,4 @@
+import type { KeyPrefix } from '@synod/messages';
 import type { Condition, OneShot, Operation } from '@synod/routing';
 import type * as api from '../api/transactions';
 import { checkBigint, checkFields, checkInteger, checkObject, invalid, wrong } from '../arguments';
@@ -15,25 +16,30 @@ const FURTHER_FIELDS = {
  * condition would let the writes run unconditionally.
  * @throws {SynodError} `invalid-argument` with the name of the field
  */
-export function copyOneShot(given: api.OneShot): OneShot {
+export function copyOneShot(prefix: KeyPrefix, given: api.OneShot): OneShot {
   checkFields(given, 'the transaction', ['conditions', 'then', 'else']);
   return {
-    conditions: copyAll(given.conditions, 'conditions', copyCondition),
+    conditions: copyAll(prefix, given.conditions, 'conditions', copyCondition),
     // oxlint-disable-next-line no-thenable
-    then: copyAll(given.then, 'then', copyOperation),
-    else: copyAll(given.else, 'else', copyOperation),
+    then: copyAll(prefix, given.then, 'then', copyOperation),
+    else: copyAll(prefix, given.else, 'else', copyOperation),
   };
 }
 
-function copyAll<T>(given: unknown = [], name: string, copy: (item: unknown, name: string) => T): T[] {
+function copyAll<T>(
+  prefix: KeyPrefix,
+  given: unknown = [],
+  name: string,
+  copy: (prefix: KeyPrefix, item: unknown, name: string) => T,
+): T[] {
   if (!Array.isArray(given)) throw wrong(given, name, 'an array');
-  return Array.from(given, (item, index) => copy(item, `${name}[${index}]`));
+  return Array.from(given, (item, index) => copy(prefix, item, `${name}[${index}]`));
 }
 
-function copyCondition(given: unknown, name: string): Condition {
+function copyCondition(prefix: KeyPrefix, given: unknown, name: string): Condition {
   checkObject(given, name);
   checkFields(given, name, ['key', ['exists', 'version'].find((test) => test in given) ?? 'equals']);
-  const key = keyOf(given['key'], `${name}.key`);
+  const key = keyOf(prefix, given['key'], `${name}.key`);
   if ('equals' in given) return { key, equals: valueOf(given['equals'], `${name}.equals`) };
   if ('version' in given) {
     const { version } = given;
@@ -45,12 +51,12 @@ function copyCondition(given: unknown, name: string): Condition {
   return { key, exists: given['exists'] };
 }
 
-function copyOperation(given: unknown, name: string): Operation {
+function copyOperation(prefix: KeyPrefix, given: unknown, name: string): Operation {
   checkObject(given, name);
   const kind = (['get', 'put', 'delete', 'increment'] as const).find((each) => each in given);
   if (kind === undefined) throw invalid(`${name} needs one of get, put, delete and increment`);
   checkFields(given, name, [kind, ...FURTHER_FIELDS[kind]]);
-  const key = keyOf(given[kind], `${name}.${kind}`);
+  const key = keyOf(prefix, given[kind], `${name}.${kind}`);
   const expiry = expiryOf(given, `${name}.`);
   if (kind === 'put') return { put: key, value: valueOf(given['value'], `${name}.value`), ...expiry };
   if (kind === 'delete') return { delete: key };

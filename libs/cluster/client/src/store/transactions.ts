@@ -1,4 +1,4 @@
-import type { ScanRange } from '@synod/messages';
+import type { KeyPrefix, ScanRange } from '@synod/messages';
 import {
   type BufferedTransaction,
   oneShot,
@@ -29,7 +29,11 @@ import { copyOneShot } from './one-shot';
 import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 
 /** Transaction of the store. The queues add `enqueue` and `cancel` to it. */
-export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel'> & { readonly buffered: BufferedTransaction };
+export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel'> & {
+  readonly buffered: BufferedTransaction;
+  /** Returns the same attempt, as the application sees it in a namespace. */
+  within(prefix: KeyPrefix): StoreTransaction;
+};
 
 /** Source text that allows early reads. `execute` runs no code of the application, which could notice them. */
 const EXECUTE_SOURCE = '(tx) => tx.execute()';
@@ -41,6 +45,7 @@ export class Transactions {
     private readonly calls: Calls,
     private readonly pageRows: number,
     private readonly losses: JsonLosses,
+    private readonly prefix: KeyPrefix,
   ) {}
 
   /** @param source text of the application's function, if the transaction may take shortcuts */
@@ -73,12 +78,19 @@ export class Transactions {
   }
 
   async execute(transaction: OneShot, options: TransactionOptions | undefined): Promise<OneShotResult> {
-    const { succeeded, gets } = await this.commit(options, EXECUTE_SOURCE, oneShot(copyOneShot(transaction)));
-    return { succeeded, entries: gets.map(({ key, value }) => value && entryOf(Buffer.from(key), value)) };
+    const { succeeded, gets } = await this.commit(
+      options,
+      EXECUTE_SOURCE,
+      oneShot(copyOneShot(this.prefix, transaction)),
+    );
+    return {
+      succeeded,
+      entries: gets.map(({ key, value }) => value && entryOf(this.prefix.remove(Buffer.from(key)), value)),
+    };
   }
 
   private open(buffered: BufferedTransaction, call: Call): OpenTransaction {
-    return new OpenTransaction(buffered, this.calls, this.pageRows, this.losses, () =>
+    return new OpenTransaction(buffered, this.calls, this.pageRows, this.losses, this.prefix, () =>
       this.store.router.require('key-deadlines', 'getEntry', { call }),
     );
   }
@@ -118,12 +130,18 @@ export class OpenTransaction implements StoreTransaction {
     readonly calls: Calls,
     private readonly pageRows: number,
     private readonly losses: JsonLosses,
+    private readonly prefix: KeyPrefix,
     /** Throws if a node may leave out the deadline of a key. */
     private readonly requireDeadlines: () => Promise<void>,
   ) {}
 
   get timestamp(): bigint {
     return this.buffered.readTs;
+  }
+
+  within(prefix: KeyPrefix): StoreTransaction {
+    if (prefix === this.prefix) return this;
+    return new OpenTransaction(this.buffered, this.calls, this.pageRows, this.losses, prefix, this.requireDeadlines);
   }
 
   get(key: Bytes, options?: ReadOptions): Promise<string | undefined> {
@@ -139,7 +157,7 @@ export class OpenTransaction implements StoreTransaction {
   }
 
   async getEntry(key: Bytes, options?: ReadOptions): Promise<Entry | undefined> {
-    const reading = this.read(key, options, (_key, _value, row) => versionedEntryOf(row));
+    const reading = this.read(key, options, (own, _value, row) => versionedEntryOf({ ...row, key: own }));
     return (await Promise.all([reading, this.requireDeadlines()]))[0];
   }
 
@@ -150,6 +168,7 @@ export class OpenTransaction implements StoreTransaction {
         rules: TRANSACTION_ENTRIES_OPTIONS,
         calls: this.calls,
         pageRows: this.pageRows,
+        prefix: this.prefix,
         pages: (rest, paging, ending) => this.pages(rest, paging, ending),
       },
       range,
@@ -168,17 +187,17 @@ export class OpenTransaction implements StoreTransaction {
   }
 
   delete(key: Bytes): void {
-    this.buffered.write({ key: keyOf(key), value: undefined });
+    this.buffered.write({ key: keyOf(this.prefix, key), value: undefined });
   }
 
   increment(key: Bytes, by = 1, options: unknown = {}): void {
     checkObject(options, 'options');
     checkInteger(by, 'the increment', Number.MIN_SAFE_INTEGER);
-    this.buffered.increment(keyOf(key), by, expiryOf(options).ttlMs);
+    this.buffered.increment(keyOf(this.prefix, key), by, expiryOf(options).ttlMs);
   }
 
   private write(key: Bytes, value: Bytes, options: unknown): void {
-    const write = { key: keyOf(key), value: valueOf(value) };
+    const write = { key: keyOf(this.prefix, key), value: valueOf(value) };
     if (options === undefined) return this.buffered.write(write);
     checkObject(options, 'options');
     this.buffered.write({ ...write, ...expiryOf(options) });
@@ -189,13 +208,13 @@ export class OpenTransaction implements StoreTransaction {
     options: unknown,
     convert: (key: Buffer, value: Buffer, row: TransactionRow) => T,
   ): Promise<T | undefined> {
-    const key = keyOf(given);
+    const key = keyOf(this.prefix, given);
     // `keys.map(tx.get, tx)` passes an index.
     const reading = readOptionsOf(typeof options === 'number' ? undefined : options);
     this.reading++;
     try {
       const row = await this.buffered.getRow(key, reading).catch((error: unknown) => this.readAlone(key, error));
-      return row && convert(key, row.value, row);
+      return row && convert(this.prefix.remove(key), row.value, row);
     } finally {
       this.reading--;
     }

@@ -1,5 +1,13 @@
 import { isDate } from 'node:util/types';
-import { checkKey, checkTtl, type Expiry, KEY_BYTES_MAX, type Row, VALUE_BYTES_MAX } from '@synod/messages';
+import {
+  checkKey,
+  checkTtl,
+  type Expiry,
+  KEY_BYTES_MAX,
+  type KeyPrefix,
+  type Row,
+  VALUE_BYTES_MAX,
+} from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import type { Entry, KeyValue } from '../api/key-values';
@@ -7,10 +15,11 @@ import { bytesOf, invalid, wrong } from '../arguments';
 
 const STRICT = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-export function keyOf(key: unknown, name = 'the key'): Buffer {
-  const bytes = bytesOf(key, name, KEY_BYTES_MAX);
+/** Checks a key of the application, and returns its stored form. */
+export function keyOf(prefix: KeyPrefix, key: unknown, name = 'the key'): Buffer {
+  const bytes = bytesOf(key, name, KEY_BYTES_MAX - prefix.bytes.length);
   checkKey(bytes, name);
-  return bytes;
+  return prefix.add(bytes);
 }
 
 export function valueOf(value: unknown, name = 'the value'): Buffer {

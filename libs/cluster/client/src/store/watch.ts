@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types';
-import { type Change, KEY_BYTES_MAX, type WatchedKeys } from '@synod/messages';
+import { type Change, KEY_BYTES_MAX, type KeyPrefix, type WatchedKeys } from '@synod/messages';
 import type { OpenWatch, StoreWatches, WatchOptions } from '@synod/routing';
 import type { ChangeBatch, KeyChange, KeyWatch, KeyWatchOptions } from '../api/watches';
 import { bytesOf, checkFields, checkObject, invalid, wrong } from '../arguments';
@@ -9,11 +9,18 @@ import { checkOptions } from '../signatures/guard';
 import { WATCH_OPTIONS } from '../signatures/signatures';
 import { asBytes, entryOf, expiresAtOf, keyOf } from './values';
 
+interface Opened {
+  readonly watched: WatchedKeys;
+  readonly options: WatchOptions;
+  readonly watch: OpenWatch;
+}
+
 /** Implements `kv.watch`. Reports wrong arguments when `ready` or the iteration is awaited. */
 export function watchOf(
   watches: StoreWatches,
   calls: Calls,
   pageRows: number,
+  prefix: KeyPrefix,
   keys: unknown,
   given: unknown,
 ): KeyWatch {
@@ -21,11 +28,13 @@ export function watchOf(
   const ending = new Ending();
   let hasBegun = false;
   // The executor runs at once, so later changes of the arguments do not matter.
-  const opened = new Promise<OpenWatch>((resolve) =>
-    resolve(watches.open(watchedKeysOf(keys), { ...ending.join(optionsOf(calls, given)), pageRows })),
-  );
+  const opened = new Promise<Opened>((resolve) => {
+    const watched = watchedKeysOf(prefix, keys);
+    const options = optionsOf(calls, given);
+    resolve({ watched, options, watch: watches.open(watched, { ...ending.join(options), pageRows }) });
+  });
   const ready = opened
-    .then((watch) => watch.ready)
+    .then(({ watch }) => watch.ready)
     .catch((error: unknown) => {
       if (!ending.isLeft) throw error;
     });
@@ -36,21 +45,29 @@ export function watchOf(
   async function* iterate(): AsyncGenerator<ChangeBatch, void> {
     if (signal?.aborted === true) return;
     hasBegun = true;
-    const { batches } = await opened;
+    const { watched, options, watch } = await opened;
     ending.join({ signal: signal ?? undefined });
-    for await (const { changes, cursor, ts, partial } of batches)
-      yield { changes: changes.map(changeOf), cursor, timestamp: ts, partial };
+    for await (const { changes, cursor, ts, partial } of watch.batches) {
+      const own = changes.filter(({ key }) => !prefix.hides(key, watched.key));
+      // The scan of a snapshot has left other namespaces out already, so no page of it is dropped here.
+      if (own.length === 0 && changes.length > 0 && options.progress !== true) continue;
+      yield { changes: own.map((change) => changeOf(prefix, change)), cursor, timestamp: ts, partial };
+    }
   }
   return Object.assign(endable(iterate, ending), { ready });
 }
 
-function watchedKeysOf(given: unknown): WatchedKeys {
-  const prefixOf = (prefix: unknown) => ({ key: bytesOf(prefix, 'the prefix', KEY_BYTES_MAX), isPrefix: true });
+function watchedKeysOf(namespace: KeyPrefix, given: unknown): WatchedKeys {
+  const bytesMax = KEY_BYTES_MAX - namespace.bytes.length;
+  const prefixOf = (prefix: unknown): WatchedKeys => ({
+    key: namespace.add(bytesOf(prefix, 'the prefix', bytesMax)),
+    isPrefix: true,
+  });
   if (typeof given !== 'object' || isUint8Array(given)) return prefixOf(given);
   checkFields(given, 'the first argument', ['prefix', 'key']);
   const { prefix, key } = given as { prefix?: unknown; key?: unknown };
   if ((prefix === undefined) === (key === undefined)) throw invalid('a watch takes either a prefix or a key');
-  return key === undefined ? prefixOf(prefix) : { key: keyOf(key), isPrefix: false };
+  return key === undefined ? prefixOf(prefix) : { key: keyOf(namespace, key), isPrefix: false };
 }
 
 function optionsOf(calls: Calls, options: unknown = {}): WatchOptions {
@@ -75,7 +92,8 @@ function optionsOf(calls: Calls, options: unknown = {}): WatchOptions {
   };
 }
 
-function changeOf({ key, value, version, deadline }: Change): KeyChange {
+function changeOf(prefix: KeyPrefix, { key: stored, value, version, deadline }: Change): KeyChange {
+  const key = prefix.remove(stored);
   if (value !== undefined) return { type: 'put', ...entryOf(key, value), version, expiresAt: expiresAtOf(deadline) };
   const keyBytes = asBytes(key, key);
   return { type: 'delete', key: key.toString(), keyBytes, value, bytes: undefined, version, expiresAt: undefined };

@@ -23,7 +23,7 @@ export class MemoryClient {
   losesAnswers = false;
   private readonly timers = new Set<object>();
 
-  constructor(pageRows = 1_000) {
+  constructor(private readonly pageRows = 1_000) {
     const { cluster } = this;
     serveMemoryCoordinator(cluster, 'coordinator-1', 'coordinator-1:2600');
     cluster.network.fate = ({ direction, server, message }) => {
@@ -31,14 +31,25 @@ export class MemoryClient {
       if (direction === 'up') this.requests.push((message as Numbered<StorageRequest>).body);
       return direction === 'down' && this.losesAnswers ? 'lost' : 'delivered';
     };
-    const ports = { ...cluster.ports('client:0'), timers: this.countedTimers(), channels: {} as Channels };
+    this.synod = this.connect();
+  }
+
+  /** Returns a further client of the cluster. */
+  connect(namespace?: string): Client {
+    const { cluster, pageRows } = this;
+    const ports = {
+      ...cluster.ports(`client${namespace ?? ''}:0`),
+      timers: this.countedTimers(),
+      channels: {} as Channels,
+    };
     const etcd = Object.assign(cluster.coordination, { close: () => undefined }) as unknown as EtcdCoordination;
-    this.synod = createClient(
+    return createClient(
       { ...ports, callContext: new AsyncLocalStorage() },
       {
         endpoints: ORACLE_NODES,
         etcd,
         pageRows,
+        namespace,
         warn: (text) => void this.warnings.push(text),
       },
     );

@@ -1,10 +1,13 @@
 import {
   type AnswerTo,
+  isNamespacedKey,
   type ListResult,
+  passesNamespaces,
   type RequestOf,
   type Row,
   type ScanRange,
   STORAGE_REQUESTS,
+  visibleParts,
 } from '@synod/messages';
 import { type Call, compareBytes, successor, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
@@ -45,7 +48,7 @@ export interface ScanLimits extends ShardRequestOptions {
   readonly reverse?: boolean | undefined;
   /** Whether the values may be left out. */
   readonly keysOnly?: boolean | undefined;
-  /** Roots whose keys to read; by default all that have keys in the range. */
+  /** Roots whose keys to read, with those of all namespaces. By default, all roots that have keys in the range. */
   readonly roots?: readonly ShardId[];
   /** Receives the rows that a shard sends along with the entries of an index; see `ListRequest.withLinked`. */
   readonly onLinked?: ((row: Row) => void) | undefined;
@@ -81,6 +84,8 @@ export class MergedScan {
   private readonly reverse: boolean;
   private readonly shardCount: number;
   private readonly sources: Source[];
+  /** Whether the range belongs to the default namespace, and spans the keys of the others. */
+  private readonly passesNamespaces: boolean;
 
   constructor(
     private readonly router: ShardRouter,
@@ -92,6 +97,7 @@ export class MergedScan {
     const part =
       roots[0] === map.hashedCount ? undefined : router.divider.whole(STORAGE_REQUESTS.list.keys, range, roots);
     this.reverse = reverse;
+    this.passesNamespaces = options.roots === undefined && passesNamespaces(range);
     this.shardCount = part?.shards.length ?? 1;
     this.sources = [{ part, rest: range, rows: [], taken: 0, resume: undefined, hasMore: false }];
   }
@@ -146,7 +152,7 @@ export class MergedScan {
       source.part === undefined
         ? [await router.divider.inOrder({ start, end, reverse }, options, ask)]
         : await router.divider.byNodes([source.part], options, ask);
-    const next = answers.map((answered) => this.sourceOf(answered)) as [Source, ...Source[]];
+    const next = answers.map((answered) => this.withoutNamespaces(this.sourceOf(answered))) as [Source, ...Source[]];
     // The buffered rows precede all new ones, so any source can take them.
     if (source.taken < source.rows.length) next[0].rows = source.rows.slice(source.taken).concat(next[0].rows);
     sources.splice(sources.indexOf(source), 1, ...next);
@@ -159,6 +165,19 @@ export class MergedScan {
       return { part, rest: beyond, rows, taken: 0, resume: reverse ? beyond?.end : beyond?.start, hasMore: false };
     const rest = reverse ? { start: range.start, end: successor(resume) } : { start: resume, end: range.end };
     return { part, rest, rows, taken: 0, resume, hasMore: answer.kind === 'listed' };
+  }
+
+  /**
+   * Keeps `lists-stay-in-their-namespace`. A source that has reached the keys of namespaces resumes on their far side, so they cost a list
+   * one request, however many they are.
+   */
+  private withoutNamespaces(source: Source): Source {
+    if (!this.passesNamespaces) return source;
+    const rows = source.rows.filter(({ key }) => !isNamespacedKey(key));
+    if (source.resume === undefined || !isNamespacedKey(source.resume)) return { ...source, rows };
+    const [before, after] = visibleParts(this.range);
+    const rest = this.reverse ? before : after;
+    return { ...source, rows, rest, resume: this.reverse ? rest?.end : rest?.start, hasMore: false };
   }
 
   private async list(

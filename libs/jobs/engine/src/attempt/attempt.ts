@@ -1,4 +1,5 @@
 import type { Counters } from '@synod/mapreduce';
+import { Namespace } from '@synod/messages';
 import type { JobContext } from '../api/context';
 import { Lookups } from './lookups';
 import type { ExecutorPorts } from './ports';
@@ -56,7 +57,7 @@ export class Attempt {
     this.progress = new Progress(report, pulse);
     const { source = '', lookupTs } = order.kind === 'map' ? order : {};
     this.source = source;
-    this.lookups = new Lookups(store, lookupTs, this.progress);
+    this.lookups = new Lookups(store, lookupTs, this.progress, Namespace.of(this.settings.namespace).keys);
     this.skipList = new Set(order.skip);
     this.placeFile = order.placeFile === undefined ? undefined : new PlaceFile(order.placeFile);
   }
@@ -90,7 +91,9 @@ export class Attempt {
 
   leaveAlone({ count, keys }: LeftAlone, stage: Order['kind']): void {
     this.counters['keys-left-alone'] = count;
-    this.leftAlone = keys.map((key) => ({
+    const { text: prefix } = Namespace.of(this.settings.namespace).keys;
+    const own = keys.map((key) => (key.startsWith(prefix) ? key.slice(prefix.length) : key));
+    this.leftAlone = own.map((key) => ({
       kind: 'user',
       message: `left the key ${JSON.stringify(key)} alone, because it changed after the job's snapshot`,
       place: { id: '', stage, document: key, offset: 0, preview: '' },

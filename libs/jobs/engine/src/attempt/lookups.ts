@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
+import type { KeyPrefix } from '@synod/messages';
 import type { JobStore } from '../api/context';
 import { parseJson } from '../values/exact-json';
 import { badInput } from './failure';
@@ -35,6 +36,7 @@ export class Lookups implements JobStore {
     private readonly store: StorePort,
     private readonly readTs: bigint | undefined,
     private readonly progress: Progress,
+    private readonly prefix: KeyPrefix,
   ) {}
 
   // The methods are fields, so that a job can destructure them.
@@ -60,10 +62,11 @@ export class Lookups implements JobStore {
   readonly entries = (prefix: string | Uint8Array): AsyncIterable<{ key: string; value: string }> => this.scan(prefix);
 
   private async *scan(prefix: string | Uint8Array): AsyncGenerator<{ key: string; value: string }> {
-    const bytes = bytesOf(prefix, 0);
+    const bytes = this.storedKey(prefix, 0);
     for (let after: Buffer | undefined, more = true; more;) {
       const page = await this.ask((readTs) => this.store.scan(bytes, after, readTs));
-      for (const { key, value } of page.rows) {
+      for (const { key: stored, value } of page.rows) {
+        const key = this.prefix.remove(stored);
         if (!isUtf8(key)) throw new TypeError(`the key ${shown(key)} is not valid UTF-8`);
         yield { key: key.toString(), value: textOf(value, key.toString()) };
       }
@@ -73,7 +76,7 @@ export class Lookups implements JobStore {
   }
 
   private read(key: string | Uint8Array): Promise<Found> {
-    const bytes = bytesOf(key, 1);
+    const bytes = this.storedKey(key, 1);
     const name = bytes.toString('latin1');
     const cached = this.cache.get(name);
     if (cached !== undefined) return cached;
@@ -113,14 +116,18 @@ export class Lookups implements JobStore {
       throw error;
     }
   }
+
+  private storedKey(key: unknown, sizeMin: number): Buffer {
+    return this.prefix.add(bytesOf(key, sizeMin, KEY_BYTES_MAX - this.prefix.bytes.length));
+  }
 }
 
-function bytesOf(key: unknown, sizeMin: number): Buffer {
+function bytesOf(key: unknown, sizeMin: number, sizeMax: number): Buffer {
   if (typeof key !== 'string' && !types.isUint8Array(key))
     throw new TypeError(`a lookup needs a string or bytes as key, not ${shown(key)}`);
   const bytes = toBuffer(key);
-  if (bytes.length >= sizeMin && bytes.length <= KEY_BYTES_MAX) return bytes;
-  throw new RangeError(`a lookup needs a key of 1 to ${KEY_BYTES_MAX} bytes, not ${shown(key)}`);
+  if (bytes.length >= sizeMin && bytes.length <= sizeMax) return bytes;
+  throw new RangeError(`a lookup needs a key of 1 to ${sizeMax} bytes, not ${shown(key)}`);
 }
 
 function textOf(value: Buffer, key: string | Uint8Array): string {

@@ -1,5 +1,6 @@
 import type { FileSystem } from '@synod/files';
 import type { Separators } from '@synod/mapreduce';
+import { Namespace, isNamespacedKey } from '@synod/messages';
 import type { Attempt } from '../attempt/attempt';
 import type { SplitOrder } from '../attempt/orders';
 import type { StorePort } from '../attempt/store-port';
@@ -79,6 +80,7 @@ async function* storeBlocks(
 ): AsyncGenerator<Read> {
   const pages = store.pages(split)[Symbol.asyncIterator]();
   const detected = guessReporter(attempt);
+  const { keys: prefix } = Namespace.of(attempt.settings.namespace);
   let [keyBytes, valueBytes] = [0, 0];
   for (let next; (next = await attempt.progress.during(pages.next())).done !== true;) {
     const { bytes, bounds } = next.value;
@@ -88,7 +90,7 @@ async function* storeBlocks(
       const value = bytes.subarray(bounds[at + 2], bounds[at + 3]);
       keyBytes += key.length;
       valueBytes += value.length;
-      const block = valueBlock(key, value, attempt.settings);
+      const block = valueBlock(isNamespacedKey(key) ? prefix.remove(key) : key, value, attempt.settings);
       if (block.document.table !== undefined) detected(block.document.table);
       group.push(block);
     }

@@ -1,3 +1,4 @@
+import { Namespace } from '@synod/messages';
 import { checkName, parseCondition } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { CollectionOutput, Format, JobLimits } from '../api/job';
@@ -26,7 +27,9 @@ export interface JobSettings extends Reading {
   readonly outputGzip: boolean;
   /** Mark of a job that writes to S3. A worker of an earlier release refuses the mark, and so never takes the URL for a path. */
   readonly outputInS3?: true;
-  /** Collection that takes the results. Release 0.3.0 refuses the setting, and so never writes plain pairs among the records. */
+  /** Namespace of the keys that the program sees. Release 0.3.0 refuses the setting, and so never reads the default namespace instead. */
+  readonly namespace?: string;
+  /** Collection that takes the results, by its qualified name. Release 0.3.0 refuses the setting, and so never writes plain pairs among the records. */
   readonly outputCollection?: CollectionOutput;
   /**
    * Snapshot and input prefixes (in base64) of a job whose output in the store overlaps its input. The master adds them to each task.
@@ -93,9 +96,10 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   outputTable: aTable,
   outputGzip: aBoolean,
   outputInS3: aBoolean,
+  namespace: (name, path) => void Namespace.of(name, path),
   outputCollection(output, path) {
     fields({ collection: aString, fields: twoNames })(output, path);
-    checkName((output as CollectionOutput).collection, 'a collection');
+    checkName(Namespace.split((output as CollectionOutput).collection).name, 'a collection');
   },
   rewrite: fields({ snapshotTs: aString, prefixes: rule('a list', Array.isArray) }),
   mapOnly: aBoolean,

@@ -1,0 +1,219 @@
+// Follows the namespaces of one secure cluster through its life. The tests run in their order.
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { eventually } from '@synod/harness';
+import { connect, type ConnectOptions, type Synod } from '@synod/sdk';
+import { Place } from './test-cluster';
+
+const NAMES = [null, 'staging', 'staging2'] as const;
+const DECLARATION = { key: ['id'], indexes: { byOwner: ['owner'] } };
+const RECORDS = 300;
+const JOB = `import { defineJob } from 'synod/jobs';
+  export default defineJob({
+    lookups: true,
+    async map({ key, value, emit, store }) {
+      const keys = [];
+      for await (const entry of store.entries('')) if (entry.key.endsWith('owner')) keys.push(entry.key);
+      if (key.endsWith('owner')) emit(key, [value, await store.get('owner'), ...keys].join(' '));
+    },
+  });`;
+const COPY_JOB = `import { defineJob } from 'synod/jobs';
+  export default defineJob({ input: { collection: 'orders' }, map: ({ value, emit }) => emit(value.id, value) });`;
+
+class Cluster {
+  private readonly opened: Synod[] = [];
+  private certsDir = '';
+
+  private constructor(readonly place: Place) {}
+
+  static async start(): Promise<Cluster> {
+    const cluster = new Cluster(await Place.find());
+    cluster.certsDir = (await cluster.place.start(['--single', '--shards=4', '--secure'])).certsDir ?? '';
+    return cluster;
+  }
+
+  async connect(namespace: string | null, login: ConnectOptions = {}): Promise<Synod> {
+    const synod = await connect({ endpoints: [this.place.endpoint], certsDir: this.certsDir, namespace, ...login });
+    this.opened.push(synod);
+    return synod;
+  }
+
+  async printed(line: string | string[], expectedCode = 0, env: Record<string, string> = {}): Promise<string> {
+    const options = { cwd: this.place.folder, env: { SYNOD_CERTS_DIR: this.certsDir, ...env } };
+    const { code, output } = await this.place.synod(typeof line === 'string' ? line.split(' ') : line, options);
+    if (code !== expectedCode) throw new Error(`${String(line)} ended with ${code}: ${output}`);
+    return output;
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.opened.map((synod) => synod.close()));
+    await this.place.remove();
+  }
+}
+
+let cluster: Cluster;
+let root: Synod;
+let staging: Synod;
+let clients: Synod[];
+
+async function fill(synod: Synod, owner: string): Promise<void> {
+  await synod.kv.put('owner', owner);
+  await synod.coordination.put('config/owner', owner);
+  await synod.queues.enqueue('mail', owner, { id: 'first' });
+  const orders = await synod.collection('orders', DECLARATION);
+  await orders.insertMany(Array.from({ length: RECORDS }, (_, id) => ({ id, owner })));
+}
+
+async function expectOwn(synod: Synod, owner: string): Promise<void> {
+  const entries = await synod.kv.entries().toArray();
+  expect(entries.filter(({ key }) => key.endsWith('owner'))).toMatchObject([{ key: 'owner', value: owner }]);
+  expect(await synod.coordination.list('config/')).toMatchObject([{ key: 'config/owner', value: owner }]);
+  expect(await synod.queues.peek('mail')).toMatchObject([{ data: owner }]);
+  expect(await synod.queues.counts('mail')).toMatchObject({ waiting: 1 });
+  const orders = await synod.collection('orders');
+  expect([await orders.find({ owner }).count(), await orders.find('key').count()]).toEqual([RECORDS, RECORDS]);
+}
+
+beforeAll(async () => {
+  cluster = await Cluster.start();
+  clients = await Promise.all(NAMES.map((name) => cluster.connect(name)));
+  [root, staging] = clients as [Synod, Synod];
+  await Promise.all(clients.map((synod, at) => fill(synod, String(NAMES[at]))));
+});
+
+afterAll(() => cluster.stop());
+
+it('each namespace sees its own data, also after splits', async () => {
+  await cluster.printed('shards split 0 1 --yes');
+  await cluster.printed('settings --split-size 50kB');
+  await eventually('a split of the collections', async () => (await root.status()).shards > 7);
+  for (const [at, synod] of clients.entries()) await expectOwn(synod, String(NAMES[at]));
+  expect(await cluster.printed('namespace list')).toBe('staging\nstaging2\n');
+});
+
+it('a lock waits only for holders in its own namespace', async () => {
+  await using _default = await root.locks.acquire('deploy');
+  await using _staging = await staging.locks.acquire('deploy', { timeoutMs: 0 });
+  const rival = await cluster.connect('staging');
+  await expect(rival.locks.acquire('deploy', { timeoutMs: 0 })).rejects.toThrow(/^the lock "deploy" is held/);
+});
+
+it('a list or a watch of coordination keys stays in its namespace', async () => {
+  const watches = await Promise.all([root, staging].map(({ coordination }) => coordination.watch('\0s')));
+  await staging.coordination.put('\0sa', '');
+  await root.coordination.put('\0sb', '');
+  const firstKeys = [];
+  for (const watch of watches) {
+    for await (const { entry } of watch) {
+      firstKeys.push(entry.key);
+      break;
+    }
+  }
+  expect(firstKeys).toEqual(['\0sb', '\0sa']);
+  expect(await root.coordination.list('\0synod-')).toEqual([]);
+});
+
+it('a job reads, looks up and writes the keys of its namespace, and only there is it listed', async () => {
+  const program = path.join(cluster.place.folder, 'job.ts');
+  writeFileSync(program, JOB);
+  const options = { input: 'store:', output: 'store:out/', requestId: 'same' };
+  for (const [at, synod] of [root, staging].entries()) {
+    const job = await synod.jobs.run(program, options);
+    await job.done();
+    const owner = String(NAMES[at]);
+    expect(await synod.kv.entries('out/').toArray()).toMatchObject([
+      { key: 'out/owner', value: `${owner} ${owner} owner` },
+    ]);
+    expect(await synod.jobs.list()).toMatchObject([{ id: job.id, output: 'store:out/' }]);
+    await synod.kv.deleteRange('out/');
+  }
+});
+
+it('a job copies a query into a collection of its namespace', async () => {
+  const program = path.join(cluster.place.folder, 'copy.ts');
+  writeFileSync(program, COPY_JOB);
+  const copies = await staging.collection('copies', { key: ['id'] });
+  const input = { collection: 'orders', where: { owner: 'staging' } };
+  await (await staging.jobs.run(program, { input, output: 'collection:copies' })).done();
+  expect(await copies.find('key').count()).toBe(RECORDS);
+  expect((await root.collections()).map(({ name }) => name)).toEqual(['orders']);
+});
+
+it('the command line takes the namespace from its flag or from the environment', async () => {
+  expect(await cluster.printed('kv get owner --namespace staging')).toBe('staging');
+  expect(await cluster.printed('kv get owner', 0, { SYNOD_NAMESPACE: 'staging2' })).toBe('staging2');
+  expect(await cluster.printed('kv get owner', 2, { SYNOD_NAMESPACE: '' })).toContain('is no valid name');
+  expect(await cluster.printed('collection list --namespace staging')).toContain('copies');
+  expect(await cluster.printed('queue peek mail --namespace staging2')).toContain('staging2');
+});
+
+it('a role with a namespace may use all of it, and nothing else', async () => {
+  await cluster.printed('role add testers --namespace staging');
+  await cluster.printed('role grant testers --namespace staging2 --queue mail');
+  await cluster.printed('user add tess --role testers --no-password');
+  await cluster.printed('certs add user tess');
+  expect(await cluster.printed('role list')).toContain('read and write all collections in the namespace staging');
+
+  const own = await cluster.connect('staging', { user: 'tess' });
+  await expectOwn(own, 'staging');
+  await own.locks.with('own', async () => void (await own.collection('made', { key: ['id'] })));
+  expect((await own.collections()).map(({ name }) => name)).toEqual(['copies', 'made', 'orders']);
+  expect(await cluster.printed('namespace list --user tess')).toBe('staging\n');
+
+  const [other, outside] = await Promise.all(['staging2', null].map((name) => cluster.connect(name, { user: 'tess' })));
+  expect(await other!.queues.counts('mail')).toMatchObject({ waiting: 1 });
+  await expect(other!.kv.get('owner')).rejects.toThrow(
+    /the key "owner" in the namespace staging2; .* --namespace NAME/,
+  );
+  await expect(other!.collection('orders')).rejects.toThrow('the collection "orders" in the namespace staging2');
+  for (const call of [() => outside!.kv.get('owner'), () => outside!.coordination.get('config/owner')])
+    await expect(call()).rejects.toMatchObject({ kind: 'permission-denied' });
+});
+
+it('a backup holds all namespaces, and a restore refuses a cluster in which only a namespace has keys', async () => {
+  const saved = path.join(cluster.place.folder, 'saved');
+  await cluster.printed(['backup', 'save', saved]);
+  await cluster.printed([
+    'backup',
+    'restore',
+    saved,
+    '--namespace',
+    'staging',
+    '--collection',
+    'orders',
+    '--as',
+    'old',
+  ]);
+  expect(await (await staging.collection('old')).find({ owner: 'staging' }).count()).toBe(RECORDS);
+
+  const second = await Cluster.start();
+  try {
+    const early = await second.connect('early');
+    await early.kv.put('k', '');
+    expect(await second.printed(['backup', 'restore', saved], 1)).toContain('the store is not empty');
+    await early.kv.delete('k');
+    await second.printed(['backup', 'restore', saved]);
+    for (const name of NAMES) await expectOwn(await second.connect(name), String(name));
+  } finally {
+    await second.stop();
+  }
+});
+
+it('a drop empties one namespace, and leaves the others', async () => {
+  await Promise.all(Array.from({ length: 1_100 }, (_, at) => staging.coordination.put(`many/${at}`, '')));
+  expect(await cluster.printed('namespace drop staging', 2)).toContain('confirm with --yes');
+  expect(await cluster.printed('namespace drop staging --yes')).toMatch(
+    /4 collections, \d+ keys, 1,?102 coordination keys/,
+  );
+  expect(await cluster.printed('namespace list')).toBe('staging2\n');
+  expect(await cluster.printed('namespace drop staging --yes', 1)).toContain('holds nothing');
+  expect(await staging.queues.counts('mail')).toMatchObject({ waiting: 0 });
+  await expectOwn(root, 'null');
+  await expectOwn(clients[2]!, 'staging2');
+});
+
+it('deleting all keys of the default namespace leaves the others', async () => {
+  await root.kv.deleteRange('', { all: true });
+  expect(await root.kv.entries().toArray()).toEqual([]);
+  await expectOwn(clients[2]!, 'staging2');
+});

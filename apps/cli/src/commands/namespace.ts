@@ -1,0 +1,62 @@
+import { type Client, dropNamespaceKeys, listNamespaces } from '@synod/client';
+import { SynodError } from '@synod/runtime';
+import { Command } from 'commander';
+import { dropStored } from '../collections/drop';
+import { confirm } from '../confirmation';
+import { type EndpointOptions, namespaceName, withClient, withEndpoints } from '../session';
+import { SYNOD } from '../terminal';
+import { countText } from '../units';
+
+const ENDED = ['succeeded', 'failed', 'cancelled'];
+
+export function namespaceCommand(): Command {
+  const namespace = new Command('namespace').description('List and drop the namespaces that share this cluster.');
+  withEndpoints(namespace.command('list'))
+    .description('Print the namespaces that hold anything.')
+    .option('--json', 'one JSON object for each namespace')
+    .action(list);
+  withEndpoints(namespace.command('drop'))
+    .description('Delete the keys, collections, queues, schedules and locks of a namespace.')
+    .argument('<name>', 'name of the namespace', namespaceName)
+    .option('--yes', 'do not ask')
+    .action(drop);
+  return namespace;
+}
+
+async function list(options: EndpointOptions & { readonly json?: boolean }): Promise<void> {
+  const names = await withClient(options, (client) => listNamespaces(client));
+  if (names.length === 0 && options.json !== true) process.stderr.write('There are no namespaces.\n');
+  for (const name of names) process.stdout.write(`${options.json === true ? JSON.stringify({ name }) : name}\n`);
+}
+
+function drop(name: string, options: EndpointOptions & { readonly yes?: boolean }): Promise<void> {
+  return withClient({ ...options, namespace: name }, async (synod) => {
+    await checkNoJobs(synod, name);
+    if (options.yes !== true) await confirm(`Drop the namespace ${name} with all its data?`, 'nothing was dropped');
+    const collections = await synod.collections();
+    for (const collection of collections) await dropStored(synod, collection.name);
+    const { store, coordination } = await dropNamespaceKeys(synod);
+    if (collections.length + store + coordination === 0)
+      throw new SynodError('not-found', `the namespace ${name} holds nothing; see "${SYNOD} namespace list"`);
+    const counts = [
+      countText(collections.length, 'collection'),
+      countText(store, 'key'),
+      countText(coordination, 'coordination key'),
+    ];
+    process.stdout.write(`Dropped the namespace ${name}: ${counts.join(', ')}.\n`);
+  });
+}
+
+/** Refuses a namespace whose job would fill it again. A user without the right to run jobs sees none. */
+async function checkNoJobs({ masters, store }: Client, name: string): Promise<void> {
+  await store.router.ready({});
+  if (store.routing.nodes('mapreduce-master').length === 0) return;
+  const jobs = await masters.list().catch((error: unknown) => {
+    if (error instanceof SynodError && error.kind === 'permission-denied') return [];
+    throw error;
+  });
+  const running = jobs.find(({ state }) => !ENDED.includes(state));
+  if (running === undefined) return;
+  const advice = `wait for it, or run "${SYNOD} mr cancel ${running.jobId}"`;
+  throw new SynodError('failed-precondition', `a job of the namespace ${name} runs, so nothing was dropped; ${advice}`);
+}
