@@ -81,9 +81,9 @@ const ENTRIES = {
   testing: {
     // This module starts `main.js` in its own folder.
     file: 'programs/cli/testing.cjs',
-    source: 'apps/cli/src/start-cluster.ts',
-    names: ['startCluster'],
-    types: ['apps/cli/src/start-cluster.ts'],
+    source: 'apps/cli/src/testing-module.ts',
+    names: ['startCluster', 'shareCluster', 'testNamespace'],
+    types: ['apps/cli/src/start-cluster.ts', 'apps/cli/src/shared-cluster.ts'],
   },
 };
 

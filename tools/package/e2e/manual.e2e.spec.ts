@@ -39,6 +39,8 @@ it('no page with TypeScript lacks a test', () => {
   ];
   // apps/cli/e2e/first-cluster.e2e.spec.ts follows the first of these. The tutorials show toys, which use no part of Synod.
   const elsewhere = ['first-cluster', 'tutorial', 'tutorial.zh-CN'];
+  // development.e2e.spec.ts runs this one.
+  elsewhere.push('namespaces');
   const withCode = readdirSync(path.join(folder, 'node_modules/synod/docs'))
     .flatMap((file) => /.*(?=\.md$)/.exec(file) ?? [])
     .filter((name) => codeIn(page(name)).length > 0);

@@ -64,10 +64,10 @@ export class TypeSurface {
       return text && edit(text, file);
     };
     const files = Object.keys(MODULES).flatMap((name) => {
-      const file =
-        name === 'synod/testing'
-          ? path.join(checkout, 'apps/cli/src/start-cluster.ts')
-          : ts.resolveModuleName(name, path.join(checkout, 'any.ts'), options, host).resolvedModule?.resolvedFileName;
+      const { resolvedModule } = ts.resolveModuleName(name, path.join(checkout, 'any.ts'), options, host);
+      // Earlier releases have no path for `synod/testing`.
+      const earlier = name === 'synod/testing' ? path.join(checkout, 'apps/cli/src/start-cluster.ts') : undefined;
+      const file = resolvedModule?.resolvedFileName ?? earlier;
       return file === undefined ? [] : [{ name, file }];
     });
     this.program = ts.createProgram(
