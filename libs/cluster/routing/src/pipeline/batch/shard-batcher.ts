@@ -92,6 +92,8 @@ export class ShardBatcher<Op, Result> {
   private readonly window = new AdmissionWindow(BATCH_BYTES);
   private readonly queues = new Map<QueueName, Queue<Op, Result>>();
   private readonly waves: Waves;
+  /** Batches that leave at the end of this event-loop turn. */
+  private readonly deferred: (() => void)[] = [];
 
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'tracer'>,
@@ -165,7 +167,15 @@ export class ShardBatcher<Op, Result> {
     const send = (): Promise<void> => this.sendBatch(queue, locked);
     if (inWaves()) void this.waves.join(send);
     // Let the other calls of this event-loop turn join the batch.
-    else this.ports.timers.after(0, () => void (inWaves() ? this.waves.join(send) : send()));
+    else this.atEndOfTurn(() => void (inWaves() ? this.waves.join(send) : send()));
+  }
+
+  /** Defers work with one timer for all queues. A busy client dips below `BUSY_CALLS` at the end of each wave. */
+  private atEndOfTurn(work: () => void): void {
+    if (this.deferred.push(work) > 1) return;
+    this.ports.timers.after(0, () => {
+      for (const run of this.deferred.splice(0)) run();
+    });
   }
 
   private async sendBatch(queue: Queue<Op, Result>, locked: boolean): Promise<void> {
