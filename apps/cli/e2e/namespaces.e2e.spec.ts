@@ -18,7 +18,7 @@ const JOB = `import { defineJob } from 'synod/jobs';
     },
   });`;
 const COPY_JOB = `import { defineJob } from 'synod/jobs';
-  export default defineJob({ input: { collection: 'orders' }, map: ({ value, emit }) => emit(value.id, value) });`;
+  export default defineJob({ input: { collection: 'orders' }, map: ({ data, emit }) => emit(data.id, data) });`;
 
 class Cluster {
   private readonly opened: Synod[] = [];
