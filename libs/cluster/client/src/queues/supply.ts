@@ -1,22 +1,16 @@
-import { HOLD_MS_MAX, type Offer, TAKE_COUNT_MAX } from '@synod/messages';
-import { decodeRow, type QueueKeys, type Row, type Waiting } from '@synod/queues';
+import { HOLD_MS_MAX, TAKE_COUNT_MAX } from '@synod/messages';
+import type { QueueKeys } from '@synod/queues';
 import { Backoff, type Call, callWithin, type Cancel, UNLIMITED } from '@synod/runtime';
+import { type Offered, readOffers } from './offers';
 import type { Shared } from './shared';
 
 /** A worker asks in advance for as many messages as it has lately finished in this time. With slow handlers, that is none. */
 const PREFETCH_US = 100_000;
 /** Time after which a worker gives back the offers that it has not used. */
 const STOCK_US = 500_000;
-const GIVE_BACK_TIMEOUT_US = 1_000_000;
+export const GIVE_BACK_TIMEOUT_US = 1_000_000;
 const PAUSE_US_MIN = 100_000;
 const PAUSE_US_MAX = 5_000_000;
-
-/** Row that a dispatcher has offered. It may have changed since, so every write must check it. */
-export interface Offered extends Omit<Waiting, 'row'> {
-  /** Message; undefined if the row is none. */
-  readonly row: Row | undefined;
-  readonly receivedUs: number;
-}
 
 interface Owner {
   readonly id: string;
@@ -31,7 +25,7 @@ interface Owner {
 
 /** Asks the dispatcher of a queue for the messages of one worker, and keeps them until a slot is free. */
 export class Supply {
-  private stock: Offered[] = [];
+  private stock: (Offered & { readonly receivedUs: number })[] = [];
   private freeSlots = 0;
   /** Times at which the latest messages have finished, oldest first. */
   private readonly finishedUs: number[] = [];
@@ -111,22 +105,11 @@ export class Supply {
     const { offers, fence } = await this.take(count, this.call);
     this.hasBacklog = offers.length >= count;
     if (offers.length === 0) return;
-    const rows = await Promise.all(offers.map((offer) => this.read(offer)));
+    const rows = await readOffers(this.shared, { offers, fence }, this.owner.signal);
     const receivedUs = this.shared.ports.clock.monotonicUs();
     this.isFenced = fence !== undefined;
-    offers.forEach(({ key, version }, index) => {
-      const read = rows[index];
-      if (read !== undefined)
-        this.stock.push({ key, version, value: Buffer.from(read.value), row: decodeRow(read), fence, receivedUs });
-    });
+    for (const offered of rows) this.stock.push({ ...offered, receivedUs });
     this.cancelExpiry ??= this.shared.ports.timers.after(STOCK_US, () => this.expire());
-  }
-
-  /** Returns the row of an offer; undefined if it has changed. */
-  private async read({ key, version, value }: Offer): Promise<Parameters<typeof decodeRow>[0] | undefined> {
-    if (value !== undefined) return { value };
-    const entry = await this.shared.store.kv.getEntry(key, { signal: this.owner.signal });
-    return entry?.version === version ? entry : undefined;
   }
 
   private expire(): void {

@@ -1,13 +1,14 @@
-import { type Failure, type QueueKeys, type Row, type Steps, transitions, type Waiting } from '@synod/queues';
+import { type Failure, type QueueKeys, type Row, type Waiting } from '@synod/queues';
 import { type Cancel, FORMATS, onAbort } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { Handler, QueueMetrics, Worker, WorkOptions } from '../api/queues';
 import { checkInteger, checkObject } from '../arguments';
 import { Attempt, type AttemptParts, type Ending, leaseLost } from './attempt';
+import { choreOf, isWaiting, type Offered } from './offers';
 import { attemptsMaxOf, failureOf, givesBack } from './retries';
 import { Scheduler } from './scheduler';
 import type { Shared } from './shared';
-import { type Offered, Supply } from './supply';
+import { Supply } from './supply';
 import type { Suspicion } from './suspects';
 import { Warnings } from './warnings';
 import type { WorkSettings } from './work-options';
@@ -106,13 +107,9 @@ export class QueueWorker implements Worker {
     return Math.min(concurrency - this.busy, 2 * concurrency - this.tasks.size);
   }
 
-  private suspicionOf({ key, row }: Offered): Suspicion {
-    if (row?.lapsed !== true || row.lease !== undefined || this.isDeadLetter(key)) return 'none';
-    return row.attempts + 1 >= attemptsMaxOf(row, this.settings) ? 'last-chance' : 'suspect';
-  }
-
-  private isDeadLetter(key: Buffer): boolean {
-    return key.indexOf(this.keys.dead) === 0;
+  private suspicionOf(offered: Offered): Suspicion {
+    if (offered.row?.lapsed !== true || !isWaiting(this.keys, offered)) return 'none';
+    return offered.row.attempts + 1 >= attemptsMaxOf(offered.row, this.settings) ? 'last-chance' : 'suspect';
   }
 
   private start(offered: Offered): void {
@@ -138,12 +135,7 @@ export class QueueWorker implements Worker {
   }
 
   private handle(offered: Offered, freeSlot: () => void): Promise<unknown> {
-    const { keys } = this;
-    const { key, row } = offered;
-    if (this.isDeadLetter(key)) return this.commit(() => transitions.removeIfUnchanged(keys, offered));
-    if (row === undefined)
-      return this.commit(() => transitions.deadLetterForeignRow(keys, offered, this.shared.producer.name(undefined)));
-    return row.lease === undefined ? this.process({ ...offered, row }, freeSlot) : this.endLease(offered, row);
+    return isWaiting(this.keys, offered) ? this.process(offered, freeSlot) : this.doChore(offered);
   }
 
   private async process(message: Waiting, freeSlot: () => void): Promise<void> {
@@ -195,19 +187,15 @@ export class QueueWorker implements Worker {
     }
   }
 
-  /** Fails the attempt of a silent worker, unless that has renewed its lease. */
-  private async endLease(offered: Offered, row: Row): Promise<void> {
-    if (this.attempts.has(row.lease?.token ?? '')) return;
-    const error = `the worker did not renew its lease within ${row.lease?.ms} ms: its process died, was blocked or was cut off`;
-    const failure = failureOf(row, error, this.settings, this.shared.ports.random);
-    if (!(await this.commit(() => transitions.expire(this.keys, { ...offered, row }, failure)))) return;
-    this.report(new Error(error), row);
-    this.count(row, failure);
-  }
-
-  private async commit(transition: () => Steps<boolean>): Promise<boolean> {
-    const { store, calls } = this.shared;
-    return (await store.executor.commit(transition, [], calls.begin({ signal: this.closing.signal }))).isDone;
+  private async doChore(offered: Offered): Promise<void> {
+    const { shared, keys, settings } = this;
+    // This worker is not silent, even if its renewal is late.
+    if (this.attempts.has(offered.row?.lease?.token ?? '')) return;
+    const { transition, lapse } = choreOf(shared, keys, offered, settings);
+    const call = shared.calls.begin({ signal: this.closing.signal });
+    if (!(await shared.store.executor.commit(transition, [], call)).isDone || lapse === undefined) return;
+    this.report(new Error(lapse.error), lapse.row);
+    this.count(lapse.row, lapse.failure);
   }
 
   private count({ id }: Row, failure: Failure): void {
