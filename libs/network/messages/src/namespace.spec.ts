@@ -40,12 +40,14 @@ it.each([
 });
 
 it('the search for namespaces reads one key of each, and passes keys that belong to none', async () => {
-  const keys = ['a-b/1', 'a/1', 'a/2', 'a0/1', 'no name', 'z/'].map((key) => bytes(`\0synod/n/${key}`));
+  const keys = ['.own/1', '.own/2', 'a-b/1', 'a/1', 'a/2', 'a0/1', 'no name', 'z/'].map((key) =>
+    bytes(`\0synod/n/${key}`),
+  );
   let reads = 0;
   const found = await findNamespaces('keys', async ({ start }) => {
     reads++;
     return keys.find((key) => key.compare(start) >= 0);
   });
   expect(found.map(({ name }) => name)).toEqual(['a-b', 'a', 'a0', 'z']);
-  expect(reads).toBe(6);
+  expect(reads).toBe(7);
 });

@@ -149,9 +149,9 @@ export async function findNamespaces(
   for (let start: Buffer = Buffer.from(first), key; (key = await firstKey({ start, end })) !== undefined;) {
     const namespace = Namespace.ofKey(key, part);
     if (!namespace.isDefault) found.push(namespace);
-    start = namespace.isDefault
-      ? Buffer.concat([key, Buffer.alloc(1)])
-      : (prefixEnd(Buffer.from(first + namespace.name + last)) as Buffer);
+    // Synod keeps rows of its own under names that are not valid. They too cost one read.
+    const nameEnd = key.indexOf(last, first.length) + 1;
+    start = nameEnd === 0 ? Buffer.concat([key, Buffer.alloc(1)]) : (prefixEnd(key.subarray(0, nameEnd)) as Buffer);
   }
   return found;
 }
