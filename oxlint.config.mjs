@@ -23,6 +23,8 @@ const OPEN_TO_ALL = new Set(['invariant']);
 
 /** Projects that run in a cluster. They call each other through `routing`, and never import the client of applications. */
 const SERVERS = new Set(['consensus', 'storage-shard', 'txn-coordinator', 'mapreduce-master', 'mapreduce-worker']);
+/** The one folder of a server that may import the client, because it serves the client's calls over gRPC. See decision 0102. */
+const SERVED_CLIENT = { project: 'txn-coordinator', folder: 'src/store' };
 
 const projects = ['apps', 'libs', 'tools'].flatMap(projectsBelow).map((root) => {
   const { name, tags } = JSON.parse(readFileSync(path.join(import.meta.dirname, root, 'project.json'), 'utf8'));
@@ -46,8 +48,9 @@ const OUTSIDE_WORLD = [
  * Returns the import rules of one project.
  * @param inTests whether the rules are for test code: specs, end-to-end tests and `testing/` folders. Only test code and tools may import
  *   simulators, test doubles and test harnesses.
+ * @param servesClient whether the rules are for `SERVED_CLIENT`
  */
-function boundaries({ name, root, layer }, { inTests }) {
+function boundaries({ name, root, layer }, { inTests, servesClient = false }) {
   const allowed = MAY_IMPORT[layer];
   const forbidden = projects.filter(
     (other) =>
@@ -72,7 +75,7 @@ function boundaries({ name, root, layer }, { inTests }) {
       message: 'Only tests and tools may import simulators, test doubles and jest suites.',
     });
   }
-  if (!inTests && (SERVERS.has(name) || layer === 'kit')) {
+  if (!inTests && !servesClient && (SERVERS.has(name) || layer === 'kit')) {
     patterns.push({
       regex: '^(synod|@synod/(client|sdk))$',
       message:
@@ -150,6 +153,16 @@ export default {
           ],
         },
       },
+      ...(project.name === SERVED_CLIENT.project
+        ? [
+            {
+              files: [`${project.root}/${SERVED_CLIENT.folder}/**/*.ts`],
+              rules: {
+                'no-restricted-imports': ['error', boundaries(project, { inTests: false, servesClient: true })],
+              },
+            },
+          ]
+        : []),
       {
         files: ['**/*.spec.ts', '**/testing/**/*.ts', 'e2e/**/*.ts'].map((tests) => `${project.root}/${tests}`),
         rules: { 'no-restricted-imports': ['error', boundaries(project, { inTests: true })] },

@@ -55,6 +55,11 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
     'apps/storage-shard/src/planted.ts',
     "import { connect } from '@synod/client'; connect;",
   ],
+  [
+    'a coordinator that imports the client outside its service Store',
+    'apps/txn-coordinator/src/planted.ts',
+    "import { connect } from '@synod/client'; connect;",
+  ],
   ['a kit that imports the client', 'libs/cluster/backup/src/planted.ts', "import { connect } from 'synod'; connect;"],
   [
     'a kit that imports the simulator',
@@ -127,6 +132,11 @@ const innocent: typeof planted = [
     'an import of the index of older formats',
     'apps/consensus/src/planted.ts',
     "import { x } from './older-formats'; x;",
+  ],
+  [
+    "the coordinator's service Store that imports the client",
+    'apps/txn-coordinator/src/store/planted.ts',
+    "import { connect } from '@synod/client'; connect;",
   ],
   ['an app that imports a kit', 'apps/cli/src/planted.ts', "import { connect } from '@synod/client'; connect;"],
   [

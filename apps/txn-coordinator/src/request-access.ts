@@ -5,11 +5,14 @@ import type { TxnHandle } from '@synod/two-phase-commit';
 
 // Shards trust a coordinator with all keys. So the coordinator checks the user's rights itself (invariant `access-needs-a-right`).
 
-/** Allowed callers for each kind of request to a transaction coordinator. A storage node commits the expiry of records whose index entries lie on other shards. */
+/**
+ * Allowed callers for each kind of request to a transaction coordinator. A storage node commits the expiry of records whose index entries lie
+ * on other shards, and a coordinator commits for the callers of its service `Store`.
+ */
 export const AUDIENCES: Readonly<Record<CoordinatorRequest['kind'], readonly Audience[]>> = {
   begin: ['store-user'],
-  commit: ['store-user', 'storage-shard'],
-  outcome: ['store-user', 'operator', 'storage-shard'],
+  commit: ['store-user', 'storage-shard', 'txn-coordinator'],
+  outcome: ['store-user', 'operator', 'storage-shard', 'txn-coordinator'],
 };
 
 /**

@@ -28,6 +28,10 @@ export const FORMATS = {
   spanRows: 1,
   /** Values of the keys of queues and schedules, which clients write. */
   queueRows: 1,
+  /** Receipt of a message that was taken over plain gRPC, which its worker keeps. */
+  receipt: 1,
+  /** Rows in which coordinators keep the answer to a request with an id. */
+  requestRows: 1,
   /**
    * Keys and values of a collection, which clients write. Its definition carries the number for all its rows.
    * 2: its restore is unfinished. 3: an index has `where` or `ignoreCase`. Every other collection keeps format 1.

@@ -70,6 +70,7 @@ export function probeTable(fixtures: Fixtures): ProbeTable {
     ...coordinationProbes(),
     ...administrationProbes(),
     ...storeProbes(fixtures),
+    ...plainProbes(),
     ...jobProbes(fixtures),
   };
 }
@@ -237,8 +238,8 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
       at: 'storage-shard',
       methods: {
         Poll: [
-          ...root(batch({ queue: 'mail', count: {} })),
-          ...root(batch({ queue: 'mail', take: { worker: 'w', holdMs: 1 } })),
+          ...only(['coordinator', 'root'], batch({ queue: 'mail', count: {} })),
+          ...only(['coordinator', 'root'], batch({ queue: 'mail', take: { worker: 'w', holdMs: 1 } })),
         ],
       },
     },
@@ -253,18 +254,21 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
           ...root({ key }, { prefix: Buffer.from('ann') }),
           ...only(STORE_USERS, { prefix: Buffer.from('ann/') }),
         ],
-        Notify: only(['storage', 'root'], { clusterId, subscriptions: [{ id: 1, key }] }),
+        Notify: only(['storage', 'coordinator', 'root'], { clusterId, subscriptions: [{ id: 1, key }] }),
         Status: only(['operator', 'root'], {}),
         Activity: only(['operator', 'root'], {}),
         Exchange: [
-          ...only(['storage', 'root'], batch({ get: { shard, keys } })),
-          ...only(['storage', 'root'], batch({ getRecent: { shard, keys, maxAgeUs: 1_000_000 } })),
+          ...only(['storage', 'coordinator', 'root'], batch({ get: { shard, keys } })),
+          ...only(['storage', 'coordinator', 'root'], batch({ getRecent: { shard, keys, maxAgeUs: 1_000_000 } })),
           ...only(['storage', 'coordinator', 'root'], batch({ read: { shard, keys, readTs } })),
           ...only(
-            ['storage', 'root'],
+            ['storage', 'coordinator', 'root'],
             batch({ scan: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1, readTs } }),
           ),
-          ...only(['storage', 'root'], batch({ mutate: { shard, session: readTs, sequence: 1, mutations } })),
+          ...only(
+            ['storage', 'coordinator', 'root'],
+            batch({ mutate: { shard, session: readTs, sequence: 1, mutations } }),
+          ),
           ...only(['storage', 'coordinator', 'root'], batch({ commitOnePhase: commitAs('root') })),
           ...only(['storage', 'coordinator'], batch({ commitOnePhase: commitAs('ann') })),
           ...only(['storage', 'coordinator', 'root'], batch({ decide: { shard, txn, proposal: aborted } })),
@@ -283,15 +287,18 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
             batch({ release: { shard, priority: readTs, attempt: 1 } }),
           ),
           ...only(
-            ['storage', 'root'],
+            ['storage', 'coordinator', 'root'],
             batch({ list: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1, readTs } }),
           ),
           ...only(['root'], batch({ survey: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1 } })),
-          ...only(['storage', 'root'], batch({ changes: { shard, key } })),
-          ...only(['storage', 'root'], batch({ changes: { shard, key: Buffer.from('ann'), isPrefix: true } })),
-          ...only(['storage', 'root'], batch({ query: { shard, collection: absent, readTs } })),
-          ...only(['root'], batch({ increment: { shard, session: readTs, sequence: 2, increments } })),
-          ...only(['root'], batch({ foundSpan: { key } })),
+          ...only(['storage', 'coordinator', 'root'], batch({ changes: { shard, key } })),
+          ...only(
+            ['storage', 'coordinator', 'root'],
+            batch({ changes: { shard, key: Buffer.from('ann'), isPrefix: true } }),
+          ),
+          ...only(['storage', 'coordinator', 'root'], batch({ query: { shard, collection: absent, readTs } })),
+          ...only(['coordinator', 'root'], batch({ increment: { shard, session: readTs, sequence: 2, increments } })),
+          ...only(['coordinator', 'root'], batch({ foundSpan: { key } })),
           ...only(['storage'], batch({ raiseFloor: {} })),
           ...only(['storage'], batch({ inherit: { shard } })),
           ...only(['storage'], batch({ digest: {} })),
@@ -329,13 +336,60 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
         Increment: root({ transaction, key, by: 1 }),
         Commit: only([...USERS, 'userPosingAsNode', 'jobOfAnn'], { transaction: absent }),
         Rollback: only(STORE_USERS, { transaction: absent }),
-        Outcome: only(['storage', 'operator', 'root'], { handle: `${txn.id}@${shard}`, attempt: 1 }),
+        Outcome: only(['storage', 'coordinator', 'operator', 'root'], { handle: `${txn.id}@${shard}`, attempt: 1 }),
         Exchange: [
           ...only(STORE_USERS, batch({ begin: {} })),
-          ...only(['storage', 'root'], batch({ commit: commitAs('root') })),
-          ...only(['storage'], batch({ commit: commitAs('ann') })),
-          ...only(['storage', 'operator', 'root'], batch({ outcome: { txn, attempt: 1 } })),
+          ...only(['storage', 'coordinator', 'root'], batch({ commit: commitAs('root') })),
+          ...only(['storage', 'coordinator'], batch({ commit: commitAs('ann') })),
+          ...only(['storage', 'coordinator', 'operator', 'root'], batch({ outcome: { txn, attempt: 1 } })),
         ],
+      },
+    },
+  } satisfies Partial<ProbeTable>;
+}
+
+function plainProbes() {
+  const [collection, queue, requestId] = [absent, absent, 'probe'];
+  const record = { collection, key: '{}' };
+  const query = { collection };
+  const message = { queue, data: '1' };
+  const operations = [
+    { get: SECRET_KEY },
+    { put: { key: SECRET_KEY, text: 'changed' } },
+    { delete: SECRET_KEY },
+    { increment: { key: SECRET_KEY } },
+    { getRecord: record },
+    { writeRecord: { collection, put: '{}' } },
+    { enqueue: message },
+    { cancel: { queue, id: absent } },
+    { acknowledge: { queue } },
+  ];
+  const transactions = [
+    { conditions: [{ key: SECRET_KEY, exists: true }] },
+    { conditions: [{ record, exists: true }] },
+    ...operations.map((operation) => ({ else: [operation] })),
+  ];
+  const own = { requestId, then: [{ delete: 'ann/absent' }] };
+  return {
+    'synod.store.v1.Store': {
+      at: 'txn-coordinator',
+      methods: {
+        Execute: [...transactions.flatMap((request) => root(request)), ...only(STORE_USERS, own)],
+        ListKeys: [...root({}, { prefix: 'ann' }), ...only(STORE_USERS, { prefix: 'ann/' })],
+        DeclareCollection: root({ collection }),
+        WriteRecord: root({ write: { collection, put: '{}' } }, { requestId, write: { collection, put: '{}' } }),
+        GetRecord: root(record),
+        QueryRecords: root({ query }),
+        CountRecords: root({ query }),
+        AggregateRecords: root({ query }),
+        Enqueue: root({ message }),
+        Take: root({ queue }),
+        Extend: root({ queue }),
+        Acknowledge: root({ queue }),
+        Fail: root({ queue }),
+        GetResult: root({ queue, id: absent }),
+        ConfigureQueue: root({ queue }),
+        GetQueue: root({ queue }),
       },
     },
   } satisfies Partial<ProbeTable>;

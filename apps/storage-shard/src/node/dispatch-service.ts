@@ -106,7 +106,7 @@ export class DispatchService implements BackgroundTask {
 
   private async handle(request: QueueRequest, caller: Caller | undefined, work: Work): Promise<QueueResponse> {
     const keys = new QueueKeys(request.queue, Namespace.of(request.namespace));
-    const permit = await this.guard.admit(caller, request.kind, ['store-user']);
+    const permit = await this.guard.admit(caller, request.kind, ['store-user', 'txn-coordinator']);
     const { start, end } = watchedRange({ key: Buffer.from(keys.prefix), isPrefix: true });
     permit.checkScan(start, end);
     // An offer keeps its message from other workers, so a reader must not get one.

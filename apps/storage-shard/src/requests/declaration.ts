@@ -24,7 +24,7 @@ export const PAGE: Demand = { lane: 'long', bytes: 16 << 10 };
  * Source: the command declarations of CockroachDB's `batcheval`.
  */
 interface Facts<R> {
-  /** Allowed callers. Storage nodes forward unary calls and recover transactions. */
+  /** Allowed callers. Storage nodes forward unary calls and recover transactions, and coordinators serve the client's calls. */
   readonly callers: readonly Audience[];
   /**
    * Cost for the scheduler. `read` and `write` are weighed by their keys. `urgent` is for a request that releases keys for which running

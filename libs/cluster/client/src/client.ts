@@ -10,6 +10,7 @@ import { openCoordination } from './coordination';
 import { checkJob, ClusterJobs } from './jobs/jobs';
 import { Masters } from './jobs/masters';
 import { openQueues } from './queues/queues';
+import type { Shared } from './queues/shared';
 import { Suspects } from './queues/suspects';
 import { guard } from './signatures/guard';
 import { COLLECTION, COORDINATION, JOBS, KV, LOCKS, QUEUES, SYNOD } from './signatures/signatures';
@@ -52,6 +53,7 @@ export interface Client extends Synod {
   readonly store: StoreClient;
   readonly masters: Masters;
   readonly etcd: EtcdCoordination;
+  readonly queueParts: Shared;
 }
 
 const PAGE_ROWS = 1_000;
@@ -175,5 +177,6 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     store,
     masters,
     etcd,
+    queueParts: queuing.shared,
   });
 }

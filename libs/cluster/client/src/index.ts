@@ -10,4 +10,17 @@ export { lastOf, Masters } from './jobs/masters';
 export { type JobRequest, loadProgram } from './jobs/job-request';
 export type { JobProgress, JobState, JobWorker, TaskCounts, TaskStatus } from './jobs/job-progress';
 
+// Parts of a coordinator's service `Store`.
+export type { RecordEntry } from './api/collections';
+export type { Entry } from './api/key-values';
+export type { CallOptions } from './api/options';
+export type { QueueChanges } from './api/queues';
+export type { StoredCollection, StoredQuery } from './collections/collection';
+export type { ScopedRecords } from './collections/records';
+export { PermanentError, RetryLaterError } from './queues/handler-errors';
+export { JsonText } from './queues/json-text';
+export type { TakenMessage } from './queues/remote/poll';
+export { RemoteQueues } from './queues/remote/remote-queues';
+export type { StoreTransaction } from './store/transactions';
+
 export * from './deprecated';

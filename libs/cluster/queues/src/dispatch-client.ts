@@ -62,8 +62,10 @@ export class DispatchClient {
     return this.store.router.require('namespaces', 'a queue in a namespace', { call });
   }
 
-  private ask<const R extends QueueRequest>(keys: QueueKeys, request: R, call: Call): Promise<AnswerTo<R>> {
+  private async ask<const R extends QueueRequest>(keys: QueueKeys, request: R, call: Call): Promise<AnswerTo<R>> {
     const { routing, router } = this.store;
+    // A new client may know the store version before it knows the shards.
+    if (routing.cluster === undefined) await router.ready({ call, timeoutUs: TIMEOUT_US });
     router.closed.throwIfAborted();
     this.own.stopAll();
     this.failover ??= new FailoverClient(this.ports, dispatchProtocol(), () => routing.cluster?.clusterId);

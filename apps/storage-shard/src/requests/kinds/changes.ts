@@ -3,7 +3,7 @@ import { type WatchedKeys, watchedRange } from '@synod/messages';
 import { type NodeRequest, PAGE } from '../declaration';
 
 export const changes: NodeRequest<'changes'> = {
-  callers: ['store-user', 'storage-shard'],
+  callers: ['store-user', 'txn-coordinator', 'storage-shard'],
   cost: PAGE,
   async runAtNode(node, request, work) {
     node.hostOf(request.shard).checkHasSpan();

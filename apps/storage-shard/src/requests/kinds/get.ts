@@ -11,7 +11,7 @@ import { checkKeys } from './checks';
 import type { RequestHost } from '../../leader/shard-host';
 
 const NEWEST: Pick<ShardRequest<'get' | 'get-recent'>, 'callers' | 'cost' | 'countsAs' | 'validate'> = {
-  callers: ['store-user', 'storage-shard'],
+  callers: ['store-user', 'txn-coordinator', 'storage-shard'],
   cost: 'read',
   countsAs: 'read',
   validate({ keys }) {

@@ -4,7 +4,7 @@ import { prefixEnd } from '@synod/runtime';
 import type { ShardRequest } from '../declaration';
 
 export const increment: ShardRequest<'increment'> = {
-  callers: ['store-user'],
+  callers: ['store-user', 'txn-coordinator'],
   cost: 'write',
   countsAs: 'write',
   forUser(request, permit, user) {

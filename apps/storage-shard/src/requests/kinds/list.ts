@@ -21,7 +21,7 @@ import { checkPage } from './checks';
 const LINKED_MAX = 128;
 
 export const list: NodeRequest<'list'> = {
-  callers: ['store-user', 'storage-shard'],
+  callers: ['store-user', 'txn-coordinator', 'storage-shard'],
   cost: PAGE,
   forUser(request, permit) {
     const prefix = request.withLinked && definitionKeyOf(request.start);
@@ -100,7 +100,7 @@ async function readLinked(
 }
 
 export const scan: ShardRequest<'scan'> = {
-  callers: ['store-user', 'storage-shard'],
+  callers: ['store-user', 'txn-coordinator', 'storage-shard'],
   cost: PAGE,
   validate(request) {
     checkPage(request);

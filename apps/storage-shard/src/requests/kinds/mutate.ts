@@ -3,7 +3,7 @@ import { checkMutations, checkTimestamp } from '@synod/messages';
 import type { ShardRequest } from '../declaration';
 
 export const mutate: ShardRequest<'mutate'> = {
-  callers: ['store-user', 'storage-shard'],
+  callers: ['store-user', 'txn-coordinator', 'storage-shard'],
   cost: 'write',
   countsAs: 'write',
   forUser: (request, _, user) => ({ ...request, owner: ownerIdOf(user) }),

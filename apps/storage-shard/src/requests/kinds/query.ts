@@ -5,7 +5,7 @@ import type { NodeRequest } from '../declaration';
 import { NodeView } from './node-view';
 
 export const query: NodeRequest<'query'> = {
-  callers: ['store-user', 'storage-shard'],
+  callers: ['store-user', 'txn-coordinator', 'storage-shard'],
   // Between its slices, a step holds one batch of records and its results.
   cost: { lane: 'long', bytes: 128 << 10 },
   async runAtNode(node, request, work) {

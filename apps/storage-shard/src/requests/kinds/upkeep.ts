@@ -20,7 +20,7 @@ export const identify: NodeRequest<'identify'> = {
 };
 
 export const foundSpan: NodeRequest<'found-span'> = {
-  callers: ['store-user'],
+  callers: ['store-user', 'txn-coordinator'],
   cost: PAGE,
   async runAtNode(node, { key }) {
     if (!isDefinitionKey(key)) throw new SynodError('invalid-argument', 'key is not the prefix of a collection');

@@ -46,7 +46,11 @@ export class StoredCollection extends ScopedRecords implements Collection {
     this.name = context.layout.name;
   }
 
-  override find(first: unknown, second?: unknown): Query<Fields> {
+  get keyFields(): readonly string[] {
+    return this.context.declared.key;
+  }
+
+  override find(first: unknown, second?: unknown): StoredQuery {
     return new StoredQuery(this.context, this.scope, first, second);
   }
 
@@ -115,7 +119,7 @@ export class StoredCollection extends ScopedRecords implements Collection {
   }
 }
 
-class StoredQuery extends ScopedQuery implements Query<Fields> {
+export class StoredQuery extends ScopedQuery implements Query<Fields> {
   live(options?: CallOptions): AsyncIterable<RecordPage<Fields>> {
     return livePages(this.context, this.query, options);
   }

@@ -6,6 +6,7 @@ import {
   explain,
   type Fields,
   type FoundPage,
+  jsonOf,
   type Match,
   namedQueryOf,
   naming,
@@ -19,6 +20,7 @@ import {
   readPage,
   recordOf,
   type RowView,
+  sortsInMemory,
   totalsOf,
 } from '@synod/records';
 import type { QueryPlan } from '../api/queries';
@@ -32,6 +34,8 @@ import type { Scope } from './scope';
 
 /** Number of records that a loop in a writing transaction reads ahead. Each is a possible conflict. */
 const TRANSACTION_BATCH = 128;
+/** Longest page of text that is sorted in memory. The sort holds a whole page of records, whatever their size. */
+const SORTED_TEXTS_MAX = 100;
 
 /** Implements the reads of a query. */
 export class ScopedQuery implements RecordQuery<Fields> {
@@ -54,6 +58,26 @@ export class ScopedQuery implements RecordQuery<Fields> {
       return recordPageOf(
         await runQuery(this.context, view, this.query, (scope, plan) => readPage(scope, plan, request)),
       );
+    });
+  }
+
+  /** Returns a page as `page` does, for a server that passes it on: each record as its stored JSON, and with its version. */
+  textPage(options: object, bytesMax: number): Promise<RecordPage<RecordEntry<string>>> {
+    return this.read(options, PAGE_OPTIONS, async (view) => {
+      const request = { ...pageRequestOf(options), bytesMax };
+      const { rows, cursor, previous } = await runQuery(this.context, view, this.query, (scope, plan) =>
+        readPage(
+          scope,
+          plan,
+          sortsInMemory(plan) ? { ...request, limit: Math.min(request.limit, SORTED_TEXTS_MAX) } : request,
+        ),
+      );
+      const records = rows.map((row) => ({
+        record: jsonOf(row),
+        version: row.version,
+        expiresAt: expiresAtOf(row.deadline),
+      }));
+      return { records, cursor, previous };
     });
   }
 

@@ -126,7 +126,7 @@ export class Attempt {
     const { id, name, group, attempts: attempt, enqueuedAtMs } = this.lease.row;
     const { aborter } = this;
     const data = this.lease.row.data ?? (await store.kv.get(keys.data(name), { signal: aborter.signal }));
-    if (data === undefined) throw new Error(`the data of the message is missing: somebody deleted ${keys.data(name)}`);
+    if (data === undefined) throw missingData(keys, name);
     const transaction: Message['transaction'] = (work, options) => this.transaction(work, options);
     const message: Message = {
       id,
@@ -239,6 +239,10 @@ export class Attempt {
 
 export function leaseLost(): SynodError {
   return new SynodError('failed-precondition', 'the lease of the message is lost; another attempt may run');
+}
+
+export function missingData(keys: QueueKeys, name: string): Error {
+  return new Error(`the data of the message is missing: somebody deleted ${keys.data(name)}`);
 }
 
 function over(): SynodError {

@@ -27,6 +27,7 @@ import { checkReadsEnded } from '../store/transactions';
 import { toJson } from '../store/values';
 import { ById } from './by-id';
 import type { ClusterClock } from './cluster-clock';
+import { JsonText } from './json-text';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
 import type { QueuePorts, Store, StoreTransaction } from './ports';
 import { DAY_MS, DELAY_MS_MAX, startTimeOf } from './start-time';
@@ -81,6 +82,18 @@ export class Producer {
       (await this.writeAlone(request, limits)) ||
       (await this.store.transaction((tx) => this.writeAll(tx, [request], limits), limits())) > 0;
     return { id: request.id ?? request.uid, duplicate: !isAdded };
+  }
+
+  /** Adds a message in a transaction. Unlike `tx.enqueue`, it waits for its reads, and so knows whether the message is a duplicate. */
+  async enqueueIn(
+    tx: StoreTransaction,
+    queue: string,
+    data: unknown,
+    options: MessageOptions,
+    limits: () => CallOptions,
+  ): Promise<Enqueued> {
+    const request = this.request(queue, data, options);
+    return { id: request.id ?? request.uid, duplicate: (await this.writeAll(tx, [request], limits)) === 0 };
   }
 
   /** Runs a transaction of the store that also has `enqueue` and `cancel`. */
@@ -192,7 +205,7 @@ export class Producer {
     if (replace && given === undefined) throw invalid('replace needs the id of the message');
     if (group !== undefined) checkName(group, 'group', ID_BYTES_MAX);
     const data = dataOf(value, VALUE_BYTES_MAX);
-    this.losses.check(value, data);
+    if (!(value instanceof JsonText)) this.losses.check(value, data);
     const { uid, tag: runTag } = this.next();
     if (this.count % WAKE_EVERY === 0) this.dispatch.count(keys, UNLIMITED).catch(() => undefined);
     // A result is awaited through the index of ids.
@@ -208,7 +221,7 @@ export class Producer {
 export function dataOf(value: unknown, bytesMax: number, name = 'the message'): string {
   if (typeof value === 'function' || typeof value === 'symbol')
     throw invalid(`${name} is a ${typeof value}, which JSON cannot represent`);
-  const data = toJson(value ?? null);
+  const data = value instanceof JsonText ? value.text : toJson(value ?? null);
   if (data.length * 3 <= bytesMax || Buffer.byteLength(data) <= bytesMax) return data;
   const advice = 'store the data elsewhere, and send its key';
   throw invalid(`${name} has ${Buffer.byteLength(data)} bytes as JSON: at most ${bytesMax}; ${advice}`);

@@ -61,6 +61,7 @@ const STATES: readonly unknown[] = ['waiting', 'delayed', 'running', 'dead'];
 /** Queues of one client, and what the client needs to offer and to end them. */
 export interface OpenQueues {
   readonly queues: Queues;
+  readonly shared: Shared;
   readonly transaction: Synod['transaction'];
   metrics(): Record<string, QueueMetrics>;
   /** Drains the workers. Returns undefined if nothing runs. */
@@ -79,6 +80,7 @@ export function openQueues(
   const background = new Background({ calls, store, dispatch, ports, clock, producer }, jobs);
   return {
     queues: new StoredQueues(background, jobs, calls),
+    shared: background.shared,
     transaction: (work, options) =>
       producer.transaction(
         ports.outside.guarded(work),
@@ -180,7 +182,7 @@ class StoredQueues implements Queues {
   async result<T>(queue: string, id: string, options?: CallOptions): Promise<T> {
     const [call, keys] = [this.calls.begin(options), this.keysOf(queue)];
     checkName(id, 'id', ID_BYTES_MAX);
-    return (await awaitResult(this.background.shared, keys, id, call)) as T;
+    return JSON.parse(await awaitResult(this.background.shared, keys, id, call)) as T;
   }
 
   async configure(queue: string, changes: QueueChanges): Promise<QueueSettings> {

@@ -4,7 +4,7 @@ import type { NodeRole } from '@synod/runtime';
 const SERVERS: readonly (readonly [RegExp, NodeRole])[] = [
   [/^\/(etcdserverpb|v3lockpb|v3electionpb|synod\.consensus)\./, 'consensus'],
   [/^\/synod\.(storage|collections)\./, 'storage-shard'],
-  [/^\/synod\.txn\./, 'txn-coordinator'],
+  [/^\/synod\.(txn|store)\./, 'txn-coordinator'],
   [/^\/synod\.mapreduce\.v1\.(MapReduce|Master)\//, 'mapreduce-master'],
   [/^\/synod\.mapreduce\.v1\.Shuffle\//, 'mapreduce-worker'],
 ];

@@ -1,0 +1,111 @@
+import { type Client, createClient, type Ports, type StoredCollection } from '@synod/client';
+import { TRANSACTION_BYTES_MAX } from '@synod/messages';
+import type { EtcdCoordination } from '@synod/metadata';
+import { callWithin, pause, SynodError, UNLIMITED } from '@synod/runtime';
+import { Clients } from './clients';
+import type { Plan, StoreCall } from './plan';
+import type { CallRights } from './rights';
+import { Shares } from './shares';
+
+/** Size of the largest request. It leaves room for the conditions of a transaction that writes as much as it may. */
+export const REQUEST_BYTES_MAX = TRANSACTION_BYTES_MAX + (1 << 20);
+/** Size of the requests in progress. Each also counts `CALL_BYTES`, for what it reads and returns. */
+const INFLIGHT_BYTES_MAX = 64 << 20;
+const CALL_BYTES = 64 << 10;
+/** Size of the requests that wait for a message or a result, which is room for 4,096. */
+const WAITING_BYTES_MAX = 32 << 20;
+const WAIT_BYTES = 8 << 10;
+/** Each client follows the cluster's metadata, and has its own streams. */
+const CLIENTS_MAX = 128;
+/** Time limit of a call that does not wait, even if the caller allows more. */
+const CALL_MS_MAX = 30_000;
+
+export interface StoreHostParts {
+  readonly ports: Ports;
+  /** Addresses of the consensus members. */
+  readonly endpoints: readonly string[];
+  /** Returns a new connection to the coordination service, with the identity of this node. */
+  readonly coordination: () => EtcdCoordination;
+  /** Maximum number of namespaces with a client. */
+  readonly clientsMax?: number;
+}
+
+/** Needs of one call. */
+interface Demand {
+  /** Size of the request. */
+  readonly bytes: number;
+  /** Whether the call may wait for long. */
+  readonly waits: boolean;
+}
+
+/** Runs the calls of the service `Store`, within the coordinator's limits. It opens nothing before the first call. */
+export class StoreHost {
+  private readonly stopping = new AbortController();
+  private readonly clients: Clients;
+  private readonly inflight = new Shares(INFLIGHT_BYTES_MAX, 'requests in progress');
+  private readonly waiting = new Shares(WAITING_BYTES_MAX, 'calls that wait');
+  private callCount = 0;
+  private onIdle: (() => void) | undefined;
+
+  constructor(private readonly parts: StoreHostParts) {
+    const { ports, endpoints, coordination, clientsMax = CLIENTS_MAX } = parts;
+    const warn = (text: string): void => ports.log.info('the client of the service Store warns', { text });
+    const create = (namespace: string | undefined): Client =>
+      createClient(ports, { endpoints, etcd: coordination(), namespace, cacheBytes: 0, warn });
+    this.clients = new Clients(create, clientsMax, ports.timers, this.stopping.signal);
+  }
+
+  /** Numbers for metrics. */
+  get load(): { readonly calls: number; readonly namespaces: number } {
+    return { calls: this.callCount, namespaces: this.clients.size };
+  }
+
+  /** @param caller signal and time limit of the gRPC call */
+  async run<Response>(
+    plan: Plan<Response>,
+    { user, namespace }: CallRights,
+    { bytes, waits }: Demand,
+    { signal, remainingMs }: { readonly signal: AbortSignal; readonly remainingMs: number },
+  ): Promise<Response> {
+    this.stopping.signal.throwIfAborted();
+    const leave = waits ? this.waiting.enter(user, WAIT_BYTES + bytes) : this.inflight.enter(user, CALL_BYTES + bytes);
+    const { clock } = this.parts.ports;
+    const { deadlineUs } = callWithin(clock, Math.min(remainingMs, waits ? Infinity : CALL_MS_MAX) * 1_000);
+    const limits: StoreCall['limits'] = () => ({
+      signal,
+      timeoutMs: Math.max(0, deadlineUs - clock.monotonicUs()) / 1_000,
+    });
+    this.callCount++;
+    try {
+      return await this.clients.use(namespace, (synod, queues) =>
+        plan({ synod, queues, limits, collection: opener(synod, limits) }),
+      );
+    } finally {
+      leave();
+      if (--this.callCount === 0) this.onIdle?.();
+    }
+  }
+
+  /** Rejects new calls and ends all waits. Resolves when the other calls have ended, or after `atMostUs`. */
+  async drain(atMostUs: number): Promise<void> {
+    this.stopping.abort(new SynodError('unavailable', 'this coordinator is stopping; ask another one'));
+    if (this.callCount === 0) return;
+    const idle = new AbortController();
+    this.onIdle = () => idle.abort();
+    await pause(this.parts.ports, { ...UNLIMITED, signal: idle.signal }, atMostUs);
+  }
+
+  async stop(): Promise<void> {
+    await this.drain(0);
+    await this.clients.closeAll();
+  }
+}
+
+/** Returns a function that opens collections for one call. None is kept for longer, because it may be dropped and declared anew. */
+function opener(synod: Client, limits: StoreCall['limits']): StoreCall['collection'] {
+  const opened = new Map<string, Promise<unknown>>();
+  return (name) => {
+    if (!opened.has(name)) opened.set(name, synod.collection(name, undefined, limits()));
+    return opened.get(name) as Promise<StoredCollection>;
+  };
+}

@@ -1,0 +1,7 @@
+// The service `Store`: the SDK's calls for programs without the SDK. This is the only code of a server that imports the client.
+//   service                           one line for each method
+//   host                              admits a call, and lends it the client of its namespace
+//   execute, keys, records, messages  check a request and its rights, and return the work that answers it
+//   request-ids                       stores an answer with its writes
+export { STORE_SERVICE, storeService, WAITING_METHODS } from './service';
+export { REQUEST_BYTES_MAX, StoreHost } from './host';

@@ -1,0 +1,54 @@
+import type { CallOptions, Client, RemoteQueues, StoredCollection, StoreTransaction } from '@synod/client';
+import type { storeV1 } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+
+/** Size that gRPC clients accept by default. A larger answer would reach its caller as RESOURCE_EXHAUSTED, although it has taken effect. */
+export const ANSWER_BYTES_MAX = 4 << 20;
+/** Size at which a page ends. With one more entry, it stays below `ANSWER_BYTES_MAX`. */
+export const PAGE_BYTES_MAX = 2 << 20;
+const PAGE_ENTRIES = { default: 100, max: 10_000 };
+
+/** Work that answers a request. A plan exists only after the request and the caller's rights are checked. */
+export type Plan<Response> = (call: StoreCall) => Promise<Response>;
+
+/** One admitted call. */
+export interface StoreCall {
+  /** Client of the call's namespace. It has all rights. */
+  readonly synod: Client;
+  readonly queues: RemoteQueues;
+  /** Returns the signal and the remaining time, for the next step. */
+  readonly limits: () => Required<CallOptions>;
+  /** Opens a collection, once for each call. */
+  collection(name: string): Promise<StoredCollection>;
+}
+
+/** Checked condition or operation of a transaction. */
+export interface Step<Result = storeV1.Result> {
+  readonly writes: boolean;
+  /** Reads what `run` will read, so that the reads of many steps travel together. Returns the size of what it has read. */
+  prefetch?(tx: StoreTransaction, call: StoreCall): Promise<number>;
+  run(tx: StoreTransaction, call: StoreCall): Result | Promise<Result>;
+}
+
+export function pageLimitOf(limit: number): number {
+  if (limit <= PAGE_ENTRIES.max) return limit || PAGE_ENTRIES.default;
+  throw invalid(`limit is ${limit}: at most ${PAGE_ENTRIES.max}`);
+}
+
+/** Converts a 64-bit field. A value that is rounded here lies beyond every limit of the SDK. */
+export function numberOf(field: string | undefined): number | undefined {
+  return field === undefined ? undefined : Number(field);
+}
+
+export function expiryToWire(expiresAt: Date | undefined): { expiresAtMs?: number } {
+  return expiresAt === undefined ? {} : { expiresAtMs: expiresAt.getTime() };
+}
+
+export function required<T>(field: T | null, name: string): T {
+  if (field === null) throw invalid(`${name} is missing`);
+  return field;
+}
+
+export function invalid(message: string): SynodError {
+  return new SynodError('invalid-argument', message);
+}

@@ -1,0 +1,121 @@
+import type { storeV1 } from '@synod/messages';
+import { onBench, refusal, type StoreBench } from './testing/store-bench';
+
+const collection = 'books';
+const key = '{"id":1}';
+
+async function declare({ call }: StoreBench, ...records: object[]): Promise<void> {
+  const indexes = [{ name: 'byIsbn', fields: ['isbn'], unique: true }];
+  await call('DeclareCollection', { collection, key: ['id'], indexes });
+  for (const record of records) await call('WriteRecord', { write: { collection, insert: JSON.stringify(record) } });
+}
+
+it(
+  'the SDK and gRPC read the same dates, bigints and bytes, and share the indexes',
+  onBench(async (bench) => {
+    const { call, synod } = bench;
+    await declare(bench);
+    const json =
+      '{"id":1,"isbn":"a","at":{"$date":"2030-01-31T12:00:00.000Z"},"n":{"$bigint":"9007199254740993"},"b":{"$bytes":"AQI="}}';
+    await call('WriteRecord', { write: { collection, put: json } });
+    const books = await synod.collection(collection);
+    const record = { id: 1, isbn: 'a', at: new Date('2030-01-31T12:00Z'), n: 2n ** 53n + 1n, b: Uint8Array.of(1, 2) };
+    expect(await books.findOne({ isbn: 'a' })).toEqual(record);
+    expect((await call('GetRecord', { collection, key })).record?.json).toBe(json);
+    expect(await refusal(call('WriteRecord', { write: { collection, insert: '{"id":2,"isbn":"a"}' } }))).toMatch(
+      /^already-exists/,
+    );
+    expect(await books.check()).toEqual({ records: 1, entries: 1, problems: [] });
+  }),
+);
+
+it.each(['', 'id'])('each kind of write changes what it says, with the request id "%s"', (id) =>
+  onBench(async (bench) => {
+    await declare(bench, { id: 1, a: 1 });
+    let count = 0;
+    const write = async (fields: storeV1.RecordWrite) => {
+      const requestId = id && id + count++;
+      return (await bench.call('WriteRecord', { requestId, write: { collection, ...fields } })).written;
+    };
+    expect(await write({ key, update: '{"b":2}', ifMatches: '{"a":1}' })).toMatchObject({
+      json: '{"id":1,"a":1,"b":2}',
+    });
+    expect(await write({ key, upsert: '{"a":3}' })).toMatchObject({ json: '{"id":1,"a":3,"b":2}' });
+    expect(await write({ key: '{"id":2}', upsert: '{"a":3}' })).toMatchObject({ json: '{"id":2,"a":3}' });
+    const { version = '' } = (await bench.call('GetRecord', { collection, key })).record ?? {};
+    expect(await write({ put: key, ifVersion: version })).toMatchObject({ json: key });
+    expect(await refusal(write({ delete: key, ifVersion: version }))).toMatch(/^failed-precondition.*has changed/);
+    expect(await refusal(write({ delete: key, ifMatches: '{"a":3}' }))).toMatch(/^failed-precondition.*does not match/);
+    expect([await write({ delete: key }), await write({ delete: key })]).toMatchObject([
+      { deleted: true },
+      { deleted: false },
+    ]);
+    expect(await refusal(write({ key, update: '{"a":1}' }))).toMatch(/^not-found/);
+  })(),
+);
+
+it.each<[storeV1.RecordWrite, string]>([
+  [{}, 'needs one of insert'],
+  [{ delete: '' }, 'delete is not JSON'],
+  [{ delete: '{}' }, '"id"'],
+  [{ delete: '{"id":1,"owner":"eve"}' }, 'the key has the field "owner"'],
+  [{ delete: key, ifMatches: '' }, 'the condition is not JSON'],
+  [{ delete: key, ifMatches: '{"owner":{}}' }, 'neither a value nor an operator'],
+  [{ delete: '{"id":2}', key }, 'delete takes no key'],
+  [{ put: key, ifMatches: '{"owner":"eve"}' }, 'put takes no if_matches'],
+  [{ key, upsert: '{}', ifVersion: 1 }, 'upsert takes no if_version'],
+  [{ update: key }, 'key is missing'],
+  [{ key, update: '{"id":2}' }, 'id'],
+  [{ put: '{"id":1,"n":9007199254740993}' }, 'more digits than a number holds'],
+  [{ put: '{"id":1,"n":1e999}' }, 'Infinity'],
+  [{ put: '{"id":1,"at":{"$date":"2030-02-30T00:00:00Z"}}' }, 'no valid $date'],
+  [{ put: key, ttlMs: 0 }, 'ttlMs'],
+])('the write %j is refused, and changes nothing', (fields, text) =>
+  onBench(async (bench) => {
+    await declare(bench, { id: 1, owner: 'ada' });
+    const error = await refusal(bench.call('WriteRecord', { write: { collection, ...fields } }));
+    expect(error).toMatch(/^invalid-argument/);
+    expect(error).toContain(text);
+    expect((await bench.call('GetRecord', { collection, key })).record?.json).toBe('{"id":1,"owner":"ada"}');
+  })(),
+);
+
+it(
+  'a page of large records ends at about 2 MiB, and the cursors reach every record once',
+  onBench(async (bench) => {
+    await declare(bench, ...Array.from({ length: 7 }, (_, id) => ({ id, text: 'x'.repeat(900_000) })));
+    const pages: number[][] = [];
+    for (let after: string | undefined; after !== '';) {
+      const page = await bench.call('QueryRecords', { query: { collection }, after: after ?? '' });
+      pages.push(page.records.map(({ json }) => (JSON.parse(json) as { id: number }).id));
+      after = page.cursor;
+    }
+    expect(pages).toEqual([[0, 1, 2], [3, 4, 5], [6]]);
+  }),
+);
+
+it(
+  'counts and totals follow the condition, and keep bigints exact',
+  onBench(async (bench) => {
+    const big = { $bigint: '9007199254740993' };
+    await declare(bench, { id: 1, by: 'a', n: big }, { id: 2, by: 'a', n: big }, { id: 3, by: 'b', n: big });
+    const query = { collection, condition: '{"id":{"$lt":3}}' };
+    expect(await bench.call('CountRecords', { query })).toEqual({ count: '2' });
+    expect(await bench.call('CountRecords', { query, limit: 1 })).toEqual({ count: '1' });
+    expect(await bench.call('AggregateRecords', { query, by: ['by'], sum: ['n'] })).toEqual({
+      groups: ['{"group":{"by":"a"},"count":2,"sum":{"n":{"$bigint":"18014398509481986"}}}'],
+    });
+    expect(await refusal(bench.call('CountRecords', {}))).toBe('invalid-argument: query is missing');
+  }),
+);
+
+it(
+  'a collection that is dropped and declared with another key works at once',
+  onBench(async (bench) => {
+    await declare(bench, { id: 1 }, { id: 2 });
+    await (await bench.synod.collection(collection)).drop();
+    expect(await refusal(bench.call('GetRecord', { collection, key }))).toMatch(/^not-found/);
+    await bench.synod.collection(collection, { key: ['name'] });
+    for (const at of [0, 1]) await bench.call('WriteRecord', { write: { collection, put: '{"name":"a"}' } }, { at });
+  }),
+);

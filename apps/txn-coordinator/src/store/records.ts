@@ -1,0 +1,229 @@
+import type { CallOptions, RecordEntry, ScopedRecords, StoredCollection, StoredQuery } from '@synod/client';
+import type { storeV1 } from '@synod/messages';
+import {
+  conditionOf,
+  type Fields,
+  matches,
+  type OptionWords,
+  parseOperators,
+  parseRecord,
+  sortOptionOf,
+  stringifyRecord,
+  withAdviceIn,
+} from '@synod/records';
+import {
+  expiryToWire,
+  invalid,
+  numberOf,
+  PAGE_BYTES_MAX,
+  pageLimitOf,
+  type Plan,
+  required,
+  type Step,
+  type StoreCall,
+} from './plan';
+import type { CallRights } from './rights';
+
+type WriteKind = NonNullable<storeV1.RecordWrite__Output['kind']>;
+
+/** Fields that each kind of write takes. An ignored condition would let a write run that the caller has guarded. */
+const WRITE_FIELDS: Readonly<Record<WriteKind, readonly string[]>> = {
+  insert: ['ttl_ms'],
+  put: ['if_version', 'ttl_ms'],
+  update: ['key', 'if_matches', 'if_version', 'ttl_ms'],
+  upsert: ['key', 'ttl_ms'],
+  increment: ['key', 'if_matches'],
+  delete: ['if_matches', 'if_version'],
+};
+const REQUEST_FIELDS: OptionWords = { scan: 'set scan', index: (name) => `set index to ${name}` };
+
+/** Checked write of one record, which can run in a transaction or by itself. */
+export interface RecordWriteStep extends Step<storeV1.Written> {
+  readonly runAlone: Plan<storeV1.Written>;
+}
+
+export function declareCollection(
+  { collection, key, indexes }: storeV1.DeclareCollectionRequest__Output,
+  rights: CallRights,
+): Plan<storeV1.DeclareCollectionResponse> {
+  rights.checkCollection('write', collection);
+  const byName = Object.fromEntries(
+    indexes.map(({ name, fields, unique, where, ignoreCase }) => [
+      name,
+      { fields, unique, where, ignoreCase: ignoreCase.length > 0 ? ignoreCase : undefined },
+    ]),
+  );
+  if (Object.keys(byName).length < indexes.length) throw invalid('two indexes have the same name');
+  return async (call) => {
+    await call.synod.collection(collection, { key, indexes: byName }, call.limits());
+    return {};
+  };
+}
+
+export function getRecord(
+  { collection: name, key: text }: storeV1.RecordKey__Output,
+  rights: CallRights,
+): Plan<storeV1.GetRecordResponse> {
+  rights.checkCollection('read', name);
+  const key = parseRecord(text, 'key');
+  return async (call) => recordToWire(await (await open(call, name, key)).getEntry(key, call.limits()));
+}
+
+export function getRecordStep(record: storeV1.RecordKey__Output, rights: CallRights): Step {
+  return readStep(record, rights, recordToWire);
+}
+
+export function recordCondition(
+  record: storeV1.RecordKey__Output,
+  { test, exists, version = '', matches: text = '' }: storeV1.Condition__Output,
+  rights: CallRights,
+): Step<boolean> {
+  switch (test) {
+    case 'exists':
+      return readStep(record, rights, (entry) => exists === (entry !== undefined));
+    case 'version':
+      return readStep(record, rights, (entry) => entry?.version === BigInt(version));
+    case 'matches': {
+      const condition = conditionOf(parseOperators(text));
+      return readStep(record, rights, (entry) => entry !== undefined && matches(condition, entry.record));
+    }
+    default:
+      throw invalid('a record needs one of exists, version and matches');
+  }
+}
+
+export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: CallRights): RecordWriteStep {
+  const { collection: name, kind, ifMatches, ifVersion, ttlMs } = write;
+  rights.checkCollection('write', name);
+  if (kind === undefined) throw invalid(`the write needs one of ${Object.keys(WRITE_FIELDS).join(', ')}`);
+  const given = { key: write.key || undefined, if_matches: ifMatches, if_version: ifVersion, ttl_ms: ttlMs };
+  for (const [field, value] of Object.entries(given))
+    if (value !== undefined && !WRITE_FIELDS[kind].includes(field)) throw invalid(`${kind} takes no ${field}`);
+  const fields = parseRecord(write[kind] ?? '', kind);
+  const key = WRITE_FIELDS[kind].includes('key') ? parseRecord(required(given.key ?? null, 'key'), 'key') : fields;
+  const options = {
+    ...(ifMatches !== undefined && { if: parseOperators(ifMatches) }),
+    ...(ifVersion !== undefined && { ifVersion: BigInt(ifVersion) }),
+    ...(ttlMs !== undefined && { ttlMs: numberOf(ttlMs) }),
+  };
+  const collection = (call: StoreCall): Promise<StoredCollection> =>
+    kind === 'insert' || kind === 'put' ? call.collection(name) : open(call, name, key);
+  const apply = async (records: ScopedRecords, limits?: CallOptions): Promise<storeV1.Written> => {
+    const all = { ...options, ...limits };
+    switch (kind) {
+      case 'insert':
+      case 'put':
+        return { json: stringifyRecord(await records[kind](fields, all)) };
+      case 'update':
+      case 'increment':
+        return { json: stringifyRecord(await records[kind](key, fields, all)) };
+      case 'upsert':
+        return { json: stringifyRecord(await records.upsert(key, (old?: Fields) => ({ ...old, ...fields }), all)) };
+      case 'delete':
+        return { deleted: await records.delete(key, all) };
+    }
+  };
+  return {
+    writes: true,
+    prefetch: async (tx, call) => {
+      const opened = await collection(call);
+      const keyFields = Object.fromEntries(opened.keyFields.map((field) => [field, key[field]]));
+      return sizeOf(await opened.in(tx).getEntry(keyFields));
+    },
+    run: async (tx, call) => apply((await collection(call)).in(tx)),
+    runAlone: async (call) => apply(await collection(call), call.limits()),
+  };
+}
+
+export function queryRecords(
+  { query, sort, select, limit, reverse, after, before }: storeV1.QueryRecordsRequest__Output,
+  rights: CallRights,
+): Plan<storeV1.QueryRecordsResponse> {
+  const shape = {
+    sort: sortOptionOf(sort.map(({ field, descending }) => ({ field, isDescending: descending }))),
+    select: select.length > 0 ? select : undefined,
+  };
+  const paging = { limit: pageLimitOf(limit), reverse, after, before };
+  return querying(query, rights, shape, async (found, limits) => {
+    const { records, cursor = '', previous = '' } = await found.textPage({ ...paging, ...limits }, PAGE_BYTES_MAX);
+    return {
+      records: records.map(({ record, version, expiresAt }) => ({
+        json: record,
+        version: String(version),
+        ...expiryToWire(expiresAt),
+      })),
+      cursor,
+      previous,
+    };
+  });
+}
+
+export function countRecords(
+  { query, limit }: storeV1.CountRecordsRequest__Output,
+  rights: CallRights,
+): Plan<storeV1.CountRecordsResponse> {
+  return querying(query, rights, {}, async (found, limits) => ({
+    count: await found.count({ limit: limit || undefined, ...limits }),
+  }));
+}
+
+export function aggregateRecords(
+  { query, by, sum, min, max }: storeV1.AggregateRecordsRequest__Output,
+  rights: CallRights,
+): Plan<storeV1.AggregateRecordsResponse> {
+  const totals = Object.fromEntries(Object.entries({ by, sum, min, max }).filter(([, fields]) => fields.length > 0));
+  return querying(query, rights, {}, async (found, limits) => ({
+    groups: (await found.aggregate({ ...totals, ...limits })).map(stringifyRecord),
+  }));
+}
+
+function querying<Response>(
+  query: storeV1.Query__Output | null,
+  rights: CallRights,
+  shape: object,
+  read: (found: StoredQuery, limits: CallOptions) => Promise<Response>,
+): Plan<Response> {
+  const { collection, condition, scan, index } = required(query, 'query');
+  rights.checkCollection('read', collection);
+  const operators = parseOperators(condition || '{}');
+  return async (call) => {
+    const found = (await call.collection(collection)).find(operators, { ...shape, scan, index: index || undefined });
+    return withAdviceIn(REQUEST_FIELDS, read(found, call.limits()));
+  };
+}
+
+function readStep<Result>(
+  { collection: name, key: text }: storeV1.RecordKey__Output,
+  rights: CallRights,
+  resultOf: (entry: RecordEntry<Fields> | undefined) => Result,
+): Step<Result> {
+  rights.checkCollection('read', name);
+  const key = parseRecord(text, 'key');
+  const read: Step<RecordEntry<Fields> | undefined>['run'] = async (tx, call) =>
+    (await open(call, name, key)).in(tx).getEntry(key);
+  return {
+    writes: false,
+    prefetch: async (tx, call) => sizeOf(await read(tx, call)),
+    run: async (tx, call) => resultOf(await read(tx, call)),
+  };
+}
+
+/** Opens the collection of a key. Refuses other fields in the key: the SDK ignores them with a warning, which this caller would not see. */
+async function open(call: StoreCall, name: string, key: Fields): Promise<StoredCollection> {
+  const collection = await call.collection(name);
+  const { keyFields } = collection;
+  const other = Object.keys(key).find((field) => !keyFields.includes(field));
+  if (other === undefined) return collection;
+  const advice = `only ${keyFields.join(', ')} can select a record, so guard a write with if_matches`;
+  throw invalid(`collection ${name}: the key has the field ${JSON.stringify(other)}; ${advice}`);
+}
+
+function sizeOf(entry: RecordEntry<Fields> | undefined): number {
+  return entry === undefined ? 0 : stringifyRecord(entry.record).length;
+}
+
+function recordToWire(entry: RecordEntry<Fields> | undefined): { record?: storeV1.Record } {
+  if (entry === undefined) return {};
+  const { record, version, expiresAt } = entry;
+  return { record: { json: stringifyRecord(record), version: String(version), ...expiryToWire(expiresAt) } };
+}

@@ -1,0 +1,53 @@
+import type { KeyUse, Permit } from '@synod/access';
+import { queueKeys } from '@synod/client';
+import type { Footprint, Namespace } from '@synod/messages';
+import { Layout } from '@synod/records';
+import { prefixEnd } from '@synod/runtime';
+
+/**
+ * Rights of a caller, by the names that requests use. Storage nodes trust a coordinator with all keys, so every request must pass these
+ * checks before anything is read (invariant `access-needs-a-right`). Each throws `permission-denied`.
+ */
+export class CallRights {
+  /** Name of the caller; undefined in a cluster without users. */
+  readonly user: string | undefined;
+
+  constructor(
+    private readonly permit: Permit,
+    readonly namespace: Namespace,
+  ) {
+    this.user = permit.user?.name;
+  }
+
+  checkKey(use: KeyUse, key: string): void {
+    this.permit.checkKey(use, this.namespace.keys.add(Buffer.from(key)));
+  }
+
+  checkPrefix(prefix: string): void {
+    this.checkAll('read', this.namespace.keys.add(Buffer.from(prefix)));
+  }
+
+  /** A write also reads its record and the definition, and so needs both rights. */
+  checkCollection(use: KeyUse, name: string): void {
+    const { prefix } = Layout.in(this.namespace, name);
+    this.checkAll(use, prefix);
+    if (use === 'write') this.checkAll('read', prefix);
+  }
+
+  /** @param use `append` is a write that reads nothing */
+  checkQueue(use: KeyUse | 'append', name: string): void {
+    const prefix = Buffer.from(queueKeys(name, this.namespace).prefix);
+    if (use !== 'read') this.checkAll('write', prefix);
+    if (use !== 'append') this.checkAll('read', prefix);
+  }
+
+  checkFootprint(footprint: Footprint): void {
+    this.permit.checkFootprint(footprint);
+  }
+
+  private checkAll(use: KeyUse, prefix: Buffer): void {
+    // Rights are granted on prefixes, so the right to write this one holds for every key that begins with it.
+    if (use === 'write') this.permit.checkKey(use, prefix);
+    else this.permit.checkScan(prefix, prefixEnd(prefix) ?? Buffer.alloc(0));
+  }
+}

@@ -1,0 +1,75 @@
+import { type Guard, guardedService, type GuardedMethods } from '@synod/access';
+import { Namespace, serviceDefinition, type ServiceTypes } from '@synod/messages';
+import type { ServiceHandlers } from '@synod/rpc';
+import { execute } from './execute';
+import type { StoreHost } from './host';
+import { listKeys } from './keys';
+import { acknowledgeStep, configureQueue, enqueueStep, extend, failStep, getQueue, getResult, take } from './messages';
+import { type Plan, required, type Step } from './plan';
+import { aggregateRecords, countRecords, declareCollection, getRecord, queryRecords, writeRecordStep } from './records';
+import { encodeAnswer, type Method, Once } from './request-ids';
+import { CallRights } from './rights';
+
+export const STORE_SERVICE = 'synod.store.v1.Store';
+/** Methods that wait for long. They have limits of their own, so that idle workers cannot keep out an acknowledgement. */
+export const WAITING_METHODS = ['Take', 'GetResult'].map((method) => `/${STORE_SERVICE}/${method}`);
+const NAMESPACE_HEADER = 'synod-namespace';
+
+type Methods = ServiceTypes[typeof STORE_SERVICE];
+type Planner<Request, Response> = (request: Request, rights: CallRights, once: Once<Response>) => Plan<Response>;
+
+const PLANNERS: {
+  readonly [Name in keyof Methods]: Planner<Methods[Name]['request']['output'], Methods[Name]['response']['input']>;
+} = {
+  Execute: execute,
+  ListKeys: listKeys,
+  DeclareCollection: declareCollection,
+  WriteRecord: ({ write }, rights, once) =>
+    single(writeRecordStep(required(write, 'write'), rights), once, (written) => ({ written })),
+  GetRecord: getRecord,
+  QueryRecords: queryRecords,
+  CountRecords: countRecords,
+  AggregateRecords: aggregateRecords,
+  Enqueue: ({ message }, rights, once) =>
+    single(enqueueStep(required(message, 'message'), rights), once, (enqueued) => ({ enqueued })),
+  Take: take,
+  Extend: extend,
+  Acknowledge: (request, rights, once) => single(acknowledgeStep(request, rights), once, (answer) => answer),
+  Fail: (request, rights, once) => single(failStep(request, rights), once, (answer) => answer),
+  GetResult: getResult,
+  ConfigureQueue: configureQueue,
+  GetQueue: getQueue,
+};
+
+/** Returns the handlers of the service `Store`. */
+export function storeService(host: StoreHost, guard: Guard): ServiceHandlers<typeof STORE_SERVICE> {
+  const definitions: Record<string, Method<object> & { requestSerialize(request: object): Buffer }> =
+    serviceDefinition(STORE_SERVICE);
+  const methods = Object.entries(definitions).map(([name, method]) => {
+    const planOf = PLANNERS[name as keyof Methods] as unknown as Planner<object, object>;
+    const guarded: GuardedMethods<typeof STORE_SERVICE>['Execute'] = {
+      admits: ['store-user'],
+      handle: async (request, context, permit) => {
+        const rights = new CallRights(permit, Namespace.of(context.metadata(NAMESPACE_HEADER), NAMESPACE_HEADER));
+        const plan = planOf(request, rights, new Once(method, request, rights));
+        const demand = { bytes: method.requestSerialize(request).length, waits: WAITING_METHODS.includes(method.path) };
+        const answer = await host.run(plan, rights, demand, context);
+        encodeAnswer(method, answer);
+        return answer;
+      },
+    };
+    return [name, guarded];
+  });
+  return guardedService(guard, STORE_SERVICE, Object.fromEntries(methods) as GuardedMethods<typeof STORE_SERVICE>);
+}
+
+/** Plans a call that consists of one write. Without a request id, the SDK may commit it in a cheaper way than by a transaction. */
+function single<Result, Response extends object>(
+  step: Step<Result> & { readonly runAlone?: Plan<Result> },
+  once: Once<Response>,
+  answerOf: (result: Result) => Response,
+): Plan<Response> {
+  const { runAlone } = step;
+  if (runAlone !== undefined && !once.hasId) return async (call) => answerOf(await runAlone(call));
+  return (call) => once.commit(call, async (tx) => answerOf(await step.run(tx, call)));
+}

@@ -1,0 +1,37 @@
+import { type Cancel, SynodError } from '@synod/runtime';
+
+/** Budget of the calls in progress. Each user may use half of it, which leaves room for the others. */
+export class Shares {
+  private used = 0;
+  private readonly byUser = new Map<string | undefined, number>();
+
+  /** @param what name of the budget's content, for the error message */
+  constructor(
+    private readonly max: number,
+    private readonly what: string,
+  ) {}
+
+  /**
+   * Uses a part of the budget, and returns a function that frees it.
+   * @param user undefined in a cluster without users
+   * @throws {SynodError} `overloaded`
+   */
+  enter(user: string | undefined, amount: number): Cancel {
+    if (this.used + amount > this.max) throw this.overloaded('this coordinator');
+    if (user !== undefined && (this.byUser.get(user) ?? 0) + amount > this.max / 2)
+      throw this.overloaded(`user ${user}`);
+    this.add(user, amount);
+    return () => this.add(user, -amount);
+  }
+
+  private add(user: string | undefined, amount: number): void {
+    const own = (this.byUser.get(user) ?? 0) + amount;
+    this.used += amount;
+    if (own === 0) this.byUser.delete(user);
+    else this.byUser.set(user, own);
+  }
+
+  private overloaded(holder: string): SynodError {
+    return new SynodError('overloaded', `${holder} has too many ${this.what}; back off`);
+  }
+}

@@ -1,0 +1,104 @@
+import { type Guard, openGuard } from '@synod/access';
+import { type Client, createClient } from '@synod/client';
+import { dispatchProtocol, type QueueRequest, serviceDefinition, type ServiceTypes } from '@synod/messages';
+import type { EtcdCoordination } from '@synod/metadata';
+import { Dispatchers } from '@synod/queues';
+import { StoreClient } from '@synod/routing';
+import {
+  MemoryCluster,
+  ORACLE_NODES,
+  serveMemoryCoordinator,
+  STORAGE_NODES,
+  storageAddress,
+} from '@synod/routing/testing';
+import type { CallContext } from '@synod/rpc';
+import { type Channels, serveRequests } from '@synod/runtime';
+import { StoreHost } from '../host';
+import { STORE_SERVICE, storeService } from '../service';
+
+export const CLIENTS_MAX = 4;
+
+type Methods = ServiceTypes[typeof STORE_SERVICE];
+type Codec = Record<`${'request' | 'response'}Serialize`, (message: unknown) => Buffer> &
+  Record<`${'request' | 'response'}Deserialize`, (bytes: Buffer) => unknown>;
+
+/** Who calls, and where. */
+export interface Caller {
+  /** Index of the coordinator. By default, calls alternate between the two. */
+  readonly at?: number;
+  readonly user?: string;
+  readonly namespace?: string;
+  readonly signal?: AbortSignal;
+  readonly deadlineMs?: number;
+}
+
+/** Two coordinators' services `Store` and an SDK client, on a cluster in memory. Messages pass through their codecs. */
+export class StoreBench {
+  readonly cluster = new MemoryCluster(4);
+  readonly hosts: readonly StoreHost[];
+  readonly synod: Client;
+  private callCount = 0;
+
+  constructor(private readonly guard: Guard = openGuard) {
+    const { cluster } = this;
+    cluster.finalizeUpgrade();
+    cluster.oracleHasClock = true;
+    serveMemoryCoordinator(cluster, 'coordinator-1', 'coordinator-1:2700');
+    const ports = cluster.ports('dispatcher:0');
+    const dispatchers = new Dispatchers(new StoreClient(cluster.coordination, () => ORACLE_NODES, ports), ports);
+    const dispatch = (request: QueueRequest) => dispatchers.handle(request, () => false);
+    for (const node of STORAGE_NODES)
+      serveRequests(cluster.ports(storageAddress(node)), dispatchProtocol(), dispatch, { inflightMax: 10_000 });
+    const etcd = Object.assign(cluster.coordination, { close: () => undefined }) as unknown as EtcdCoordination;
+    const portsAt = (address: string) => ({ ...cluster.ports(address), channels: {} as Channels });
+    this.hosts = ['a:0', 'b:0'].map(
+      (address) =>
+        new StoreHost({
+          ports: portsAt(address),
+          endpoints: ORACLE_NODES,
+          coordination: () => etcd,
+          clientsMax: CLIENTS_MAX,
+        }),
+    );
+    this.synod = createClient(portsAt('client:0'), { endpoints: ORACLE_NODES, etcd, warn: () => undefined });
+  }
+
+  readonly call = async <Name extends keyof Methods>(
+    name: Name,
+    request: Methods[Name]['request']['input'],
+    { at = this.callCount++ % 2, user, namespace, signal, deadlineMs = 60_000 }: Caller = {},
+  ): Promise<Methods[Name]['response']['output']> => {
+    const codec = serviceDefinition(STORE_SERVICE)[name] as unknown as Codec;
+    const handlers = storeService(this.hosts[at] as StoreHost, this.guard);
+    const handle = handlers[name] as (request: unknown, context: CallContext) => Promise<unknown>;
+    const context = {
+      peer: 'test',
+      token: user,
+      signal: signal ?? new AbortController().signal,
+      remainingMs: deadlineMs,
+      metadata: (key: string) => (key === 'synod-namespace' ? namespace : undefined),
+    };
+    const answer = await handle(codec.requestDeserialize(codec.requestSerialize(request)), context as CallContext);
+    return codec.responseDeserialize(codec.responseSerialize(answer)) as Methods[Name]['response']['output'];
+  };
+
+  /** Lets simulated time pass. */
+  readonly pass = (ms: number): Promise<void> =>
+    new Promise((resolve) => void this.cluster.time.after(ms * 1_000, resolve));
+}
+
+/** Returns a test that runs with a new bench, on simulated time. */
+export function onBench(test: (bench: StoreBench) => Promise<void>, guard?: Guard): () => Promise<void> {
+  return () => {
+    const bench = new StoreBench(guard);
+    return bench.cluster.time.until(test(bench), 3_600_000_000);
+  };
+}
+
+/** Returns the kind and the text of a call's error. */
+export function refusal(call: Promise<unknown>): Promise<string> {
+  return call.then(
+    () => 'no error',
+    (error: { kind?: string; message: string }) => `${error.kind}: ${error.message}`,
+  );
+}
