@@ -305,7 +305,7 @@ it('every exported name is documented, and the examples in the documentation com
   expect(undocumented).toEqual([]);
   const examples = codeIn(declarations).map((code) => code.replace(/^import .* from 'synod';\n/, ''));
   expect(examples.length).toBeGreaterThanOrEqual(7);
-  const operators = 'allOf, anyOf, between, contains, equals, gt, gte, lt, lte, not, oneOf, startsWith';
+  const operators = 'allOf, anyOf, between, contains, endsWith, equals, gt, gte, lt, lte, not, oneOf, startsWith';
   const source = examples.map((code) => `{\n${code}}\n`).join('');
   program(
     'totals.ts',

@@ -38,7 +38,7 @@ const FLAGS: OptionWords = { scan: 'pass --scan', index: (name) => `pass --index
 
 const HELP = `
 Operators:
-  $equals $oneOf $gt $gte $lt $lte $between $startsWith $contains, with $ignoreCase
+  $equals $oneOf $gt $gte $lt $lte $between $startsWith $endsWith $contains, with $ignoreCase
   $not $anyOf $allOf
 
 Examples:

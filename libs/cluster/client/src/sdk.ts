@@ -4,6 +4,7 @@ export { SynodError, type ErrorKind } from '@synod/runtime';
 export type { Bytes, CallOptions, MessageOptions, StartOptions } from './api/options';
 export type { ClientMetrics, ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
 export type {
+  CounterEntry,
   DeleteRangeOptions,
   Entries,
   Entry,
@@ -73,6 +74,7 @@ export {
   anyOf,
   between,
   contains,
+  endsWith,
   equals,
   gt,
   gte,

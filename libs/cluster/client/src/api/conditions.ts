@@ -74,7 +74,7 @@ export interface Operator<V, Field = never> {
 /** Result of an operator such as `gte(1)`, whose operand need not be a value that the field can have. */
 export interface Comparison<V> {
   readonly 'synod.operator': () => readonly [
-    name: 'gt' | 'gte' | 'lt' | 'lte' | 'between' | 'startsWith' | 'contains',
+    name: 'gt' | 'gte' | 'lt' | 'lte' | 'between' | 'startsWith' | 'endsWith' | 'contains',
     operands: readonly V[],
   ];
 }

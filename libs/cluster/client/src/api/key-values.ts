@@ -85,10 +85,21 @@ export interface WriteOptions extends CallOptions {
   /**
    * Time to live, in milliseconds. The store deletes the key after this time, usually within a second.
    *
-   * `increment` and `append` keep a key's existing expiry time. All other writes replace the expiry time, or remove it if `ttlMs` is
-   * omitted.
+   * `increment` and `append` keep a key's existing expiry time. All other writes replace the expiry time, or remove it without
+   * `ttlMs` and `expiresAt`.
    */
   readonly ttlMs?: number;
+  /** Time at which the key expires, by the cluster's clock, in place of `ttlMs`. */
+  readonly expiresAt?: Date | undefined;
+}
+
+/** Counter after an increment. */
+export interface CounterEntry {
+  readonly value: number;
+  /** Timestamp of the increment. */
+  readonly version: bigint;
+  /** Time at which the counter expires, by the cluster's clock; undefined for a permanent counter. */
+  readonly expiresAt: Date | undefined;
 }
 
 /** Options of `KeyValues.deleteRange`. */
@@ -135,6 +146,11 @@ export interface KeyValues {
   /** Deletes a key. Does nothing if the key does not exist. */
   delete(key: Bytes, options?: CallOptions): Promise<void>;
   /**
+   * Deletes a key, and reports whether it existed. Of several concurrent calls, one gets true. Unlike `delete`, it needs the right to read
+   * the key.
+   */
+  deleteIfExists(key: Bytes, options?: CallOptions): Promise<boolean>;
+  /**
    * Deletes the keys that a range has at the start of the call, page by page. Others may see a part of the keys deleted. `timeoutMs` limits
    * each page, not the whole call. A call that outlasts the retention time leaves the keys that were written again since its start.
    * @returns the number of deleted keys
@@ -143,11 +159,11 @@ export interface KeyValues {
    */
   deleteRange(range: KeyRange | Bytes, options?: DeleteRangeOptions): Promise<number>;
   /**
-   * Gives a key a new time to live, and keeps its value. The key gets a new version.
-   * @param ttlMs time from now; `Infinity` makes the key permanent
+   * Gives a key a new time to live or deadline, and keeps its value. The key gets a new version.
+   * @param ttlMs time from now, or `{ expiresAt }`; `Infinity` makes the key permanent
    * @returns false if the key does not exist
    */
-  renew(key: Bytes, ttlMs: number, options?: CallOptions): Promise<boolean>;
+  renew(key: Bytes, ttlMs: number | { readonly expiresAt: Date }, options?: CallOptions): Promise<boolean>;
   /**
    * Stores a value only if the key does not exist.
    * @returns whether the value was stored
@@ -171,6 +187,15 @@ export interface KeyValues {
    * @throws {SynodError} `failed-precondition` if the stored value or the sum is not a safe integer
    */
   increment(key: Bytes, by?: number, options?: WriteOptions): Promise<number>;
+  /**
+   * Adds to a counter as `increment` does, and returns the sum with the counter's deadline.
+   * @example
+   * ```ts
+   * const { value, expiresAt } = await synod.kv.incrementEntry('calls/ada', 1, { ttlMs: 60_000 });
+   * if (value > 100) console.log('try again at', expiresAt);
+   * ```
+   */
+  incrementEntry(key: Bytes, by?: number, options?: WriteOptions): Promise<CounterEntry>;
   /**
    * Adds bytes to the end of a value and returns the new length in bytes. A missing key counts as empty.
    * @throws {SynodError} `failed-precondition` if the value would exceed 1 MiB

@@ -1,5 +1,5 @@
 import { inMemory, numbered } from '../testing/memory-collections';
-import { allOf, anyOf, between, contains, equals, gt, gte, lt, not, oneOf, startsWith } from './operators';
+import { allOf, anyOf, between, contains, endsWith, equals, gt, gte, lt, not, oneOf, startsWith } from './operators';
 
 const nested = (depth: number, wrap: (part: unknown) => unknown) =>
   Array.from({ length: depth }).reduce(wrap, { n: 1 });
@@ -53,6 +53,8 @@ it(
     expect(await ids({ v: null })).toEqual([0, 1]);
     expect(await ids({ v: contains('A_', { ignoreCase: true }) })).toEqual([2]);
     expect(await ids({ v: startsWith('ab') })).toEqual([3]);
+    expect(await ids({ v: endsWith('_C', { ignoreCase: true }) })).toEqual([2]);
+    expect(await ids({ v: anyOf(endsWith('_C'), endsWith('a')) })).toEqual([]);
     expect(await ids({ 'v.deep': gt(0) })).toEqual([4, 6]);
     expect(await ids({ v: allOf(1, 9) })).toEqual([5]);
     for (const nothing of [{ v: oneOf([]) }, anyOf(), { v: allOf(gt(1), lt(9)) }, { constructor: not(null) }])

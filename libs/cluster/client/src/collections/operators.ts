@@ -85,6 +85,16 @@ export const between: <const V extends Sortable>(low: V, high: V, options?: Case
 export const startsWith: (text: string, options?: CaseOptions) => Comparison<string> = operator('startsWith');
 
 /**
+ * Matches texts with an end. No index serves it.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({ file: endsWith('.epub') }).toArray());
+ * ```
+ */
+export const endsWith: (text: string, options?: CaseOptions) => Comparison<string> = operator('endsWith');
+
+/**
  * Matches texts with a part. No character is a wildcard.
  * @example
  * ```ts

@@ -27,8 +27,8 @@ const COORDINATED = { 'lease ifRevision': 'only coordination.put has it; the sto
 const WRITES = {
   'NX nx XX xx ifNotExists onlyIfNew overwrite upsert condition ConditionExpression ifMatch versionstamp':
     'for a write with a condition, use kv.insert, kv.compareAndSet or a transaction',
-  'EXAT PXAT exat pxat expiration expirationTtl': 'use ttlMs',
-  'KEEPTTL keepTtl keepTTL': "in a transaction, pass the entry's expiresAt",
+  'EXAT PXAT exat pxat expiration expirationTtl': 'use ttlMs or expiresAt',
+  'KEEPTTL keepTtl keepTTL': "pass the entry's expiresAt",
   'GET prevKv ReturnValues': 'to get the old value, read it in a transaction',
 };
 const FILTERS = {

@@ -85,7 +85,7 @@ export const TRANSACTION_ENTRIES_OPTIONS = only(LIST, refuse.NOT_FOR_ENTRIES);
 export const WATCH_OPTIONS = timed('after snapshot keysOnly progress', refuse.NOT_FOR_WATCHES);
 export const SCHEDULED_JOB_OPTIONS = only(`${JOB_NAMES} timeoutMs`, refuse.NOT_FOR_JOBS);
 export const JOB_ITERATION_OPTIONS = only('signal');
-const WRITE_OPTIONS = timed('ttlMs', refuse.NOT_FOR_WRITES);
+const WRITE_OPTIONS = timed('ttlMs expiresAt', refuse.NOT_FOR_WRITES);
 const TRANSACTION_OPTIONS = timed('attemptsMax', refuse.NOT_FOR_TRANSACTIONS);
 const LOCK_OPTIONS = timed('ttlMs', refuse.NOT_FOR_LOCKS);
 
@@ -133,8 +133,10 @@ export const KV = surface<KeyValues>('kv', {
   append: put,
   compareAndSet: strict('key expected value options', WRITE_OPTIONS),
   increment: strict('key by options', WRITE_OPTIONS),
+  incrementEntry: strict('key by options', WRITE_OPTIONS),
   renew: strict('key ttlMs options', timed('', refuse.NOT_FOR_WRITES)),
   delete: strict('key options', timed('', refuse.NOT_FOR_WRITES)),
+  deleteIfExists: strict('key options', timed('', refuse.NOT_FOR_WRITES)),
   deleteRange: strict('range options', timed('all onProgress', refuse.NOT_FOR_RANGE_DELETIONS)),
   entries,
   watch: sync(lenient('keys options')),

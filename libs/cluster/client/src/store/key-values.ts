@@ -1,7 +1,8 @@
-import { checkTtl, type KeyPrefix, type Mutation } from '@synod/messages';
+import { type Expiry, type KeyPrefix, type Mutation } from '@synod/messages';
 import { deleteRange, type Mutated, type StoreClient, type VersionedValue } from '@synod/routing';
 import type { Call } from '@synod/runtime';
 import type {
+  CounterEntry,
   DeleteRangeOptions,
   Entries,
   Entry,
@@ -13,13 +14,13 @@ import type {
 } from '../api/key-values';
 import type { Bytes, CallOptions } from '../api/options';
 import type { KeyWatch, KeyWatchOptions, WatchedKeys } from '../api/watches';
-import { checkFunction, checkInteger, wrong } from '../arguments';
+import { checkFields, checkFunction, checkInteger, isOrdinary, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { ENTRIES_OPTIONS } from '../signatures/signatures';
 import { entriesOf, type RowSource } from './entries';
 import type { JsonLosses } from './json-losses';
 import { rangeToDelete, warnOfLimits } from './key-range';
-import { asBytes, asJson, asText, keyOf, toJson, valueOf, versionedEntryOf } from './values';
+import { asBytes, asJson, asText, expiresAtOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 import { watchOf } from './watch';
 
 const MAX_AGE_MS_MAX = 0xffff_ffff;
@@ -57,7 +58,7 @@ export class StoredKeyValues implements KeyValues {
 
   async put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<void> {
     await this.mutate(
-      { kind: 'put', key: keyOf(this.prefix, key), value: valueOf(value), ttlMs: options?.ttlMs },
+      { kind: 'put', key: keyOf(this.prefix, key), value: valueOf(value), ...expiryIn(options) },
       options,
     );
   }
@@ -66,13 +67,19 @@ export class StoredKeyValues implements KeyValues {
     const json = toJson(value);
     this.losses.check(value, json);
     await this.mutate(
-      { kind: 'put', key: keyOf(this.prefix, key), value: valueOf(json), ttlMs: options?.ttlMs },
+      { kind: 'put', key: keyOf(this.prefix, key), value: valueOf(json), ...expiryIn(options) },
       options,
     );
   }
 
   async delete(key: Bytes, options?: CallOptions): Promise<void> {
     await this.mutate({ kind: 'put', key: keyOf(this.prefix, key), value: undefined }, options);
+  }
+
+  async deleteIfExists(key: Bytes, options?: CallOptions): Promise<boolean> {
+    return (
+      (await this.mutate({ kind: 'delete-if-exists', key: keyOf(this.prefix, key) }, options)).outcome === 'written'
+    );
   }
 
   async deleteRange(given: KeyRange | Bytes, options: DeleteRangeOptions = {}): Promise<number> {
@@ -90,12 +97,11 @@ export class StoredKeyValues implements KeyValues {
     });
   }
 
-  async renew(key: Bytes, ttlMs: number, options?: CallOptions): Promise<boolean> {
-    if (typeof ttlMs !== 'number') throw wrong(ttlMs, 'ttlMs', 'a number of milliseconds, or Infinity');
+  async renew(key: Bytes, ttlMs: number | { readonly expiresAt: Date }, options?: CallOptions): Promise<boolean> {
     const mutation = {
       kind: 'renew',
       key: keyOf(this.prefix, key),
-      ttlMs: ttlMs === Infinity ? undefined : ttlMs,
+      ...renewalOf(ttlMs),
     } as const;
     return (await this.mutate(mutation, options)).outcome === 'written';
   }
@@ -116,8 +122,21 @@ export class StoredKeyValues implements KeyValues {
 
   async increment(key: Bytes, by = 1, options?: WriteOptions): Promise<number> {
     checkInteger(by, 'the increment', Number.MIN_SAFE_INTEGER);
-    return (await this.mutate({ kind: 'increment', key: keyOf(this.prefix, key), by, ttlMs: options?.ttlMs }, options))
+    return (await this.mutate({ kind: 'increment', key: keyOf(this.prefix, key), by, ...expiryIn(options) }, options))
       .number;
+  }
+
+  async incrementEntry(key: Bytes, by = 1, options?: WriteOptions): Promise<CounterEntry> {
+    checkInteger(by, 'the increment', Number.MIN_SAFE_INTEGER);
+    const mutation = {
+      kind: 'increment',
+      key: keyOf(this.prefix, key),
+      by,
+      reportDeadline: true,
+      ...expiryIn(options),
+    } as const;
+    const { number, ts, deadline } = await this.mutate(mutation, options);
+    return { value: number, version: ts, expiresAt: expiresAtOf(deadline) };
   }
 
   async append(key: Bytes, value: Bytes, options?: WriteOptions): Promise<number> {
@@ -125,7 +144,7 @@ export class StoredKeyValues implements KeyValues {
       kind: 'append',
       key: keyOf(this.prefix, key),
       value: valueOf(value),
-      ttlMs: options?.ttlMs,
+      ...expiryIn(options),
     } as const;
     return (await this.mutate(mutation, options)).number;
   }
@@ -176,13 +195,25 @@ export class StoredKeyValues implements KeyValues {
     value: Buffer | undefined,
     options: WriteOptions | undefined,
   ): Promise<boolean> {
-    const mutation = { kind: 'compare-and-set', key, expected, value, ttlMs: options?.ttlMs } as const;
+    const mutation = { kind: 'compare-and-set', key, expected, value, ...expiryIn(options) } as const;
     return (await this.mutate(mutation, options)).outcome === 'written';
   }
 
   private mutate(mutation: Mutation, options: CallOptions | undefined): Promise<Mutated> {
     const call = this.calls.begin(options);
-    checkTtl(mutation.ttlMs, 'ttlMs');
     return this.store.direct.mutate(mutation, call);
   }
+}
+
+function expiryIn(options: WriteOptions | undefined): Expiry {
+  return expiryOf({ ttlMs: options?.ttlMs, expiresAt: options?.expiresAt });
+}
+
+function renewalOf(given: unknown): Expiry {
+  if (typeof given === 'number') return given === Infinity ? {} : expiryOf({ ttlMs: given });
+  // A missing `expiresAt` must not make the key permanent.
+  if (!isOrdinary(given) || given['expiresAt'] === undefined)
+    throw wrong(given, 'ttlMs', 'a number of milliseconds, Infinity, or { expiresAt: date }');
+  checkFields(given, 'the second argument of renew', ['expiresAt']);
+  return expiryOf(given);
 }

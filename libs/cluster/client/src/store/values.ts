@@ -6,6 +6,7 @@ import {
   KEY_BYTES_MAX,
   type KeyPrefix,
   type Row,
+  TIMESTAMP_MAX,
   VALUE_BYTES_MAX,
 } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
@@ -14,6 +15,8 @@ import type { Entry, KeyValue } from '../api/key-values';
 import { bytesOf, invalid, wrong } from '../arguments';
 
 const STRICT = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+/** Year in which the timestamps end. */
+const YEAR_MAX = new Date(Number(TIMESTAMP_MAX >> LOGICAL_BITS)).getUTCFullYear();
 
 /** Checks a key of the application, and returns its stored form. */
 export function keyOf(prefix: KeyPrefix, key: unknown, name = 'the key'): Buffer {
@@ -84,7 +87,7 @@ export function expiresAtOf(deadline: bigint | undefined): Date | undefined {
 }
 
 /**
- * Converts the options `ttlMs` and `expiresAt` of a write in a transaction.
+ * Converts the options `ttlMs` and `expiresAt` of a write.
  * @param path text before the name of an option in an error
  */
 export function expiryOf({ ttlMs, expiresAt }: Readonly<Record<string, unknown>>, path = ''): Expiry {
@@ -93,7 +96,11 @@ export function expiryOf({ ttlMs, expiresAt }: Readonly<Record<string, unknown>>
   if (ttlMs !== undefined) throw invalid(`pass ${path}ttlMs or ${path}expiresAt, not both`);
   if (!isDate(expiresAt) || !(expiresAt.getTime() > 0))
     throw wrong(expiresAt, `${path}expiresAt`, 'a valid Date after 1970');
-  return { deadline: BigInt(expiresAt.getTime()) << LOGICAL_BITS };
+  const deadline = BigInt(expiresAt.getTime()) << LOGICAL_BITS;
+  // A shard would refuse the whole batch, with the writes of other calls.
+  if (deadline >= TIMESTAMP_MAX)
+    throw invalid(`${path}expiresAt is after the year ${YEAR_MAX}; leave it out for a permanent key`);
+  return { deadline };
 }
 
 /** Copies bytes into memory of their own. The original is a part of a network message with other values, or belongs to a transaction. */

@@ -18,7 +18,7 @@ export interface Junction<Kind> {
 export type Test = ComparedField & { readonly json: string } & (
     | { readonly kind: 'values' | 'prefix'; readonly ranges: readonly Range[] }
     | { readonly kind: 'bounds'; readonly ranges: readonly Range[]; readonly lower: Limit; readonly upper: Limit }
-    | { readonly kind: 'contains'; readonly text: string }
+    | { readonly kind: 'contains' | 'endsWith'; readonly text: string }
   );
 
 /** One end of a range. Without `json`, it is the end of all values of a type. */
@@ -51,21 +51,22 @@ function holds(condition: Condition, subject: Subject): boolean {
   if (condition.kind === 'any') return condition.parts.some((part) => holds(part, subject));
   if (condition.kind === 'not') return !holds(condition.part, subject);
   const values = convertedFor(condition, subject);
+  if ('ranges' in condition) return values.some((element) => rangeWith(condition.ranges, element) !== undefined);
   if (condition.kind === 'contains') return values.some((text) => text.includes(condition.text));
-  return values.some((element) => rangeWith(condition.ranges, element) !== undefined);
+  return values.some((text) => text.endsWith(condition.text));
 }
 
 function convertedFor(test: Test, subject: Subject): string[] {
   const known = subject.converted?.get(conversionName(test));
   if (known !== undefined) return known;
-  const values = (test.kind === 'contains' ? textsAt : elementsAt)(subject.record, test);
+  const values = ('text' in test ? textsAt : elementsAt)(subject.record, test);
   if (values.length >= LARGE || values.some(({ length }) => length >= LARGE))
     (subject.converted ??= new Map()).set(conversionName(test), values);
   return values;
 }
 
-function conversionName({ kind, ignoreCase, field }: Test): string {
-  return `${kind === 'contains'} ${ignoreCase} ${field}`;
+function conversionName(test: Test): string {
+  return `${'text' in test} ${test.ignoreCase} ${test.field}`;
 }
 
 export function valuesTest(compared: ComparedField, values: readonly unknown[]): Condition {
@@ -79,12 +80,12 @@ export function valuesTest(compared: ComparedField, values: readonly unknown[]):
   return { kind: 'values', field, ignoreCase, json, ranges: elements.map(pointAt) };
 }
 
-export function textTest(compared: ComparedField, name: 'startsWith' | 'contains', text: unknown): Test {
+export function textTest(compared: ComparedField, name: 'startsWith' | 'endsWith' | 'contains', text: unknown): Test {
   const { field, ignoreCase } = compared;
   if (typeof text !== 'string') throw new FieldError(field, `needs a text in ${name}, and got ${describe(text)}`);
   const start = elementOf(compared, text).slice(0, -1);
   const json = operatorJson(compared, `"$${name}":${JSON.stringify(text)}`);
-  if (name === 'contains') return { kind: name, field, ignoreCase, json, text: ignoreCase ? foldText(text) : text };
+  if (name !== 'startsWith') return { kind: name, field, ignoreCase, json, text: ignoreCase ? foldText(text) : text };
   return { kind: 'prefix', field, ignoreCase, json, ranges: [{ start, end: start + HIGHEST, isPoint: false }] };
 }
 

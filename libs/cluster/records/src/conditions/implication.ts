@@ -25,7 +25,7 @@ const derived = new WeakMap<Condition, Map<string, Restriction | undefined>>();
 export function restrictionOf(condition: Condition, compared: ComparedField): Restriction | undefined {
   if (condition.kind === 'all') return narrowestOf(condition.parts, compared);
   if ('field' in condition) {
-    if (condition.field !== compared.field || condition.kind === 'contains') return undefined;
+    if (condition.field !== compared.field || 'text' in condition) return undefined;
     if (condition.ignoreCase === compared.ignoreCase)
       return { ranges: condition.ranges, kind: condition.kind === 'values' ? 'points' : 'ranges', settles: condition };
   }

@@ -27,6 +27,7 @@ const ARGUMENTS = {
   lte: [1, 2],
   between: [2, 3],
   startsWith: [1, 2],
+  endsWith: [1, 2],
   contains: [1, 2],
   not: [1, 1],
   anyOf: [0, Infinity],
@@ -127,7 +128,7 @@ class Binder {
     if (!Array.isArray(list)) throw new FieldError(field, `needs an array in oneOf, and got ${describe(list)}`);
     const [compared, values] = [comparedAs(field, name, operands[least]), this.values(field, list)];
     if (name === 'equals' || name === 'oneOf') return valuesTest(compared, values);
-    if (name === 'startsWith' || name === 'contains') return textTest(compared, name, values[0]);
+    if (name === 'startsWith' || name === 'endsWith' || name === 'contains') return textTest(compared, name, values[0]);
     if (name !== 'between') return boundTest(compared, name, values[0]);
     return conjunction([boundTest(compared, 'gte', values[0]), boundTest(compared, 'lte', values[1])]);
   }

@@ -1,0 +1,59 @@
+import type { KeyValues } from '../sdk';
+import { MemoryClient } from '../testing/memory-client';
+import { inMemory } from '../testing/memory-collections';
+
+const [SOON, LATER] = [new Date('2030-01-01T00:00:00.001Z'), new Date('2031-01-01')];
+
+it(
+  'deleteIfExists tells exactly one of several callers that the key existed',
+  inMemory(async ({ synod: { kv } }) => {
+    await kv.put('k', '');
+    expect(await Promise.all([kv.deleteIfExists('k'), kv.deleteIfExists('k')])).toEqual([true, false]);
+    expect(await kv.get('k')).toBeUndefined();
+  }),
+);
+
+it(
+  'a put and a renewal give a key exactly their deadline',
+  inMemory(async ({ synod: { kv } }) => {
+    await kv.put('k', 'v', { expiresAt: SOON });
+    expect(await kv.getEntry('k')).toMatchObject({ expiresAt: SOON });
+    expect(await kv.renew('k', { expiresAt: LATER })).toBe(true);
+    expect(await kv.getEntry('k')).toMatchObject({ value: 'v', expiresAt: LATER });
+    expect(await kv.renew('missing', { expiresAt: LATER })).toBe(false);
+  }),
+);
+
+it(
+  'incrementEntry returns the sum with the version and the deadline that the key has',
+  inMemory(async ({ synod: { kv } }) => {
+    await kv.incrementEntry('n', 2, { expiresAt: SOON });
+    const counter = await kv.incrementEntry('n', 3, { expiresAt: LATER });
+    expect(counter).toEqual({ value: 5, version: (await kv.getEntry('n'))?.version, expiresAt: SOON });
+    expect(await kv.incrementEntry('permanent')).toMatchObject({ value: 1, expiresAt: undefined });
+  }),
+);
+
+it(
+  'deleteIfExists and incrementEntry stay in their namespace',
+  inMemory(async (client) => {
+    const { kv } = client.connect('staging');
+    await client.synod.kv.put('n', '7');
+    expect([await kv.deleteIfExists('n'), (await kv.incrementEntry('n')).value]).toEqual([false, 1]);
+  }),
+);
+
+// A node of 0.3.0 would ignore the new fields, and so store a permanent key.
+it.each<[string, (kv: KeyValues) => Promise<unknown>]>([
+  ['put with expiresAt', (kv) => kv.put('k', 'v', { expiresAt: SOON })],
+  ['renew with expiresAt', (kv) => kv.renew('k', { expiresAt: SOON })],
+  ['incrementEntry', (kv) => kv.incrementEntry('k')],
+  ['deleteIfExists', (kv) => kv.deleteIfExists('k')],
+])('at store version 5, %s fails and sends nothing', async (_name, call) => {
+  const client = new MemoryClient();
+  client.cluster.finalizeUpgrade(5);
+  const { end } = await client.endOf(call(client.synod.kv));
+  expect(end).toMatchObject({ kind: 'failed-precondition', message: expect.stringContaining('finalize') as unknown });
+  expect(client.requests).toEqual([]);
+  expect((await client.endOf(client.synod.kv.delete('k'))).end).toBe('done');
+});
