@@ -15,6 +15,8 @@ const MAY_IMPORT = {
   app: ['core', 'adapter', 'kit'],
   // The installed program runs all services in one process for `synod up --single`, so it may import what starts each service.
   program: ['core', 'adapter', 'kit', 'app'],
+  // Code for the libraries of applications has only what an application has: the package `synod`.
+  integration: [],
   testing: ['core', 'adapter'],
   tool: ['core', 'adapter', 'kit', 'app'],
 };
@@ -80,6 +82,12 @@ function boundaries({ name, root, layer }, { inTests, servesClient = false }) {
       regex: '^(synod|@synod/(client|sdk))$',
       message:
         'Servers and libraries do not import the client. The parts that they share with it are in @synod/routing.',
+    });
+  }
+  if (!inTests && layer === 'integration') {
+    patterns.push({
+      regex: '^@synod/(sdk|invariant)$',
+      message: 'Import `synod`, which the package leaves out of this bundle.',
     });
   }
   if (layer !== 'tool') {

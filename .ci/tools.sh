@@ -38,5 +38,11 @@ install_campaign_tools() {
   install_from_conda weed seaweedfs
   # DuckDB checks Parquet output. It is too large to be a dependency of the workspace.
   npm install --silent --no-audit --no-fund --prefix "$scratch/duckdb" @duckdb/node-api@1.5.2-r.1 || echo 'could not install DuckDB'
-  export NODE_PATH="$scratch/duckdb/node_modules"
+  # The libraries that docs/adapters.md covers, and their suites for adapters. They would add 100 MB to the workspace.
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$scratch/peers" \
+    better-auth@1.7.30 @better-auth/test-utils@1.7.25 @better-auth/scim@1.7.27 \
+    keyv@5.6.0 @keyv/test-suite@2.1.2 vitest@4.1.12 \
+    express@5.3.0 express-session@1.19.0 express-rate-limit@8.7.6 @types/express@5.0.6 @types/express-session@1.19.0 ||
+    echo 'could not install the peers of the adapters'
+  export NODE_PATH="$scratch/duckdb/node_modules:$scratch/peers/node_modules"
 }

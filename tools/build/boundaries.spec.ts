@@ -60,6 +60,8 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
     'apps/txn-coordinator/src/planted.ts',
     "import { connect } from '@synod/client'; connect;",
   ],
+  ['an integration that imports a kit', 'libs/integrations/src/planted.ts', "import { x } from '@synod/routing'; x;"],
+  ['an integration that bundles the SDK', 'libs/integrations/src/planted.ts', "import { x } from '@synod/sdk'; x;"],
   ['a kit that imports the client', 'libs/cluster/backup/src/planted.ts', "import { connect } from 'synod'; connect;"],
   [
     'a kit that imports the simulator',
@@ -138,6 +140,7 @@ const innocent: typeof planted = [
     'apps/txn-coordinator/src/store/planted.ts',
     "import { connect } from '@synod/client'; connect;",
   ],
+  ['an integration that imports the package', 'libs/integrations/src/planted.ts', "import { gt } from 'synod'; gt;"],
   ['an app that imports a kit', 'apps/cli/src/planted.ts', "import { connect } from '@synod/client'; connect;"],
   [
     'the installed program that imports a service',

@@ -4,8 +4,12 @@ import ts from 'typescript';
 /**
  * Returns the type declarations of several source files as one file. The files may import types only from one another.
  * @param names values that the package exports; all types are exported
+ * @param options with `keepsPackageImports`, the files may also import from packages
  */
-export function declarations(sources, names) {
+export function declarations(sources, names, { keepsPackageImports = false } = {}) {
+  const imports = keepsPackageImports
+    ? /^(import|export) .* from ['"]\..*;\n/gm
+    : /^(import|export) .* from ['"].*;\n/gm;
   const parts = sources.map((file) => {
     const { outputText, diagnostics } = ts.transpileDeclaration(readFileSync(file, 'utf8'), {
       fileName: file,
@@ -15,7 +19,7 @@ export function declarations(sources, names) {
     for (const { messageText } of diagnostics ?? []) {
       throw new Error(`${file}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`);
     }
-    return outputText.replaceAll(/^(import|export) .* from ['"].*;\n/gm, '').replaceAll(/^export \{\};\n/gm, '');
+    return outputText.replaceAll(imports, '').replaceAll(/^export \{\};\n/gm, '');
   });
   const text = parts.join('\n');
   for (const name of names) {

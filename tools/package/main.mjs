@@ -8,6 +8,7 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { addTracing, BANNER, bundleOptions, WORKSPACE } from '../build/build.mjs';
+import { ADAPTER_ENTRIES, addAdapters, PEER_FIELDS } from './adapters.mjs';
 import { declarations } from './declarations.mjs';
 import { EMBEDDABLE } from './embeddable.mjs';
 
@@ -41,6 +42,7 @@ const ENTRIES = {
       'anyOf',
       'between',
       'contains',
+      'endsWith',
       'equals',
       'gt',
       'gte',
@@ -69,7 +71,7 @@ const ENTRIES = {
     names: [
       'defineJob',
       'runLocal',
-      ...'allOf anyOf between contains equals gt gte lt lte not oneOf startsWith'.split(' '),
+      ...'allOf anyOf between contains endsWith equals gt gte lt lte not oneOf startsWith'.split(' '),
     ],
     types: [
       'libs/jobs/engine/src/api',
@@ -92,6 +94,7 @@ mkdirSync(TARGET, { recursive: true });
 addPrograms();
 cpSync(path.join(WORKSPACE, 'dist/playground'), path.join(TARGET, 'playground'), { recursive: true });
 for (const [name, entry] of Object.entries(ENTRIES)) await addEntry(name, entry);
+await addAdapters(TARGET);
 await addTracing(TARGET, EMBEDDABLE);
 for (const file of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'LICENSE', 'protos', 'docs', 'deploy', 'examples'])
   copy(file);
@@ -158,7 +161,9 @@ function manifest() {
     bin,
     files: readdirSync(TARGET),
     exports: {
-      ...Object.fromEntries(Object.entries(ENTRIES).map((entry) => [point(entry[0]), exported(entry)])),
+      ...Object.fromEntries(
+        Object.entries({ ...ENTRIES, ...ADAPTER_ENTRIES }).map((entry) => [point(entry[0]), exported(entry)]),
+      ),
       './protos/*': './protos/*',
       './package.json': './package.json',
     },
@@ -166,6 +171,7 @@ function manifest() {
     dependencies,
     // An install script fails where its package has no binary. A program that only uses the SDK needs none of these.
     optionalDependencies,
+    ...PEER_FIELDS,
   };
 }
 

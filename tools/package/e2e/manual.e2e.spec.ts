@@ -41,6 +41,8 @@ it('no page with TypeScript lacks a test', () => {
   const elsewhere = ['first-cluster', 'tutorial', 'tutorial.zh-CN'];
   // development.e2e.spec.ts runs this one.
   elsewhere.push('namespaces');
+  // adapters.e2e.spec.ts runs this one.
+  elsewhere.push('adapters');
   const withCode = readdirSync(path.join(folder, 'node_modules/synod/docs'))
     .flatMap((file) => /.*(?=\.md$)/.exec(file) ?? [])
     .filter((name) => codeIn(page(name)).length > 0);

@@ -1,0 +1,1 @@
+export { inMemory, MemoryCollections } from './memory-collections';

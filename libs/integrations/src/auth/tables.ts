@@ -1,0 +1,122 @@
+import { createHash } from 'node:crypto';
+import { invalid } from '../arguments';
+
+/** Models of Better Auth and of its plugins. A key names a model or a field in calls; `modelName` and `fieldName` are the stored names. */
+export type Schema = Readonly<Record<string, Model>>;
+
+interface Model {
+  readonly modelName: string;
+  readonly fields: Readonly<Record<string, Field>>;
+  readonly indexes?: readonly Partial<Index>[] | undefined;
+}
+
+interface Field {
+  readonly type: unknown;
+  readonly fieldName?: string | undefined;
+  readonly unique?: boolean | undefined;
+  readonly index?: boolean | undefined;
+  readonly references?: { readonly model: string; readonly field: string; readonly onDelete?: string | undefined };
+}
+
+interface Index {
+  readonly fields: readonly string[];
+  readonly unique: boolean;
+}
+
+/** Model as it is stored. */
+export interface Table {
+  readonly name: string;
+  /** Stored name of each field. */
+  readonly columns: ReadonlyMap<string, string>;
+  /** Columns that hold a date. */
+  readonly dates: ReadonlySet<string>;
+  readonly indexes: Readonly<Record<string, Index>>;
+  /** Columns of any table that point to a row of this one. */
+  readonly referrers: Reference[];
+}
+
+/** Foreign key from `column` of `table` to the column `target`. */
+export interface Reference {
+  readonly table: Table;
+  readonly column: string;
+  readonly target: string;
+  readonly onDelete: string;
+}
+
+/** Tables by their stored names. */
+export type Tables = ReadonlyMap<string, Table>;
+
+/** Fields by which Better Auth searches during a sign-in, although its schema has no index for them. */
+const MISSING_INDEXES: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  account: [['accountId', 'providerId']],
+  // Each look-up of a verification also deletes the expired ones.
+  verification: [['expiresAt']],
+  rateLimit: [['lastRequest']],
+};
+const INDEX_NAME = /^\w{1,64}$/;
+
+/**
+ * Derives the tables from a schema.
+ * @param further indexes of the application, by model
+ * @throws {SynodError} `invalid-argument` if one of those names no field of the schema
+ */
+export function tablesOf(schema: Schema, further: typeof MISSING_INDEXES = {}): Tables {
+  const unknown = Object.keys(further).find((key) => !Object.hasOwn(schema, key));
+  if (unknown !== undefined)
+    throw invalid(`indexes names the model ${unknown}; the models are ${Object.keys(schema).join(', ')}`);
+  const byKey = new Map<string, Table>();
+  for (const [key, model] of Object.entries(schema))
+    byKey.set(key, tableOf(model, [...(MISSING_INDEXES[key] ?? []), ...(further[key] ?? [])]));
+  const tables = new Map([...byKey.values()].map((table) => [table.name, table]));
+  for (const [key, table] of byKey) {
+    for (const [field, { references }] of Object.entries(schema[key]?.fields ?? {})) {
+      const parent = references && (byKey.get(references.model) ?? tables.get(references.model));
+      if (references === undefined || parent === undefined) continue;
+      const [column, target] = [columnOf(table, field), columnOf(parent, references.field)];
+      parent.referrers.push({ table, column, target, onDelete: references.onDelete ?? 'cascade' });
+    }
+  }
+  return tables;
+}
+
+/** Returns the stored name of a field, which may be given by either name. */
+export function columnOf({ name, columns }: Pick<Table, 'name' | 'columns'>, field: string): string {
+  const column = columns.get(field) ?? [...columns.values()].find((each) => each === field);
+  if (column === undefined) throw invalid(`the model ${name} has no field ${JSON.stringify(field)}`);
+  return column;
+}
+
+function tableOf({ modelName: name, fields, indexes = [] }: Model, further: readonly (readonly string[])[]): Table {
+  const columns = new Map([['id', 'id']]);
+  const dates = new Set<string>();
+  const wanted: Partial<Index>[] = [...indexes];
+  for (const [field, { type, fieldName, unique = false, index, references }] of Object.entries(fields)) {
+    if (field === 'id') continue;
+    columns.set(field, fieldName || field);
+    if (type === 'date') dates.add(fieldName || field);
+    if (unique || index || references) wanted.push({ fields: [field], unique });
+  }
+  for (const each of further) {
+    if (!Array.isArray(each)) throw invalid(`each index of ${name} must be an array of fields, as in [['createdAt']]`);
+    wanted.push({ fields: each });
+  }
+  const stored = wanted.map(({ fields = [], unique = false }) => ({
+    fields: fields.map((field) => columnOf({ name, columns }, field)),
+    unique,
+  }));
+  return {
+    name,
+    columns,
+    dates,
+    indexes: Object.fromEntries(stored.map((each) => [nameOf(each), each])),
+    referrers: [],
+  };
+}
+
+/** Returns a name that only this index has, because a stored index cannot change under its name. */
+function nameOf({ fields, unique }: Index): string {
+  const name = [unique ? 'unique' : 'by', ...fields].join('_');
+  if (INDEX_NAME.test(name) && !fields.some((field) => field.includes('_'))) return name;
+  const hash = createHash('sha256').update(JSON.stringify(fields)).digest('hex');
+  return `${name.replaceAll(/\W/g, '_').slice(0, 55)}-${hash.slice(0, 8)}`;
+}

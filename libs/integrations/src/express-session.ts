@@ -1,0 +1,83 @@
+// The module `synod/express-session` of the package.
+import session from 'express-session';
+import type { Synod } from 'synod';
+import { callOptionsOf, checkArguments } from './arguments';
+import { Sessions } from './sessions';
+
+/** Options of `SynodSessionStore`. */
+export interface SessionStoreOptions {
+  /** Beginning of all keys; `sessions/` by default. */
+  readonly prefix?: string | undefined;
+  /** Lifetime of a session whose cookie has no `maxAge`, from its last request; one day by default. */
+  readonly ttlMs?: number | undefined;
+  /** Time limit of each call to the cluster; by default that of the SDK. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Receiver of the error or the result of a call. */
+export type Callback<T = void> = (error: unknown, result?: T) => void;
+
+const DAY_MS = 86_400_000;
+
+/** Store for express-session. A session expires with its cookie. */
+export class SynodSessionStore extends session.Store {
+  private readonly sessions: Sessions;
+  /** Id of each session that a request has read from the store. */
+  private readonly loaded = new WeakMap<object, unknown>();
+
+  constructor(synod: Synod, options: SessionStoreOptions = {}) {
+    super();
+    checkArguments('SynodSessionStore', synod, options, ['prefix', 'ttlMs', 'timeoutMs']);
+    const { prefix = 'sessions/', ttlMs = DAY_MS } = options;
+    this.sessions = new Sessions(synod, prefix, ttlMs, callOptionsOf(options));
+  }
+
+  override createSession(
+    ...parts: Parameters<session.Store['createSession']>
+  ): ReturnType<session.Store['createSession']> {
+    const created = super.createSession(...parts);
+    this.loaded.set(created, (created as { readonly id?: string }).id);
+    return created;
+  }
+
+  get(id: string, callback: Callback<session.SessionData | null>): void {
+    this.answer(
+      this.sessions.get(id).then((found) => (found as session.SessionData | undefined) ?? null),
+      callback,
+    );
+  }
+
+  /** Stores a session. If it was read from the store, and has been destroyed or has expired since, stores nothing. */
+  set(id: string, data: session.SessionData, callback?: Callback): void {
+    this.answer(this.loaded.get(data) === id ? this.sessions.replace(id, data) : this.sessions.put(id, data), callback);
+  }
+
+  touch(id: string, data: session.SessionData, callback?: Callback): void {
+    this.answer(this.sessions.touch(id, data), callback);
+  }
+
+  destroy(id: string, callback?: Callback): void {
+    this.answer(this.sessions.delete(id), callback);
+  }
+
+  /** Reads all sessions into memory, each with its `id`. */
+  all(callback: Callback<(session.SessionData & { id: string })[]>): void {
+    this.answer(this.sessions.all() as Promise<(session.SessionData & { id: string })[]>, callback);
+  }
+
+  length(callback: Callback<number>): void {
+    this.answer(this.sessions.count(), callback);
+  }
+
+  clear(callback?: Callback): void {
+    this.answer(this.sessions.clear(), callback);
+  }
+
+  /** Without a callback, a failure becomes a warning of the process. An unhandled rejection would end the server. */
+  private answer<T>(call: Promise<T>, callback: Callback<T> | undefined): void {
+    void call.then(
+      (result) => callback?.(null, result),
+      (error: Error) => (callback ? callback(error) : process.emitWarning(error)),
+    );
+  }
+}

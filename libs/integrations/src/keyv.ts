@@ -1,0 +1,109 @@
+// The module `synod/keyv` of the package.
+import { EventEmitter } from 'node:events';
+import type { CallOptions, Synod } from 'synod';
+import { callOptionsOf, checkArguments, invalid } from './arguments';
+import { isHashed, keyOf, TTL_MS_MAX } from './keys';
+
+/** Options of `SynodKeyvStore`. */
+export interface KeyvStoreOptions {
+  /** Beginning of all keys; `keyv/` by default. */
+  readonly prefix?: string | undefined;
+  /** Time limit of each call to the cluster; by default that of the SDK. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Longest namespace of Keyv, as it stands in a key. */
+const NAMESPACE_LENGTH_MAX = 150;
+
+/** Storage adapter for Keyv. Each `Keyv` needs an instance of its own, because it writes its namespace into the store. */
+export class SynodKeyvStore extends EventEmitter {
+  /** Namespace of the `Keyv` that uses this store. It has nothing to do with the namespace of the connection. */
+  namespace: string | undefined;
+  /** Settings that Keyv reads. It offers `iterator()` only for the dialects on its own list. */
+  readonly opts: Record<string, unknown> = { dialect: 'etcd', url: '' };
+  private readonly synod: Synod;
+  private readonly prefix: string;
+  private readonly call: CallOptions;
+
+  constructor(synod: Synod, options: KeyvStoreOptions = {}) {
+    super();
+    checkArguments('SynodKeyvStore', synod, options, ['prefix', 'timeoutMs']);
+    this.synod = synod;
+    this.prefix = options.prefix ?? 'keyv/';
+    this.call = callOptionsOf(options);
+  }
+
+  /** Returns the text that Keyv has stored. A failure is also emitted as `error`, because Keyv takes it for a miss. */
+  async get<Value>(key: string): Promise<Value | undefined> {
+    try {
+      return (await this.read(key)) as Value | undefined;
+    } catch (error) {
+      this.emit('error', error);
+      throw error;
+    }
+  }
+
+  getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
+    return Promise.all(keys.map((key) => this.read(key) as Promise<Value | undefined>));
+  }
+
+  /** @param ttl time to live in milliseconds, which may have a fraction */
+  async set(key: string, value: unknown, ttl?: number): Promise<void> {
+    if (typeof value !== 'string') throw invalid("the value is no text; Keyv's option serialize must return one");
+    const stored = this.keyOf(key);
+    // An iteration cannot compute the name from a hash, so the value begins with it.
+    const text = isHashed(key) ? `${JSON.stringify(key)}\n${value}` : value;
+    const isPermanent = ttl == null || ttl > TTL_MS_MAX;
+    await this.synod.kv.put(
+      stored,
+      text,
+      isPermanent ? this.call : { ...this.call, ttlMs: Math.max(1, Math.ceil(ttl)) },
+    );
+  }
+
+  /** Reports whether the key existed. */
+  async delete(key: string): Promise<boolean> {
+    return this.synod.kv.deleteIfExists(this.keyOf(key), this.call);
+  }
+
+  /** Deletes the keys of this store's namespace. Without a namespace, deletes only the keys that have none. */
+  async clear(): Promise<void> {
+    await this.synod.kv.deleteRange({ prefix: this.prefixOf(this.namespace) }, this.call);
+  }
+
+  /** Yields the keys of a namespace with their values, from one snapshot. */
+  async *iterator<Value>(
+    namespace: string | undefined = this.namespace,
+  ): AsyncGenerator<[string, Awaited<Value>], void> {
+    const prefix = this.prefixOf(namespace);
+    for await (const { key, value } of this.synod.kv.entries({ prefix }, this.call)) {
+      const name = key.slice(prefix.length);
+      yield (isHashed(name) ? split(value) : [name, value]) as [string, Awaited<Value>];
+    }
+  }
+
+  private async read(key: string): Promise<string | undefined> {
+    const text = await this.synod.kv.get(this.keyOf(key), this.call);
+    return text !== undefined && isHashed(key) ? split(text)[1] : text;
+  }
+
+  private keyOf(name: string): string {
+    return keyOf(this.prefixOf(this.namespace), name);
+  }
+
+  /** Escapes the namespace, so that `a` does not contain `a/b`. */
+  private prefixOf(namespace: string | undefined): string {
+    const escaped = encodeURIComponent(namespace ?? '');
+    if (escaped.length > NAMESPACE_LENGTH_MAX)
+      throw invalid(
+        `Keyv's namespace has ${escaped.length} characters as a part of a URL: at most ${NAMESPACE_LENGTH_MAX}`,
+      );
+    return `${this.prefix}${escaped}/`;
+  }
+}
+
+/** Returns the name and the value that are stored under a hash. */
+function split(text: string): [name: string, value: string] {
+  const end = text.indexOf('\n');
+  return [JSON.parse(text.slice(0, end)) as string, text.slice(end + 1)];
+}
