@@ -85,7 +85,7 @@ const ENTRIES = {
     file: 'programs/cli/testing.cjs',
     source: 'apps/cli/src/testing-module.ts',
     names: ['startCluster', 'shareCluster', 'testNamespace'],
-    types: ['apps/cli/src/start-cluster.ts', 'apps/cli/src/shared-cluster.ts'],
+    types: ['apps/cli/src/cluster-types.ts', 'apps/cli/src/start-cluster.ts', 'apps/cli/src/shared-cluster.ts'],
   },
 };
 

@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import type { TestCluster, TestClusterOptions } from './start-cluster';
+import type { TestCluster, TestClusterOptions } from './cluster-types';
 
 /** Range from which a cluster's base port is chosen. All ports are below the operating system's ephemeral port range. */
 const PORT_BASES = { first: 10_000, end: 31_000 };

@@ -1,7 +1,7 @@
 // Part of `synod/testing`. One cluster serves all processes of a test run, which find it in their environment.
 import { randomBytes } from 'node:crypto';
 import { launchCluster } from './cluster-process';
-import type { TestCluster, TestClusterOptions } from './start-cluster';
+import type { TestCluster, TestClusterOptions } from './cluster-types';
 
 /** Empty namespace in the shared cluster. It serves as the options of `connect`. */
 export interface TestNamespace {

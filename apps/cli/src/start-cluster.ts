@@ -1,30 +1,8 @@
 // Part of `synod/testing`. Imports only Node.js modules, so that tests load it fast and its types stand alone.
 import { launchCluster } from './cluster-process';
+import type { TestCluster, TestClusterOptions } from './cluster-types';
 
-/** Cluster for tests. All its services run in one process, without replication. */
-export interface TestCluster {
-  /** Addresses of the cluster, for `connect({ endpoints })` and for `SYNOD_ENDPOINTS`. */
-  readonly endpoints: readonly string[];
-  /** Certificate folder, for `connect({ endpoints, certsDir })`. Only a secure cluster has the folder. */
-  readonly certsDir?: string;
-  /**
-   * Stops the cluster and deletes its data.
-   * @throws {Error} if the cluster had already ended by itself; the message contains the reason
-   */
-  stop(): Promise<void>;
-  /** Stops the cluster when its `await using` declaration goes out of scope. */
-  [Symbol.asyncDispose](): Promise<void>;
-}
-
-/** Options of `startCluster`. */
-export interface TestClusterOptions {
-  /** Path of the `synod` executable. Defaults to `main.js` next to this module. */
-  readonly program?: string;
-  /** Whether the cluster requires TLS and users, as with `synod up --secure`. Defaults to false. */
-  readonly secure?: boolean;
-  /** Shards of `kv` and queues, as with `synod up --shards`: a power of two, or `auto`. Defaults to one shard. */
-  readonly shards?: number | 'auto';
-}
+export type { TestCluster, TestClusterOptions } from './cluster-types';
 
 /**
  * Starts a cluster for a test, on free loopback ports and with its data in a new temporary folder. The cluster also stops when this

@@ -1,5 +1,4 @@
 import { type Client, queueKeys } from '@synod/client';
-import { Namespace } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { LimitChanges, StoredMessage } from '@synod/sdk';
 import { readableText } from '@synod/service-kit';
@@ -37,7 +36,7 @@ export async function readMessage({ queues, kv }: Client, request: RequestOf<'me
   const message = await queues.get(queue, id);
   if (message !== undefined) return { message: shownMessage(message) };
   // `kv` adds the prefix of the namespace.
-  const result = await kv.get(queueKeys(queue, Namespace.DEFAULT).result(id));
+  const result = await kv.get(queueKeys(queue).result(id));
   return { result: result === undefined ? undefined : shownJson(result) };
 }
 

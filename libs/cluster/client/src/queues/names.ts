@@ -1,4 +1,4 @@
-import type { Namespace } from '@synod/messages';
+import { Namespace } from '@synod/messages';
 import { QUEUE_BYTES_MAX, QueueKeys } from '@synod/queues';
 import { checkText, invalid } from '../arguments';
 
@@ -11,7 +11,7 @@ export function checkName(given: unknown, name: string, bytesMax: number): asser
   if (bytes === 0 || bytes > bytesMax) throw invalid(`${name} has ${bytes} bytes: 1 to ${bytesMax}`);
 }
 
-export function keysOf(queue: unknown, namespace: Namespace): QueueKeys {
+export function keysOf(queue: unknown, namespace: Namespace = Namespace.DEFAULT): QueueKeys {
   checkName(queue, 'the name of the queue', QUEUE_BYTES_MAX);
   return new QueueKeys(queue, namespace);
 }
