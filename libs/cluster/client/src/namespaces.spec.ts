@@ -4,7 +4,7 @@ import type { Synod } from './api/synod';
 import type { ChangeBatch } from './api/watches';
 import { jobSpec } from './jobs/job-request';
 import { collect, MemoryClient } from './testing/memory-client';
-import { inMemory, MemoryCollections } from './testing/memory-collections';
+import { inMemory } from './testing/memory-collections';
 import { aQueue } from './testing/memory-queues';
 
 /** One name begins with the other, and the keys lie on both sides of the prefix of namespaces. */
@@ -135,7 +135,7 @@ it(
 
 it(
   'collections of one name are separate, and no name reaches into another namespace',
-  inMemory(async (memory: MemoryCollections) => {
+  inMemory(async (memory) => {
     const clients = [memory.synod, memory.connect('a'), memory.connect('ab')];
     for (const [at, synod] of clients.entries()) {
       const things = await synod.collection('things', {
