@@ -22,6 +22,7 @@ const COUNTED_APART = [
   '/v3electionpb.Election/Campaign',
   '/v3electionpb.Election/Observe',
   '/etcdserverpb.Watch/Watch',
+  '/synod.consensus.v1.Tunnel/Relay',
   // Leases, releases and timestamps must pass however busy the member is. The SDK sends its releases on `KvStream`.
   '/etcdserverpb.Lease/LeaseGrant',
   '/etcdserverpb.Lease/LeaseKeepAlive',
@@ -37,6 +38,8 @@ const LASTING: Demand = { lane: 'long', bytes: 0 };
 /** Methods beside those of `KV` that wait for the scheduler. A grant weighs much, because an urgent revocation or expiry follows it. */
 const DEMANDS = new Map<string, Demand>([
   ['/etcdserverpb.Watch/Watch', LASTING],
+  ['/synod.consensus.v1.Tunnel/Relay', LASTING],
+  ['/synod.consensus.v1.Tunnel/ListNodes', LASTING],
   ['/v3lockpb.Lock/Lock', LASTING],
   ['/v3electionpb.Election/Campaign', LASTING],
   ['/v3electionpb.Election/Observe', LASTING],

@@ -191,6 +191,11 @@ export class ConsensusNode {
     return this.options.watchProgressUs;
   }
 
+  /** Address that this member registers for its clients. */
+  get advertisedAddress(): string {
+    return this.options.advertised.address;
+  }
+
   get peerScheme(): 'http' | 'https' {
     return this.options.peerScheme ?? 'http';
   }

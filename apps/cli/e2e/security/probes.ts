@@ -150,6 +150,7 @@ function coordinationProbes() {
         GetTimestamp: only([...USERS, ...TRUSTED_NODES, 'jobOfAnn'], {}),
       },
     },
+    'synod.consensus.v1.Tunnel': { at, methods: { ListNodes: only(USERS, {}), Relay: only(USERS, { node: {} }) } },
     'synod.consensus.v1.Watchers': { at, methods: { ListWatches: root({}) } },
     'synod.consensus.v1.Access': { at, methods: { Resolve: only(TRUSTED_NODES, { certifiedUser: 'ann' }) } },
   } satisfies Partial<ProbeTable>;

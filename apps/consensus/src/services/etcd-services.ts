@@ -18,6 +18,8 @@ import { ServedMember } from './member';
 import { identifying, secured } from './guards/secure-calls';
 import { storeAdminService } from './store-admin';
 import { timestampOracleService } from './timestamp-oracle';
+import { tunnelPortsOf } from './tunnel/member-ports';
+import { tunnelService } from './tunnel/tunnel';
 import { undecodable } from './wire/undecodable';
 import { watchService } from './watch';
 import { watchersService } from './watchers';
@@ -81,6 +83,7 @@ export function addEtcdServices(
   server.addService(stream, checked(stream, kvStreamService(kv, member, { ...node.ports, served })));
   add('synod.consensus.v1.StoreAdmin', storeAdminService(member), SMALL);
   add('synod.consensus.v1.Watchers', watchersService(member), SMALL);
+  add('synod.consensus.v1.Tunnel', tunnelService(tunnelPortsOf(member)), SMALL);
   if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside), SMALL);
   if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), SMALL);
 }

@@ -20,7 +20,8 @@ import {
   type Tracer,
 } from '@synod/runtime';
 import { asBuffer } from './as-buffer';
-import { callError, type CallKind, KIND_KEY } from './error-table';
+import { type Destination, DEADLINE_MS_MAX, errorOf, type TimedOptions } from './client/built-in-calls';
+import { callError, type CallKind } from './error-table';
 import { ClientConnection } from './grpc-js/client-connection';
 import { GrpcJsOutgoingCall } from './grpc-js/outgoing-call';
 import { DEFAULT_RPC_LIMITS, type RpcLimits } from './limits';
@@ -33,11 +34,7 @@ import { RenewedChannelCredentials } from './tls/tls-credentials';
 import type { ChannelTls } from './tls/channel-tls';
 import type { TlsMaterial } from './tls/tls-material';
 import { currentTraceId, TRACE_ID_KEY, TRACEPARENT_KEY } from './trace';
-
-type TimedOptions = CallOptions & { readonly deadlineMs?: number };
-
-/** Longest time limit that a timer of Node can hold, about 24 days. A call with a longer limit is sent without one. */
-const DEADLINE_MS_MAX = 2 ** 31 - 1;
+import { Tunnel, type TunnelOptions } from './tunnel/tunnel';
 
 const untouched = (bytes: Buffer): Buffer => bytes;
 const ignore = (): void => undefined;
@@ -45,6 +42,8 @@ const ignore = (): void => undefined;
 /** Manages the connections to other nodes. A broken connection opens again automatically. */
 export class GrpcChannels implements Channels {
   readonly limits: RpcLimits;
+  /** Way to all nodes but the endpoints; undefined if nodes are called directly. */
+  readonly tunnel: Tunnel | undefined;
   /** Connections of grpc-js that take the next calls, by URL and role. */
   private readonly current = new Map<string, ClientConnection>();
   /** All connections of grpc-js, including the spent ones that still have calls. */
@@ -57,16 +56,19 @@ export class GrpcChannels implements Channels {
    * @param tls TLS settings; without them, calls are not encrypted
    * @param engine HTTP/2 implementation for the streams of a `Transport` and for `frequent` streams. All other calls use grpc-js.
    * @param tracer tracer that records a span for each unary call made within a trace
+   * @param tunnel consensus members through which all other nodes are called, always with the built-in engine
    */
   constructor(
     limits: Partial<RpcLimits> = {},
     private readonly tls?: ChannelTls,
     private readonly engine: GrpcEngine = 'built-in',
     private readonly tracer?: Tracer,
+    tunnel?: TunnelOptions,
   ) {
     quietGrpc();
     this.limits = { ...DEFAULT_RPC_LIMITS, ...limits };
     this.dialler = new Http2Dialler(this.limits);
+    this.tunnel = tunnel && new Tunnel(tunnel, this.limits, tls?.material);
   }
 
   callUnary<Request, Response>(
@@ -100,6 +102,10 @@ export class GrpcChannels implements Channels {
   ): Promise<Response> {
     this.checkWanted(address, options);
     const bytes = encoded(method, request);
+    if (this.tunnel?.carries(address, method.path, options) === true) {
+      const to = this.destinationOf(address, method.path, options);
+      return decoded(method, await this.tunnel.calls.unary(to, bytes, options), address);
+    }
     const connection = this.connectionTo(address, method.path, options.serverRole);
     const deadline = deadlineOf(options);
     const answer = await new Promise<Buffer>((resolve, reject) => {
@@ -131,6 +137,12 @@ export class GrpcChannels implements Channels {
     options: CallOptions & { readonly deadlineMs?: number },
   ): AsyncGenerator<Response, void, undefined> {
     this.checkWanted(address, options);
+    if (this.tunnel?.carries(address, method.path, options) === true) {
+      const to = this.destinationOf(address, method.path, options);
+      for await (const bytes of this.tunnel.calls.serverStream(to, encoded(method, request), options))
+        yield decoded(method, bytes, address);
+      return;
+    }
     const connection = this.connectionTo(address, method.path);
     const call = connection.client.makeServerStreamRequest(
       method.path,
@@ -178,9 +190,10 @@ export class GrpcChannels implements Channels {
       handler.receive(message);
     };
     const isBuiltIn = options.frequent === true && options.signal === undefined && this.engine === 'built-in';
-    const call = isBuiltIn
-      ? this.streamOnBuiltIn(address, method.path, options, { receive, closed: end })
-      : this.streamOnGrpcJs(address, method.path, options, { receive, closed: end });
+    const call =
+      isBuiltIn || this.tunnel?.carries(address, method.path, options) === true
+        ? this.streamOnBuiltIn(address, method.path, options, { receive, closed: end })
+        : this.streamOnGrpcJs(address, method.path, options, { receive, closed: end });
     const queue = new OutgoingQueue(call, this.limits);
     return {
       send: (message) => {
@@ -217,16 +230,16 @@ export class GrpcChannels implements Channels {
     options: CallOptions,
     to: StreamHandler<Buffer>,
   ): OutgoingCall {
-    const ended = ({ code, details, kind }: CallEnd): void => {
-      const metadata = Metadata.fromHttp2Headers(kind === undefined ? {} : { [KIND_KEY]: kind });
-      to.closed(code === status.OK ? undefined : callError({ code, details, metadata }, address, kindOf(options)));
-    };
+    const ended = (end: CallEnd): void => to.closed(errorOf(end, address, options));
     const events = { answered: () => undefined, message: (bytes: Buffer) => to.receive(bytes), ended };
-    return this.dial(address, path, events, options.metadata);
+    if (this.tunnel?.carries(address, path, options) === true)
+      return this.tunnel.calls.open(this.destinationOf(address, path, options), options, events);
+    return this.dialler.open(address, path, this.materialFor(path), events, options.metadata);
   }
 
   /**
-   * Opens a stream for a `Transport` connection. If the stream breaks, it does not reopen automatically.
+   * Opens a stream for a `Transport` connection. If the stream breaks, it does not reopen automatically. With a tunnel, the address is
+   * that of a registered node, even if an endpoint has the same.
    * @param path `/package.Service/Method`
    * @param pool see `Http2Dialler.open`; grpc-js has only one pool
    * @throws {SynodError} `invalid-argument` for a malformed address
@@ -239,6 +252,8 @@ export class GrpcChannels implements Channels {
     pool?: string,
   ): OutgoingCall {
     this.checkWanted(address, {});
+    if (this.tunnel !== undefined)
+      return this.tunnel.streams.open(address, path, this.materialFor(path), events, metadata, pool);
     if (this.engine === 'grpc-js')
       return new GrpcJsOutgoingCall(this.openBytes(address, path, Metadata.fromHttp2Headers(metadata)), events);
     return this.dialler.open(address, path, this.materialFor(path), events, metadata, pool);
@@ -269,6 +284,7 @@ export class GrpcChannels implements Channels {
     this.connections.clear();
     this.current.clear();
     this.dialler.close();
+    this.tunnel?.close();
   }
 
   /** Throws `unavailable` instead of sending a call that has already ended. */
@@ -276,6 +292,10 @@ export class GrpcChannels implements Channels {
     if (this.closed) throw notSent(address, 'the client is closed');
     if (signal?.aborted === true) throw notSent(address, 'the call was aborted');
     if (deadlineMs <= 0) throw notSent(address, 'the time limit had ended');
+  }
+
+  private destinationOf(address: string, path: string, { serverRole }: CallOptions): Destination {
+    return { address, path, serverRole, tls: this.materialFor(path, serverRole) };
   }
 
   private materialFor(path: string, serverRole?: NodeRole): TlsMaterial | undefined {

@@ -27,7 +27,7 @@ const STATUS_OF = {
 /** Name of the gRPC trailer that contains the error kind. The gRPC status is not enough, because several kinds share a status. */
 export const KIND_KEY = 'synod-error-kind';
 /** Name of the gRPC trailer that contains the field `hint` of a `SynodError`. */
-const HINT_KEY = 'synod-hint';
+export const HINT_KEY = 'synod-hint';
 
 /** Error with an exact gRPC status and text, for APIs that prescribe both, such as etcd's. All other code throws `SynodError`. */
 export class StatusError extends Error {

@@ -12,6 +12,7 @@ export type { HttpAccess } from './http/http-access';
 export { Pages, type PageAnswer, type PageHandler, type PageRequest } from './http/pages';
 // Clients.
 export { GrpcChannels } from './channels';
+export type { TunnelOptions } from './tunnel/tunnel';
 export { channelTls, type ChannelTls } from './tls/channel-tls';
 export { listening } from './client/listening';
 export { hostNames } from './host-names';

@@ -4,3 +4,4 @@ export { describePointStore, describeStore, type RunOnStore, type StoreBench } f
 export { describeRandom, describeTime, type RunOnTime, type TimeBench } from './time-conformance';
 // Test doubles for the interfaces of a node.
 export { MemoryStore } from './memory-store';
+export { SteppedTime } from './stepped-time';

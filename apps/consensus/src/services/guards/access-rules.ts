@@ -30,6 +30,7 @@ export type ServedService =
   | 'synod.consensus.v1.StoreAdmin'
   | 'synod.consensus.v1.TimestampOracle'
   | 'synod.consensus.v1.KvStream'
+  | 'synod.consensus.v1.Tunnel'
   | 'synod.consensus.v1.Watchers'
   | 'synod.node.v1.Node';
 
@@ -118,6 +119,8 @@ export const ACCESS_RULES = {
   'synod.consensus.v1.TimestampOracle': { Exchange: 'open', GetTimestamp: 'open' },
   // Each request in the stream follows the rule of the same request as a single call.
   'synod.consensus.v1.KvStream': { Exchange: 'by-permission' },
+  // The node at the other end checks the caller again.
+  'synod.consensus.v1.Tunnel': { ListNodes: 'user', Relay: 'user' },
   'synod.consensus.v1.Watchers': { ListWatches: 'administrator' },
   'synod.node.v1.Node': { GetVitals: 'administrator', GetLog: 'administrator', GetSettings: 'administrator' },
 } as const satisfies Rules;

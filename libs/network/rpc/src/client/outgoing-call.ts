@@ -1,5 +1,6 @@
 import { status } from '@grpc/grpc-js';
-import { KIND_KEY, StatusError } from '../error-table';
+import { SynodError } from '@synod/runtime';
+import { HINT_KEY, KIND_KEY, StatusError } from '../error-table';
 import { ErrorCode } from '../http2/frames';
 import type { Headers } from '../http2/hpack-decoder';
 import type { Http2Stream } from '../http2/stream';
@@ -13,6 +14,10 @@ export interface CallEnd {
   readonly refused: boolean;
   /** Kind of the error, if the server has named one. */
   readonly kind?: string | undefined;
+  /** See `SynodError.details`. */
+  readonly hint?: string | undefined;
+  /** Error of a connection through a tunnel that has never opened. The call had no effect. */
+  readonly rejection?: SynodError;
 }
 
 /** Event callbacks for an outgoing call. */
@@ -40,10 +45,12 @@ export interface OutgoingCall {
 /** Client side of a gRPC call over Synod's built-in HTTP/2 implementation. Source: "gRPC over HTTP2" (doc/PROTOCOL-HTTP2.md). */
 export class Http2OutgoingCall implements OutgoingCall {
   private over = false;
+  /** Whether the final status has arrived. */
+  private isEnding = false;
 
   constructor(
     private readonly stream: Http2Stream,
-    /** Returns the error that broke the connection, if there was one. */
+    /** Returns the error that broke the connection, if there was one. A `SynodError` becomes the `rejection`. */
     private readonly failure: () => Error | undefined,
     messageBytesMax: number,
     private readonly events: CallEvents,
@@ -90,39 +97,60 @@ export class Http2OutgoingCall implements OutgoingCall {
     this.stream.reset(ErrorCode.cancel);
   }
 
-  private endBy(headers: Headers): void {
-    const code = Number(headers.get('grpc-status'));
-    this.end(
-      code in status ? code : status.UNKNOWN,
-      decoded(headers.get('grpc-message') ?? ''),
-      false,
-      headers.get(KIND_KEY),
-    );
-    this.stream.end(NOTHING); // Nothing more is said to a server that has ended the call, or the stream would stay half open.
+  /** Stops the delivery of messages after those of the present chunk. Flow control then soon blocks the server. */
+  pause(): void {
+    if (!this.isEnding) this.stream.pause();
   }
 
-  private fail(code: status, details: string): void {
-    this.end(code, details);
+  resume(): void {
+    this.stream.resume();
+  }
+
+  /** Calls `listener` when the stream has closed, also after `cancel`. */
+  onClosed(listener: () => void): void {
+    this.stream.onClosed(listener);
+  }
+
+  /** Cancels the call, and reports the given status as its end. */
+  fail(code: status, details: string): void {
+    this.end({ code, details, refused: false });
     this.stream.reset(ErrorCode.cancel);
+  }
+
+  private endBy(headers: Headers): void {
+    // The status passes flow control, but must not overtake the messages that a pause has held back.
+    this.isEnding = true;
+    this.stream.resume();
+    const code = Number(headers.get('grpc-status'));
+    this.end({
+      code: code in status ? code : status.UNKNOWN,
+      details: decoded(headers.get('grpc-message') ?? ''),
+      refused: false,
+      kind: headers.get(KIND_KEY),
+      hint: headers.get(HINT_KEY),
+    });
+    this.stream.end(NOTHING); // Nothing more is said to a server that has ended the call, or the stream would stay half open.
   }
 
   /** Ends the call with UNAVAILABLE if it is still open. */
   private brokeOff(): void {
+    if (this.over) return;
     const cause = this.failure() as NodeJS.ErrnoException | undefined;
     const { errorCode } = this.stream;
     const reset =
       errorCode === undefined ? 'the connection was lost' : `the server broke the stream off (error ${errorCode})`;
-    this.end(
-      status.UNAVAILABLE,
-      cause === undefined ? reset : messageOf(cause),
-      cause !== undefined && isRefusal(cause),
-    );
+    this.end({
+      code: status.UNAVAILABLE,
+      details: cause === undefined ? reset : messageOf(cause),
+      refused: cause !== undefined && isRefusal(cause),
+      ...(cause instanceof SynodError && { rejection: cause }),
+    });
   }
 
-  private end(code: status, details: string, refused = false, kind?: string): void {
+  private end(end: CallEnd): void {
     if (this.over) return;
     this.over = true;
-    this.events.ended({ code, details, refused, kind });
+    this.events.ended(end);
   }
 }
 

@@ -39,6 +39,11 @@ export interface TlsFiles {
   /** Whether the client skips certificate verification. Connections are still encrypted, but the server is not authenticated. */
   readonly acceptsAnyServer?: boolean;
   /**
+   * Addresses of forwarded ports, whose hosts no certificate names. In a secure cluster, the certificate of any consensus member is valid
+   * there.
+   */
+  readonly forwarded?: readonly string[];
+  /**
    * Settings for a secure cluster; absent if the cluster is not secure. On a node, they contain the node's identity and the kind of port
    * (see `nodeTlsFiles`). On a client, they are an empty object.
    */

@@ -4,6 +4,7 @@ import {
   checkServerIdentity,
   connect,
   type DetailedPeerCertificate,
+  type PeerCertificate,
   type SecureContextOptions,
   type TlsOptions,
   type TLSSocket,
@@ -99,7 +100,10 @@ export class TlsMaterial {
       rejectUnauthorized: this.files.acceptsAnyServer !== true,
       checkServerIdentity: (host, certificate) => {
         const objection = this.admit(socket, certificate as DetailedPeerCertificate, role);
-        return checkServerIdentity(host, certificate) ?? (objection === undefined ? undefined : new Error(objection));
+        const mismatch = this.isForwardedMember(target, certificate)
+          ? undefined
+          : checkServerIdentity(host, certificate);
+        return mismatch ?? (objection === undefined ? undefined : new Error(objection));
       },
     });
     return socket.once('error', () => {
@@ -145,6 +149,12 @@ export class TlsMaterial {
   private get peerRole(): NodeRole | undefined {
     const { cluster } = this.files;
     return cluster?.port === 'peer' ? cluster.node?.role : undefined;
+  }
+
+  /** Only a secure cluster has an authority of its own. Another authority may also certify the members of strangers. */
+  private isForwardedMember(target: Address, certificate: PeerCertificate): boolean {
+    const isForwarded = this.isCluster && this.files.forwarded?.includes(formatAddress(target)) === true;
+    return isForwarded && identityIn(certificate).node?.role === 'consensus';
   }
 
   /** Loads the files if they have changed. Returns whether new certificates are in use. */

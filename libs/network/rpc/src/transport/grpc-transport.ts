@@ -87,10 +87,10 @@ function dial<Up, Down>(
     const events: CallEvents = {
       answered: cancelLimit,
       message: (bytes) => connection.arrived(bytes),
-      ended: ({ code, details, refused }) => {
+      ended: ({ code, details, refused, rejection }) => {
         cancelLimit();
         if (code === status.OK) connection.ended(CLOSED_BY_OTHER);
-        else connection.ended(`${status[code]}: ${details}`, refused, rejectionIn(details));
+        else connection.ended(`${status[code]}: ${details}`, refused, rejection ?? rejectionIn(details));
       },
     };
     const pool = protocol.travelsAlone && name;
