@@ -37,15 +37,24 @@ export function serviceLock(service: Service): string {
 /**
  * Checks that the ports of some services are free, without creating or changing the cluster's folder.
  * @param fresh plan for a folder that has none yet
+ * @param bind see `ClusterPlan.bind`
  * @throws {SynodError} `failed-precondition` if a port is in use, or if another command runs one of the services in the folder
  */
-export async function checkPorts(folder: string, services: readonly Service[], fresh: ClusterPlan): Promise<void> {
+export async function checkPorts(
+  folder: string,
+  services: readonly Service[],
+  fresh: ClusterPlan,
+  bind?: string,
+): Promise<void> {
   for (const service of services) {
     const holder = await lockHolder(folder, serviceLock(service));
     if (holder !== undefined) throw new FolderInUse(folder, holder);
   }
   const { processes } = (await loadPlan(folder)) ?? fresh;
-  await checkPortsAreFree(processes.filter(({ service }) => services.includes(service)));
+  await checkPortsAreFree(
+    processes.filter(({ service }) => services.includes(service)),
+    bind,
+  );
 }
 
 /** Cluster that a command starts and stops. Its nodes run either in separate processes or in one shared process. */

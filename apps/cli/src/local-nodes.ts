@@ -40,7 +40,8 @@ export async function followPlan(folder: string, supervisor: Supervisor): Promis
     changed = new AbortController();
     try {
       const plan = await loadPlan(folder);
-      if (plan !== undefined && idsOf(plan).join() !== idsOf(supervisor.plan).join()) await supervisor.replan(plan);
+      if (plan !== undefined && idsOf(plan).join() !== idsOf(supervisor.plan).join())
+        await supervisor.replan({ ...supervisor.plan, processes: plan.processes });
     } catch (error) {
       // A damaged file must not stop a running cluster.
       if (lineOf(error) !== reported) process.stderr.write((reported = lineOf(error)));

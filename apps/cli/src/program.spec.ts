@@ -36,6 +36,18 @@ describe('synod', () => {
     ['a glob without quotes', ['mr', 'run', 'sort', '--input', 'a', 'b'], /argument b; put a glob in quotes/],
     ['a missing option', ['mr', 'run', 'sort'], 'error: sort names no input; add --input\n'],
     ['two consensus members', ['up', '--data', '/nowhere', '--consensus', '2'], /'2' is invalid.*; see --help\n$/],
+    [
+      'an open --bind without TLS',
+      ['up', '--data', '/nowhere', '--bind', '0.0.0.0'],
+      /add --secure, or --insecure-listen/,
+    ],
+    ['a name for --bind', ['up', '--data', '/nowhere', '--bind', 'm1'], /expected an IP address/],
+    ['--insecure-listen alone', ['up', '--data', '/nowhere', '--insecure-listen'], /needs --bind/],
+    [
+      '--insecure-listen with --secure',
+      ['up', '--data', '/nowhere', '--bind', '::', '--secure', '--insecure-listen'],
+      /remove --insecure-listen/,
+    ],
     ['a malformed port', ['up', '--data', '/nowhere', '--port-base', 'x'], /'x' is invalid.*; see --help\n$/],
     [
       '--mark-compacted alone',

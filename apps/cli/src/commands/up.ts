@@ -1,9 +1,11 @@
+import { isIP } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { resolvePlace } from '@synod/files';
 import { startLocalConsole } from '@synod/console';
 import { DEFAULT_SHARDS, type InitialShards, type Service, SERVICES } from '@synod/metadata';
+import { bareHost, isLoopback } from '@synod/rpc';
 import { type FolderLock, lockFolder, SynodError } from '@synod/runtime';
 import {
   addressesOf,
@@ -13,12 +15,13 @@ import {
   fixedPorts,
   planCluster,
   loadOrCreatePlan,
+  loadPlan,
   savePlan,
   securePlan,
   SINGLE_SHAPE,
   Supervisor,
 } from '@synod/launcher';
-import { checkPlatform } from '@synod/service-kit';
+import { checkPlatform, UsageError } from '@synod/service-kit';
 import { lineOf } from '../failure';
 import {
   checkPorts,
@@ -53,6 +56,8 @@ interface UpOptions {
   readonly json?: boolean;
   readonly single?: boolean;
   readonly secure?: boolean;
+  readonly bind?: string;
+  readonly insecureListen?: boolean;
   readonly jobFolders?: readonly string[];
 }
 
@@ -78,6 +83,12 @@ export function upCommand(): Command {
     )
     .option('--secure', 'TLS and users on every port; creates the certificates, and stays on for later starts')
     .option(
+      '--bind <ip>',
+      'also serve clients at this address, such as 0.0.0.0 in a container; they need --tunnel',
+      ipAddress,
+    )
+    .option('--insecure-listen', 'allow a --bind that other machines reach, without TLS and users')
+    .option(
       '--job-folders <folders>',
       'folders and s3:// buckets a,b,… that jobs may use (default: working and temporary folder; without --secure also home)',
       (text) => text.split(',').filter((each) => each !== ''),
@@ -92,13 +103,14 @@ async function up(options: UpOptions, command: Command): Promise<void> {
   const folder = path.resolve(options.data);
   for (const each of options.jobFolders ?? []) resolvePlace(each); // Refuses an unknown URL before anything starts.
   const fresh = freshPlan(options);
-  await checkPorts(folder, SERVICES, fresh);
+  await checkBind(folder, options);
+  await checkPorts(folder, SERVICES, fresh, options.bind);
   const locks = await lockCluster(folder, options);
   try {
     let plan = await loadOrCreatePlan(folder, () => Promise.resolve(fresh));
     if (options.single === true) checkSingle(folder, plan);
     warnOfIgnoredFlags(folder, plan, fresh, command);
-    plan = await withSecurity(plan, folder, options);
+    plan = { ...(await withSecurity(plan, folder, options)), bind: options.bind };
     const { single = false, json = false } = options;
     if (isSingle(plan)) process.stderr.write(unreplicated(folder));
     if (!single) announceStart(plan, json);
@@ -123,6 +135,22 @@ async function up(options: UpOptions, command: Command): Promise<void> {
   } finally {
     await Promise.all(locks.map((lock) => lock.release()));
   }
+}
+
+/**
+ * Applies the services' rule for listening without TLS, before anything is created.
+ * @throws {UsageError} if `--bind` would open a cluster without TLS to other machines, and `--insecure-listen` is absent
+ */
+async function checkBind(folder: string, { bind, secure, insecureListen = false }: UpOptions): Promise<void> {
+  if (bind === undefined && insecureListen) throw new UsageError('--insecure-listen needs --bind');
+  if (bind === undefined) return;
+  const isSecure = secure === true || (await loadPlan(folder))?.security !== undefined;
+  if (isSecure && insecureListen)
+    throw new UsageError('a secure cluster has TLS on every port; remove --insecure-listen');
+  if (isSecure || isLoopback({ host: bind, port: 0 })) return;
+  const danger = `--bind ${bind} is reachable from other machines and has no TLS`;
+  if (!insecureListen) throw new UsageError(`${danger}; add --secure, or --insecure-listen to allow it`);
+  process.stderr.write(`warning: ${danger}; anybody on the network can read and change all data\n`);
 }
 
 /** Applies the `--secure` flag and saves it. Later starts stay secure even if the flag is omitted. */
@@ -247,6 +275,11 @@ function readyCluster(cluster: ForegroundCluster, plan: ClusterPlan, consoleUrl:
     processes: cluster.running(),
     ...(plan.security && { certsDir: plan.security.certsDir }),
   };
+}
+
+function ipAddress(text: string): string {
+  if (isIP(bareHost(text)) === 0) throw new InvalidArgumentError('expected an IP address, such as 0.0.0.0');
+  return bareHost(text);
 }
 
 function count(text: string): number {

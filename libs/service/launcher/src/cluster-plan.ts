@@ -1,5 +1,5 @@
 import { type InitialShards, type Service, SERVICES } from '@synod/metadata';
-import { formatAddress, localAddress } from '@synod/rpc';
+import { formatAddress, isLoopback, isWildcard, localAddress, loopbackHost } from '@synod/rpc';
 
 /** Number of processes of each service in a cluster. */
 export type ClusterShape = Readonly<Record<Service, number>>;
@@ -57,6 +57,11 @@ export interface ClusterPlan {
   readonly shards?: InitialShards | undefined;
   /** Place of the machine. Absent if the whole cluster runs on this machine's loopback interface. */
   readonly host?: HostPlace;
+  /**
+   * IP address on which the consensus members of a cluster on loopback serve clients too. The other nodes are reached through the members'
+   * tunnel. This field is not saved with the plan.
+   */
+  readonly bind?: string | undefined;
   /**
    * Folders that jobs may access when secure mode is off. This field is not saved with the plan. If it is absent, the MapReduce masters use
    * their own default.
@@ -178,7 +183,7 @@ export function flagsOf(plan: ClusterPlan, process: ProcessPlan, dataFolder: str
   const flags: (readonly string[])[] = [
     ['--node-id', process.id],
     ['--data-dir', dataFolder],
-    ['--listen', at(host?.bind, process.ports.client)],
+    boundFlags(plan, process) ?? ['--listen', at(host?.bind, process.ports.client)],
     ['--http-listen', at(host?.bind, process.ports.http)],
   ];
   if (process.ports.peer !== undefined) flags.push(['--peer-listen', at(host?.bind, process.ports.peer)]);
@@ -197,4 +202,21 @@ export function flagsOf(plan: ClusterPlan, process: ProcessPlan, dataFolder: str
   if (process.service === 'mapreduce-master' && jobFolders.length > 0)
     flags.push(['--job-folders', jobFolders.join(',')]);
   return flags.flat();
+}
+
+/** Returns the flags with which a member also listens on `plan.bind`; undefined if the process listens as usual. */
+function boundFlags({ bind, security }: ClusterPlan, process: ProcessPlan): string[] | undefined {
+  if (bind === undefined || bind === loopbackHost() || process.service !== 'consensus') return undefined;
+  const address = { host: bind, port: process.ports.client };
+  const [own, outer] = [addressOf(process), formatAddress(address)];
+  // `::` takes both families, and `0.0.0.0` only its own.
+  const includesOwn = isWildcard(outer) && (bind.includes(':') || !loopbackHost().includes(':'));
+  const isExposed = security === undefined && !isLoopback(address);
+  return [
+    '--listen',
+    includesOwn ? outer : `${own},${outer}`,
+    '--advertise',
+    own,
+    ...(isExposed ? ['--insecure-listen'] : []),
+  ];
 }

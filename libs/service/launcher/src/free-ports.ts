@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:net';
 import { SynodError } from '@synod/runtime';
-import { loopbackHost } from '@synod/rpc';
+import { formatAddress, isWildcard, loopbackHost } from '@synod/rpc';
 import type { ProcessPlan } from './cluster-plan';
 
 /** Returns `count` different loopback ports that are free at the moment. Another process may still take one of them before the caller uses it. */
@@ -17,13 +17,19 @@ export async function freePorts(count: number): Promise<number[]> {
 
 /**
  * Checks that all ports of the given processes are free.
+ * @param bind see `ClusterPlan.bind`
  * @throws {SynodError} `failed-precondition` if another program uses one of the ports; the message contains the port and the process that
- * needs it
+ * needs it; `invalid-argument` if `bind` is no address of this machine
  */
-export async function checkPortsAreFree(processes: readonly ProcessPlan[]): Promise<void> {
-  for (const { id, ports } of processes) {
+export async function checkPortsAreFree(processes: readonly ProcessPlan[], bind?: string): Promise<void> {
+  if (bind !== undefined && !isWildcard(formatAddress({ host: bind, port: 0 })) && (await isTaken(0, bind)))
+    throw new SynodError('invalid-argument', `--bind ${bind} is no address of this machine; 0.0.0.0 stands for all`);
+  for (const { id, service, ports } of processes) {
     for (const port of [ports.client, ports.http, ...(ports.peer === undefined ? [] : [ports.peer])]) {
-      if (!(await isTaken(port))) continue;
+      const isBound = bind !== undefined && service === 'consensus' && port === ports.client;
+      // A member that listens on `::` does without IPv6 if the machine has none.
+      const isTakenOutside = isBound && (await isTaken(port, bind)) && !(await isTaken(0, bind));
+      if (!isTakenOutside && !(await isTaken(port))) continue;
       throw new SynodError(
         'failed-precondition',
         `port ${port} (of ${id}) is in use by another program; stop it, or use another --port-base with a new --data folder`,
@@ -32,20 +38,20 @@ export async function checkPortsAreFree(processes: readonly ProcessPlan[]): Prom
   }
 }
 
-async function isTaken(port: number): Promise<boolean> {
+async function isTaken(port: number, host?: string): Promise<boolean> {
   try {
-    await close(await listen(port));
+    await close(await listen(port, host));
     return false;
   } catch {
     return true;
   }
 }
 
-function listen(port: number): Promise<Server> {
+function listen(port: number, host = loopbackHost()): Promise<Server> {
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once('error', reject);
-    server.listen({ port, host: loopbackHost(), exclusive: true }, () => resolve(server));
+    server.listen({ port, host, exclusive: true }, () => resolve(server));
   });
 }
 

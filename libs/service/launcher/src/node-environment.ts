@@ -2,8 +2,15 @@ import type { Service } from '@synod/metadata';
 import { MEMORY_VARIABLE, memoryShareMb, readMemory } from '@synod/service-kit';
 import type { ClusterPlan } from './cluster-plan';
 
-/** Environment variables that contain a client's credentials. */
-const CLIENT_VARIABLES = ['SYNOD_CERTS_DIR', 'SYNOD_USER', 'SYNOD_PASSWORD', 'SYNOD_TOKEN', 'SYNOD_CREDENTIALS'];
+/** Environment variables that contain a client's credentials, or its way to the cluster. */
+const CLIENT_VARIABLES = [
+  'SYNOD_CERTS_DIR',
+  'SYNOD_USER',
+  'SYNOD_PASSWORD',
+  'SYNOD_TOKEN',
+  'SYNOD_CREDENTIALS',
+  'SYNOD_TUNNEL',
+];
 
 /**
  * Returns the environment for node processes: the launcher's variables without the client credentials. Nodes do not need users' secrets.
