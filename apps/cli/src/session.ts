@@ -6,16 +6,15 @@ import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster 
 import { Namespace, serviceDefinition } from '@synod/messages';
 import {
   addressOfEndpoint,
-  channelTls,
-  GrpcChannels,
+  type GrpcChannels,
   hostNames,
   isLoopback,
   listening,
   parseAddress,
   statusOf,
-  TlsMaterial,
 } from '@synod/rpc';
-import { silentLog, SynodError } from '@synod/runtime';
+import { linkTo, tunnelWanted } from '@synod/routing';
+import { SynodError } from '@synod/runtime';
 import { DEFAULT_FOLDER } from './foreground';
 import { localPlan } from './local-nodes';
 import { type Identity, identityOf, type IdentityOptions } from './identity/identity';
@@ -28,16 +27,21 @@ export const DEFAULT_ENDPOINTS = addressesOf(planCluster(DEFAULT_SHAPE, fixedPor
 /** Heading for the connection options in the help text. */
 export const CONNECTION_OPTIONS = 'Connection:';
 
+export const TUNNEL_HELP = 'reach all nodes through the endpoints, as behind a forwarded port (default: SYNOD_TUNNEL)';
+
 /** Options that all client commands share: addresses, certificates and credentials for the cluster. */
 export interface EndpointOptions extends IdentityOptions {
   readonly endpoints?: string;
   /** Only the commands of `withNamespace` have this option. */
   readonly namespace?: string | undefined;
+  readonly tunnel?: boolean;
 }
 
 /** Cluster that a command connects to: the addresses of its running consensus members, and the credentials to use. */
 export interface Target extends Identity {
   readonly endpoints: readonly string[];
+  /** Whether to call all other nodes through the endpoints. */
+  readonly tunnel?: boolean;
 }
 
 export function withEndpoints(command: Command): Command {
@@ -47,6 +51,7 @@ export function withEndpoints(command: Command): Command {
       '--endpoints <addresses>',
       'consensus members, host:port,… (default: SYNOD_ENDPOINTS, or the cluster on this machine)',
     )
+    .option('--tunnel', TUNNEL_HELP)
     .addOption(
       new Option(
         '--certs-dir <folder>',
@@ -104,7 +109,7 @@ export async function namedTarget(options: EndpointOptions): Promise<Target> {
   });
   for (const endpoint of endpointText(options).split(','))
     if (/^\s*https:/i.test(endpoint)) addressOfEndpoint(endpoint.trim(), identity.tls);
-  return { ...identity, endpoints };
+  return { ...identity, tunnel: tunnelWanted(options.tunnel, process.env), endpoints };
 }
 
 /**
@@ -175,15 +180,13 @@ export async function withClient<T>(
   }
 }
 
-/** Runs `work` with channels for direct gRPC calls, and closes the channels. */
-export async function withChannels<T>({ tls }: Identity, work: (channels: GrpcChannels) => Promise<T>): Promise<T> {
-  const material = tls && new TlsMaterial(tls, silentLog);
-  const channels = new GrpcChannels({}, channelTls(material));
+/** Runs `work` with channels for gRPC calls to single nodes, and closes the channels. */
+export async function withChannels<T>(target: Target, work: (channels: GrpcChannels) => Promise<T>): Promise<T> {
+  const { ports, release } = linkTo(target);
   try {
-    return await work(channels);
+    return await work(ports.channels);
   } finally {
-    channels.close();
-    material?.close();
+    release();
   }
 }
 

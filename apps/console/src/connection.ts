@@ -1,5 +1,6 @@
 import { type Client, type NodeAddress, NodeClient, openClient } from '@synod/client';
 import type { EtcdCoordination, PasswordCredentials } from '@synod/metadata';
+import { type ClusterLink, linkTo } from '@synod/routing';
 import { type GrpcChannels, statusOf, type TlsFiles } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 
@@ -7,6 +8,8 @@ import { SynodError } from '@synod/runtime';
 export interface Target {
   readonly endpoints: readonly string[];
   readonly tls?: TlsFiles | undefined;
+  /** Whether to call all other nodes through the endpoints. */
+  readonly tunnel?: boolean | undefined;
 }
 
 /** Error message for a request without a user, from a cluster that uses etcd-style authentication instead of secure mode. */
@@ -17,24 +20,32 @@ const CLIENTS_MAX = 5;
 
 /** Client that acts for one visitor, in each namespace. It connects when it is first needed, and again after `close`. */
 export class Connection {
-  readonly nodes: NodeClient;
   /** Clients by namespace, the least recently used first. */
   private readonly clients = new Map<string | undefined, Promise<Client>>();
   private coordination: EtcdCoordination | undefined;
+  private tunnelled: ClusterLink | undefined;
 
-  /** @param running returns the nodes that are known to run */
+  /**
+   * @param shared channels of all visitors, for direct calls
+   * @param running returns the nodes that are known to run
+   */
   constructor(
     private readonly target: Target,
-    readonly channels: GrpcChannels,
+    private readonly shared: GrpcChannels,
     private readonly credentials: PasswordCredentials | undefined,
-    running: () => readonly NodeAddress[],
-  ) {
-    this.nodes = new NodeClient({
-      channels,
-      secure: this.secure,
-      token: () => this.coordination?.token,
-      nodes: running,
-    });
+    private readonly running: () => readonly NodeAddress[],
+  ) {}
+
+  /** Channels to single nodes. A member relays only for a user, so with a tunnel each visitor has channels of their own. */
+  get channels(): GrpcChannels {
+    if (this.target.tunnel !== true) return this.shared;
+    this.tunnelled ??= linkTo({ ...this.target, credentials: this.credentials });
+    return this.tunnelled.ports.channels;
+  }
+
+  get nodes(): NodeClient {
+    const { channels, secure, running } = this;
+    return new NodeClient({ channels, secure, token: () => this.coordination?.token, nodes: running });
   }
 
   /** @throws {SynodError} `unavailable` if no consensus member answers; `unauthenticated` if the cluster does not accept the visitor */
@@ -52,6 +63,8 @@ export class Connection {
   }
 
   close(): void {
+    this.tunnelled?.release();
+    this.tunnelled = undefined;
     for (const namespace of this.clients.keys()) this.closeIn(namespace);
   }
 

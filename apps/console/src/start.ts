@@ -49,7 +49,7 @@ export interface RunningConsole {
  * @throws {SynodError} `invalid-argument` for an exposed port without TLS, or an unusable certificate; `unavailable` if the port is taken
  */
 export async function startConsole(options: ConsoleOptions): Promise<RunningConsole> {
-  const { listen, identity, endpoints, tls, programs, log = silentLog } = options;
+  const { listen, identity, endpoints, tls, tunnel, programs, log = silentLog } = options;
   if (identity === undefined && !isLoopback(listen)) {
     throw new SynodError(
       'invalid-argument',
@@ -61,7 +61,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   let calls: Calls | undefined;
   const listener = consoleListener({
     fileAt: (url) => (files ??= readStaticFiles(path.join(programs, 'console')))(url),
-    answer: (...call) => (calls ??= new Calls({ endpoints, tls }, local)).answer(...call),
+    answer: (...call) => (calls ??= new Calls({ endpoints, tls, tunnel }, local)).answer(...call),
   });
   const material = identity && new TlsMaterial({ identity }, log);
   const { address, servers } = await listenAt(formatAddress(listen), () => httpServer(listener, material)).catch(

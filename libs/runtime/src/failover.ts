@@ -51,6 +51,14 @@ export interface FailoverPorts {
   readonly timers: Timers;
   readonly random: Random;
   readonly tokens?: TokenSource | undefined;
+  readonly reach?: Reach | undefined;
+}
+
+/** Record of the nodes that one client has reached, for errors that say what to try. */
+export interface Reach {
+  answered(address: string): void;
+  /** Records the error of a try, and returns the error to report for it. */
+  failed(address: string, error: SynodError): SynodError;
 }
 
 /** Time for which a node that is down gets no request while others are up. Matches the TTL of node registrations. */
@@ -78,10 +86,10 @@ export class Failover {
 
   /** @param doubted called when a request passes over its probable leader, because that node was down a moment ago */
   constructor(
-    { clock, timers, random, tokens }: FailoverPorts,
+    { clock, timers, random, tokens, reach }: FailoverPorts,
     private readonly doubted?: (address: string) => void,
   ) {
-    this.ports = { clock, timers, random, tokens, closed: this.closing.signal };
+    this.ports = { clock, timers, random, tokens, reach, closed: this.closing.signal };
   }
 
   /** Signal that aborts in `close`. Its reason is an `unavailable` error. */
@@ -101,7 +109,7 @@ export class Failover {
     { effect, tryTimeoutUs, delivery, isUrgent }: FailoverRules,
     ask: (address: string, timeoutUs: number) => Promise<T>,
   ): Promise<T> {
-    const { clock, tokens, closed } = this.ports;
+    const { clock, tokens, reach, closed } = this.ports;
     const backoff = new Backoff(this.ports);
     const tried: string[] = [];
     /** Whether the call has paused. Until then, it only looks for the leader. */
@@ -141,9 +149,11 @@ export class Failover {
         const answer = await ask(address, Math.min(tryTimeoutUs, call.deadlineUs - startUs));
         if (target.led) target.leader = address;
         this.budgets.get(address)?.answered(isRetry ? 'retry' : 'first');
+        reach?.answered(address);
         return answer;
-      } catch (error) {
-        if (!(error instanceof SynodError)) throw error;
+      } catch (thrown) {
+        if (!(thrown instanceof SynodError)) throw thrown;
+        const error = isAborted(call) || closed.aborted ? thrown : (reach?.failed(address, thrown) ?? thrown);
         if (error.kind === 'outcome-unknown' && effect !== 'read') lost = error;
         if (delivery !== undefined) {
           delivery.inDoubt = lost !== undefined;

@@ -61,6 +61,7 @@ export {
   type FailoverPorts,
   type FailoverRules,
   gaveUp,
+  type Reach,
   type Target,
 } from './failover';
 

@@ -69,8 +69,13 @@ export class OwnNetwork {
 
   /** Starts a built program, which runs until `close`. */
   start(app: string, flags: readonly string[]): LoggedProcess {
-    const [program = '', ...rest] = this.entering([builtProgram(app), ...flags]);
-    const started = new LoggedProcess(app, { interpreter: 'nsenter', program, flags: rest });
+    return this.startScript(builtProgram(app), flags, app);
+  }
+
+  /** Starts Node.js with a script, which runs until `close`. */
+  startScript(script: string, flags: readonly string[], name = path.basename(script)): LoggedProcess {
+    const [program = '', ...rest] = this.entering([script, ...flags]);
+    const started = new LoggedProcess(name, { interpreter: 'nsenter', program, flags: rest });
     this.processes.push(started);
     return started;
   }

@@ -4,15 +4,17 @@ import { Command, InvalidArgumentError } from 'commander';
 import { consoleIdentity, startConsole } from '@synod/console';
 import { DEFAULT_CONSOLE_PORT } from '@synod/launcher';
 import { type Address, clientTlsFiles, loopbackHost, parseAddress, TlsMaterial } from '@synod/rpc';
+import { tunnelWanted } from '@synod/routing';
 import { silentLog } from '@synod/runtime';
 import { DEFAULT_FOLDER, PROGRAMS, stopRequested } from '../foreground';
-import { CONNECTION_OPTIONS, namedEndpoints } from '../session';
+import { CONNECTION_OPTIONS, namedEndpoints, TUNNEL_HELP } from '../session';
 import { localPlan } from '../local-nodes';
 import { SYNOD } from '../terminal';
 
 interface ConsoleOptions {
   readonly listen?: Address;
   readonly endpoints?: string;
+  readonly tunnel?: boolean;
   readonly certsDir?: string;
 }
 
@@ -29,6 +31,7 @@ export function consoleCommand(): Command {
       '--endpoints <addresses>',
       'consensus members, host:port,… (default: SYNOD_ENDPOINTS, or the cluster on this machine)',
     )
+    .option('--tunnel', TUNNEL_HELP)
     .option(
       '--certs-dir <folder>',
       'certificates of a secure cluster; the console then serves HTTPS (default: SYNOD_CERTS_DIR)',
@@ -51,6 +54,7 @@ async function serveConsole(options: ConsoleOptions): Promise<void> {
   const running = await startConsole({
     listen,
     endpoints,
+    tunnel: tunnelWanted(options.tunnel, process.env),
     programs: PROGRAMS,
     log,
     ...(certsDir !== undefined && secureFiles(certsDir)),

@@ -39,6 +39,7 @@ const NEEDED: readonly (readonly [Service, string])[] = [
 /** Rules about the cluster as a whole, the most fundamental first. */
 export const CLUSTER_RULES: readonly ((facts: Facts) => Finding[])[] = [
   coordinationService,
+  nodesOutOfReach,
   alarms,
   ofStore(shards),
   ofStore(majoritiesOnOneMachine),
@@ -91,6 +92,19 @@ function coordinationService({ coordination, nodes }: Facts): Finding[] {
       ];
     }
   }
+}
+
+function nodesOutOfReach({ nodes }: Facts): Finding[] {
+  const hidden = nodes.filter(({ outOfReach }) => outOfReach !== undefined);
+  const [first] = hidden;
+  if (first === undefined) return [];
+  return [
+    problem(
+      'nodes-out-of-reach',
+      `This machine cannot reach ${countText(hidden.length, 'running node')}: ${hidden.map(({ nodeId }) => nodeId).join(', ')} (${first.address}: ${first.outOfReach}).`,
+      'Clients must reach every node directly. Behind a forwarded port, add --tunnel or set SYNOD_TUNNEL=1. Otherwise check the firewall and the --host of the nodes.',
+    ),
+  ];
 }
 
 function alarms({ coordination }: Facts): Finding[] {

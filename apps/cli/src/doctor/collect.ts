@@ -14,12 +14,13 @@ import {
   type StoreState,
   withAge,
 } from '@synod/metadata';
-import type { Channels } from '@synod/runtime';
+import { type Channels, SynodError } from '@synod/runtime';
 import { type Target, withChannels } from '../session';
 import { readAlarms } from '../store/alarms';
 import { DEADLINE_MS, Examiner } from './examiner';
 import type { Coordination, Facts, KnownNode } from './facts';
 import { type LocalCluster, logFileOf, plannedNodes } from './local-cluster';
+import { withOutOfReach } from './out-of-reach';
 import { queueFactsOf } from './queue-facts';
 
 const KV = serviceDefinition('etcdserverpb.KV');
@@ -29,7 +30,7 @@ const ORACLE = serviceDefinition('synod.consensus.v1.TimestampOracle');
 /** Collects the facts of a cluster, as far as the cluster still answers. Changes nothing. */
 export function collect(target: Target, local: LocalCluster | undefined): Promise<Facts> {
   return withChannels(target, async (channels) => {
-    const examiner = new Examiner(channels, target.tls);
+    const examiner = new Examiner(channels, target);
     const { client, failure, running } = await reach(target, examiner);
     try {
       const token = client?.etcd.token;
@@ -61,12 +62,14 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
         nodes: () => known.flatMap(({ address, ...node }) => (address === undefined ? [] : { ...node, address })),
         deadlineMs: DEADLINE_MS,
       });
-      const nodes = await Promise.all(
+      const examined = await Promise.all(
         known.map(async (node) => ({
           ...(await examiner.examine(node, inside)),
           logFile: local && (await logFileOf(local, node.nodeId)),
         })),
       );
+      const nodes =
+        target.tunnel === true ? examined : await withOutOfReach(examined, { ...target, endpoints: running }, channels);
       const { certsDir } = target;
       const certificates = await examiner.attempt({ nodeId: 'this machine' }, 'certificates', () =>
         Promise.resolve().then(() => (certsDir === undefined ? [] : new CertsFolder(certsDir).list())),
@@ -92,22 +95,23 @@ async function reach(
   target: Target,
   examiner: Examiner,
 ): Promise<{ running: string[] } & ({ client: Client; failure?: never } | { client?: never; failure: Coordination })> {
-  const members = await Promise.all(
-    target.endpoints.map(async (at) => ({ at, ...(await examiner.health(at, 'consensus')) })),
-  );
+  const members = await Promise.all(target.endpoints.map(async (at) => ({ at, ...(await examiner.health(at)) })));
   const running = members.filter((member) => member.down === undefined);
   const serving = running.filter((member) => member.serving).map(({ at }) => at);
   if (running.length === 0) {
     const reasons = members.map(({ at, down }) => `${at}: ${down ?? ''}`).join('; ');
     // The sockets of this check do not keep the process alive.
     const alive = setInterval(() => undefined, DEADLINE_MS);
-    const reason = (await tlsMismatch(target.endpoints, target.tls).finally(() => clearInterval(alive))) ?? reasons;
+    const reason =
+      (await tlsMismatch(target.endpoints, target.tls, target).finally(() => clearInterval(alive))) ?? reasons;
     return { running: [], failure: { state: 'unreachable', reason } };
   }
   if (serving.length === 0) return { running: running.map(({ at }) => at), failure: { state: 'no-majority' } };
   try {
     return { running: serving, client: await openClient({ ...target, endpoints: serving }) };
   } catch (error) {
+    // The option is at fault, not the cluster.
+    if (error instanceof SynodError && error.kind === 'unimplemented') throw error;
     return { running: [], failure: { state: 'failed', reason: (error as Error).message } };
   }
 }

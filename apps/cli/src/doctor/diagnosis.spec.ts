@@ -59,6 +59,16 @@ function summary(facts: Facts): string[] {
   return diagnose(facts).map(({ severity, rule, what }) => `${severity} ${rule}: ${what}`);
 }
 
+it('the doctor names the tunnel for running nodes that it cannot reach, and advises no repair', () => {
+  const { findings, nodes } = diagnosisOf(
+    aCluster(/storage|coordinator/, { outOfReach: 'nothing listens on the port' }),
+  );
+  expect(findings).toMatchObject([
+    { rule: 'nodes-out-of-reach', advice: expect.stringContaining('--tunnel') as unknown },
+  ]);
+  expect(nodes).toEqual({ known: 15, answering: 9 });
+});
+
 it('the doctor warns of a follower that is an hour behind, and only shows a saved backup of that age', () => {
   const backups = (['follow', 'save'] as const).map((kind) =>
     withAge({ kind, place: 's3://vault', host: 'm', momentMs: NOW_MS - 3_600_000 }, NOW_MS),

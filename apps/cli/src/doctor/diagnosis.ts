@@ -36,7 +36,7 @@ export interface Diagnosis {
 }
 
 export function diagnosisOf(facts: Facts): Diagnosis {
-  const answering = facts.nodes.filter(({ down }) => down === undefined).length;
+  const answering = facts.nodes.filter(({ down, outOfReach }) => (down ?? outOfReach) === undefined).length;
   const { coordination, backups } = facts;
   const hints =
     coordination.state === 'available' && backups !== undefined ? backupHints(coordination.store, backups) : [];

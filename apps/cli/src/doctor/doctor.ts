@@ -55,7 +55,8 @@ async function patientOf(options: DoctorOptions): Promise<{ target: Target; loca
   const { data: folder } = options;
   if (folder === undefined) {
     const target = await namedTarget(options);
-    const plan = await localPlan(DEFAULT_FOLDER, target.endpoints);
+    // A forwarded port may have the number of a local cluster that is stopped.
+    const plan = target.tunnel === true ? undefined : await localPlan(DEFAULT_FOLDER, target.endpoints);
     return { target, local: plan && { folder: DEFAULT_FOLDER, plan } };
   }
   const plan = await loadPlan(folder);

@@ -1,20 +1,26 @@
-import type { NodeClient } from '@synod/client';
+import type { NodeAddress, NodeClient } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import type { Service } from '@synod/metadata';
-import type { TlsFiles } from '@synod/rpc';
 import type { Channels } from '@synod/runtime';
 import { hostNames } from '@synod/rpc';
+import type { Target } from '../session';
 import type { Facts, KnownNode, NodeFacts } from './facts';
 import { parseSamples, type Sample } from './samples';
-import { fetchPage } from './status-page';
+import { fetchPage, leastOffsetMs } from './status-page';
 
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
+const NODE = serviceDefinition('synod.node.v1.Node');
+/** Time after all samples, so that a node sends none. */
+const NO_SAMPLES = Number.MAX_SAFE_INTEGER;
 /** Time limit for each answer of a node. The limit is long, because people call the doctor when machines are overloaded. */
 export const DEADLINE_MS = 10_000;
 /** Readiness without two checks of a consensus member. Alarms have findings of their own, and a learner is no fault. */
 const READYZ = '/readyz?exclude=data_corruption&exclude=non_learner';
 
 export type Health = { readonly down: string } | { readonly down?: undefined; readonly serving: boolean };
+
+/** Facts that a node shows on its pages `/readyz` and `/metrics`. */
+type Shown = Pick<NodeFacts, 'notReady' | 'clockAheadMs' | 'metrics'>;
 
 /** Collects facts from individual nodes. A failed request is recorded in `gaps` and never aborts the examination. */
 export class Examiner {
@@ -23,22 +29,29 @@ export class Examiner {
 
   constructor(
     private readonly channels: Channels,
-    private readonly tls: TlsFiles | undefined,
+    private readonly target: Pick<Target, 'tls' | 'tunnel'>,
   ) {}
 
-  /** Checks the health of a client port, once for each address. Anybody may ask, and the answer needs no majority. */
-  health(address: string, serverRole: Service): Promise<Health> {
-    const options = { deadlineMs: DEADLINE_MS, idempotent: true, serverRole };
+  /**
+   * Checks the health of a client port, once for each address. Anybody may ask, and the answer needs no majority.
+   * @param service service of a registered node; undefined for an endpoint
+   */
+  health(address: string, service?: Service): Promise<Health> {
+    const { tunnel = false } = this.target;
+    // With a tunnel, a call that names a role goes to the registered node, and the member resolves its name.
+    const serverRole = tunnel ? service : (service ?? 'consensus');
+    const isRelayed = tunnel && service !== undefined;
+    const options = { deadlineMs: DEADLINE_MS, idempotent: true, ...(serverRole && { serverRole }) };
+    const key = isRelayed ? `${address} relayed` : address;
     const check =
-      this.checks.get(address) ??
-      hostNames
-        .ready(address)
+      this.checks.get(key) ??
+      (isRelayed ? Promise.resolve() : hostNames.ready(address))
         .then(() => this.channels.callUnary(address, HEALTH.Check, {}, options))
         .then(
           ({ status }): Health => ({ serving: status === 'SERVING' }),
           (error: Error): Health => ({ down: plainReason(error.message) }),
         );
-    this.checks.set(address, check);
+    this.checks.set(key, check);
     return check;
   }
 
@@ -47,21 +60,12 @@ export class Examiner {
     if (address === undefined) return { ...node, down: 'its registration has expired' };
     const health = await this.health(address, node.service);
     if (health.down !== undefined) return { ...node, down: health.down };
-    const [ready, metrics, settings, log] = await Promise.all([
-      this.attempt(node, 'clock', () => this.page(node, READYZ)),
-      this.attempt(node, 'metrics', () => this.metrics(node)),
+    const [shown, settings, log] = await Promise.all([
+      this.target.tunnel === true ? this.vitals({ ...node, address }, inside) : this.pages(node),
       this.attempt(node, 'settings', () => inside.settings({ ...node, address })),
       this.attempt(node, 'log', () => inside.log({ ...node, address })),
     ]);
-    const isReady = ready?.ok ?? health.serving;
-    return {
-      ...node,
-      notReady: isReady ? undefined : ready === undefined ? 'its health check fails' : reasonsIn(ready.text),
-      clockAheadMs: ready?.clockAheadMs,
-      ...settings,
-      metrics,
-      log,
-    };
+    return { ...node, notReady: health.serving ? undefined : 'its health check fails', ...shown, ...settings, log };
   }
 
   /** Returns the result of `ask`; undefined if `ask` fails. */
@@ -74,6 +78,32 @@ export class Examiner {
     }
   }
 
+  private async pages(node: KnownNode): Promise<Shown> {
+    const [ready, metrics] = await Promise.all([
+      this.attempt(node, 'clock', () => this.page(node, READYZ)),
+      this.attempt(node, 'metrics', () => this.metrics(node)),
+    ]);
+    if (ready === undefined) return { metrics };
+    return { notReady: ready.ok ? undefined : reasonsIn(ready.text), clockAheadMs: ready.clockAheadMs, metrics };
+  }
+
+  /** Asks the client port for the content of the pages, because a tunnel reaches no other port. */
+  private async vitals(node: NodeAddress, inside: NodeClient): Promise<Shown> {
+    const sentMs = Date.now();
+    const vitals = await this.attempt(node, 'clock and metrics', () =>
+      inside.call(node, NODE.GetVitals, { afterMs: NO_SAMPLES, withMetrics: true }),
+    );
+    if (vitals === undefined) return {};
+    const { nodeId } = node;
+    const { obstacle, nowMs, metrics } = vitals;
+    if (metrics === '') this.gaps.push({ nodeId, what: 'metrics', reason: 'this release sends none through a tunnel' });
+    return {
+      notReady: obstacle === '' ? undefined : obstacle,
+      clockAheadMs: leastOffsetMs(Number(nowMs), sentMs, Date.now()),
+      metrics: metrics === '' ? undefined : parseSamples(metrics),
+    };
+  }
+
   private async metrics(node: KnownNode): Promise<Sample[]> {
     const { ok, text } = await this.page(node, '/metrics');
     if (!ok) throw new Error(text);
@@ -82,7 +112,8 @@ export class Examiner {
 
   private page({ service, address, httpAddress }: KnownNode, path: string) {
     // Consensus members serve the pages on their client port too. Only they use etcd's TLS flags.
-    const [at, tls] = service === 'consensus' ? [address, this.tls] : [httpAddress, this.tls?.cluster && this.tls];
+    const own = this.target.tls;
+    const [at, tls] = service === 'consensus' ? [address, own] : [httpAddress, own?.cluster && own];
     if (at === undefined) throw new Error('the node runs without --http-listen');
     return fetchPage(at, path, { tls, advertised: address ?? at, deadlineMs: DEADLINE_MS });
   }

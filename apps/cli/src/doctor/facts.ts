@@ -18,6 +18,8 @@ export interface KnownNode {
 export interface NodeFacts extends KnownNode {
   /** Reason why the node did not answer a health check. */
   readonly down?: string | undefined;
+  /** Reason why a node that runs did not answer this machine. */
+  readonly outOfReach?: string | undefined;
   /** Reason why the running node cannot work. */
   readonly notReady?: string | undefined;
   /** Minimum time by which the node's clock is ahead of this machine's clock. Negative if the node's clock is behind. */

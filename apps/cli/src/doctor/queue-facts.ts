@@ -15,7 +15,8 @@ export async function queueFactsOf(
   examiner: Examiner,
 ): Promise<QueueFacts | undefined> {
   if (coordination.state !== 'available' || coordination.store.shards.length === 0) return undefined;
-  if (nodes.some(({ service, down, notReady }) => service === 'storage-shard' && (down ?? notReady) !== undefined))
+  const storage = nodes.filter(({ service }) => service === 'storage-shard');
+  if (storage.some(({ down, outOfReach, notReady }) => (down ?? outOfReach ?? notReady) !== undefined))
     return undefined;
   const store = { nodeId: 'the store' };
   const found = await examiner.attempt(store, 'queues', () => queuesOf(client));

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { EtcdCoordination } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
+import type { Target } from '../session';
 import { SYNOD } from '../terminal';
 import { answers, CLUSTER, findMember, labelOf, type Member, readMembers, wireId } from './member-list';
 
@@ -27,7 +28,10 @@ export interface Newcomer {
 
 /** Changes the members of the consensus service. An interrupted `add` or `replace` continues when it is called again. */
 export class MemberChanges {
-  constructor(private readonly coordination: EtcdCoordination) {}
+  constructor(
+    private readonly coordination: EtcdCoordination,
+    readonly target: Target,
+  ) {}
 
   /** Reserves a place for a learner, which does not count for the quorum. */
   async add({ name, peer }: Newcomer): Promise<void> {
@@ -68,7 +72,7 @@ export class MemberChanges {
     const name = newName ?? lost.name;
     if (name === null) throw new SynodError('failed-precondition', `${nameOrId} has never started; add --name`);
     if (name === lost.name && peer === lost.peer) return { name, peer };
-    if (await answers(lost)) {
+    if (await answers(lost, this.target)) {
       throw new SynodError(
         'failed-precondition',
         `${labelOf(lost)} still answers at ${lost.clients.join(', ')}; stop it first, or keep its data with "${SYNOD} member update"`,
@@ -92,7 +96,7 @@ export class MemberChanges {
       if (members === undefined) continue;
       const member = members.find((each) => each.peer === peer);
       if (member === undefined) throw new SynodError('conflict', `another command has removed the member at ${peer}`);
-      if (member.role === 'voter' && (await answers(member))) return member;
+      if (member.role === 'voter' && (await answers(member, this.target))) return member;
       if (member.role === 'voter' || member.name === null) continue;
       // The leader rejects the promotion until the learner has caught up. A member that keeps its name also promotes itself.
       await this.coordination

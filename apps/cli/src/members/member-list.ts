@@ -6,6 +6,7 @@ import { type Target, tokenFor, withChannels } from '../session';
 import { SYNOD } from '../terminal';
 
 export const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
+const HEALTH = serviceDefinition('grpc.health.v1.Health');
 
 /** Time limit for a majority to confirm the list of members. It allows for an election. */
 const CONFIRM_MS = 4_000;
@@ -79,8 +80,21 @@ export function wireId({ id }: Member): string {
 }
 
 /** Reports whether a member accepts connections. Its registration alone is no proof, because it outlasts a crash by some seconds. */
-export async function answers({ clients }: Member): Promise<boolean> {
-  return clients.length > 0 && (await listening(clients)).length > 0;
+export async function answers({ clients }: Member, target: Target): Promise<boolean> {
+  const [address] = clients;
+  if (address === undefined) return false;
+  if (target.tunnel !== true) return (await listening(clients)).length > 0;
+  return withChannels(target, async (channels) => {
+    try {
+      await channels.callUnary(address, HEALTH.Check, {}, { deadlineMs: CONFIRM_MS, serverRole: 'consensus' });
+      return true;
+    } catch (error) {
+      // A refusal of the tunnel says nothing about the member.
+      if (error instanceof SynodError && (error.kind === 'unavailable' || error.kind === 'outcome-unknown'))
+        return false;
+      throw error;
+    }
+  });
 }
 
 function withoutScheme(url: string): string {

@@ -51,10 +51,13 @@ export function memberCommand(): Command {
 }
 
 async function list(options: ViewOptions): Promise<void> {
-  const { members: listed, isConfirmed } = await askForMembers(await targetOf(options));
+  const target = await targetOf(options);
+  const { members: listed, isConfirmed } = await askForMembers(target);
   if (!isConfirmed)
     process.stderr.write('warning: no majority of the members answers, so this list may be out of date\n');
-  const members = await Promise.all(listed.map(async (member) => ({ ...member, answers: await answers(member) })));
+  const members = await Promise.all(
+    listed.map(async (member) => ({ ...member, answers: await answers(member, target) })),
+  );
   const { bold, green, red } = colorsOf(process.stdout);
   const rows = members.map((member) => [
     plain(member.name ?? '-'),
@@ -94,7 +97,7 @@ function update(member: string, peer: string, options: EndpointOptions): Promise
 async function join(changes: MemberChanges, { name, peer }: Newcomer, { wait }: JoinOptions): Promise<void> {
   const members = await changes.members();
   const place = members.find((member) => member.peer === peer);
-  const runs = place !== undefined && (await answers(place));
+  const runs = place !== undefined && (await answers(place, changes.target));
   if (!runs) {
     const others = members.filter((member) => member !== place && member.name !== null);
     const initial = [...others, { name, peer }].map((member) => `${member.name}=${member.peer}`).join();
@@ -108,13 +111,14 @@ async function join(changes: MemberChanges, { name, peer }: Newcomer, { wait }: 
 }
 
 async function change(options: EndpointOptions, work: (changes: MemberChanges) => Promise<void>): Promise<void> {
-  const client = await openClient(await targetOf(options)).catch((error: unknown) => {
+  const target = await targetOf(options);
+  const client = await openClient(target).catch((error: unknown) => {
     if (!(error instanceof SynodError) || error.kind !== 'unavailable') throw error;
     const advice = 'a change needs a majority of the members: start them, or see "Lost quorum" in docs/operations.md';
     throw new SynodError('unavailable', `${error.message}; ${advice}`, { cause: error });
   });
   try {
-    await work(new MemberChanges(client.etcd));
+    await work(new MemberChanges(client.etcd, target));
   } finally {
     await client.close();
   }

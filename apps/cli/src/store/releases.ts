@@ -21,7 +21,9 @@ export async function withReleases<Node extends NodeAddress>(
   token: string | undefined,
 ): Promise<(Node & Release)[]> {
   // grpc-js cannot cancel a dial. One to a machine that is switched off would keep this process alive for over a minute.
-  const open = (await Promise.all(nodes.map(({ address }) => listening([address])))).flat();
+  const addresses = nodes.map(({ address }) => address);
+  const open =
+    target.tunnel === true ? addresses : (await Promise.all(addresses.map((each) => listening([each])))).flat();
   const reachable = nodes.filter(({ address }) => open.includes(address));
   return withChannels(target, (channels) => {
     const secure = target.certsDir !== undefined;

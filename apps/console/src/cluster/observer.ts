@@ -170,8 +170,9 @@ export class Observer {
   }
 
   /** Requests a node's health. The request needs no permission, and works without a majority of consensus members. */
-  private healthOf({ address }: KnownNode): Promise<Health> {
-    return this.connection.channels.callUnary(address, HEALTH.Check, {}, { deadlineMs: SILENCE_MS }).then(
+  private healthOf({ address, service }: KnownNode): Promise<Health> {
+    const options = { deadlineMs: SILENCE_MS, serverRole: service };
+    return this.connection.channels.callUnary(address, HEALTH.Check, {}, options).then(
       ({ status }) => (status === 'SERVING' ? 'up' : 'not-ready'),
       () => 'silent',
     );

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Namespace } from '@synod/messages';
 import { ZONE_NAME, ZONE_WANTED } from '@synod/metadata';
-import { dialCluster } from '@synod/routing';
+import { dialCluster, tunnelWanted } from '@synod/routing';
 import { listening, localAddress } from '@synod/rpc';
 import { SynodError, systemClock } from '@synod/runtime';
 import type { ConnectOptions, Synod } from './api/synod';
@@ -36,9 +36,10 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
   if (zone !== undefined && !ZONE_NAME.test(zone))
     throw wrong(zone, options.zone === undefined ? 'SYNOD_ZONE' : 'zone', ZONE_WANTED);
   const namespace = namespaceOf(options, process.env);
+  const tunnel = tunnelWanted(options.tunnel, process.env);
   const endpoints = options.endpoints ?? (await endpointsIn(process.env));
   const tracer = options.tracing === false ? undefined : clientTracing();
-  const link = await dialCluster({ ...identity, endpoints, tracer }, call).catch(async (error: unknown) => {
+  const link = await dialCluster({ ...identity, endpoints, tunnel, tracer }, call).catch(async (error: unknown) => {
     await tracer?.close();
     throw error;
   });
@@ -64,6 +65,7 @@ function checkConnectOptions(calls: Calls, options: unknown): void {
   endpoints.forEach((endpoint, index) => checkText(endpoint, `endpoints[${index}]`));
   checkInteger(cacheBytes, 'cacheBytes', 0, 0xffff_ffff);
   for (const name of TEXT_OPTIONS) if (options[name] !== undefined) checkText(options[name], name);
+  if (typeof (options['tunnel'] ?? false) !== 'boolean') throw wrong(options['tunnel'], 'tunnel', 'true or false');
   if (typeof (options['tracing'] ?? false) !== 'boolean') calls.warnOnce('connect ignores tracing unless it is false');
   for (const [name, fields] of Object.entries(NESTED_FIELDS)) {
     const nested = options[name];

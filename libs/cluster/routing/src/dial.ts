@@ -18,10 +18,12 @@ import {
   systemClock,
   systemRandom,
   systemTimers,
+  type TokenSource,
   type Tracer,
   UNLIMITED,
   waitFor,
 } from '@synod/runtime';
+import { DirectReach } from './forwarded-port';
 import type { ClientPorts } from './ports';
 import { tlsMismatch } from './tls-mismatch';
 import { resolveAhead, resolveEndpoints } from './slow-names';
@@ -36,11 +38,13 @@ export interface DialOptions {
    * connections to consensus members.
    */
   readonly tls?: TlsFiles | undefined;
+  /** Whether to call all other nodes through the endpoints. */
+  readonly tunnel?: boolean | undefined;
   readonly log?: Log;
   readonly tracer?: Tracer | undefined;
 }
 
-/** Real ports to a cluster that has answered. */
+/** Real ports to a cluster. */
 export interface ClusterLink {
   readonly ports: ClientPorts & { readonly channels: GrpcChannels };
   readonly etcd: EtcdCoordination;
@@ -58,32 +62,19 @@ const PROBE_AFTER_US = 1_000_000;
 /**
  * Connects to a cluster over gRPC. Leaves nothing open if it fails.
  * @throws {SynodError} `unavailable` if no consensus member answers in time; `invalid-argument` if an endpoint or a certificate file
- * cannot be used
+ * cannot be used; `unimplemented` if the members have no tunnel
  */
 export async function dialCluster(options: DialOptions, call = UNLIMITED): Promise<ClusterLink> {
-  const { credentials, tls, log = silentLog, tracer } = options;
-  const endpoints = options.endpoints.map((endpoint) => addressOfEndpoint(endpoint, tls));
-  if (endpoints.length === 0) throw new SynodError('invalid-argument', 'no endpoint is given: name a consensus member');
   call.signal?.throwIfAborted();
-  const material = tls && new TlsMaterial(tls, log);
-  const channels = new GrpcChannels({}, channelTls(material), 'built-in', tracer);
-  const system = { clock: systemClock, timers: systemTimers, random: systemRandom, channels };
-  const etcd = new EtcdCoordination({ ...system, tracer }, { endpoints, identity: 'client', credentials });
-  // Outside a secure cluster the store's connections are not encrypted, and must not carry the token.
-  const tokens = material?.isCluster === true ? etcd : undefined;
-  const ports = { ...system, transport: grpcTransport({ channels, log, fault: crash }), log, tokens, tracer };
-  const stopLogging = hostNames.logTo(log);
-  const release = (): void => {
-    stopLogging();
-    etcd.close();
-    channels.close();
-    material?.close();
-  };
-  const link = { ports, etcd, endpoints, release };
+  const link = linkTo(options);
+  const { ports, etcd, endpoints, release } = link;
+  const { tunnel } = ports.channels;
   try {
     await resolveEndpoints(ports, endpoints, call);
-    await greet(link, tls, orWithin(call, systemClock, TIMEOUT_US));
-    await resolveAhead(ports, etcd, endpoints, call);
+    await greet(link, options, orWithin(call, systemClock, TIMEOUT_US));
+    // Behind a tunnel, the member resolves the names of the nodes.
+    if (tunnel === undefined) await resolveAhead(ports, etcd, endpoints, call);
+    else await waitFor(ports, call, tunnel.listNodes(), 'the list of nodes');
     return link;
   } catch (cause) {
     release();
@@ -93,13 +84,48 @@ export async function dialCluster(options: DialOptions, call = UNLIMITED): Promi
   }
 }
 
+/**
+ * Returns ports to a cluster without calling it, for a caller that must also work while the members have no majority.
+ * @throws {SynodError} `invalid-argument` if an endpoint or a certificate file cannot be used
+ */
+export function linkTo(options: DialOptions): ClusterLink {
+  const { credentials, tls, tunnel: isTunnelled = false, log = silentLog, tracer } = options;
+  const endpoints = options.endpoints.map((endpoint) => addressOfEndpoint(endpoint, tls));
+  if (endpoints.length === 0) throw new SynodError('invalid-argument', 'no endpoint is given: name a consensus member');
+  const material = tls && new TlsMaterial(isTunnelled ? { ...tls, forwarded: endpoints } : tls, log);
+  const tunnel = isTunnelled ? { endpoints, tokens: (): TokenSource => etcd } : undefined;
+  const channels = new GrpcChannels({}, channelTls(material), 'built-in', tracer, tunnel);
+  const system = { clock: systemClock, timers: systemTimers, random: systemRandom, channels };
+  const etcd: EtcdCoordination = new EtcdCoordination(
+    { ...system, tracer },
+    { endpoints, identity: 'client', credentials },
+  );
+  // Outside a secure cluster the store's connections are not encrypted, and must not carry the token.
+  const tokens = material?.isCluster === true ? etcd : undefined;
+  const transport = grpcTransport({ channels, log, fault: crash });
+  const reach = isTunnelled ? undefined : new DirectReach(endpoints);
+  const ports = { ...system, transport, log, tokens, tracer, isTunnelled, reach };
+  const stopLogging = hostNames.logTo(log);
+  const release = (): void => {
+    stopLogging();
+    etcd.close();
+    channels.close();
+    material?.close();
+  };
+  return { ports, etcd, endpoints, release };
+}
+
 /** Logs in and waits for the first answer of a consensus member. Fails early if the member has other TLS settings than the client. */
-async function greet({ ports, etcd, endpoints }: ClusterLink, tls: TlsFiles | undefined, given: Call): Promise<void> {
+async function greet(
+  { ports, etcd, endpoints }: ClusterLink,
+  { tls, tunnel }: DialOptions,
+  given: Call,
+): Promise<void> {
   const stop = new AbortController();
   const call = { ...given, signal: stop.signal };
   const cancelAbort = onAbort(given.signal, () => stop.abort(given.signal?.reason));
   const cancelProbe = ports.timers.after(PROBE_AFTER_US, () => {
-    tlsMismatch(endpoints, tls).then(
+    tlsMismatch(endpoints, tls, { tunnel }).then(
       (mismatch) => mismatch === undefined || stop.abort(new SynodError('unavailable', mismatch)),
       (error: unknown) => stop.abort(error),
     );

@@ -1,5 +1,6 @@
 // All parts, assembled for one caller.
-export { type ClusterLink, dialCluster, type DialOptions } from './dial';
+export { type ClusterLink, dialCluster, type DialOptions, linkTo } from './dial';
+export { tunnelWanted } from './forwarded-port';
 export { tlsMismatch } from './tls-mismatch';
 export { StoreClient, type ClusterStatus, type ScanPage, type ShardStatus } from './store-client';
 export type { ClientPorts } from './ports';

@@ -1,4 +1,4 @@
-import type { Clock, Log, Random, Timers, TokenSource, Tracer, Transport } from '@synod/runtime';
+import type { Clock, Log, Random, Reach, Timers, TokenSource, Tracer, Transport } from '@synod/runtime';
 
 /** Interfaces through which the client uses the clock, timers, random numbers, network and log. The simulation provides its own implementations. */
 export interface ClientPorts {
@@ -9,6 +9,9 @@ export interface ClientPorts {
   readonly log: Log;
   /** Provider of access tokens. Always set for a user of a secure cluster, even if the user authenticates with a certificate. */
   readonly tokens?: TokenSource | undefined;
+  /** Whether all nodes are called through the endpoints. An endpoint is then no name of a particular node. */
+  readonly isTunnelled?: boolean | undefined;
+  readonly reach?: Reach | undefined;
   /** Zone in which this process runs. Where several nodes could answer, it prefers those of this zone. */
   readonly zone?: string | undefined;
   /** Function that receives the writes of each call, in the asynchronous context of its caller. */

@@ -69,8 +69,10 @@ export class TimestampClient {
     routing?: Pick<Routing, 'service' | 'zones'>,
   ) {
     this.failover = new FailoverClient(ports, oracleProtocol());
-    this.oracle = { name: 'the timestamp oracle', candidates: endpoints, led: true, leader: undefined };
-    this.members = routing?.service('consensus', 0);
+    const members = (this.members = routing?.service('consensus', 0));
+    // A forwarded port may have the address that another member has registered, and a hint to that member would then never be followed.
+    const candidates = ports.isTunnelled === true && members !== undefined ? () => members.candidates() : endpoints;
+    this.oracle = { name: 'the timestamp oracle', candidates, led: true, leader: undefined };
     this.attesters = new Attesters(ports.clock, routing?.zones.isNear ?? (() => false), (address, timeoutUs) =>
       this.attest(address, timeoutUs),
     );

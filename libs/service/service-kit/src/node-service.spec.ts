@@ -12,6 +12,7 @@ function aNode(config: object = {}) {
     config,
     vitals: { report: () => Promise.resolve({}) },
     obstacle: () => undefined,
+    metrics: () => Promise.resolve('synod_ready 1'),
   });
   const lines = async (limit = 0) => (await service.GetLog({ worker: '', limit }, context)).lines ?? [];
   return { log, service, lines };
@@ -26,6 +27,12 @@ describe('the service Node', () => {
     expect(await lines(1)).toMatchObject([
       { level: 'info', message: 'step', fields: [{ name: 'index', value: '599' }] },
     ]);
+  });
+
+  it('returns the metrics only to a caller who asks for them', async () => {
+    const ask = async (withMetrics: boolean) =>
+      (await aNode().service.GetVitals({ worker: '', afterMs: '0', withMetrics }, context)).metrics;
+    expect([await ask(true), await ask(false)]).toEqual(['synod_ready 1', '']);
   });
 
   it('truncates a long line', async () => {

@@ -15,15 +15,18 @@ export interface NodeParts {
   readonly vitals: Pick<Vitals, 'report'>;
   /** Returns the reason why the node is not ready; undefined if the node is ready. */
   readonly obstacle: () => string | undefined;
+  /** Returns the text of the page `/metrics`. */
+  readonly metrics: () => Promise<string>;
   /** Returns the node's leadership details; undefined if the node is not the leader of its service. */
   readonly leadership?: () => nodeV1.Leadership | undefined;
 }
 
 /** Returns the handlers of the gRPC service `Node`. The handlers check no rights: each service puts its own guard in front of them. */
 export function nodeService(parts: NodeParts): Required<ServiceHandlers<'synod.node.v1.Node'>> {
-  const { log, config, vitals, obstacle, leadership } = parts;
+  const { log, config, vitals, obstacle, metrics, leadership } = parts;
   return {
-    GetVitals: async ({ afterMs }) => ({
+    GetVitals: async ({ afterMs, withMetrics }) => ({
+      metrics: withMetrics ? await metrics() : '',
       ...(await vitals.report(Number(afterMs))),
       release: RELEASE,
       commit: COMMIT,

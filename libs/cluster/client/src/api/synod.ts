@@ -43,6 +43,13 @@ export interface ConnectOptions extends CallOptions {
   /** Certificate files for a cluster in which only the consensus service uses TLS. `cert` and `key` identify this client. */
   readonly tls?: { readonly ca: string; readonly cert?: string; readonly key?: string };
   /**
+   * Whether to reach all nodes through the endpoints, as is necessary behind `ssh -L`, `docker run -p` or `kubectl port-forward`; by default
+   * SYNOD_TUNNEL.
+   * @example
+   * const synod = await connect({ endpoints: ['127.0.0.1:2379'], tunnel: true });
+   */
+  readonly tunnel?: boolean;
+  /**
    * Zone in which this process runs, as the nodes' `--zone` names it; by default SYNOD_ZONE. Where several nodes could answer, the client
    * asks one in this zone.
    */

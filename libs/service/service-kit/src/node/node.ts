@@ -183,7 +183,8 @@ export class OpenNode {
   nodeService(leadership?: NodeParts['leadership']): ReturnType<typeof nodeService> {
     const { log, vitals, options } = this;
     const obstacle = (): string | undefined => this.readiness.check();
-    return nodeService({ log, vitals, config: options.config, obstacle, ...(leadership && { leadership }) });
+    const metrics = (): Promise<string> => this.metrics.text();
+    return nodeService({ log, vitals, config: options.config, obstacle, metrics, ...(leadership && { leadership }) });
   }
 
   /** Opens the HTTP ports. `openNode` does so before the service opens its data, which may take long. */
