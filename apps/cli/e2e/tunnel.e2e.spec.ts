@@ -128,6 +128,11 @@ whereNetworksAreAllowed('a secure cluster behind a forwarded port', () => {
     expect(nodes.filter(({ release }) => release !== undefined)).toHaveLength(9);
   });
 
+  it('the command lock takes the flag in place of the variable', async () => {
+    const flags = ['--tunnel', '--endpoints', ssh.address, '--certs-dir', certsDir];
+    expect(await outputOf(run(['lock', ...flags, 'name', '--', 'echo', 'held']))).toBe('held');
+  });
+
   it('the doctor examines every node fully', async () => {
     const found = await diagnosis(synod('doctor --json'));
     expect(found).toMatchObject({ nodes: { known: 9, answering: 9 }, notChecked: [], problems: [] });

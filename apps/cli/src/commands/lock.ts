@@ -67,8 +67,15 @@ function run([program = '', ...args]: readonly string[], { fencingToken, signal:
   });
 }
 
-function sdkOptionsOf({ endpoints, certsDir, certifiedUser, credentials, tls }: Target): ConnectOptions {
-  const caller = { endpoints, ...(certifiedUser === undefined ? credentials : { user: certifiedUser }) };
+function sdkOptionsOf({
+  endpoints,
+  tunnel = false,
+  certsDir,
+  certifiedUser,
+  credentials,
+  tls,
+}: Target): ConnectOptions {
+  const caller = { endpoints, tunnel, ...(certifiedUser === undefined ? credentials : { user: certifiedUser }) };
   if (certsDir !== undefined) return { ...caller, certsDir };
   if (tls?.ca === undefined) return caller;
   const identity = tls.identity && { cert: tls.identity.cert.path, key: tls.identity.key.path };

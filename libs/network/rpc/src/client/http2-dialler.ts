@@ -88,7 +88,10 @@ export class Http2Dialler {
     if (relayed === undefined) return socket.failure;
     const cause = relayed.errored ?? socket.failure;
     if (cause instanceof SynodError) return cause;
-    return new SynodError('unavailable', `no tunnel to ${authority}: ${cause?.message ?? 'the connection was closed'}`);
+    return new SynodError(
+      'unavailable',
+      `${authority}: ${cause?.message ?? 'the connection closed before any answer'}`,
+    );
   }
 
   private takesStreams({ connection, destroyed }: Http2Socket): boolean {
