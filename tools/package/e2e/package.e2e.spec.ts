@@ -306,7 +306,13 @@ it('every exported name is documented, and the examples in the documentation com
   const examples = codeIn(declarations).map((code) => code.replace(/^import .* from 'synod';\n/, ''));
   expect(examples.length).toBeGreaterThanOrEqual(7);
   const operators = 'allOf, anyOf, between, contains, endsWith, equals, gt, gte, lt, lte, not, oneOf, startsWith';
-  const source = examples.map((code) => `{\n${code}}\n`).join('');
+  // These examples need the global setup of a test runner, so they are only compiled.
+  const needsRunner = (code: string): boolean => /shareCluster|testNamespace/.test(code);
+  const forRunner = program(
+    'for-runner.ts',
+    `import { connect } from 'synod';\nimport { shareCluster, testNamespace } from 'synod/testing';\n${examples.filter(needsRunner).join('')}`,
+  );
+  const source = examples.flatMap((code) => (needsRunner(code) ? [] : `{\n${code}}\n`)).join('');
   program(
     'totals.ts',
     `import { defineJob } from 'synod/jobs';\nexport default defineJob({ map: ({ data, emit }) => emit(data.customer, data.cents), reduce: 'sum' });`,
@@ -315,7 +321,7 @@ it('every exported name is documented, and the examples in the documentation com
     'documented.ts',
     `import { connect, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
   );
-  await typeCheck(file);
+  await typeCheck(file, forRunner);
   expect(await runProgram(file)).toContain('notes/1 buy milk');
 });
 
