@@ -136,6 +136,9 @@ function addPrograms() {
     writeFileSync(path.join(TARGET, file), command, { mode: 0o755 });
     const bundle = path.join(TARGET, 'programs', app, 'main.bundle.js');
     writeFileSync(bundle, readFileSync(bundle, 'utf8').replace(BANNER, stamped));
+    // All programs have the same bundle for tracing, so the package keeps one.
+    const tracing = path.join(TARGET, 'programs', app, 'opentelemetry.js');
+    if (app !== 'cli') writeFileSync(tracing, "module.exports = require('../cli/opentelemetry.js');\n");
   }
 }
 

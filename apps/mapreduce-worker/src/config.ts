@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os';
-import { z } from 'zod';
+import * as z from 'zod';
 import { PASSED_VARIABLES } from '@synod/engine';
 import { credentialsSetting } from '@synod/metadata';
 import {
