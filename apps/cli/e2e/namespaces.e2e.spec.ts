@@ -92,10 +92,10 @@ it('each namespace sees its own data, also after splits', async () => {
 });
 
 it('a lock waits only for holders in its own namespace', async () => {
-  await using _default = await root.locks.acquire('deploy');
-  await using _staging = await staging.locks.acquire('deploy', { timeoutMs: 0 });
+  const held = [await root.locks.acquire('deploy'), await staging.locks.acquire('deploy', { timeoutMs: 0 })];
   const rival = await cluster.connect('staging');
   await expect(rival.locks.acquire('deploy', { timeoutMs: 0 })).rejects.toThrow(/^the lock "deploy" is held/);
+  await Promise.all(held.map((lock) => lock.release()));
 });
 
 it('a list or a watch of coordination keys stays in its namespace', async () => {

@@ -403,7 +403,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await persistently(() => staging.coordination.put('trial/flag', 'on'));
     await persistently(() => staging.queues.enqueue('trial-mail', 1));
     await persistently(() => staging.collection('trials', { key: ['id'] }));
-    await using _ = await persistently(() => staging.locks.acquire('trial-lock'));
+    await persistently(() => staging.locks.acquire('trial-lock'));
     for (const view of ['coordination', 'store', 'collections', 'queues']) {
       await visitor.open(view);
       expect(await visitor.text('main')).not.toMatch(view === 'coordination' ? /trial\/flag/ : /trial/);
