@@ -116,13 +116,14 @@ it('large values come in batches of about 1 MiB, in the snapshot and after it', 
     const watch = bench.client.kv.watch('a/', { snapshot: true });
     await watch.ready;
     await bench.fill('a/', 4, value);
-    const batches = [await next(watch), await next(watch), await next(watch), await next(watch)];
-    expect(batches.map(({ changes, partial }) => `${changes.length} ${partial}`)).toEqual([
-      '2 true',
-      '2 false',
-      '2 false',
-      '2 false',
-    ]);
+    const sizeOfNext = async () => {
+      const { changes, partial } = await next(watch);
+      return `${changes.length} ${partial}`;
+    };
+    expect([await sizeOfNext(), await sizeOfNext(), await sizeOfNext()]).toEqual(['2 true', '2 false', '2 false']);
+    // A node's answer also ends at 1 MiB. If that is between the last two commits, they come one by one.
+    const fourth = await sizeOfNext();
+    if (fourth !== '2 false') expect([fourth, await sizeOfNext()]).toEqual(['1 false', '1 false']);
   }));
 
 it('a watch needs no scan to begin among writes, to resume, or to follow an election', () =>
