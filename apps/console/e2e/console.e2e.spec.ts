@@ -404,11 +404,15 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await persistently(() => staging.queues.enqueue('trial-mail', 1));
     await persistently(() => staging.collection('trials', { key: ['id'] }));
     await persistently(() => staging.locks.acquire('trial-lock'));
-    for (const view of ['coordination', 'store', 'collections', 'queues']) {
-      await visitor.open(view);
-      expect(await visitor.text('main')).not.toMatch(view === 'coordination' ? /trial\/flag/ : /trial/);
+    // The pages also show hot keys and leases, which belong to the whole cluster.
+    const listed = async (name: string, namespace?: string) =>
+      JSON.stringify(await answerTo(name, { prefix: '', from: '', namespace }));
+    for (const name of ['keys', 'locks', 'rows', 'prefixes', 'collections', 'queues']) {
+      expect(await listed(name)).toMatch(/^\{"result":(?!.*trial)/);
+      expect(await listed(name, 'staging')).toMatch(/^\{"result":(?!.*(orders|config|deploy)).*trial/);
     }
 
+    await visitor.open('queues');
     const choose = async (name: string, address: RegExp) => {
       await visitor.page.getByLabel('Namespace').selectOption(name);
       await visitor.page.waitForURL(address);
@@ -423,7 +427,6 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.history', 'on');
     await visitor.open('store');
     await visitor.sees('main', /trial\/theme.*dark/);
-    expect(await visitor.text('main')).not.toContain('orders/');
     expect(await visitor.inaccessible()).toEqual([]);
     await answerTo('addRow', { key: 'added', text: 'here', namespace: 'staging' });
     expect(await staging.kv.get('added')).toBe('here');
