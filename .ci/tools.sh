@@ -38,7 +38,7 @@ install_campaign_tools() {
   install_from_conda weed seaweedfs
   # DuckDB checks Parquet output. It is too large to be a dependency of the workspace.
   npm install --silent --no-audit --no-fund --prefix "$scratch/duckdb" @duckdb/node-api@1.5.2-r.1 || echo 'could not install DuckDB'
-  # The libraries that docs/adapters.md covers, and their suites for adapters. They would add 100 MB to the workspace.
+  # The libraries that docs/develop/adapters.md covers, and their suites for adapters. They would add 100 MB to the workspace.
   npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$scratch/peers" \
     better-auth@1.7.30 @better-auth/test-utils@1.7.25 @better-auth/scim@1.7.27 \
     keyv@5.6.0 @keyv/test-suite@2.1.2 vitest@4.1.12 \

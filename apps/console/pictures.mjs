@@ -34,8 +34,8 @@ export default async function takePictures(browser) {
     await tellStory(page);
     for (const [name, locale] of Object.entries(PICTURES)) {
       const shown = await open(browser, ready.console, locale);
-      await shown.screenshot({ path: path.join(WORKSPACE, 'docs', name), fullPage: true });
-      process.stdout.write(`docs/${name}\n`);
+      await shown.screenshot({ path: path.join(WORKSPACE, 'docs/operate', name), fullPage: true });
+      process.stdout.write(`docs/operate/${name}\n`);
     }
   } finally {
     stop.abort();

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Sets up and starts "synod host" and the console on each of the given machines, over SSH as root. See docs/deployment.md.
+# Sets up and starts "synod host" and the console on each of the given machines, over SSH as root. See docs/operate/deployment.md.
 #   SYNOD_CERTS_DIR=FOLDER deploy/machines/install.sh m1,m2,m3 [--join] [--backup PLACE]
 # A second run copies the certificates and the unit again. It keeps the settings, and restarts nothing.
 # With --join, a new machine takes the place of a lost one that had another name.

@@ -14,7 +14,7 @@ groups:
           summary: 'No {{ $labels.service }} node is ready.'
           action: >-
             Run `synod status`, and read `/readyz` of the nodes for the reason. Start the nodes that are down. If most
-            consensus members are lost for good, see "Lost quorum" in docs/operations.md.
+            consensus members are lost for good, see "Lost quorum" in docs/operate/operations.md.
 
       - alert: SynodShardsWithoutLeader
         expr: count by (cluster) (max by (cluster, group) (synod_group_leader{service="storage-shard"}) == 0)
@@ -87,7 +87,7 @@ groups:
           summary: '{{ $value }} shards have too few running replicas, and tolerate fewer failures.'
           action: >-
             Start the missing storage node, or add one. `synod moves` shows the progress of the repair. See "Lose a
-            node" in docs/operations.md.
+            node" in docs/operate/operations.md.
 
       # A storage node that is cut off has an old record, so the youngest age counts.
       - alert: SynodBackupBehind
@@ -151,7 +151,7 @@ groups:
           summary: 'The replicas of a shard differ, and no majority agrees.'
           action: >-
             The log of {{ $labels.node }} names the shard. Start any missing replica, and run `synod disputes`.
-            See "The disk of a storage node" in docs/operations.md.
+            See "The disk of a storage node" in docs/operate/operations.md.
 
       - alert: SynodRowsDisputed
         expr: max by (cluster) (synod_shards_disputed) > 0
@@ -178,7 +178,7 @@ groups:
         annotations:
           summary: 'The coordination service has raised an alarm, and refuses writes.'
           action: >-
-            `etcdctl alarm list` names the member and the alarm. See "Alarms" in docs/operations.md.
+            `etcdctl alarm list` names the member and the alarm. See "Alarms" in docs/operate/operations.md.
 
   - name: synod-resources
     rules:
@@ -189,7 +189,7 @@ groups:
           summary: 'The disk of {{ $labels.node }} is full. Its shards refuse new data.'
           action: >-
             Enlarge the disk, delete keys, or add a storage node. See "The disk of a storage node" in
-            docs/operations.md.
+            docs/operate/operations.md.
 
       - alert: SynodDiskAlmostFull
         expr: synod_filesystem_free_bytes / synod_filesystem_size_bytes < 0.1
@@ -208,7 +208,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} uses {{ $value | humanizePercentage }} of its quota.'
           action: >-
-            Compact the history, or raise `--quota-backend-bytes`. See "Space" in docs/operations.md.
+            Compact the history, or raise `--quota-backend-bytes`. See "Space" in docs/operate/operations.md.
 
       - alert: SynodSlowSyncs
         expr: histogram_quantile(0.99, sum by (cluster, node, le) (rate(synod_wal_sync_seconds_bucket[5m]))) > 0.25
@@ -244,7 +244,7 @@ groups:
           summary: 'A certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}.'
           action: >-
             Run `synod certs renew`, and copy the new files to the node. It needs no restart. See "Renewal and lost
-            keys" in docs/security.md.
+            keys" in docs/operate/security.md.
 
       - alert: SynodSpansDropped
         expr: |

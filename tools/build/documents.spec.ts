@@ -38,10 +38,13 @@ describe('documents', () => {
     expect(broken).toEqual([]);
   });
 
-  it.each(['README', 'docs/tutorial'])('%s has the same structure in English and in Chinese', (name) => {
-    const outline = (file: string) => read(file).match(/^#+ |^```\w+$/gm);
-    expect(outline(`${name}.zh-CN.md`)).toEqual(outline(`${name}.md`));
-  });
+  it.each(['README', 'docs/internals/how-synod-works'])(
+    '%s has the same structure in English and in Chinese',
+    (name) => {
+      const outline = (file: string) => read(file).match(/^#+ |^```\w+$/gm);
+      expect(outline(`${name}.zh-CN.md`)).toEqual(outline(`${name}.md`));
+    },
+  );
 
   it('the Chinese README has the same code as the English one', () => {
     const code = (file: string) => read(file).match(/^```\w+$.*?^```$/gms);
@@ -49,7 +52,7 @@ describe('documents', () => {
   });
 
   it('each check that the guarantees name is an assertion of the product or a verdict of the simulator', () => {
-    const names = captures(read('docs/guarantees.md'), /`([a-z]+(?:-[a-z]+)+)`/g);
+    const names = captures(read('docs/reference/guarantees.md'), /`([a-z]+(?:-[a-z]+)+)`/g);
     // Mutants and specs only quote the names of checks, and comments write them between backticks.
     const files = committed('apps/*.ts', 'libs/*.ts', 'tools/simulator/src/*.ts');
     const source = files
@@ -78,10 +81,10 @@ describe('documents', () => {
   });
 
   it('decisions that are cited by their number exist, and the index lists every decision', () => {
-    const records = committed('docs/decisions/0*.md')
+    const records = committed('docs/internals/decisions/0*.md')
       .map((file) => path.basename(file))
       .sort();
-    expect(captures(read('docs/decisions/README.md'), /\]\((.+)\)/g)).toEqual(records);
+    expect(captures(read('docs/internals/decisions/README.md'), /\]\((.+)\)/g)).toEqual(records);
     const cited = captures(committed('*.md', '*.ts', '*.proto').map(read).join('\n'), /decisions? (0\d{3})/gi);
     expect(cited.filter((number) => !records.some((record) => record.startsWith(number)))).toEqual([]);
   });

@@ -1,7 +1,7 @@
 'use strict';
 // Starts a bundled program. The build copies this file to NAME.js, beside NAME.bundle.js.
 // Compiling a bundle takes a large part of a start, so the loader keeps V8's compiled code in a file.
-// See docs/decisions/0008-plain-nx-and-esbuild.md.
+// See docs/internals/decisions/0008-plain-nx-and-esbuild.md.
 const { accessSync, constants, readFileSync, writeFileSync } = require('node:fs');
 const { wrap } = require('node:module');
 const path = require('node:path');

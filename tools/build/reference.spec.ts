@@ -7,7 +7,7 @@ import { readConfig as storage } from '../../apps/storage-shard/src/node/config'
 import { readConfig as coordinator } from '../../apps/txn-coordinator/src/config';
 import { type ConfigSources, InfoRequested } from '../../libs/service/service-kit/src/config';
 
-const PAGE = path.resolve(__dirname, '../../docs/reference.md');
+const PAGE = path.resolve(__dirname, '../../docs/reference/commands-and-settings.md');
 
 /** Returns each command of `synod` with its description, and the names of its subcommands. */
 function commands(): string[] {
@@ -47,7 +47,7 @@ function settings(): string[] {
   ];
 }
 
-describe('docs/reference.md (SYNOD_UPDATE_DOCS=1 writes it)', () => {
+describe('docs/reference/commands-and-settings.md (SYNOD_UPDATE_DOCS=1 writes it)', () => {
   it.each(Object.entries({ commands, settings }))('lists the %s that the programs have', (name, generate) => {
     const section = new RegExp(`(?<=<!-- generated: ${name} -->\\n).*?(?=<!-- end -->)`, 's');
     const wanted = ['', '```', ...generate(), '```', '', ''].join('\n');

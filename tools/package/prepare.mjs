@@ -1,6 +1,6 @@
 // @ts-check
 // The `prepare` script. When npm installs Synod from git, turns npm's temporary clone into the package. In any other clone, does nothing.
-// See docs/decisions/0060-a-git-install-builds-the-package.md.
+// See docs/internals/decisions/0060-a-git-install-builds-the-package.md.
 import { spawnSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
 import path from 'node:path';

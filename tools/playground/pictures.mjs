@@ -29,6 +29,6 @@ async function take(browser, address, name, { lang, chapter, steps }) {
     await page.locator('.tour button').click();
     await page.locator(`.tour[data-step="${step}"][data-state=reached]`).waitFor();
   }
-  await page.screenshot({ path: path.join(WORKSPACE, 'docs', name) });
-  process.stdout.write(`docs/${name}\n`);
+  await page.screenshot({ path: path.join(WORKSPACE, 'docs/internals', name) });
+  process.stdout.write(`docs/internals/${name}\n`);
 }

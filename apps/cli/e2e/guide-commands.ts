@@ -4,12 +4,12 @@ import { finished, WORKSPACE } from '@synod/harness';
 import { DEFAULT_PORT_BASE } from '@synod/launcher';
 import type { Place } from './test-cluster';
 
-const GUIDE = readFileSync(path.join(WORKSPACE, 'docs/first-cluster.md'), 'utf8');
+const GUIDE = readFileSync(path.join(WORKSPACE, 'docs/operate/local-cluster.md'), 'utf8');
 
-/** Returns the code blocks in the given language from one section of docs/first-cluster.md. */
+/** Returns the code blocks in the given language from one section of docs/operate/local-cluster.md. */
 export function blocks(heading: string, language = 'sh'): string[] {
   const [, section] = GUIDE.split(`\n## ${heading}\n`);
-  if (section === undefined) throw new Error(`docs/first-cluster.md has no heading ${heading}`);
+  if (section === undefined) throw new Error(`docs/operate/local-cluster.md has no heading ${heading}`);
   const fences = section.split(/^##/m)[0]?.matchAll(/^```(\w+)\n(.*?)^```$/gms) ?? [];
   return [...fences].filter(([, tag]) => tag === language).map(([, , code = '']) => code);
 }

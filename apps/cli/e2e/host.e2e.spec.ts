@@ -1,4 +1,4 @@
-// Follows "Three machines by hand" and "Replace a machine" of docs/deployment.md. Each machine is a folder and a loopback address.
+// Follows "Three machines by hand" and "Replace a machine" of docs/operate/deployment.md. Each machine is a folder and a loopback address.
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -17,7 +17,7 @@ import {
 import { fixedPorts } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
 
-const GUIDE = readFileSync(path.join(WORKSPACE, 'docs/deployment.md'), 'utf8');
+const GUIDE = readFileSync(path.join(WORKSPACE, 'docs/operate/deployment.md'), 'utf8');
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-hosts-'));
 const hosts = new Map<string, LoggedProcess>();
 let portBase: number;
@@ -25,7 +25,7 @@ let portBase: number;
 /** Returns the lines of the first shell block below a heading. Each names the machine that runs it in a comment, unless that is yours. */
 function linesBelow(heading: string): string[] {
   const [, block = ''] = /^```sh\n(.*?)\n```$/ms.exec(GUIDE.split(`# ${heading}\n`)[1] ?? '') ?? [];
-  if (block === '') throw new Error(`docs/deployment.md has no commands below "${heading}"`);
+  if (block === '') throw new Error(`docs/operate/deployment.md has no commands below "${heading}"`);
   return block.split('\n');
 }
 

@@ -46,9 +46,9 @@ async function killFirstCoordinator(): Promise<void> {
 describe('a cluster with two coordinators', () => {
   useCluster('--consensus', '1', '--storage', '1', '--coordinators', '2', '--workers', '1', '--shards', '4');
 
-  whereInstalled('grpcurl', 'the commands of docs/grpc.md', () => {
+  whereInstalled('grpcurl', 'the commands of docs/develop/grpc.md', () => {
     it('they print what the page shows, and call every method', async () => {
-      const page = readFileSync(path.join(WORKSPACE, 'docs/grpc.md'), 'utf8');
+      const page = readFileSync(path.join(WORKSPACE, 'docs/develop/grpc.md'), 'utf8');
       const blocks = [...page.matchAll(/^```sh\n(.*?)^```\n(?:\n```json\n(.*?)^```$)?/gms)];
       const script = blocks.map(([, commands]) => `${commands}echo '${SEPARATOR}'\n`).join('');
       const outputs = (await runCommands(place, place.folder, script)).split(SEPARATOR);

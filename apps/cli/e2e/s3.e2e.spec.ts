@@ -56,8 +56,10 @@ whereInstalled('weed', 'jobs on S3', () => {
       return keys.join() === files.map((file) => `${name}/${file}`).join();
     });
 
-  it('runs the job of docs/jobs.md as pasted', async () => {
-    const [, section = ''] = readFileSync(path.join(WORKSPACE, 'docs/jobs.md'), 'utf8').split('\n## A job on S3\n');
+  it('runs the job of docs/develop/jobs.md as pasted', async () => {
+    const [, section = ''] = readFileSync(path.join(WORKSPACE, 'docs/develop/jobs.md'), 'utf8').split(
+      '\n## A job on S3\n',
+    );
     const [code = '', commands = ''] = Array.from(
       section.matchAll(/^```(?:ts|sh)\n(.*?)^```$/gms),
       ([, block = '']) => block,

@@ -48,8 +48,8 @@ describe('a thin client', () => {
     expect(values).toEqual(['1', '2', '3']);
   });
 
-  it('runs the grpcurl commands of docs/sdk.md, with buf', async () => {
-    const text = readFileSync(path.join(WORKSPACE, 'docs/sdk.md'), 'utf8');
+  it('runs the grpcurl commands of docs/develop/sdk.md, with buf', async () => {
+    const text = readFileSync(path.join(WORKSPACE, 'docs/develop/sdk.md'), 'utf8');
     const answers: unknown[] = [];
     for (const [, data = '', method] of text.matchAll(/^grpcurl -plaintext -d '(\S+)' 127\.0\.0\.1:2500 (\S+)$/gm)) {
       const args = [
@@ -66,9 +66,9 @@ describe('a thin client', () => {
     expect(answers).toMatchObject([{ results: [{ written: true, number: '1' }] }, { value: btoa('1') }]);
   });
 
-  whereInstalled('grpcurl', 'the grpcurl commands of docs/sdk.md', () => {
+  whereInstalled('grpcurl', 'the grpcurl commands of docs/develop/sdk.md', () => {
     it('work as they stand', async () => {
-      const text = readFileSync(path.join(WORKSPACE, 'docs/sdk.md'), 'utf8');
+      const text = readFileSync(path.join(WORKSPACE, 'docs/develop/sdk.md'), 'utf8');
       const answers: unknown[] = [];
       for (const [, data = '', port, method = ''] of text.matchAll(
         /^grpcurl -plaintext -d '(\S+)' \S+:(\d+) (\S+)$/gm,

@@ -1,4 +1,4 @@
-// Follows docs/deployment.md as it is written. The last section of that page says what the test leaves out.
+// Follows docs/operate/deployment.md as it is written. The last section of that page says what the test leaves out.
 import { statSync } from 'node:fs';
 import { eventually, whereInstalled } from '@synod/harness';
 import { block } from './guide';
@@ -278,7 +278,7 @@ function kubernetes(): void {
 
 whereInstalled(
   ['podman', 'docker', 'slirp4netns', 'debootstrap', 'catatonit', 'chromium'],
-  'docs/deployment.md',
+  'docs/operate/deployment.md',
   () => {
     beforeAll(async () => {
       lab = await Lab.start();

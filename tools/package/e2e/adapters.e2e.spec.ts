@@ -73,7 +73,10 @@ where(peersFolder !== undefined, 'the peers of .ci/tools.sh in NODE_PATH', 'adap
       console.log(statuses.join(), await (await fetch(origin + '/visits', { headers: { cookie } })).json());
       server.close().closeAllConnections();
       await synod.close();`;
-    const file = program('adapters.ts', codeIn(read('node_modules/synod/docs/adapters.md')).join('') + requests);
+    const file = program(
+      'adapters.ts',
+      codeIn(read('node_modules/synod/docs/develop/adapters.md')).join('') + requests,
+    );
     const mistakes = program(
       'mistakes.cts',
       `import type { Synod } from 'synod';

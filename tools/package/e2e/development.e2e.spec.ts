@@ -22,7 +22,7 @@ async function runTests(args: readonly string[]): Promise<string> {
 beforeAll(async () => {
   await installed.start();
   mkdirSync(temporary);
-  for (const [, code = '', name = ''] of read('node_modules/synod/docs/development.md').matchAll(
+  for (const [, code = '', name = ''] of read('node_modules/synod/docs/develop/tests.md').matchAll(
     /^```js\n(\/\/ (.+?)\n.*?)^```$/gms,
   ))
     program(name, code);
@@ -31,7 +31,7 @@ beforeAll(async () => {
 afterAll(() => installed.remove());
 
 it('the example in "Namespaces" compiles strictly, and prints what its comment says', async () => {
-  const file = program('namespaces.ts', codeIn(read('node_modules/synod/docs/namespaces.md')).join(''));
+  const file = program('namespaces.ts', codeIn(read('node_modules/synod/docs/develop/namespaces.md')).join(''));
   await typeCheck(file);
   expect(await runProgram(file)).toBe('undefined\n');
 });

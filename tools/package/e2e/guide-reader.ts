@@ -2,14 +2,14 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { finished, LoggedProcess, WORKSPACE } from '@synod/harness';
 
-const GUIDE = readFileSync(path.join(WORKSPACE, 'docs/guide.md'), 'utf8');
+const GUIDE = readFileSync(path.join(WORKSPACE, 'docs/start/guide.md'), 'utf8');
 /** Versions of the packages that the guide installs. */
 const PINNED = 'zod@4.6.7 tsx@4.23.16 @types/node@20.19.43';
 /** Output for which a reader waits after starting a command that keeps running. */
 const READY = { 'synod up': '"ready":true', 'server.ts': 'listening', 'backup follow': 'is current to' };
 
 /**
- * Follows docs/guide.md in an empty folder: saves each file, runs each command, and compares its output with the comment `prints`.
+ * Follows docs/start/guide.md in an empty folder: saves each file, runs each command, and compares its output with the comment `prints`.
  * A machine is a folder and a loopback address, so `scp` becomes a local copy.
  */
 export class GuideReader {
@@ -34,7 +34,7 @@ export class GuideReader {
   async follow(...headings: readonly string[]): Promise<void> {
     for (const heading of headings) {
       const section = this.unread.get(heading);
-      if (section === undefined) throw new Error(`docs/guide.md has no code below "${heading}"`);
+      if (section === undefined) throw new Error(`docs/start/guide.md has no code below "${heading}"`);
       this.unread.delete(heading);
       for (const [, language, code = ''] of section.matchAll(/^```(\w+)\n(.*?)\n```$/gms)) {
         if (language === 'ts') this.save(code);

@@ -26,24 +26,26 @@ afterAll(() => installed.remove());
 
 it('no page with TypeScript lacks a test', () => {
   const here = [
-    'collections',
-    'guide',
-    'job-inputs',
-    'jobs',
-    'modelling',
-    'queries',
-    'queues',
-    'sdk',
-    'watches',
-    'writing-jobs',
+    'start/guide',
+    'develop/collections',
+    'develop/job-inputs',
+    'develop/jobs',
+    'develop/modelling',
+    'develop/queries',
+    'develop/queues',
+    'develop/sdk',
+    'develop/watches',
+    'develop/writing-jobs',
   ];
-  // apps/cli/e2e/first-cluster.e2e.spec.ts follows the first of these. The tutorials show toys, which use no part of Synod.
-  const elsewhere = ['first-cluster', 'tutorial', 'tutorial.zh-CN'];
-  // development.e2e.spec.ts runs this one.
-  elsewhere.push('namespaces');
-  // adapters.e2e.spec.ts runs this one.
-  elsewhere.push('adapters');
-  const withCode = readdirSync(path.join(folder, 'node_modules/synod/docs'))
+  const elsewhere = [
+    'operate/local-cluster', // apps/cli/e2e/first-cluster.e2e.spec.ts
+    'develop/namespaces', // development.e2e.spec.ts
+    'develop/adapters', // adapters.e2e.spec.ts
+    // These show toys, which use no part of Synod.
+    'internals/how-synod-works',
+    'internals/how-synod-works.zh-CN',
+  ];
+  const withCode = readdirSync(path.join(folder, 'node_modules/synod/docs'), { recursive: true, encoding: 'utf8' })
     .flatMap((file) => /.*(?=\.md$)/.exec(file) ?? [])
     .filter((name) => codeIn(page(name)).length > 0);
   expect(new Set(withCode)).toEqual(new Set([...here, ...elsewhere]));
@@ -56,7 +58,7 @@ it('the first program of the README compiles strictly and runs', async () => {
 });
 
 it('the examples in "The SDK" compile strictly and run', async () => {
-  const examples = codeIn(page('sdk'));
+  const examples = codeIn(page('develop/sdk'));
   const job = program('longest-line.ts', examples.pop() ?? '');
   const file = program('sdk.ts', `${examples.join('')}await synod.close();\n`);
   await typeCheck(file, job);
@@ -65,7 +67,7 @@ it('the examples in "The SDK" compile strictly and run', async () => {
 });
 
 it('the examples in "Modelling data" compile strictly, and print what their comments say', async () => {
-  const source = codeIn(page('modelling')).join('');
+  const source = codeIn(page('develop/modelling')).join('');
   const file = program('modelling.ts', `${source}await synod.close();\n`);
   await typeCheck(file);
   expect((await runProgram(file)).trim().split('\n')).toEqual(source.match(/(?<=^console\.log.*; \/\/ ).*/gm));
@@ -73,7 +75,9 @@ it('the examples in "Modelling data" compile strictly, and print what their comm
 
 it('the jobs in "Writing a job" compile strictly and run', async () => {
   mkdirSync(path.join(folder, 'writing'));
-  const files = codeIn(page('writing-jobs')).map((code) => program(`writing/${/^\/\/ (.+)/.exec(code)?.[1]}`, code));
+  const files = codeIn(page('develop/writing-jobs')).map((code) =>
+    program(`writing/${/^\/\/ (.+)/.exec(code)?.[1]}`, code),
+  );
   const source = `import { runLocal } from 'synod/jobs';
     import './totals.test.js';
     import averages from './averages.js';
@@ -90,7 +94,7 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
     console.log(runs.flatMap(({ pairs, skipped }) => [...pairs, ...skipped]).join('\\n'));`;
   files.push(program('writing/all.ts', source));
   program('rates.csv', 'code,rate\nCHF,1.5\n');
-  const recipes = codeIn(page('jobs'));
+  const recipes = codeIn(page('develop/jobs'));
   files.push(...recipes.map((code, index) => program(`writing/recipe-${index}.ts`, code)));
   await typeCheck('--noUncheckedIndexedAccess', ...files);
   await run(path.join(folder, 'node_modules/.bin/esbuild'), [...files, '--outdir=writing', '--sourcemap']);
@@ -109,7 +113,7 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
 it('the examples in "Collections" compile strictly, and find their records', async () => {
   mkdirSync(path.join(folder, 'collections/node_modules'), { recursive: true });
   symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'collections/node_modules/zod'));
-  const [first = '', live = '', liveCount = '', partial = '', ...rest] = codeIn(page('collections'));
+  const [first = '', live = '', liveCount = '', partial = '', ...rest] = codeIn(page('develop/collections'));
   const [file, accounts] = [program('collections/issues.ts', first), program('collections/accounts.ts', partial)];
   // The loops never end, so they are only compiled.
   const loops = program('collections/live.ts', `${first}declare const signal: AbortSignal;\n${live}${liveCount}`);
@@ -120,7 +124,7 @@ it('the examples in "Collections" compile strictly, and find their records', asy
 });
 
 it('the example in "Queries" compiles strictly, and prints a page, totals and a plan', async () => {
-  const file = program('queries.ts', codeIn(page('queries')).join(''));
+  const file = program('queries.ts', codeIn(page('develop/queries')).join(''));
   await typeCheck(file);
   expect(await runProgram(file)).toMatch(/status: 'open'.*count: 1, sum: \{ hours: 3 \}.*index: 'byStatus'/s);
 });
@@ -135,13 +139,13 @@ it('the example in "Watches of the store" compiles strictly, and renders each st
       else stop.abort();
     }
     await synod.kv.put('seat/1', 'ada');
-    ${codeIn(page('watches')).join('')}
+    ${codeIn(page('develop/watches')).join('')}
     await Promise.all(deletions);`;
   expect(await runConnected('watches.ts', statements)).toMatch(/^(ada\n)+undefined\n$/);
 });
 
 it('the examples in "Queues and schedules" compile strictly, and have their effects', async () => {
-  const [first, byId, errors = '', limits, results, schedules, parent, ...rest] = codeIn(page('queues'));
+  const [first, byId, errors = '', limits, results, schedules, parent, ...rest] = codeIn(page('develop/queues'));
   expect(rest).toEqual([]);
   const throwers = errors.replaceAll(/^(throw .*?;).*$/gm, '() => { $1 },');
   const statements = `const { PermanentError, RetryLaterError } = sdk;
@@ -190,7 +194,7 @@ it('the inputs in "Inputs of a job" compile strictly, and read their rows', asyn
     mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
     writeFileSync(path.join(folder, file), text, 'latin1');
   }
-  const runs = codeIn(page('job-inputs')).map(
+  const runs = codeIn(page('develop/job-inputs')).map(
     (input, index) => `await runLocal(defineJob<Record<string, string | null>>({
       ${input},
       map: ({ data }) => console.log(JSON.stringify(data)),
@@ -209,7 +213,7 @@ it('the inputs in "Inputs of a job" compile strictly, and read their rows', asyn
 
 it('the commands in "Running jobs" print what their comments say', async () => {
   // apps/cli/e2e/s3.e2e.spec.ts runs the job on S3.
-  const text = page('jobs').replace(/^## A job on S3$.*?(?=^## )/ms, '');
+  const text = page('develop/jobs').replace(/^## A job on S3$.*?(?=^## )/ms, '');
   const cwd = path.join(folder, 'running');
   mkdirSync(cwd);
   for (const job of codeIn(text)) program(`running/${/^\/\/ (.+)/.exec(job)?.[1]}`, job);

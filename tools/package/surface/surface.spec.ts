@@ -3,7 +3,7 @@ import { commandsInHelp, commandsOf, presentProgram, presentServiceFlags } from 
 import { CHECKOUT_TO_FREEZE, freeze, frozen, RELEASES } from './frozen';
 import { TypeSurface } from './type-surface';
 
-/** Former methods of `client.router`, which docs/compatibility.md excludes. The sample of 0.3.0 reaches them through a parameter. */
+/** Former methods of `client.router`, which docs/reference/compatibility.md excludes. The sample of 0.3.0 reaches them through a parameter. */
 const FORMER_INTERNALS = /^@synod\/client disputedRows \(0\) \.(request|followSplit) /;
 
 const brokenTypes = (surface: TypeSurface, release: string): string[] =>

@@ -20,7 +20,7 @@ it('a change of a proto affects those who use the generated messages', async () 
 });
 
 it('a change of a document affects the checks of documents, and no service', async () => {
-  const affected = await affectedBy('docs/decisions/README.md');
+  const affected = await affectedBy('docs/internals/decisions/README.md');
   expect(affected).toContain('workspace');
   expect(affected).not.toContain('consensus');
 });

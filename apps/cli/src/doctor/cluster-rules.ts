@@ -27,7 +27,7 @@ const SKEW_MS = 3_000;
 /** Threshold for the cluster's time. Each change of the consensus leader may move it three seconds ahead for a while. */
 const CLUSTER_SKEW_MS = 60_000;
 
-const RESCUE = `stop the storage nodes and run "${SYNOD} backup save FOLDER --data-dir DIR"; see "Disaster recovery" in docs/operations.md.`;
+const RESCUE = `stop the storage nodes and run "${SYNOD} backup save FOLDER --data-dir DIR"; see "Disaster recovery" in docs/operate/operations.md.`;
 
 /** Required services, each with the consequence for clients if none of its nodes is running. */
 const NEEDED: readonly (readonly [Service, string])[] = [
@@ -87,7 +87,7 @@ function coordinationService({ coordination, nodes }: Facts): Finding[] {
         problem(
           'no-majority',
           'The consensus members have no majority, so reads, writes and jobs have stopped.',
-          `${remedy} If they run, check that they reach each other's peer ports. If their disks are lost, see "Lost quorum" in docs/operations.md. To keep the sharded store in that case, ${RESCUE}`,
+          `${remedy} If they run, check that they reach each other's peer ports. If their disks are lost, see "Lost quorum" in docs/operate/operations.md. To keep the sharded store in that case, ${RESCUE}`,
         ),
       ];
     }
@@ -114,13 +114,13 @@ function alarms({ coordination }: Facts): Finding[] {
         return problem(
           'alarm',
           `The ${alarmText(alarm)}, so the coordination store refuses new data.`,
-          'Free disk space, or delete keys and compact; see "Space" in docs/operations.md.',
+          'Free disk space, or delete keys and compact; see "Space" in docs/operate/operations.md.',
         );
       case 'CORRUPT':
         return problem(
           'alarm',
           `The ${alarmText(alarm)}, so the coordination store refuses all changes.`,
-          'A member repairs itself within a minute. Otherwise see "Alarms" in docs/operations.md.',
+          'A member repairs itself within a minute. Otherwise see "Alarms" in docs/operate/operations.md.',
         );
       default:
         return problem('alarm', `The ${alarmText(alarm)}.`, 'Run "etcdctl alarm disarm".');
@@ -232,7 +232,7 @@ function releases({ nodes }: Facts): Finding[] {
   const users = (release: string): string[] =>
     nodes.filter((node) => node.release === release).map(({ nodeId }) => nodeId);
   const what = `The nodes run different releases: ${found.map((each) => `${each} (${users(each).join(', ')})`).join('; ')}.`;
-  return [warning('mixed-releases', what, 'Complete the upgrade; see docs/upgrades.md.')];
+  return [warning('mixed-releases', what, 'Complete the upgrade; see docs/operate/upgrades.md.')];
 }
 
 /** Compares the time of new timestamps with the clocks. Deadlines of keys and delayed messages follow that time. */

@@ -20,13 +20,13 @@ export function majoritiesOnOneMachine({ shards }: StoreState, { nodes }: Facts)
         warning(
           'majority-on-one-machine',
           `The machine ${machine} has a majority of the replicas of ${shardsText(exposed)}. Without that machine, their keys cannot be read or written.`,
-          'Run storage nodes on at least three machines, and give the nodes of each machine a --zone of their own; see docs/zones.md.',
+          'Run storage nodes on at least three machines, and give the nodes of each machine a --zone of their own; see docs/operate/zones.md.',
         ),
       holdsForMost(members, (member) => local.includes(member)) &&
         warning(
           'majority-on-one-machine',
           `The machine ${machine} has a majority of the consensus members. Without that machine, the whole cluster stops.`,
-          'Run the members on at least three machines; see "Members" in docs/operations.md.',
+          'Run the members on at least three machines; see "Members" in docs/operate/operations.md.',
         ),
     ].filter((finding) => finding !== false);
   });

@@ -46,7 +46,7 @@ function down({ service, nodeId, address, down, logFile }: NodeFacts, { coordina
   return problem(
     'node-down',
     lastWords === undefined ? what : `${what} It ended with "${lastWords}".`,
-    replace === undefined ? start : `${start} If its disk is lost, see "${replace}" in docs/operations.md.`,
+    replace === undefined ? start : `${start} If its disk is lost, see "${replace}" in docs/operate/operations.md.`,
   );
 }
 
@@ -111,7 +111,7 @@ function slowSyncs({ nodeId, metrics }: NodeFacts): Finding | undefined {
 }
 
 function overload({ nodeId, metrics, log = [], clockAheadMs = 0 }: NodeFacts, { nowMs }: Facts): Finding | undefined {
-  const advice = 'Make that client start fewer calls at once, or add nodes. See docs/overload.md.';
+  const advice = 'Make that client start fewer calls at once, or add nodes. See docs/operate/overload.md.';
   const causeIn = (line: (typeof log)[number] | undefined): string =>
     line === undefined ? '' : ` It refused mostly ${line.fields['request']} from ${line.fields['client']}.`;
   if (totalOf(metrics, 'synod_overloaded') === 1) {
@@ -137,7 +137,7 @@ function connections({ nodeId, log = [], clockAheadMs = 0 }: NodeFacts, { nowMs 
   return warning(
     'too-many-connections',
     `${nodeId} has reached its limit of connections in the last ${RECENT_MINUTES} minutes, and closed some from ${last.fields['from']}.`,
-    'Look for a program there that connects and never closes, or raise ulimit -n; see "Connections" in docs/operations.md.',
+    'Look for a program there that connects and never closes, or raise ulimit -n; see "Connections" in docs/operate/operations.md.',
   );
 }
 

@@ -114,7 +114,8 @@ async function change(options: EndpointOptions, work: (changes: MemberChanges) =
   const target = await targetOf(options);
   const client = await openClient(target).catch((error: unknown) => {
     if (!(error instanceof SynodError) || error.kind !== 'unavailable') throw error;
-    const advice = 'a change needs a majority of the members: start them, or see "Lost quorum" in docs/operations.md';
+    const advice =
+      'a change needs a majority of the members: start them, or see "Lost quorum" in docs/operate/operations.md';
     throw new SynodError('unavailable', `${error.message}; ${advice}`, { cause: error });
   });
   try {

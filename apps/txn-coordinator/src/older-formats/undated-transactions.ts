@@ -30,7 +30,7 @@ const WAVE = 8;
  * transaction runs under an alias with a timestamp. All other transactions pass unchanged.
  *
  * The alias depends only on the id and on the period of the first read timestamp. So every coordinator finds the record again from the id
- * alone, by trying the recent periods. See docs/garbage-collection.md.
+ * alone, by trying the recent periods. See docs/internals/garbage-collection.md.
  */
 export class UndatedTransactions implements Pick<Commits, 'commit' | 'outcome'> {
   constructor(

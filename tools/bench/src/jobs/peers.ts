@@ -89,7 +89,7 @@ export class Peers {
   }
 
   private missing(name: string): Runner[] {
-    this.say(`  ${name} is not installed and is left out; see docs/benchmarks.md`);
+    this.say(`  ${name} is not installed and is left out; see docs/reference/benchmarks.md`);
     return [];
   }
 }

@@ -132,7 +132,7 @@ export const NOT_FOR_MESSAGES = refusing(POLICY, OF_QUEUES, {
   'singletonSeconds singletonMinutes singletonHours': 'use id and idTtlMs',
   'groupKey groupId queueName MessageGroupId': 'use group',
   'repeat cron every': 'use queues.schedule',
-  'parent children dependsOn': 'see "A parent that waits for its children" in docs/queues.md',
+  'parent children dependsOn': 'see "A parent that waits for its children" in docs/develop/queues.md',
   'db transaction tx trx': 'use tx.enqueue',
 });
 export const NOT_FOR_WORKERS = refusing(POLICY, OF_QUEUES, {

@@ -84,7 +84,7 @@ export function keepsPositions({ sources }: Plan): boolean {
   return sources.length === 1 && sources.every(isFixed);
 }
 
-/** Returns the merits of a source, the most important first. docs/queries.md lists them. */
+/** Returns the merits of a source, the most important first. docs/develop/queries.md lists them. */
 function rankOf(source: Source): number[] {
   const used = source.columns.slice(0, source.depth);
   const last = used.at(-1)?.restriction?.kind;

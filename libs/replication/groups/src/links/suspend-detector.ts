@@ -5,7 +5,7 @@ const SLACK_MS = 100;
 
 /**
  * Detects machine suspension by checking whether the wall clock has jumped ahead of the monotonic clock. A large wall-clock correction can
- * cause a false positive. A suspension that stops both clocks goes undetected; see docs/guarantees.md.
+ * cause a false positive. A suspension that stops both clocks goes undetected; see docs/reference/guarantees.md.
  */
 export class SuspendDetector {
   private last: { readonly monotonicUs: number; readonly wallMs: number } | undefined;
