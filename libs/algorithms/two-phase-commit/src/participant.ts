@@ -134,16 +134,22 @@ function conflict<V>(view: ShardView, { attempt, reads, writes, ranges = [] }: W
     const holder = otherThan(attempt, [view.intent(key), ...view.sharedLocks(key)]);
     if (holder !== undefined) return refused({ kind: 'locked', key, holder });
   }
-  const scanned = ranges.flatMap((range) => [...view.keysWithIntents()].filter((key) => covers(range, key)));
-  for (const key of [...reads.map(({ key }) => key), ...scanned]) {
+  for (const { key } of reads) {
     const holder = otherThan(attempt, [view.intent(key)]);
     if (holder !== undefined) return refused({ kind: 'locked', key, holder });
+  }
+  for (const range of ranges) {
+    for (const key of view.keysWithIntents()) {
+      const holder = covers(range, key) ? otherThan(attempt, [view.intent(key)]) : undefined;
+      if (holder !== undefined) return refused({ kind: 'locked', key, holder });
+    }
   }
   return undefined;
 }
 
 function otherThan(attempt: TxnAttempt, locks: readonly (Lock | undefined)[]): Lock | undefined {
-  return locks.find((lock) => lock !== undefined && !sameTxn(lock.txn, attempt.txn));
+  for (const lock of locks) if (lock !== undefined && !sameTxn(lock.txn, attempt.txn)) return lock;
+  return undefined;
 }
 
 function refused(refusal: Refusal): PrepareOutcome {

@@ -30,8 +30,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'A range cannot be locked while a prepared transaction writes into the range.',
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
-    find: ', ...scanned]',
-    replace: ']',
+    find: 'covers(range, key) ?',
+    replace: 'covers(range, key) && false ?',
   },
   {
     name: 'refusal-not-recorded',
