@@ -34,10 +34,12 @@ it('no page with TypeScript lacks a test', () => {
     'develop/queries',
     'develop/queues',
     'develop/sdk',
+    'develop/transactions',
     'develop/watches',
     'develop/writing-jobs',
   ];
   const elsewhere = [
+    'start/mongodb-and-prisma', // from-mongodb.e2e.spec.ts
     'operate/local-cluster', // apps/cli/e2e/first-cluster.e2e.spec.ts
     'develop/namespaces', // development.e2e.spec.ts
     'develop/adapters', // adapters.e2e.spec.ts
@@ -64,6 +66,14 @@ it('the examples in "The SDK" compile strictly and run', async () => {
   await typeCheck(file, job);
   expect(await runProgram(file)).toMatch(/^put config\/theme dark\n(.*\n)*100\n$/);
   expect(read('longest/part-00000')).toContain('and a somewhat longer one');
+});
+
+it('the examples in "Transactions" compile strictly, and commit their writes', async () => {
+  const statements = `await synod.kv.delete('seat/7');
+    ${codeIn(page('develop/transactions')).join('')}
+    const keys = ['{table-7}/ada', 'seat/7', 'invoices/last', 'invoices/total'];
+    console.log(succeeded, ...(await Promise.all(keys.map((key) => synod.kv.get(key)))));`;
+  expect(await runConnected('transactions.ts', statements)).toBe('true vegan ada 1 0\n');
 });
 
 it('the examples in "Modelling data" compile strictly, and print what their comments say', async () => {
