@@ -60,7 +60,7 @@ services:
             synod certs add node $$worker --certs-dir . --service mapreduce-worker --host $$worker --replace
           done
         elif [ ! -e hosts/m1 ]; then
-          echo 'error: these volumes belong to the compose.yaml of 0.2.0; keep that file, as docs/operate/upgrades.md says' >&2
+          echo 'error: these volumes belong to the compose.yaml of a release before 0.3.0; keep that file, as docs/operate/upgrades.md says' >&2
           exit 1
         fi
         for host in m1 m2 m3; do cp -r hosts/$$host/* /srv/certs/$$host; done

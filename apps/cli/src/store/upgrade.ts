@@ -21,7 +21,7 @@ export function upgradeCommand(): Command {
     .addCommand(
       new Command('revert')
         .description(
-          'Convert the folder of a stopped consensus member or storage node back, so that the previous release opens it.',
+          'Convert the folder of a stopped consensus member or storage node back for 0.2.0 or 0.2.1. Later releases need no revert.',
         )
         .requiredOption('--data-dir <folder>', 'data folder of the node')
         .action(revert),

@@ -6,14 +6,14 @@ import { TABLES_FOLDER, TABLES_FORMAT, tablesIn } from '../folders';
 import { LEVEL_FOLDER } from './convert-store';
 import { writeLevelDb } from './leveldb/level-writer';
 
-/** First format with LevelDB. The previous release opens it, and raises the number by itself. */
+/** First format with LevelDB. Release 0.2.0 opens it, and raises the number by itself. */
 const LEVEL_FORMAT = 2;
 /** Newest store version that a release with LevelDB supports. */
 const LEVEL_STORE_VERSION = 3;
 const ALL_ROWS = { start: Buffer.alloc(0), end: Buffer.alloc(STORE_KEY_BYTES_MAX + 1, 0xff) };
 
 /**
- * Converts the data folder of a stopped storage node back to LevelDB, so that the previous release opens it. The tables stay unchanged until
+ * Converts the data folder of a stopped storage node back to LevelDB, so that release 0.2.0 opens it. The tables stay unchanged until
  * `VERSION` commits the copy.
  * @returns false if the folder has an older format already
  * @throws {SynodError} `failed-precondition` if the folder is in use or the upgrade is finalized; `corrupt` if the store is damaged
@@ -25,7 +25,7 @@ export async function revertFolder(folder: string): Promise<boolean> {
     const { format, storeVersion = 1 } = data.version;
     if (format < TABLES_FORMAT) return false;
     if (storeVersion > LEVEL_STORE_VERSION) {
-      const reason = `its cluster uses store version ${storeVersion}, which the previous release does not support`;
+      const reason = `its cluster uses store version ${storeVersion}, which 0.2.0 does not support; later releases need no revert`;
       throw new SynodError('failed-precondition', `${data.folder} cannot be reverted: ${reason}`);
     }
     const level = path.join(data.folder, LEVEL_FOLDER);
