@@ -130,7 +130,7 @@ function Guarded({ news, children }: { news: unknown; children: preact.Component
   return error ? <Notice failure={{ kind: 'internal', message: String(error) }} /> : <>{children}</>;
 }
 
-/** Handles keyboard shortcuts: `1` to `7` open a page, and `/` focuses the search field. */
+/** Handles keyboard shortcuts: `1` to `8` open a page, and `/` focuses the search field. */
 function followShortcut(event: KeyboardEvent): void {
   const isTyping = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement;
   if (isTyping || event.altKey || event.ctrlKey || event.metaKey) return;
