@@ -18,6 +18,8 @@ export interface Change {
   readonly assigned: readonly string[] | undefined;
 }
 
+const PRISMA_OPERATORS: ReadonlySet<string> = new Set(['set', 'increment', 'decrement', 'multiply', 'divide', 'push']);
+
 export function encodeDraft(layout: Layout, declared: Declaration, value: unknown): Draft {
   const json = naming(layout.name, () => stringifyRecord(value));
   const record = parseStored(json);
@@ -37,5 +39,23 @@ export function changeOf({ layout, declared }: OpenCollection, change: unknown):
   const fields = Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined));
   // An object with the key is a record that the caller has read, so its fields are not all new.
   const isRecord = declared.key.every((field) => Object.hasOwn(fields, field));
-  return { apply: (record) => ({ ...record, ...fields }), assigned: isRecord ? undefined : Object.keys(fields) };
+  const apply = (record: Fields): Fields => {
+    for (const [field, value] of Object.entries(fields)) refusePrismaOperator(layout, field, record[field], value);
+    return { ...record, ...fields };
+  };
+  return { apply, assigned: isRecord ? undefined : Object.keys(fields) };
+}
+
+/**
+ * Refuses a change such as `{ visits: { increment: 1 } }`, which would replace a number with that object. If the field holds an object or
+ * nothing, the new value may be ordinary data, and passes.
+ */
+function refusePrismaOperator(layout: Layout, field: string, stored: unknown, value: unknown): void {
+  if (!isPlain(value) || stored === undefined || stored === null || isPlain(stored)) return;
+  const [name = '', ...others] = Object.keys(value);
+  if (others.length === 0 && PRISMA_OPERATORS.has(name))
+    throw layout.error(
+      'invalid-argument',
+      `an update has no operators such as "${name}" in the field ${JSON.stringify(field)}; pass a function, or call increment`,
+    );
 }

@@ -197,6 +197,7 @@ describe('bad input', () => {
         [() => things.put({ id: 5, a: 'x'.repeat(1 << 20) }), /things: the record has/],
         [() => things.update({ id: 1 }, { id: 5 }), /things.*cannot change the key/],
         [() => things.update({ id: 1 }, { $set: { n: 1 } }), /no operators/],
+        [() => things.update({ id: 1 }, { n: { increment: 1 } }), /no operators such as "increment" in the field "n"/],
         [() => things.find('byN').page({ after }), /things: after is not a cursor/],
         [() => things.find('byN', { n: { lt: undefined } }).deleteMany(), /all: true/],
         [() => things.watch({ snapshot: true }), /leading fields/],
@@ -206,6 +207,20 @@ describe('bad input', () => {
       for (const [work, message] of cases) await fails(work, 'invalid-argument', message);
       await fails(() => synod.collection('things', UNIQUE_N), 'failed-precondition', /things: its index byN/);
       expect(await rowsOf(synod)).toEqual(before);
+    }),
+  );
+
+  it(
+    "an update refuses Prisma's operators on a value, and stores the same object in a new field or over an object",
+    onCluster(async ({ synod }) => {
+      const things = await synod.collection('things', PLAIN);
+      const record = await things.insert({ id: 1, tags: ['a'], title: 'x', step: { increment: 1 } });
+      for (const change of [{ tags: { push: 'b' } }, { title: { set: 'y' } }]) {
+        await fails(() => things.update({ id: 1 }, change), 'invalid-argument', /no operators/);
+        await fails(() => things.find('key').updateMany(change, { all: true }), 'invalid-argument', /no operators/);
+      }
+      const change = { step: { increment: 2 }, fresh: { set: 3 } };
+      expect(await things.update({ id: 1 }, change)).toEqual({ ...record, ...change });
     }),
   );
 
