@@ -34,10 +34,9 @@ async function restart(...args: Parameters<Place['up']>): Promise<Up> {
 function warnings(): Promise<string[]> {
   return eventually('a complete examination', async () => {
     const { code, output } = await place.synod(['doctor', '--json']);
+    if (code !== 0) return false;
     const { findings, notChecked } = JSON.parse(output) as Diagnosis;
-    return (
-      code === 0 && notChecked.length === 0 && findings.map(({ rule }) => rule).filter((rule) => RULES.includes(rule))
-    );
+    return notChecked.length === 0 && findings.map(({ rule }) => rule).filter((rule) => RULES.includes(rule));
   });
 }
 

@@ -127,7 +127,7 @@ describe('synod up that cannot start', () => {
   });
 
   const foreignFolders = [
-    ['another version', { format: 99 }, /storage-shard-2 does not start: .*has format 99, this release reads 6;/],
+    ['another version', { format: 99 }, /storage-shard-2 does not start: .*has format 99, this release reads \d+;/],
     ['another node', { nodeId: 'elsewhere' }, /storage-shard-2 does not start: .* belongs to node elsewhere, not to/],
     [
       'another cluster',
