@@ -47,7 +47,7 @@ export interface Row {
   readonly data: string | undefined;
 }
 
-/** Keys of one queue. docs/develop/queues.md has the table. */
+/** Keys of one queue. docs/internals/queue-protocol.md has the table. */
 export class QueueKeys {
   readonly prefix: string;
   readonly about: string;

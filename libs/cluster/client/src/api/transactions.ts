@@ -17,8 +17,8 @@ export interface Snapshot {
     options: ListOptions & { readonly metadata: true; readonly keysOnly?: false },
   ): Entries<Entry>;
   /**
-   * Yields the keys of a range in byte order, with their values. If the transaction writes anything, the range must lie within one hash
-   * tag, such as the prefix `{cart}/`. A concurrent insert into the range then counts as a conflict.
+   * Yields the keys of a range in byte order, with their values. If the transaction writes anything, a concurrent insert into the range
+   * counts as a conflict. The commit then needs every shard, unless the range lies within one hash tag, such as the prefix `{cart}/`.
    *
    * The iteration shows the writes that the transaction had made when the iteration began, and none of its later writes.
    * @param range range or prefix; all keys by default
