@@ -2,7 +2,7 @@ import path from 'node:path';
 import ts from 'typescript';
 
 /** Heading in an index file above names that are internal. The next blank line ends the section. */
-const INTERNAL_SECTION = /^\/\/ (Its parts|Parts of the client|Doubles for specs)[^]*?\n\n/gm;
+const INTERNAL_SECTION = /^\/\/ (Its parts|Parts of|Calls for Synod's own tools|Doubles for specs)[^]*?\n\n/gm;
 
 /** Public modules. A list limits a module to these names. */
 const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
@@ -19,10 +19,13 @@ const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
   '@synod/mapreduce': ['Emit', 'MapRecord', 'MapReduceJob'],
 };
 
+/** Files whose names `synod/jobs` has in the package. In a clone, the module also passes on the internal types of the engine. */
+const JOBS_FILE = /\/api\/[^/]+$|\/(run-local|operators)\.ts$/;
+
 /** Members and parameters that lead from a public class to the internal parts of the client. */
 const INTERNAL_PATH = new RegExp(
   [
-    String.raw`^@synod/client .* \.(routing|router|timestamps|direct|recent|holds|tracer|log)$`,
+    String.raw`^@synod/client .* \.(routing|router|timestamps|direct|spread|recent|holds|tracer|log)$`,
     String.raw`^@synod/client .*(\.coordination|type:NodeClient) \.(read|write|wait|stream|call)$`,
     String.raw`^@synod/client \S+ new\(\d\)$`,
   ].join('|'),
@@ -134,6 +137,8 @@ export class TypeSurface {
     const found = new Map<string, ts.Type>();
     for (const exported of symbol === undefined ? [] : checker.getExportsOfModule(symbol)) {
       const target = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+      if (module === 'synod/jobs' && !JOBS_FILE.test(target.declarations?.[0]?.getSourceFile().fileName ?? ''))
+        continue;
       const isTypeOnly = exported.declarations?.some(ts.isTypeOnlyImportOrExportDeclaration) === true;
       if (target.flags & ts.SymbolFlags.Value && !isTypeOnly) found.set(exported.name, checker.getTypeOfSymbol(target));
       if (target.flags & ts.SymbolFlags.Type)
