@@ -24,6 +24,7 @@ const { values: flags } = parseArgs({
     pause: { type: 'string', default: '0' },
     backup: { type: 'boolean', default: false },
     split: { type: 'boolean', default: false },
+    namespace: { type: 'boolean', default: false },
   },
 });
 const TESTDATA = path.join(WORKSPACE, 'apps/storage-shard/testdata');
@@ -33,17 +34,33 @@ const KEYS = 150;
 /** Keys to write after the last restart. More reads would make LevelDB merge all tables into one. */
 const LATE_KEYS = 15;
 const COLLECTION = '\0synod/c/kept/';
+/** Beginnings of the stored keys and collections of the namespace `shop`. */
+const SHOP_PREFIXES = ['\0synod/n/shop/', '\0synod/c/@shop:'];
 const TEN_YEARS_MS = 10 * 365 * 86_400_000;
 const checkout = path.resolve(flags.checkout);
 const sample = path.join(TESTDATA, flags.name ?? assert.fail('--name is missing'));
 assert(!existsSync(`${sample}.json`), 'a kept sample never changes');
 
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-kept-'));
+/** While this file exists, the creation of a table hangs, as on a slow disk. So no store flushes, however busy the machine is. */
+const STALL = path.join(folder, 'stall');
+const SLOW_DISK = path.join(folder, 'slow-disk.cjs');
+writeFileSync(
+  SLOW_DISK,
+  `const { existsSync, promises } = require('node:fs');
+  const { open } = promises;
+  const hangs = (file, flags) => flags !== 'r' && /[.]table$/.test(file) && existsSync(${JSON.stringify(STALL)});
+  promises.open = (...args) => (hangs(...args) ? new Promise(() => {}) : open(...args));`,
+);
 const address = (offset) => `127.0.0.1:${Number(flags.port) + offset}`;
 const inCheckout = (...files) => files.map((file) => path.join(checkout, file)).find(existsSync);
 const running = new Map();
 /** Acknowledged value of each key, which is written in Latin-1. */
 const model = new Map();
+/** Acknowledged contents of the namespace `shop`. */
+const shopModel = { keys: {}, records: [], messages: [] };
+/** Connection to that namespace, if the sample has it. */
+let shop;
 const bytes = (text) => Buffer.from(text, 'latin1');
 const sha256 = (data) => createHash('sha256').update(data).digest('hex');
 
@@ -67,7 +84,7 @@ function start(service, id, port, own) {
   const program = inCheckout(`dist/apps/${service}/main.js`);
   const listen = ['--listen', address(port), '--http-listen', address(port + 1), '--log-level', 'error'];
   const common = ['--node-id', id, '--data-dir', path.join(folder, id), ...listen];
-  running.set(id, spawn(process.execPath, [program, ...common, ...own], { stdio: 'inherit' }));
+  running.set(id, spawn(process.execPath, ['--require', SLOW_DISK, program, ...common, ...own], { stdio: 'inherit' }));
 }
 
 function startStorage() {
@@ -109,6 +126,47 @@ async function write(client, round, keys = KEYS) {
   await client.transaction(async (transaction) => accounts.forEach((key) => transaction.put(key, `${round}`)));
   for (const key of accounts) model.set(key, `${round}`);
   if (client.spans !== undefined) await writeOrdered(client, round);
+  if (shop !== undefined) await Promise.all([writeShopKeys(round), writeShopRecords(round), enqueueInShop(round)]);
+}
+
+/** Writes keys with extended mutations. */
+async function writeShopKeys(round) {
+  const expiresAt = new Date(Date.now() + TEN_YEARS_MS);
+  await shop.kv.put(`session/${round}`, 'open', { expiresAt });
+  assert.equal(await shop.kv.deleteIfExists(`session/${round - 2}`), round >= 2);
+  await shop.kv.incrementEntry('hits', 1, { expiresAt });
+  shopModel.keys[`session/${round}`] = 'open';
+  delete shopModel.keys[`session/${round - 2}`];
+  shopModel.keys.hits = `${round + 1}`;
+}
+
+/** Adds a record to a partial index, and changes it by increments and by a chain. The previous round's record leaves the index. */
+async function writeShopRecords(round) {
+  const byName = { fields: ['name'], unique: true, where: { state: 'open' }, ignoreCase: true };
+  const items = await shop.collection('items', { key: ['id'], indexes: { byName } });
+  const [sold, id] = [{ id: 2 * round, name: 'Tea', state: 'closed' }, 2 * round + 1];
+  if (round > 0) {
+    await items.update({ id: id - 2 }, { state: 'closed' });
+    shopModel.records[id - 2].state = 'closed';
+  }
+  // A function that the client has seen before, and that ends with an insert, commits with live checks.
+  const tills = ['a', 'b', 'c', 'd'].map((name) => `till/${name}`);
+  await shop.transaction(async (tx) => {
+    for (const key of tills) tx.increment(key);
+    await items.in(tx).insert(sold);
+  });
+  await shop.transaction((tx) => items.in(tx).insert({ id, name: 'Tea', state: 'open', left: 10, views: 0 }));
+  await Promise.all([1, 2].map((count) => items.increment({ id }, { left: -count }, { if: { state: 'open' } })));
+  // Concurrent updates of one record form a chain.
+  const view = () => items.update({ id }, (item) => ({ ...item, views: item.views + 1 }));
+  await Promise.all(Array.from({ length: 4 }, view));
+  for (const key of tills) shopModel.keys[key] = `${round + 1}`;
+  shopModel.records.push(sold, { id, name: 'Tea', state: 'open', left: 7, views: 4 });
+}
+
+async function enqueueInShop(round) {
+  await shop.queues.enqueue('orders', { round }, { id: `order-${round}`, group: 'ada' });
+  shopModel.messages.push({ round });
 }
 
 /** Changes the definition of a collection, and adds an expiring row with one dependent. */
@@ -151,10 +209,13 @@ async function split({ transactions, routing }) {
 async function read(client) {
   const readTs = await client.timestamps.next();
   const rows = [];
+  const inShop = shop === undefined ? [] : SHOP_PREFIXES;
   for await (const row of client.kv.rows({ readTs })) rows.push(row);
-  if (client.spans !== undefined)
-    for await (const row of client.kv.rows({ readTs, prefix: COLLECTION })) rows.push(row);
-  assert.deepEqual(new Map(rows.map(({ key, value }) => [key.toString('latin1'), value.toString('latin1')])), model);
+  for (const prefix of client.spans === undefined ? [] : [...inShop, COLLECTION])
+    for await (const row of client.kv.rows({ readTs, prefix })) rows.push(row);
+  // The model lacks the stored form of the namespace. The tests compare `shopModel` with the answers of the SDK.
+  const texts = rows.map(({ key, value }) => [key.toString('latin1'), value.toString('latin1')]);
+  assert.deepEqual(new Map(texts.filter(([key]) => !inShop.some((prefix) => key.startsWith(prefix)))), model);
   const line = ({ key, value, version, deadline }) =>
     `${escape(key.toString('latin1'))} ${value.length} ${sha256(value).slice(0, 8)} ${version} ${deadline ?? '-'}`;
   return { readTs: String(readTs), rows: rows.map(line) };
@@ -241,6 +302,10 @@ try {
   startStorage();
   await ready([10, 13, 16, 5]);
   client = await connect({ endpoints: [address(0)] });
+  if (flags.namespace) {
+    const sdk = await load(inCheckout('libs/cluster/client/src/sdk.ts'));
+    shop = await sdk.connect({ endpoints: [address(0)], namespace: 'shop' });
+  }
   const restarts = Number(flags.restarts);
   let earlier;
   for (let round = 0; round < restarts; round++) {
@@ -256,6 +321,7 @@ try {
   await write(client, restarts, LATE_KEYS);
   // The stores flush in the meantime. The writes after this pause are only in the logs.
   await sleep(12_000);
+  writeFileSync(STALL, '');
   await write(client, restarts + 1, LATE_KEYS);
   const { rows } = await read(client);
   if (flags.backup) {
@@ -274,10 +340,21 @@ try {
   // The conversion from format 1 changes the rows, so only what clients see can be compared.
   if (format > 1) for (const nodeId of NODES) stores.push(await storedRows(nodeId));
   const commit = execFileSync('git', ['-C', checkout, 'rev-parse', '--short=8', 'HEAD'], { encoding: 'utf8' }).trim();
-  const kept = { name: flags.name, commit, format, shards: SHARDS, stores, inDoubt, rows, earlier };
+  const kept = {
+    name: flags.name,
+    commit,
+    format,
+    shards: SHARDS,
+    stores,
+    inDoubt,
+    rows,
+    earlier,
+    shop: shop && shopModel,
+  };
   writeFileSync(`${sample}.json`, `${JSON.stringify(kept, null, 2)}\n`);
 } finally {
   client?.close();
+  await shop?.close();
   await stop([...running.keys()], 'SIGKILL');
   rmSync(folder, { recursive: true });
 }

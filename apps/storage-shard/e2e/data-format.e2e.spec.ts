@@ -4,7 +4,7 @@ import path from 'node:path';
 import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess, synod } from '@synod/harness';
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts } from '@synod/launcher';
-import { collectionPrefix, ORDERED_PREFIX } from '@synod/messages';
+import { collectionPrefix, Namespace, ORDERED_PREFIX } from '@synod/messages';
 import { STORE_VERSION } from '@synod/runtime';
 import { rangeOf } from '@synod/routing';
 import { type KeptSample, keptSamples, sha256, unpack } from '../src/testing/kept-samples';
@@ -17,7 +17,8 @@ const NODES = [
   ['txn-coordinator', 't1'],
 ] as const;
 /** Samples that the releases wrote. The campaign opens the others too. */
-const RELEASED = ['storage-1', 'storage-4', 'storage-6-split'];
+const RELEASED = ['storage-1', 'storage-4', 'storage-6-split', 'storage-7-namespace'];
+const SHOP = Namespace.of('shop');
 
 let root = '';
 let processes: LoggedProcess[] = [];
@@ -57,7 +58,7 @@ async function rowsOf({ store }: Client, readTs?: string): Promise<string[]> {
   const lines: string[] = [];
   // The public client rounds a deadline to milliseconds.
   const options = { limit: 1_000, ...(readTs !== undefined && { readTs: BigInt(readTs) }) };
-  for (const prefix of (await store.spans.exists()) ? ['', ORDERED_PREFIX] : ['']) {
+  for (const prefix of (await store.spans.exists()) ? ['', SHOP.keys.text, ORDERED_PREFIX] : ['']) {
     for await (const { rows } of store.pages(rangeOf({ prefix }), options)) {
       for (const { key, value, version, deadline } of rows) {
         const name = key.toString('latin1');
@@ -78,6 +79,27 @@ async function expectRows(opened: Client, { rows, inDoubt: { committed, undecide
   );
   expect(values).toEqual(['committed', 'committed', undefined, undefined]);
   expect(await rowsOf(opened)).toEqual(rows);
+}
+
+/** Reads the namespace through the SDK. Afterwards its queue is empty. */
+async function expectShop({ shop }: KeptSample): Promise<void> {
+  if (shop === undefined) return;
+  await using opened = await openClient({ endpoints, namespace: SHOP.name });
+  const entries = await opened.kv.entries('', { metadata: true }).toArray();
+  const keys = entries.filter(({ key }) => !key.startsWith('synod/queues/'));
+  expect(Object.fromEntries(keys.map(({ key, value }) => [key, value]))).toEqual(shop.keys);
+  for (const { key, expiresAt } of keys) expect(expiresAt !== undefined).toBe(!key.startsWith('till/'));
+
+  const items = await opened.collection('items');
+  expect(await items.find('key').toArray()).toEqual(shop.records);
+  expect(await items.check()).toEqual({ records: shop.records.length, entries: 1, problems: [] });
+  expect(await items.find('byName', { name: 'TEA' }).toArray()).toEqual(shop.records.slice(-1));
+  await expect(items.insert({ id: -1, name: 'tea', state: 'open' })).rejects.toMatchObject({ kind: 'already-exists' });
+
+  const messages: unknown[] = [];
+  opened.queues.work('orders', ({ data }) => messages.push(data));
+  await eventually('the messages', () => messages.length >= shop.messages.length);
+  expect(messages).toEqual(shop.messages);
 }
 
 const run = (...args: string[]) => synod(args, { env: { SYNOD_ENDPOINTS: endpoints.join() } });
@@ -105,13 +127,20 @@ it.each(keptSamples().filter(({ name }) => IN_CAMPAIGN || RELEASED.includes(name
     const reopened = await start(sample);
     await expectRows(reopened, sample);
     expect(await Promise.all(['~a', '~b'].map((key) => reopened.kv.get(key)))).toEqual(['new', 'new']);
+    await expectShop(sample);
   },
 );
 
+const RESTORED_IN_CAMPAIGN = [
+  ['storage-6', 'backup'],
+  ['storage-7-namespace', 'folders'],
+];
+
 it.each([
   ['storage-4', 'backup'],
-  ['storage-6', 'backup'],
   ['storage-6', 'folders'],
+  ['storage-7-namespace', 'backup'],
+  ...(IN_CAMPAIGN ? RESTORED_IN_CAMPAIGN : []),
 ])('%s is restored from its %s with every key and value, and its keys still expire', async (kept, source) => {
   const sample = keptSamples().find(({ name }) => name === kept) as KeptSample;
   if (source === 'backup') unpack(`${kept}-backup`, root);
@@ -129,4 +158,5 @@ it.each([
     return [key, size, hash, deadline !== '-'];
   };
   expect((await rowsOf(opened)).map(restored)).toEqual(sample.rows.map(restored));
+  await expectShop(sample);
 });

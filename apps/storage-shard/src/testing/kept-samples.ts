@@ -18,6 +18,12 @@ export interface KeptSample {
   readonly rows: readonly string[];
   /** Snapshot from before the last writes. */
   readonly earlier: { readonly readTs: string; readonly rows: readonly string[] };
+  /** Acknowledged contents of the namespace `shop`: its keys, the collection `items` and the queue `orders`. `rows` has their stored form. */
+  readonly shop?: {
+    readonly keys: Readonly<Record<string, string>>;
+    readonly records: readonly object[];
+    readonly messages: readonly unknown[];
+  };
 }
 
 export function keptSamples(): KeptSample[] {
