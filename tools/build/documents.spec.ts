@@ -38,17 +38,39 @@ describe('documents', () => {
     expect(broken).toEqual([]);
   });
 
-  it.each(['README', 'docs/internals/how-synod-works'])(
-    '%s has the same structure in English and in Chinese',
-    (name) => {
-      const outline = (file: string) => read(file).match(/^#+ |^```\w+$/gm);
-      expect(outline(`${name}.zh-CN.md`)).toEqual(outline(`${name}.md`));
-    },
-  );
+  it('the index lists every page', () => {
+    const pages = committed('docs/*.md').filter((file) => !/^docs\/README|\/decisions\/0/.test(file));
+    const listed = captures(read('docs/README.md'), /\]\((\w[^)#]+)\)/g).map((target) => `docs/${target}`);
+    expect(new Set(listed)).toEqual(new Set(pages));
+  });
 
-  it('the Chinese README has the same code as the English one', () => {
-    const code = (file: string) => read(file).match(/^```\w+$.*?^```$/gms);
-    expect(code('README.zh-CN.md')).toEqual(code('README.md'));
+  it('a page for users links to the internals only as further reading', () => {
+    const links = committed('docs/start', 'docs/develop', 'docs/operate', 'docs/reference')
+      .filter((file) => file.endsWith('.md'))
+      .flatMap((file) => read(file).match(/(How\s+it\s+works:\s+)?\[[^\]]+\]\(\.\.\/internals\/[^)]+\)/g) ?? []);
+    expect(links).not.toEqual([]);
+    expect(links.filter((link) => !link.startsWith('How'))).toEqual([]);
+  });
+
+  describe.each(['README', 'docs/internals/how-synod-works'])('the Chinese %s', (name) => {
+    const [english, chinese] = [read(`${name}.md`), read(`${name}.zh-CN.md`)];
+    const inEnglish = (text: string) => text.replaceAll(/\.zh-CN|\?lang=zh-CN/g, '');
+
+    it.each(
+      Object.entries({
+        'headings, lists and tables': /^(#+|-|\|) /gm,
+        code: /^```\w+$.*?^```$/gms,
+        links: /\]\([^)]+\)/g,
+        figures: /\d+(\.\d+)?/g,
+      }),
+    )('has the %s of the English one', (_, pattern) => {
+      const found = (text: string) =>
+        inEnglish(text)
+          .replaceAll(/(?<=\d),(?=\d{3})/g, '')
+          .match(pattern)
+          ?.sort();
+      expect(found(chinese)).toEqual(found(english));
+    });
   });
 
   it('each check that the guarantees name is an assertion of the product or a verdict of the simulator', () => {
