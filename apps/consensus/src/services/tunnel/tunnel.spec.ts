@@ -92,9 +92,11 @@ function aMember(
 /** Starts and registers a node whose `Put` returns its id, its caller and the value, and whose `Snapshot` sends 256 numbered parts. */
 async function aNode(nodeId: string, tls?: TlsFiles, beforePut = (): Promise<void> => Promise.resolve()) {
   const server = new GrpcServer(QUIET);
+  // A handler that never ends would keep the timer of its deadline, which then fires during a later test file.
+  const testEnded = new Promise<void>((resolve) => cleanups.push(resolve));
   server.addService('etcdserverpb.KV', {
     Put: async ({ value }, { commonName = '' }) => {
-      await beforePut();
+      await Promise.race([beforePut(), testEnded]);
       return { prevKv: { key: Buffer.from(`${nodeId}${commonName}`), value } };
     },
     Range: () => Promise.reject(new SynodError('not-leader', 'ask another', { hint: 'other:1' })),
