@@ -217,7 +217,7 @@ describe('bad input', () => {
       const record = await things.insert({ id: 1, tags: ['a'], title: 'x', step: { increment: 1 } });
       for (const change of [{ tags: { push: 'b' } }, { title: { set: 'y' } }]) {
         await fails(() => things.update({ id: 1 }, change), 'invalid-argument', /no operators/);
-        await fails(() => things.find('key').updateMany(change, { all: true }), 'invalid-argument', /no operators/);
+        await fails(() => things.find('key').updateMany(change), 'invalid-argument', /no operators/);
       }
       const change = { step: { increment: 2 }, fresh: { set: 3 } };
       expect(await things.update({ id: 1 }, change)).toEqual({ ...record, ...change });
