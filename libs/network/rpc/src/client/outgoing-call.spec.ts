@@ -82,6 +82,12 @@ it.each([
     'HTTP status 502',
   ],
   [
+    'a success of HTTP that allows no content',
+    (stream: ServerHttp2Stream): void => stream.respond({ ...HEADERS, ':status': 204 }),
+    2,
+    'HTTP status 204',
+  ],
+  [
     'a connection that is cut',
     (stream: ServerHttp2Stream): void => stream.session?.destroy(),
     14,

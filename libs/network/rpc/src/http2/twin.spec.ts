@@ -7,6 +7,7 @@ import { Frame, headerBlock } from './frames';
 const numRuns = Number(process.env['SYNOD_FUZZ_RUNS'] ?? 300);
 
 const AUTHORITY = ':authority: 127.0.0.1:2379\n';
+const WITHOUT_CONTENT = /^:status: [23]04$/m;
 const SETTINGS: RandomFrame = { type: Frame.settings, flags: 0, stream: 0, payload: Buffer.alloc(0) };
 
 const ENDS = [
@@ -17,6 +18,7 @@ const ENDS = [
 // Differences that are intended, beside those in random-frames.ts:
 // - Our layer accepts requests with any `:authority` or none, because etcdctl 3.4 puts a scheme in front.
 // - Our layer ignores `host` and `content-length`. A gRPC server does not need them.
+// - Our layer accepts content in a response with the status 204 or 304. A call ends at any status but 200, before its content is read.
 // - Our layer keeps a field whose value begins or ends with a space. node:http2 drops it.
 // - Our layer rejects a request or response with invalid characters in a field. node:http2 drops the field.
 describe.each(ENDS)(
@@ -46,8 +48,9 @@ describe.each(ENDS)(
         const accepted: Message[] = [];
         const own = understoodByOwn(sent, accepted);
         const fieldsDiffer = accepted.some(
-          ({ headers }) =>
+          ({ headers, data }) =>
             (end === 'server' && !headers.includes(AUTHORITY)) ||
+            (WITHOUT_CONTENT.test(headers) && data !== '') ||
             /^(host|content-length):|: [ \t]|[^:][ \t]$/m.test(headers),
         );
         if (!own.rejects && !fieldsDiffer && !frames.some(differs)) expect(own).toEqual(await understoodByNode(sent));
@@ -64,4 +67,12 @@ it('a request without an authority is known as an intended difference, even if i
   const accepted: Message[] = [];
   expect([ownServer(sent, accepted).rejects, (await nodeServer(sent)).rejects]).toEqual([false, true]);
   expect(accepted.map(({ headers }) => headers.includes(AUTHORITY))).toEqual([false]);
+});
+
+it.each([204, 304])('content in a response with the status %i is known as an intended difference', async (status) => {
+  const headers = { type: Frame.headers, flags: 4, stream: 1, payload: headerBlock({ ':status': status }) };
+  const sent = [SETTINGS, headers, { type: Frame.data, flags: 1, stream: 1, payload: Buffer.from('a') }];
+  const accepted: Message[] = [];
+  expect([ownClient(sent, accepted).rejects, (await nodeClient(sent)).rejects]).toEqual([false, true]);
+  expect(accepted[0]?.headers).toMatch(WITHOUT_CONTENT);
 });
