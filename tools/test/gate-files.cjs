@@ -20,7 +20,7 @@ const SUBJECTS = {
   'kill -9': { 'libs/replication/wal': ['kill'], 'libs/replication/store': ['kill'], 'tools/simulator': ['faults'] },
   'the etcd twin': { 'apps/consensus': ['etcd-twin', 'etcd-http-twin', 'etcd-auth-twin'] },
   'nx serve and grpcurl': { 'apps/cli': ['first-cluster'] },
-  'the browser': { 'apps/console': ['console'] },
+  'the browser': { 'apps/console': ['console'], 'tools/playground': ['start'] },
   'the campaign': { 'tools/test': ['campaign'] },
 };
 

@@ -1,6 +1,6 @@
 import type { nodeV1 } from '@synod/messages';
 import type { GrpcChannels, GrpcServer, RpcObserver } from '@synod/rpc';
-import type { Demand, Lane, Transport } from '@synod/runtime';
+import { type Demand, type Lane, openFilesLimit, type Transport } from '@synod/runtime';
 import type { OpenNode, Vitals } from '@synod/service-kit';
 import type { ConsensusConfig } from './config/config';
 import type { MemberHashes } from './health/initial-check';
@@ -124,10 +124,11 @@ export class MemberServers {
   /** Starts the client-facing server. */
   async serveClients(member: ConsensusNode): Promise<void> {
     this.member = new ServedMember(member);
-    const inside = this.node.nodeService(() => (member.host.isLeader ? this.takeover : undefined));
-    addEtcdServices(this.clients, member, new Passwords(this.config.passwordCostLog2), inside, (us) =>
-      this.node.vitals.record('coordination', us),
-    );
+    addEtcdServices(this.clients, member, new Passwords(this.config.passwordCostLog2), {
+      inside: this.node.nodeService(() => (member.host.isLeader ? this.takeover : undefined)),
+      served: (us) => this.node.vitals.record('coordination', us),
+      openFilesMax: openFilesLimit(),
+    });
     if (this.config.jsonGateway) addJsonRoutes(this.clients);
     await this.node.listenForClients(this.clients);
     member.registerPorts((address, index) => this.node.withBoundPort('clients', address, index));

@@ -1,8 +1,4 @@
-import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
-import path from 'node:path';
-import { gzipSync } from 'node:zlib';
-import { builtProgram, IN_CAMPAIGN, LoggedProcess, synod, whereInstalled, WORKSPACE } from '@synod/harness';
+import { IN_CAMPAIGN, installedChromium, type LoggedProcess, whereInstalled } from '@synod/harness';
 import { type Browser, chromium } from 'playwright-core';
 import { CHAPTERS } from '../src/chapters';
 import { Player } from '../src/engine/player';
@@ -10,57 +6,24 @@ import { parseLink } from '../src/model/link';
 import { CHAPTER_IDS, type ChapterId } from '../src/model/script';
 import { EN } from '../src/text/en';
 import { ZH } from '../src/text/zh';
+import { FOLDER, servePlayground } from './site';
 import { Visitor } from './visitor';
 
-const FOLDER = path.join(WORKSPACE, 'dist/playground');
 /** Chapters that together show every kind of diagram and table. */
 const SAMPLES: readonly ChapterId[] = ['leader-dies', 'ring', 'straggler', 'free'];
 
 let server: LoggedProcess;
 let address: string;
 
-beforeAll(async () => {
-  server = new LoggedProcess('synod play', {
-    program: builtProgram('cli'),
-    flags: ['play', '--port', '0'],
-    env: { BROWSER: 'false' },
-  });
-  [address = ''] = /http\S+/.exec(await server.logged('The playground is at')) ?? [];
-});
-
+beforeAll(async () => ({ server, address } = await servePlayground()));
 afterAll(async () => expect(await server.end('SIGTERM')).toBe(0));
-
-it('all files together take less than 500 KB when compressed', () => {
-  const sizes = readdirSync(FOLDER).map((name) => gzipSync(readFileSync(path.join(FOLDER, name))).length);
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(500_000);
-});
-
-describe('synod play', () => {
-  it('keeps serving if no browser can be started', async () => {
-    await server.logged('open the address yourself');
-    expect((await fetch(address)).headers.get('content-type')).toContain('text/html');
-  });
-
-  it('serves no file outside its folder', async () => {
-    expect((await fetch(`${address}..%2f..%2fpackage.json`)).status).toBe(404);
-  });
-
-  it('names a port that is taken', async () => {
-    const { code, output } = await synod(['play', '--no-open', '--port', new URL(address).port]);
-    expect([code, output]).toEqual([
-      1,
-      expect.stringMatching(/^error: cannot listen on .*EADDRINUSE.*choose another port/),
-    ]);
-  });
-});
 
 whereInstalled('chromium', 'the playground in a browser', () => {
   let browser: Browser;
   let visitor: Visitor;
 
   beforeAll(async () => {
-    const executablePath = execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim();
-    browser = await chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-software-rasterizer'] });
+    browser = await chromium.launch(installedChromium());
     visitor = await Visitor.arrive(browser, address);
   });
 

@@ -13,11 +13,14 @@ export class Visitor extends BrowserTab {
     await this.settled();
   }
 
-  /** Waits until the page has drawn the worker's last answer. */
+  /** Waits until the page has drawn the worker's last answer. Throws if the worker has failed. */
   async settled(): Promise<void> {
     // The page draws in the animation frame after an input, or after a new fragment has reached it.
     await this.page.evaluate('new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))');
-    await this.page.locator('.stage[aria-busy=false]').waitFor();
+    // In each language, only the notice of a failed worker names the command.
+    const stopped = this.page.locator('.notices', { hasText: 'synod play' });
+    await this.page.locator('.stage[aria-busy=false]').or(stopped).first().waitFor();
+    if ((await stopped.count()) > 0) throw new Error(`the worker has failed: ${this.complaints.splice(0).join('\n')}`);
   }
 
   texts(selector: string): Promise<string[]> {

@@ -19,7 +19,7 @@ import { identifying, secured } from './guards/secure-calls';
 import { storeAdminService } from './store-admin';
 import { timestampOracleService } from './timestamp-oracle';
 import { tunnelPortsOf } from './tunnel/member-ports';
-import { tunnelService } from './tunnel/tunnel';
+import { relaysMaxFor, tunnelService } from './tunnel/tunnel';
 import { undecodable } from './wire/undecodable';
 import { watchService } from './watch';
 import { watchersService } from './watchers';
@@ -31,17 +31,21 @@ const WAITING = { deadlineMsMax: Infinity };
 /** Options for services that receive only small requests. The largest field in such a request is a credential. */
 const SMALL = { messageBytesMax: 64 * 1024 };
 
-/**
- * Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately.
- * @param inside handlers of the service `Node`; absent if the member does not run in its own process, as in a simulation
- * @param served records the requests on `KvStream`, which the server does not see as calls
- */
+/** Parts that only a member in a real process has. A simulated member has none of them. */
+interface ProcessParts {
+  /** Handlers of the service `Node`. */
+  readonly inside?: ServiceHandlers<'synod.node.v1.Node'>;
+  /** Function that records the requests on `KvStream`, which the server does not see as calls. */
+  readonly served?: KvStreamPorts['served'];
+  readonly openFilesMax?: number;
+}
+
+/** Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately. */
 export function addEtcdServices(
   server: Pick<GrpcServer, 'addService'>,
   node: ConsensusNode,
   passwords: Passwords,
-  inside?: ServiceHandlers<'synod.node.v1.Node'>,
-  served?: KvStreamPorts['served'],
+  { inside, served, openFilesMax = Infinity }: ProcessParts = {},
 ): void {
   const member = new ServedMember(node);
   const bids = new BidAdmission(node.ports.clock);
@@ -83,7 +87,7 @@ export function addEtcdServices(
   server.addService(stream, checked(stream, kvStreamService(kv, member, { ...node.ports, served })));
   add('synod.consensus.v1.StoreAdmin', storeAdminService(member), SMALL);
   add('synod.consensus.v1.Watchers', watchersService(member), SMALL);
-  add('synod.consensus.v1.Tunnel', tunnelService(tunnelPortsOf(member)), SMALL);
+  add('synod.consensus.v1.Tunnel', tunnelService(tunnelPortsOf(member), relaysMaxFor(openFilesMax)), SMALL);
   if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside), SMALL);
   if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), SMALL);
 }

@@ -352,7 +352,7 @@ describe('a member', () => {
 
   it('opened to other machines does not relay them to a node that has stayed on loopback', async () => {
     const { node } = await aPlainNode();
-    const { Relay: serve } = tunnelService(portsWith({ ownAddress: () => 'm1:2379' }));
+    const { Relay: serve } = tunnelService(portsWith({ ownAddress: () => 'm1:2379' }), 1);
     const requests = (async function* () {
       yield await Promise.resolve(Relay.requestDeserialize(Relay.requestSerialize({ node })));
     })();
@@ -420,7 +420,7 @@ describe('a member', () => {
     const stop = new AbortController();
     const context = { peer: '127.0.0.1:5', signal: stop.signal, aborted: false } as CallContext;
     const responses = { send: () => ++offers === 1, drained: () => new Promise<void>(() => undefined) };
-    void tunnelService(portsWith({})).Relay(requests, responses, context);
+    void tunnelService(portsWith({}), 1).Relay(requests, responses, context);
     cleanups.push(() => stop.abort());
     await until(() => sockets.length === 1 && piecesTaken > 0);
     sockets[0]?.write(Buffer.alloc(64 << 20));

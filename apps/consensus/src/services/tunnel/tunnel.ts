@@ -1,7 +1,7 @@
 import type { consensusV1 } from '@synod/messages';
 import { type NodeRegistration, type Service, SERVICES } from '@synod/metadata';
 import { type CallContext, isLoopback, parseAddress, type ResponseWriter, type ServiceHandlers } from '@synod/rpc';
-import { type Cancel, openFilesLimit, SynodError, type Timers, type Work } from '@synod/runtime';
+import { type Cancel, SynodError, type Timers, type Work } from '@synod/runtime';
 import { connectToNode } from './node-socket';
 
 /** Maximum number of relayed connections of a member. Each may hold 1 MiB for its node, and the client port's queue for its client. */
@@ -31,13 +31,18 @@ export interface TunnelPorts {
   workOf(context: CallContext): Work;
 }
 
+/** Returns the number of relays that a process with this limit on open files may have. */
+export function relaysMaxFor(openFilesMax: number): number {
+  return Math.min(RELAYS_MAX, Math.ceil(openFilesMax / FILES_DIVISOR));
+}
+
 /**
  * Serves the gRPC service `Tunnel`. The handlers check no rights.
  * @param relaysMax limit on the open relays of all clients
  */
 export function tunnelService(
   ports: TunnelPorts,
-  relaysMax = Math.min(RELAYS_MAX, Math.ceil(openFilesLimit() / FILES_DIVISOR)),
+  relaysMax: number,
 ): Required<ServiceHandlers<'synod.consensus.v1.Tunnel'>> {
   const places = new Places(relaysMax);
   return {
