@@ -2,7 +2,7 @@
 // The `prepare` script. When npm installs Synod from git, turns npm's temporary clone into the package. In any other clone, does nothing.
 // See docs/internals/decisions/0060-a-git-install-builds-the-package.md.
 import { spawnSync } from 'node:child_process';
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
@@ -14,7 +14,8 @@ if (process.env['_PACOTE_NO_PREPARE_'] !== undefined && path.basename(ROOT).star
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !outer.test(name)));
   const { status } = spawnSync(process.execPath, ['tools/run.mjs', 'package'], { cwd: ROOT, env, stdio: 'inherit' });
   if (status !== 0) process.exit(1);
-  // npm packs the `files` of the package.json that it finds afterwards.
-  for (const folder of ['bin', 'protos']) rmSync(path.join(ROOT, folder), { recursive: true });
-  cpSync(path.join(ROOT, 'dist/package'), ROOT, { recursive: true });
+  // npm packs the `files` of the package.json that it finds afterwards. A folder of the clone may have more files than that of the package.
+  const built = path.join(ROOT, 'dist/package');
+  for (const name of readdirSync(built)) rmSync(path.join(ROOT, name), { recursive: true, force: true });
+  cpSync(built, ROOT, { recursive: true });
 }
