@@ -3,6 +3,7 @@ import { crc32 } from 'node:zlib';
 import type { ColumnMetaData, PageHeader } from 'hyparquet' with { 'resolution-mode': 'import' };
 import { viewOf } from './encodings';
 import type { Library } from './library';
+import { checkStruct } from './thrift';
 
 /** Compressed size of the windows of all columns together. A row group up to this size is fetched at once. */
 const WINDOWS_BYTES = 16 * 2 ** 20;
@@ -88,6 +89,7 @@ export class Chunk {
       const final = this.offset + length >= this.end || length >= HEADER_BYTES_MAX;
       const reader = { view: viewOf(this.held), offset: 0 };
       try {
+        checkStruct(this.held);
         const header = this.group.library.parquetHeader(reader);
         if (reader.offset < length || final) {
           this.take(reader.offset);

@@ -13,6 +13,7 @@ import { type FileReading, type Projection, projectionOf } from '../projection';
 import { type RowMaker, rowMaker } from '../table';
 import { openChunks, type Slice } from './chunks';
 import { columnReader } from './columns';
+import { readFooter } from './footer';
 import { type Library, loadLibrary } from './library';
 import { type Leaf, Pages } from './pages';
 import { type Shape, shapeOf } from './schema';
@@ -54,12 +55,8 @@ export class ParquetFile {
       if (!(start >= 0 && start <= end)) throw new Error('an offset lies outside the file');
       return source.slice(start, end).catch((cause: unknown) => Promise.reject(new ReadError('', { cause })));
     };
-    const file = {
-      byteLength: source.size,
-      slice: async (start: number, end = source.size) => new Uint8Array(await slice(start, end)).buffer,
-    };
     try {
-      const metadata = await library.parquetMetadataAsync(file, { initialFetchSize: 64 * 1024, geoparquet: false });
+      const metadata = library.parquetMetadata(await readFooter(slice, source.size), { geoparquet: false });
       const parquet = new ParquetFile(library, slice, document, metadata, reading);
       if (parquet.groups.every(({ start }) => start >= 0 && start < source.size)) return parquet;
       throw new Error('a row group lies outside the file');

@@ -9,7 +9,7 @@ export type Library = Awaited<ReturnType<typeof loadLibrary>>;
 let snappy: ((stored: Uint8Array, size: number) => Uint8Array) | undefined;
 
 export async function loadLibrary() {
-  const { parquetMetadataAsync, parquetSchema } = await import('hyparquet/src/metadata.js');
+  const { parquetMetadata, parquetSchema } = await import('hyparquet/src/metadata.js');
   const { parquetHeader } = await import('hyparquet/src/column.js');
   const { readDataPage } = await import('hyparquet/src/datapage.js');
   const { readPlain } = await import('hyparquet/src/plain.js');
@@ -17,7 +17,7 @@ export async function loadLibrary() {
   const { readVarInt } = await import('hyparquet/src/thrift.js');
   const { DEFAULT_PARSERS: parsers, parseFloat16 } = await import('hyparquet/src/convert.js');
   return {
-    parquetMetadataAsync,
+    parquetMetadata,
     parquetSchema,
     parquetHeader,
     readDataPage,

@@ -107,3 +107,27 @@ it('a page with more values than its column is rejected before they are decoded'
   file[file.indexOf('5c1506', 0, 'hex') + 2] = 100;
   await expect(rowsOf(file)).rejects.toThrow('a page header is damaged');
 });
+
+describe.each([
+  ['a list of 33 million structs', '19fcffffff0f'],
+  ['a string with a negative length', '18faffffff0f'],
+])('%s is rejected before it is allocated', (_, field) => {
+  const file = fileOf(COLUMNS[0]!);
+
+  it('in the footer', async () => {
+    const damaged = withFooter(Buffer.from(`${field}00`, 'hex'), file);
+    await expect(rowsOf(damaged)).rejects.toThrow('the metadata end before their content');
+  });
+
+  it('in a page header', async () => {
+    const damaged = Buffer.from(file).fill(0, 4, footerStart(file));
+    damaged.write(field, 4, 'hex');
+    await expect(rowsOf(damaged)).rejects.toThrow('the metadata end before their content');
+  });
+});
+
+it('a footer that is longer than the first read is read whole', async () => {
+  const kvMetadata = [{ key: 'note', value: 'x'.repeat(100_000) }];
+  const file = parquetWriteBuffer({ columnData: [{ name: 'x', data: [7], type: 'INT32' }], kvMetadata });
+  expect(await rowsOf(Buffer.from(file))).toEqual([{ x: 7 }]);
+});
