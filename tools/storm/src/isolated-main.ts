@@ -9,7 +9,8 @@ const storm = new Storm(optionsOf(process.argv.slice(2)));
 const end = (unfinished?: string): never => process.exit(storm.conclude(unfinished));
 const crash = (error: unknown): never => {
   process.stdout.write(`${inspect(error)}\n`);
-  return end(`the storm or its clients failed: ${String(error).split('\n')[0]}`);
+  // The error of a command has the command in its first line, and the cause in the second.
+  return end(`the storm or its clients failed: ${String(error).split('\n', 2).join('; ')}`);
 };
 
 // After Ctrl-C, the reader of the output may be gone. The report is still written to its file.
