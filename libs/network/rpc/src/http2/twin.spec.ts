@@ -69,10 +69,35 @@ it('a request without an authority is known as an intended difference, even if i
   expect(accepted.map(({ headers }) => headers.includes(AUTHORITY))).toEqual([false]);
 });
 
-it.each([204, 304])('content in a response with the status %i is known as an intended difference', async (status) => {
-  const headers = { type: Frame.headers, flags: 4, stream: 1, payload: headerBlock({ ':status': status }) };
-  const sent = [SETTINGS, headers, { type: Frame.data, flags: 1, stream: 1, payload: Buffer.from('a') }];
-  const accepted: Message[] = [];
-  expect([ownClient(sent, accepted).rejects, (await nodeClient(sent)).rejects]).toEqual([false, true]);
-  expect(accepted[0]?.headers).toMatch(WITHOUT_CONTENT);
+const responseWith = (status: string): RandomFrame => ({
+  type: Frame.headers,
+  flags: 4,
+  stream: 1,
+  payload: headerBlock({ ':status': status }),
+});
+
+it.each(['204', '304'])(
+  'content in a response with the status %s is known as an intended difference',
+  async (status) => {
+    const sent = [SETTINGS, responseWith(status), { type: Frame.data, flags: 1, stream: 1, payload: Buffer.from('a') }];
+    const accepted: Message[] = [];
+    expect([ownClient(sent, accepted).rejects, (await nodeClient(sent)).rejects]).toEqual([false, true]);
+    expect(accepted[0]?.headers).toMatch(WITHOUT_CONTENT);
+  },
+);
+
+it('a DATA frame of mere padding makes a difference only before the final response', async () => {
+  const padding = { type: Frame.data, flags: 8, stream: 1, payload: Buffer.of(2, 0, 0) };
+  const [early, late] = [
+    [SETTINGS, responseWith('100'), padding],
+    [SETTINGS, responseWith('200'), padding],
+  ];
+  expect([differs(padding), ownClient(early).rejects, (await nodeClient(early)).rejects]).toEqual([true, true, false]);
+  expect(ownClient(late)).toEqual(await nodeClient(late));
+});
+
+it('both take a status below 100 for the final one, also after an interim response', async () => {
+  const sent = [SETTINGS, responseWith('100'), responseWith('099')];
+  expect(ownClient(sent).messages[1]?.headers).toBe(':status: 099\n');
+  expect(ownClient(sent)).toEqual(await nodeClient(sent));
 });

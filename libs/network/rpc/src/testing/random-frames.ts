@@ -249,6 +249,7 @@ const EXTENSION_SETTINGS = [8, 9];
 /**
  * Reports whether our HTTP/2 layer intentionally handles a frame differently from node:http2:
  * - node:http2 rejects empty DATA frames. Our layer limits their number.
+ * - node:http2 accepts a DATA frame of mere padding between an interim and the final response. Our layer rejects any DATA frame there.
  * - node:http2 rejects answers to PING and SETTINGS that it did not ask for. Our layer ignores them.
  * - node:http2 rejects a stream whose priority depends on itself. Our layer ignores priorities.
  * - After GOAWAY, node:http2 ignores new requests of the client. Our layer serves them.
@@ -257,7 +258,7 @@ const EXTENSION_SETTINGS = [8, 9];
 export function differs({ type, flags, stream: id, payload }: RandomFrame): boolean {
   switch (type as Frame) {
     case Frame.data:
-      return payload.length === 0 && !(flags & Flag.endStream);
+      return payload.length === (flags & Flag.padded ? 1 + (payload[0] ?? 0) : 0) && !(flags & Flag.endStream);
     case Frame.ping:
       return (flags & ACK) !== 0;
     case Frame.settings:
