@@ -39,7 +39,8 @@ class Walk {
       case Type.i16:
       case Type.i32:
       case Type.i64:
-        return void this.varint();
+        this.varint();
+        return;
       case Type.double:
         return this.skip(8);
       case Type.binary:
