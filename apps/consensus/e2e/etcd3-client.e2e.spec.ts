@@ -7,6 +7,7 @@ import {
   Range,
   type IOptions,
   type Lease,
+  type Lock,
 } from 'etcd3';
 import { eventually, succeeds, IN_CAMPAIGN } from '@synod/harness';
 import { TestCluster, type TestMember } from './test-cluster';
@@ -152,13 +153,13 @@ describe.each([
   });
 
   it('locks exclude each other', async () => {
-    const lock = client.lock('mutex');
+    // If a renewal is answered after the release, the client leaves a timer for the lease's time. Its default of 30 s would hold up Jest.
+    const mutex = (): Lock => client.lock('mutex').ttl(5);
+    const lock = mutex();
     await lock.acquire();
-    await expect(client.lock('mutex').acquire()).rejects.toThrow('Failed to acquire a lock');
+    await expect(mutex().acquire()).rejects.toThrow('Failed to acquire a lock');
     await lock.release();
-    await client
-      .lock('mutex')
-      .do(() => expect(client.lock('mutex').acquire()).rejects.toThrow('Failed to acquire a lock'));
+    await mutex().do(() => expect(mutex().acquire()).rejects.toThrow('Failed to acquire a lock'));
   });
 
   it('an election has one leader, and the next candidate follows when it resigns', async () => {
