@@ -65,7 +65,7 @@ export class SilentCoups implements Workload {
     const heir = others[host.random.below(others.length)];
     if (leader === undefined || heir === undefined) return;
     void leader.group?.transferLeadership(heir.name);
-    await until(host, () => roleOf(heir) !== 'follower');
+    await this.until(host, () => roleOf(heir) !== 'follower');
 
     const peers = others.map(({ name }) => name);
     const cut = between(leader.name, [...peers, WRITER]);
@@ -77,13 +77,21 @@ export class SilentCoups implements Workload {
       world.network.uncut(cut);
     });
     try {
-      await until(host, () => roleOf(heir) === 'leader');
+      await this.until(host, () => roleOf(heir) === 'leader');
       const ts = await subject.write(writer, heir);
       if (roleOf(leader) === 'leader' && roleOf(heir) === 'leader') world.probes.sometimes(subject.rareState);
       await checkReads(subject, reader, ts);
     } finally {
       await healed;
     }
+  }
+
+  /** Waits for a condition, for a second at most. Other faults can prevent it. */
+  private async until(host: ClientHost, condition: () => boolean): Promise<void> {
+    const { world } = this.cluster;
+    // A late timer can take many times `LOOK_US`, so the number of looks does not tell the time.
+    const endUs = world.now + SECOND_US;
+    while (world.now < endUs && !condition()) await sleep(host, LOOK_US);
   }
 
   private async drawSubject({ random }: ClientHost, writer: StoreClient): Promise<Subject> {
@@ -161,11 +169,6 @@ async function checkReads(subject: Subject, reader: StoreClient, ts: bigint): Pr
 
 function roleOf({ group }: Member): string | undefined {
   return group?.status().role;
-}
-
-/** Waits for a condition, for a second at most. Other faults can prevent it. */
-async function until(host: ClientHost, condition: () => boolean): Promise<void> {
-  for (let us = 0; us < SECOND_US && !condition(); us += LOOK_US) await sleep(host, LOOK_US);
 }
 
 function between(machine: string, others: readonly string[]): Direction[] {
