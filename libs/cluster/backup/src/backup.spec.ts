@@ -6,7 +6,7 @@ import { readManifest, writeManifest } from './manifest';
 import { PartWriter } from './part';
 import type { OnProgress } from './progress';
 import { restoreBackup } from './restore';
-import { MARKER_KEY } from './restore-marker';
+import { MARKER_KEY, RestoreMarker } from './restore-marker';
 import { saveBackup, saveRows } from './save';
 import { MemoryFolder } from './testing/memory-folder';
 
@@ -62,6 +62,25 @@ function spyOnInserts({ direct }: StoreClient, inserted?: () => void): { readonl
     return { outcome: 'written', number: 0, ts: 0n };
   });
   return { ttlsMs };
+}
+
+/**
+ * Runs a restore that dies while an update of its marker is on the way.
+ * @param picks chooses the update by its new value
+ * @returns the function that lets the update arrive
+ */
+async function dieDuringUpdate(cluster: MemoryCluster, folder: MemoryFolder, picks: (value?: string) => boolean) {
+  const client = cluster.client();
+  const mutate = client.direct.mutate.bind(client.direct);
+  let deliver = (): Promise<unknown> => Promise.reject(new Error('no update was picked'));
+  jest.spyOn(client.direct, 'mutate').mockImplementation((mutation) => {
+    const isUpdate = mutation.kind === 'compare-and-set' && mutation.key.toString() === MARKER_KEY;
+    if (!isUpdate || !picks(mutation.value?.toString())) return mutate(mutation);
+    deliver = () => mutate(mutation);
+    return Promise.reject(new Error('died'));
+  });
+  await expect(cluster.time.until(restoreBackup(client, folder))).rejects.toThrow('died');
+  return deliver;
 }
 
 describe('saving', () => {
@@ -153,6 +172,51 @@ describe('a restore', () => {
       Promise.allSettled([restoreBackup(client, folder), restoreBackup(client, folder)]),
     );
     expect(both).toMatchObject([{ status: 'fulfilled' }, { reason: { kind: 'conflict' } }]);
+    expect(await contents()).toEqual(pairs(40));
+  });
+
+  it.each<[string, (value?: string) => boolean]>([
+    ['first', (value) => value?.endsWith('part 0') === true],
+    ['third', (value) => value?.endsWith('part 2') === true],
+    ['last', (value) => value === undefined],
+  ])('finishes if the %s update of an interrupted restore arrives after it has read the marker', async (_, picks) => {
+    const [folder, { cluster, client, restore, contents }] = [await backupOf(pairs(40)), storeOf(2)];
+    const deliver = await dieDuringUpdate(cluster, folder, picks);
+    const get = client.direct.get.bind(client.direct);
+    jest.spyOn(client.direct, 'get').mockImplementationOnce(async (key) => {
+      const found = await get(key);
+      expect(await deliver()).toMatchObject({ outcome: 'written' });
+      return found;
+    });
+    const { earlier, written } = await restore(folder);
+    expect(earlier + written).toBe(40);
+    expect(await contents()).toEqual(pairs(40));
+  });
+
+  it('takes over despite a late update of an interrupted restore that read the same moment from other files', async () => {
+    const [manifest, { cluster, client }] = [await readManifest(await backupOf(pairs(4))), storeOf(2)];
+    const markerOf = (digest: string) => new RestoreMarker(client, manifest, { timestamp: 9n, digest });
+    const [interrupted, next] = [markerOf('a'), markerOf('b')];
+    await cluster.time.until(interrupted.claim());
+    await cluster.time.until(interrupted.advance(9));
+    expect(await cluster.time.until(next.claim())).toBe(0);
+    await cluster.time.until(interrupted.advance(10));
+    await cluster.time.until(next.advance(1));
+    expect(await cluster.time.until(markerOf('b').claim())).toBe(1);
+  });
+
+  it('stops after one part if another restore has finished meanwhile', async () => {
+    const folder = await backupOf(pairs(40));
+    const { cluster, client, restore, contents } = await halfRestored(folder);
+    const get = client.direct.get.bind(client.direct);
+    jest.spyOn(client.direct, 'get').mockImplementationOnce(async (key) => {
+      const found = await get(key);
+      await restoreBackup(cluster.client(), folder);
+      return found;
+    });
+    const onProgress = jest.fn();
+    await expect(restore(folder, onProgress)).rejects.toMatchObject({ kind: 'conflict' });
+    expect(onProgress.mock.calls.filter(([{ phase }]) => phase === 'restoring')).toHaveLength(1);
     expect(await contents()).toEqual(pairs(40));
   });
 

@@ -9,7 +9,7 @@ export const MARKER_KEY = '\0synod/restore';
 
 /**
  * Progress marker of a restore, kept in the target store. Updates use compare-and-set: if two restores run at once, the slower one fails
- * its next update and stops.
+ * an update and stops. Only the first update allows for a foreign one, since an interrupted restore can have left one on its way.
  */
 export class RestoreMarker {
   /** Prefix of the restore marker's value. The prefix identifies the backup, and is followed by the number of restored parts. */
@@ -17,6 +17,7 @@ export class RestoreMarker {
   /** Fields of the label that stay the same if other files give the same moment. */
   private readonly momentFields: readonly string[] | undefined;
   private value: string | undefined;
+  private hasUpdated = false;
 
   constructor(
     private readonly store: StoreClient,
@@ -65,15 +66,32 @@ export class RestoreMarker {
   }
 
   private async hasKeys(prefix: string): Promise<boolean> {
-    return (await this.store.firstPage(rangeOf({ prefix }), { limit: 1 })).rows.length > 0;
+    // The marker of an interrupted restore can have arrived since it was read.
+    for await (const { rows } of this.store.pages(rangeOf({ prefix }), { limit: 2, keysOnly: true }))
+      if (rows.some(({ key }) => key.toString() !== MARKER_KEY)) return true;
+    return false;
   }
 
   private async replace(value: string | undefined): Promise<void> {
-    const [expected, next] = [this.value, value].map((text) => (text === undefined ? undefined : Buffer.from(text)));
-    const swap = { kind: 'compare-and-set', key: Buffer.from(MARKER_KEY), expected, value: next } as const;
-    if ((await this.store.direct.mutate(swap)).outcome !== 'written')
+    const isWritten =
+      (await this.swap(this.value, value)) ||
+      (!this.hasUpdated && (await this.swap(this.afterLateUpdate(value), value)));
+    if (!isWritten)
       throw new SynodError('conflict', 'another restore has written to this cluster; run only one restore at a time');
     this.value = value;
+    this.hasUpdated = true;
+  }
+
+  /** Returns the value that the next update of an interrupted restore writes. Its label differs from ours if it read other files. */
+  private afterLateUpdate(ownUpdate: string | undefined): string | undefined {
+    if (this.value === undefined || this.value.startsWith(this.label)) return ownUpdate;
+    return this.value.replace(/\d+$/, (parts) => String(Number(parts) + 1));
+  }
+
+  private async swap(before: string | undefined, after: string | undefined): Promise<boolean> {
+    const [expected, value] = [before, after].map((text) => (text === undefined ? undefined : Buffer.from(text)));
+    const swap = { kind: 'compare-and-set', key: Buffer.from(MARKER_KEY), expected, value } as const;
+    return (await this.store.direct.mutate(swap)).outcome === 'written';
   }
 }
 
