@@ -303,9 +303,21 @@ export class Leadership {
   }
 
   private probeAnswered(from: ReplicaId): void {
+    if (this.isPastOldestProposal(from)) return;
     const { current } = this.parts.membership;
     this.reachable = current.with(this.reachable, from);
     if (current.isQuorum(this.reachable)) this.retryTimer.recordProgress();
+  }
+
+  /**
+   * Reports whether a member has delivered the oldest proposal's instance without voting for that proposal. If the member has truncated
+   * the instance, the vote never comes. Waiting does not help then, but the next phase 1 finds a higher floor.
+   */
+  private isPastOldestProposal(member: ReplicaId): boolean {
+    const [oldest] = this.proposals;
+    if (oldest === undefined) return false;
+    const [instance, { members, votes }] = oldest;
+    return this.progressOf(member) >= instance && !members.answered(votes, member);
   }
 
   /**

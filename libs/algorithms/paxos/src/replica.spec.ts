@@ -255,6 +255,23 @@ describe('a replica', () => {
       group.step(3, { kind: 'snapshot-installed', through: 4, term: ballot('1.1'), configuration });
       expect(group.replica(3)).toMatchObject({ role: 'follower', chosenThrough: 4 });
     });
+
+    it('steps down after one election timeout if they truncate a value above its floor, which it cannot get votes for', () => {
+      const group = new Group(3, { tailInstances: 0 }).elect(1);
+      group.propose(1, 'a');
+      group.run(({ to, message }) => to !== 3 && message.kind !== 'chosen');
+      for (const id of [2, 3]) group.step(id, { kind: 'leader-lost' });
+      group.run(({ from, to, message }) => to !== 1 && message.kind !== (from === 2 ? 'pre-vote' : 'accept'));
+      group.step(1, { kind: 'truncate', flushedThrough: 2 });
+      group.step(2, { kind: 'snapshot-installed', through: 2, term: ballot('1.1'), configuration });
+      for (let tick = 1; tick <= 20; tick++) {
+        expect(group.replica(3)).toMatchObject({ role: 'leader', leads: false, chosenThrough: 1 });
+        group.tick(3);
+        group.run();
+      }
+      expect(group.replica(3).role).toBe('follower');
+      expect(group.elect(2).replica(2).leads).toBe(true);
+    });
   });
 
   // Invariant `votes-above-a-gap-are-bounded`.
