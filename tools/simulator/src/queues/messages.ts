@@ -37,6 +37,8 @@ export class Messages implements Workload<Application> {
   /** Highest attempt that has begun for each message. */
   private readonly attempts = new Map<string, number>();
   private readonly postponed = new Map<string, number>();
+  /** Messages that were sent with each chosen id. A replacement has the id of the message that it replaces. */
+  private readonly sentWithId = new Map<string, ReadonlySet<string>>();
   private readonly excused = new Set<string>();
   private readonly cancelled = new Set<string>();
   private readonly moved = new Set<string>();
@@ -146,6 +148,8 @@ export class Messages implements Workload<Application> {
   private async send(app: Application, planned: readonly Planned[], way: 'alone' | 'in a transaction') {
     const { synod } = app;
     const input = planned.map(({ data, group }) => ({ id: data.id, group }));
+    for (const { id, data } of planned)
+      if (id !== undefined) this.sentWithId.set(id, new Set(this.sentWithId.get(id)).add(data.id));
     const pending = this.history.invoke(`p${this.count++}`, input);
     const { kind } = await app.call((options) =>
       way === 'alone' ? this.sendAlone(synod, planned[0] as Planned, options) : sendTogether(synod, planned, options),
@@ -165,7 +169,7 @@ export class Messages implements Workload<Application> {
     const dead = await app.call((options) => queues.peek<Data>(QUEUE, { state: 'dead', ...options }));
     const letter = dead.kind === 'yes' ? dead.value.at(-1) : undefined;
     if (letter === undefined) return;
-    this.moved.add(letter.data.id);
+    for (const id of this.sharingId(letter)) this.moved.add(id);
     const retried = await app.call((options) => queues.retry(QUEUE, { id: letter.id, ...options }));
     if (retried.kind === 'yes' && retried.value > 0) this.world.probes.sometimes('dead-letter-retried');
   }
@@ -178,8 +182,13 @@ export class Messages implements Workload<Application> {
     if (message === undefined) return;
     const purged = await app.call((options) => queues.purge(QUEUE, { id: message.id, ...options }));
     if (purged.kind === 'yes' && purged.value === 0) return;
-    this.excused.add(message.data.id);
+    for (const id of this.sharingId(message)) this.excused.add(id);
     if (message.group !== undefined) this.world.probes.sometimes('purged-from-group');
+  }
+
+  /** Returns the messages that a call with the id of this one may change. */
+  private sharingId({ id, data }: Pick<Message<Data>, 'id' | 'data'>): Iterable<string> {
+    return this.sentWithId.get(id) ?? [data.id];
   }
 
   /** Enqueues a message with an id, and takes it back in one of three ways while the workers race for it. */
