@@ -22,6 +22,7 @@ interface Options {
   readonly plan?: boolean;
   readonly counts?: boolean;
   readonly trace?: boolean;
+  readonly stacks?: boolean;
 }
 
 async function main(): Promise<void> {
@@ -50,6 +51,7 @@ async function main(): Promise<void> {
     .option('--first <seed>', 'first seed', whole, 1)
     .option('--seed <seed>', 'run only this seed, and print the digest of its trace', whole)
     .option('--trace', 'with --seed: print the full trace')
+    .option('--stacks', 'with --seed: give errors their stacks; a run with queues then takes another course')
     .option('--mutants [name...]', 'plant known bugs, all or the named ones, and check that each is caught')
     .option('--easy', 'with --mutants: plant only the easy mutant of each area')
     .option('--search', 'with --mutants: search seeds also for the mutants that have a directed test')
@@ -84,6 +86,8 @@ async function main(): Promise<void> {
 
 /** Simulates one run in this process, so that a debugger can be attached. */
 async function one(seed: number, options: Options): Promise<void> {
+  // A failed message stores the stack of its error, so a run with stacks would differ from that of `seed-main.ts`.
+  if (options.stacks !== true) Error.stackTraceLimit = 0;
   const result = await AREAS[areaOf(options)].runSeed({
     seed,
     ...(options.trace === true ? { onTraceLine: (line: string) => void process.stdout.write(`${line}\n`) } : {}),

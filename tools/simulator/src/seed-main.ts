@@ -1,7 +1,7 @@
 import { AREAS } from './areas';
 import type { Run } from './seed-pool';
 
-// Simulated faults create many errors, whose stacks cost a twentieth of a run. The replay of a failed seed has the stacks.
+// Simulated faults create many errors, whose stacks cost a twentieth of a run. A replay with `--stacks` has them.
 Error.stackTraceLimit = 0;
 
 /** Child process of a campaign: simulates a run for each seed that it receives, and sends back the result. */
