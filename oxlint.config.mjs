@@ -23,10 +23,15 @@ const MAY_IMPORT = {
 /** Libraries that every layer may import. `invariant` is listed because even the lowest layer needs it. */
 const OPEN_TO_ALL = new Set(['invariant']);
 
-/** Projects that run in a cluster. They call each other through `routing`, and never import the client of applications. */
+/** Projects that run in a cluster. They call each other through `routing` and `store-client`, and never import the client of applications. */
 const SERVERS = new Set(['consensus', 'storage-shard', 'txn-coordinator', 'mapreduce-master', 'mapreduce-worker']);
 /** The one folder of a server that may import the client, because it serves the client's calls over gRPC. See decision 0102. */
 const SERVED_CLIENT = { project: 'txn-coordinator', folder: 'src/store' };
+
+/** Projects of one layer that must not import a project above them, by the name of the lower project. */
+const ABOVE = { routing: ['store-client', 'dispatch', 'backup'], 'store-client': ['dispatch', 'backup'] };
+/** Import names of the projects that have more than one. */
+const IMPORT_NAMES = { sdk: ['@synod/sdk', '@synod/client'] };
 
 const projects = ['apps', 'libs', 'tools'].flatMap(projectsBelow).map((root) => {
   const { name, tags } = JSON.parse(readFileSync(path.join(import.meta.dirname, root, 'project.json'), 'utf8'));
@@ -62,8 +67,12 @@ function boundaries({ name, root, layer }, { inTests, servesClient = false }) {
   );
   const patterns = [
     {
-      group: forbidden.map((other) => `@synod/${other.name}`),
+      group: forbidden.flatMap((other) => IMPORT_NAMES[other.name] ?? [`@synod/${other.name}`]),
       message: `${root} is in layer ${layer}, which may import ${allowed.join(', ') || 'no other project'}.`,
+    },
+    {
+      group: (ABOVE[name] ?? []).map((other) => `@synod/${other}`),
+      message: `That project is built on ${root}. Imports point down.`,
     },
     {
       group: ['@synod/*/**', ...(inTests ? ['!@synod/*/testing'] : [])],
@@ -81,12 +90,12 @@ function boundaries({ name, root, layer }, { inTests, servesClient = false }) {
     patterns.push({
       regex: '^(synod|@synod/(client|sdk))$',
       message:
-        'Servers and libraries do not import the client. The parts that they share with it are in @synod/routing.',
+        'Servers and libraries do not import the client. The parts that they share with it are in @synod/store-client.',
     });
   }
   if (!inTests && layer === 'integration') {
     patterns.push({
-      regex: '^@synod/(sdk|invariant)$',
+      regex: '^@synod/invariant$',
       message: 'Import `synod`, which the package leaves out of this bundle.',
     });
   }

@@ -15,10 +15,8 @@ const STEP_MS = 40_000;
 const PATIENCE_MS = 120_000;
 
 export default async function takePictures(browser) {
-  await buildProject('libs/cluster/client');
-  const { openClient: connect } = createRequire(import.meta.url)(
-    path.join(WORKSPACE, 'dist/libs/cluster/client/index.js'),
-  );
+  await buildProject('libs/sdk');
+  const { openClient: connect } = createRequire(import.meta.url)(path.join(WORKSPACE, 'dist/libs/sdk/index.js'));
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-pictures-'));
   const flags = [path.join(WORKSPACE, 'dist/apps/cli/main.js'), 'up', '--data', folder, '--port-base', PORT_BASE];
   const up = spawn(process.execPath, flags, { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -62,12 +62,15 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
   ],
   ['an integration that imports a kit', 'libs/integrations/src/planted.ts', "import { x } from '@synod/routing'; x;"],
   ['an integration that bundles the SDK', 'libs/integrations/src/planted.ts', "import { x } from '@synod/sdk'; x;"],
-  ['a kit that imports the client', 'libs/cluster/backup/src/planted.ts', "import { connect } from 'synod'; connect;"],
   [
-    'a kit that imports the simulator',
-    'libs/cluster/client/src/planted.ts',
-    "import { World } from '@synod/simulation'; World;",
+    'routing that imports the store client',
+    'libs/cluster/routing/src/planted.ts',
+    "import { x } from '@synod/store-client'; x;",
   ],
+  ['a model that imports routing', 'libs/models/queues/src/planted.ts', "import { x } from '@synod/routing'; x;"],
+  ['a model that imports the client', 'libs/models/records/src/planted.ts', "import { x } from '@synod/client'; x;"],
+  ['a kit that imports the client', 'libs/backup/src/planted.ts', "import { connect } from 'synod'; connect;"],
+  ['a kit that imports the simulator', 'libs/sdk/src/planted.ts', "import { World } from '@synod/simulation'; World;"],
   [
     'an app that imports the test harness',
     'apps/cli/src/planted.ts',
@@ -96,13 +99,13 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
   ['an app that imports an app by path', 'apps/cli/src/planted.ts', "import { x } from '../../consensus/src/node'; x;"],
   [
     'a library that imports an app by path',
-    'libs/cluster/client/src/planted.ts',
-    "import { x } from '../../../../apps/consensus/src/node'; x;",
+    'libs/sdk/src/planted.ts',
+    "import { x } from '../../../apps/consensus/src/node'; x;",
   ],
   [
     'a relative import across libraries',
-    'libs/cluster/client/src/planted.ts',
-    "import { x } from '../../../replication/wal/src/wal'; x;",
+    'libs/sdk/src/planted.ts',
+    "import { x } from '../../replication/wal/src/wal'; x;",
   ],
   [
     'an import of a private file of another project',
@@ -112,11 +115,11 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
   [
     'a product that imports a test double',
     'apps/cli/src/planted.ts',
-    "import { MemoryCluster } from '@synod/routing/testing'; MemoryCluster;",
+    "import { MemoryCluster } from '@synod/store-client/testing'; MemoryCluster;",
   ],
   [
     'an index that exports a test double',
-    'libs/cluster/client/src/planted.ts',
+    'libs/sdk/src/planted.ts',
     "export { MemoryCluster } from './testing/memory-cluster';",
   ],
   [
@@ -175,13 +178,9 @@ const innocent: typeof planted = [
   [
     'a spec that imports a test double of another library',
     'apps/cli/src/planted.spec.ts',
-    "import { MemoryCluster } from '@synod/routing/testing'; MemoryCluster;",
+    "import { MemoryCluster } from '@synod/store-client/testing'; MemoryCluster;",
   ],
-  [
-    'an import within the same project',
-    'libs/cluster/client/src/deep/planted.ts',
-    "import { x } from '../routing'; x;",
-  ],
+  ['an import within the same project', 'libs/sdk/src/deep/planted.ts', "import { x } from '../routing'; x;"],
 ];
 
 describe('lint', () => {

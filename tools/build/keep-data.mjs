@@ -290,7 +290,9 @@ function pack(archive, names) {
 }
 
 symlinkSync(inCheckout('node_modules'), path.join(folder, 'node_modules'));
-const { connect } = await load(inCheckout('libs/cluster/client/src/index.ts', 'libs/client/src/index.ts'));
+const { connect } = await load(
+  inCheckout('libs/sdk/src/index.ts', 'libs/cluster/client/src/index.ts', 'libs/client/src/index.ts'),
+);
 const twoPhaseCommit = await load(
   inCheckout('libs/algorithms/two-phase-commit/src/index.ts', 'libs/two-phase-commit/src/index.ts'),
 );
@@ -303,7 +305,7 @@ try {
   await ready([10, 13, 16, 5]);
   client = await connect({ endpoints: [address(0)] });
   if (flags.namespace) {
-    const sdk = await load(inCheckout('libs/cluster/client/src/sdk.ts'));
+    const sdk = await load(inCheckout('libs/sdk/src/sdk.ts', 'libs/cluster/client/src/sdk.ts'));
     shop = await sdk.connect({ endpoints: [address(0)], namespace: 'shop' });
   }
   const restarts = Number(flags.restarts);

@@ -29,7 +29,7 @@ const { version, license, description, engines, bin, dependencies, optionalDepen
 const ENTRIES = {
   index: {
     file: 'index.cjs',
-    source: 'libs/cluster/client/src/sdk.ts',
+    source: 'libs/sdk/src/sdk.ts',
     names: [
       'connect',
       'SynodError',
@@ -55,19 +55,19 @@ const ENTRIES = {
     ],
     types: [
       'libs/runtime/src/errors.ts',
-      'libs/cluster/client/src/api',
-      'libs/cluster/client/src/collections/operators.ts',
-      'libs/cluster/client/src/collections/record-type.ts',
-      'libs/cluster/client/src/collections/sortable-id.ts',
-      'libs/cluster/client/src/connect.ts',
-      'libs/cluster/client/src/coordination/lock-busy-error.ts',
-      'libs/cluster/client/src/queues/handler-errors.ts',
-      'libs/cluster/client/src/store/time.ts',
+      'libs/sdk/src/api',
+      'libs/sdk/src/collections/operators.ts',
+      'libs/sdk/src/collections/record-type.ts',
+      'libs/sdk/src/collections/sortable-id.ts',
+      'libs/sdk/src/connect.ts',
+      'libs/sdk/src/coordination/lock-busy-error.ts',
+      'libs/sdk/src/queues/handler-errors.ts',
+      'libs/sdk/src/store/time.ts',
     ],
   },
   jobs: {
     file: 'jobs.cjs',
-    source: 'libs/cluster/client/src/jobs-module.ts',
+    source: 'libs/sdk/src/jobs-module.ts',
     names: [
       'defineJob',
       'runLocal',
@@ -76,8 +76,8 @@ const ENTRIES = {
     types: [
       'libs/jobs/engine/src/api',
       'libs/jobs/engine/src/local/run-local.ts',
-      'libs/cluster/client/src/api/conditions.ts',
-      'libs/cluster/client/src/collections/operators.ts',
+      'libs/sdk/src/api/conditions.ts',
+      'libs/sdk/src/collections/operators.ts',
     ],
   },
   testing: {

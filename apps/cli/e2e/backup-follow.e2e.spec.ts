@@ -141,7 +141,7 @@ it('a follower outlasts an absent volume and replaces a damaged full backup, and
 
 it('a followed folder of format 1 is restored', async () => {
   const { folder, succeed, contents } = await aCluster();
-  await finished('tar', ['xzf', path.join(WORKSPACE, 'libs/cluster/backup/testdata/followed-1.tar.gz')], {
+  await finished('tar', ['xzf', path.join(WORKSPACE, 'libs/backup/testdata/followed-1.tar.gz')], {
     cwd: folder,
   });
   await succeed('backup restore followed');

@@ -70,7 +70,7 @@ async function expectRestored(cluster: Cluster, backup: string): Promise<void> {
 
 it('a backup of format 2 is restored with its store, its coordination keys and its users', async () => {
   const cluster = await secureCluster();
-  await finished('tar', ['xzf', path.join(WORKSPACE, 'libs/cluster/backup/testdata/backup-2.tar.gz')], {
+  await finished('tar', ['xzf', path.join(WORKSPACE, 'libs/backup/testdata/backup-2.tar.gz')], {
     cwd: cluster.folder,
   });
   await expectRestored(cluster, 'backup');

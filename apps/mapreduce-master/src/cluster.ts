@@ -1,8 +1,8 @@
-import { StoreClient } from '@synod/routing';
 import { serviceDefinition } from '@synod/messages';
 import { type EtcdCoordination, type LeaderRecord, nodeCodec, nodeKey } from '@synod/metadata';
 import type { GrpcChannels } from '@synod/rpc';
 import type { Transport } from '@synod/runtime';
+import { StoreClient } from '@synod/store-client';
 import { Election } from './leadership/election';
 import type { Candidate } from './leadership/term';
 import type { Ports } from './ports';

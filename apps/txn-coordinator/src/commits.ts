@@ -1,6 +1,7 @@
-import { type AttemptOutcome, divide, noSpace, type Routing } from '@synod/routing';
 import { addsData, COORDINATOR_REQUESTS, type Footprint, type RequestOf, type Write } from '@synod/messages';
+import { divide, noSpace, type Routing } from '@synod/routing';
 import { SynodError, UNLIMITED } from '@synod/runtime';
+import type { AttemptOutcome } from '@synod/store-client';
 import {
   type DecisionRecord,
   outcomeOf,

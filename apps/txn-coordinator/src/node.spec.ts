@@ -1,6 +1,4 @@
 import { openGuard, Permit } from '@synod/access';
-import { formatHandle, OutcomeUnknownError } from '@synod/routing';
-import { MemoryCluster, type MessageFate, ORACLE_NODES, type TestClient } from '@synod/routing/testing';
 import { shardOf } from '@synod/consistent-hashing';
 import { nodeCodec, nodeKey } from '@synod/metadata';
 import {
@@ -9,7 +7,10 @@ import {
   type CoordinatorResponse,
   type StorageRequest,
 } from '@synod/messages';
+import { type MessageFate, ORACLE_NODES } from '@synod/routing/testing';
 import { noProbes, type Numbered, RequestStream } from '@synod/runtime';
+import { formatHandle, OutcomeUnknownError } from '@synod/store-client';
+import { MemoryCluster, type TestClient } from '@synod/store-client/testing';
 import { CoordinatorNode } from './node';
 import type { CoordinatorOptions } from './options';
 

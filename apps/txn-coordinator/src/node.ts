@@ -1,15 +1,7 @@
 import { identifyWith, type Guard, Permit } from '@synod/access';
-import {
-  DirectClient,
-  Routing,
-  ShardRouter,
-  SnapshotHolds,
-  SnapshotReader,
-  TimestampClient,
-  TransactionClient,
-} from '@synod/routing';
 import { type Coordination, Registration } from '@synod/metadata';
 import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse, valueBytesOf } from '@synod/messages';
+import { DirectClient, Routing, ShardRouter, SnapshotHolds, TimestampClient } from '@synod/routing';
 import {
   type Caller,
   type Clock,
@@ -26,6 +18,7 @@ import {
   type Tracer,
   type Transport,
 } from '@synod/runtime';
+import { SnapshotReader, TransactionClient } from '@synod/store-client';
 import { Commits } from './commits';
 import { Lockstep } from './lockstep';
 import { COORDINATOR_DEFAULTS, type CoordinatorOptions } from './options';

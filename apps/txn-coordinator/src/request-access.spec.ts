@@ -1,10 +1,11 @@
 import { Permit, type Right, Rights } from '@synod/access';
 import { guardOf, tenant } from '@synod/access/testing';
-import { formatHandle } from '@synod/routing';
-import { MemoryCluster, ORACLE_NODES } from '@synod/routing/testing';
 import { serviceDefinition, type txnV1 } from '@synod/messages';
+import { ORACLE_NODES } from '@synod/routing/testing';
 import type { CallContext } from '@synod/rpc';
 import { noProbes } from '@synod/runtime';
+import { formatHandle } from '@synod/store-client';
+import { MemoryCluster } from '@synod/store-client/testing';
 import { CoordinatorNode } from './node';
 import { coordinatorService } from './service';
 

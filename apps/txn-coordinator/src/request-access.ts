@@ -1,6 +1,6 @@
 import type { Audience, Permit } from '@synod/access';
-import type { OneShot } from '@synod/routing';
 import type { CoordinatorRequest } from '@synod/messages';
+import type { OneShot } from '@synod/store-client';
 import type { TxnHandle } from '@synod/two-phase-commit';
 
 // Shards trust a coordinator with all keys. So the coordinator checks the user's rights itself (invariant `access-needs-a-right`).

@@ -1,9 +1,10 @@
 import { openGuard } from '@synod/access';
-import type { TransactionClient } from '@synod/routing';
-import { MemoryCluster, ORACLE_NODES } from '@synod/routing/testing';
 import { formatAddress, GrpcChannels, GrpcServer, status, statusOf } from '@synod/rpc';
 import { serviceDefinition, type txnV1 } from '@synod/messages';
+import { ORACLE_NODES } from '@synod/routing/testing';
 import { noProbes, silentLog, SynodError } from '@synod/runtime';
+import type { TransactionClient } from '@synod/store-client';
+import { MemoryCluster } from '@synod/store-client/testing';
 import { CoordinatorNode } from './node';
 import { coordinatorService } from './service';
 import type { ThinTransactions } from './thin-transactions';

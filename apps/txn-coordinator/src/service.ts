@@ -1,8 +1,8 @@
 import { type Guard, guardedService } from '@synod/access';
-import { type Condition, formatHandle, oneShot, type Operation, type TransactionRow } from '@synod/routing';
 import { expiryFromWire, recordToWire, type txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
+import { type Condition, formatHandle, oneShot, type Operation, type TransactionRow } from '@synod/store-client';
 import type { CoordinatorNode } from './node';
 import { AUDIENCES, authorizeOneShot } from './request-access';
 

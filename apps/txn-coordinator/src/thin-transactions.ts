@@ -1,21 +1,17 @@
 import { ownedTxnId, type Permit } from '@synod/access';
+import type { Expiry, Footprint } from '@synod/messages';
+import type { Routing, ShardRouter, SnapshotHold, SnapshotHolds, TimestampClient } from '@synod/routing';
+import { type Call, callWithin, type Cancel, type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
 import {
   anchorKeyOf,
   type AttemptOutcome,
   BufferedTransaction,
   formatHandle,
   parseHandle,
-  type Routing,
-  type ShardRouter,
-  type SnapshotHold,
-  type SnapshotHolds,
   type SnapshotReader,
-  type TimestampClient,
   TransactionClaims,
   type TransactionRow,
-} from '@synod/routing';
-import type { Expiry, Footprint } from '@synod/messages';
-import { type Call, callWithin, type Cancel, type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
+} from '@synod/store-client';
 import { datedTxnId, type Timestamp, type TxnHandle } from '@synod/two-phase-commit';
 import type { Commits } from './commits';
 import type { CoordinatorOptions } from './options';

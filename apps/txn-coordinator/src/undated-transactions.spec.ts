@@ -2,8 +2,9 @@ import { openGuard } from '@synod/access';
 import { shardOf } from '@synod/consistent-hashing';
 import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse } from '@synod/messages';
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey } from '@synod/metadata';
-import { MemoryCluster, ORACLE_NODES } from '@synod/routing/testing';
+import { ORACLE_NODES } from '@synod/routing/testing';
 import { noProbes, RequestStream, STORE_VERSION, SynodError } from '@synod/runtime';
+import { MemoryCluster } from '@synod/store-client/testing';
 import { beganBefore, type Timestamp, type TxnAttempt } from '@synod/two-phase-commit';
 import { CoordinatorNode } from './node';
 

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '@synod/client';
 import type { EtcdCredentials } from '@synod/metadata';
-import { OutcomeUnknownError } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
+import { OutcomeUnknownError } from '@synod/store-client';
 import { consensusLeader } from './consensus-leader';
 import type { DemoCluster } from './demo-cluster';
 import { Latencies, speed } from './latencies';

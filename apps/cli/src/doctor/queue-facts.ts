@@ -1,5 +1,6 @@
 import type { Client } from '@synod/client';
-import { findQueues, type FoundQueue, QUEUE_BYTES_MAX } from '@synod/queues';
+import { QUEUE_BYTES_MAX } from '@synod/queues';
+import { findQueues, type FoundQueue } from '@synod/store-client';
 import { DEADLINE_MS, type Examiner } from './examiner';
 import type { Coordination, CountedQueue, NodeFacts, QueueFacts } from './facts';
 

@@ -1,8 +1,8 @@
 import type { Client } from '@synod/client';
 import { bySpan, outlineShards, readStoreState, type ShardOutline } from '@synod/metadata';
 import { spanText } from '@synod/records';
-import { definitionsAt } from '@synod/routing';
 import { systemClock } from '@synod/runtime';
+import { definitionsAt } from '@synod/store-client';
 import { PAGE_ROWS, type RequestOf, type ResultOf, type ShardOrder } from '../api';
 import { shownValue } from '../byte-text';
 

@@ -1,9 +1,10 @@
 import type { Client } from '@synod/client';
 import { type Row, serviceDefinition } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { rangeOf, type StoreClient } from '@synod/routing';
+import { rangeOf } from '@synod/routing';
 import { successor } from '@synod/runtime';
 import { readableText } from '@synod/service-kit';
+import type { StoreClient } from '@synod/store-client';
 import { type Listing, PAGE_ROWS, type RequestOf, type ResultOf, type StoreRow } from '../api';
 import { bytesOf, draftOf, shownKey, shownValue, valueOfDraft } from '../byte-text';
 import type { Observer } from '../cluster/observer';

@@ -1,5 +1,5 @@
-import { MemoryCluster } from '@synod/routing/testing';
 import { jobRowKey } from '@synod/messages';
+import { MemoryCluster } from '@synod/store-client/testing';
 import { type AcceptedJob, bytesOf, type SizedSplit } from '../job';
 import { clusterStore } from './cluster-store';
 

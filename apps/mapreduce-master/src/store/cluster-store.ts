@@ -1,5 +1,5 @@
-import type { StoreClient } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
+import type { StoreClient } from '@synod/store-client';
 import { InputSurvey } from './input-survey';
 import type { InputRows, JobStore } from './job-store';
 import { checkCollection, closeOutput, openOutput } from './output-gate';

@@ -1,8 +1,8 @@
-import type { StoreClient, Transaction } from '@synod/routing';
 import type { JobId } from '@synod/mapreduce';
 import { jobRowKey } from '@synod/messages';
 import { CollectionReader, Layout } from '@synod/records';
 import { SynodError } from '@synod/runtime';
+import type { StoreClient, Transaction } from '@synod/store-client';
 
 // Invariant `no-write-after-the-end`: each transaction of an attempt reads the job's row, and writes only if the row exists.
 

@@ -1,9 +1,10 @@
 // An executor loads this module on first use. Loading gRPC would be half of its start, and a map over files never calls another node.
 import type { ExecutorPorts } from '@synod/engine';
 import { readCredentials } from '@synod/metadata';
-import { dialCluster, StoreClient } from '@synod/routing';
+import { dialCluster } from '@synod/routing';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog, type Tracer } from '@synod/runtime';
+import { StoreClient } from '@synod/store-client';
 import { clusterStore } from '../store/cluster-store';
 import { grpcShuffle } from './grpc-shuffle';
 

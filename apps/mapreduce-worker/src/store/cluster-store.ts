@@ -1,6 +1,7 @@
-import { rangeOf, type StoreClient } from '@synod/routing';
 import type { StorePort } from '@synod/engine';
+import { rangeOf } from '@synod/routing';
 import { systemClock, SynodError, systemTimers } from '@synod/runtime';
+import type { StoreClient } from '@synod/store-client';
 import { CollectionSink } from './collection-sink';
 import { FencedSink } from './fenced-sink';
 import { READ_LIMIT, readInParts } from './read-in-parts';

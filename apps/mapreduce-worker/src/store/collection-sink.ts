@@ -12,8 +12,8 @@ import {
   parseStored,
   planWrite,
 } from '@synod/records';
-import { type BufferedTransaction, type StoreClient, TransactionRows } from '@synod/routing';
 import { type Clock, SynodError } from '@synod/runtime';
+import { type BufferedTransaction, type StoreClient, TransactionRows } from '@synod/store-client';
 import { BATCH_US, CURSOR_BYTES_MAX } from './fenced-sink';
 import { Rewrite } from './rewrite';
 import { TaskFence } from './task-fence';

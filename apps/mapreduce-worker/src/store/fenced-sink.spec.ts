@@ -1,7 +1,7 @@
-import { MemoryCluster, serveMemoryCoordinator } from '@synod/routing/testing';
 import { badRecord, type Checkpoint } from '@synod/engine';
 import { jobRowKey } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
+import { MemoryCluster, serveMemoryCoordinator } from '@synod/store-client/testing';
 import { FencedSink } from './fenced-sink';
 
 const at = (cursor: string): Checkpoint => ({ cursor, counters: { seen: cursor.length }, skipped: [] });

@@ -1,8 +1,8 @@
-import type { StoreClient, Transaction } from '@synod/routing';
 import type { Checkpoint, JobSettings, LeftAlone, ResultSink } from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
 import { isJobRowKey, isNamespacedKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import type { Clock, Entry } from '@synod/runtime';
+import type { StoreClient, Transaction } from '@synod/store-client';
 import { Rewrite } from './rewrite';
 import { TaskFence } from './task-fence';
 

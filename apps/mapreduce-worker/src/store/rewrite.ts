@@ -1,8 +1,8 @@
 // A job that writes where it reads computes its results from a snapshot, while the application goes on writing.
 // Invariant `rewrite-keeps-newer-writes`: a result replaces a key of the input only if the key is unchanged since the snapshot.
 import type { JobSettings } from '@synod/engine';
-import type { StoreClient, Transaction } from '@synod/routing';
 import type { Entry } from '@synod/runtime';
+import type { StoreClient, Transaction } from '@synod/store-client';
 import { READ_LIMIT, readInParts } from './read-in-parts';
 
 export class Rewrite {

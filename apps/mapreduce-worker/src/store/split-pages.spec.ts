@@ -1,6 +1,6 @@
-import { MemoryCluster } from '@synod/routing/testing';
 import { jobRowKey, packRows, type RequestOf } from '@synod/messages';
 import { SynodError, systemTimers } from '@synod/runtime';
+import { MemoryCluster } from '@synod/store-client/testing';
 import { splitPages } from './split-pages';
 
 const SHARDS = [['a', 'b', 'b\0', 'c', 'd'], [], ['e']];

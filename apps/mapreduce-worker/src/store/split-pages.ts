@@ -1,8 +1,9 @@
-import { scanRoot, type ShardRouter, type SnapshotReader, SnapshotView } from '@synod/routing';
 import type { QueryOrder, RowPage, ShardRange, SplitOrder } from '@synod/engine';
 import { isJobRowKey, packRows, rowBounds, type StorageResponse } from '@synod/messages';
 import { Layout, readQueryPart } from '@synod/records';
+import { scanRoot, type ShardRouter } from '@synod/routing';
 import { successor, type Timers, UNLIMITED } from '@synod/runtime';
+import { type SnapshotReader, SnapshotView } from '@synod/store-client';
 
 /**
  * Target size of a scan page. It is just below 1 MiB, the size at which a shard truncates a page. With a larger target, the shard would

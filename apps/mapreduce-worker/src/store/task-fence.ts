@@ -1,5 +1,4 @@
 import { isUtf8 } from 'node:buffer';
-import type { BufferedTransaction, StoreClient } from '@synod/routing';
 import type { BadRecord, Checkpoint, LeftAlone } from '@synod/engine';
 import { invariant } from '@synod/invariant';
 import {
@@ -14,6 +13,7 @@ import {
 } from '@synod/mapreduce';
 import { jobRowKey, type Row } from '@synod/messages';
 import { type ErrorKind, SynodError } from '@synod/runtime';
+import type { BufferedTransaction, StoreClient } from '@synod/store-client';
 
 /**
  * Stored form of a checkpoint. It is kept in the task's fence row, the row that names the only attempt that may write. The list of skipped

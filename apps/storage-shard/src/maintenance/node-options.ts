@@ -1,5 +1,5 @@
 import type { Guard } from '@synod/access';
-import type { Budget } from '@synod/queues';
+import type { Budget } from '@synod/dispatch';
 import type { LogLimits, NodeId, ReplicationObserver, ReplicationTimes } from '@synod/groups';
 import type { Coordination } from '@synod/metadata';
 import type {

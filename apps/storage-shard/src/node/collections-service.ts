@@ -17,9 +17,10 @@ import {
   sortsInMemory,
   withAdviceIn,
 } from '@synod/records';
-import { OrderedSpan, PresentView, rangeOf, SnapshotReader } from '@synod/routing';
+import { OrderedSpan, rangeOf } from '@synod/routing';
 import type { ServiceHandlers } from '@synod/rpc';
 import { callWithin, SynodError, systemClock } from '@synod/runtime';
+import { PresentView, SnapshotReader } from '@synod/store-client';
 import type { ServedNode } from './service';
 
 export const COLLECTIONS_SERVICE = 'synod.collections.v1.Collections';

@@ -1,4 +1,5 @@
 import { type Guard, identifyWith } from '@synod/access';
+import { type Budget, Dispatchers } from '@synod/dispatch';
 import {
   type ChangesRequest,
   dispatchProtocol,
@@ -11,19 +12,10 @@ import {
   QUEUES_PREFIX,
   watchedRange,
 } from '@synod/messages';
-import {
-  BARE_COUNTS,
-  type Budget,
-  decodeSettings,
-  Dispatchers,
-  QueueKeys,
-  findQueues,
-  queueOf,
-  readPage,
-  restricts,
-} from '@synod/queues';
-import type { ClientPorts, StoreClient } from '@synod/routing';
+import { decodeSettings, QueueKeys, restricts } from '@synod/queues';
+import type { ClientPorts } from '@synod/routing';
 import { type Caller, type Scheduler, serveRequests, SynodError, UNLIMITED, type Work } from '@synod/runtime';
+import { BARE_COUNTS, findQueues, queueOf, readPage, type StoreClient } from '@synod/store-client';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../maintenance/background-task';
 import type { RequestNode } from '../requests/declaration';

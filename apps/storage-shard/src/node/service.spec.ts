@@ -1,9 +1,9 @@
 import { openGuard, Rights } from '@synod/access';
 import { guardOf } from '@synod/access/testing';
-import { MemoryCluster } from '@synod/routing/testing';
 import type { storageV1 } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
-import type { StoreWatches } from '@synod/routing';
+import type { StoreWatches } from '@synod/store-client';
+import { MemoryCluster } from '@synod/store-client/testing';
 import { storageService } from './service';
 import { onePhaseOf } from '../testing/requests';
 

@@ -1,21 +1,5 @@
 import { type Guard, guardedService } from '@synod/access';
 import {
-  coversAllKeys,
-  deleteKeys,
-  type DirectClient,
-  isSuccessor,
-  type Mutated,
-  rangeOf,
-  type RangeOptions,
-  readTimestamp,
-  type RecentReader,
-  type Routing,
-  scanShards,
-  type ShardRouter,
-  type TimestampClient,
-  type StoreWatches,
-} from '@synod/routing';
-import {
   ALL_KEYS,
   type Change,
   checkedKeysOf,
@@ -32,8 +16,22 @@ import {
   writesOf,
 } from '@synod/messages';
 import type { GroupStatus } from '@synod/groups';
+import {
+  type DirectClient,
+  isSuccessor,
+  type Mutated,
+  rangeOf,
+  type RangeOptions,
+  readTimestamp,
+  type RecentReader,
+  type Routing,
+  scanShards,
+  type ShardRouter,
+  type TimestampClient,
+} from '@synod/routing';
 import type { ServiceHandlers } from '@synod/rpc';
 import { callWithin, SynodError, systemClock } from '@synod/runtime';
+import { coversAllKeys, deleteKeys, type StoreWatches } from '@synod/store-client';
 import type { ShardId } from '@synod/two-phase-commit';
 import { authorizeWrites } from '../requests/dispatch';
 import { authorizeWatch } from '../requests/kinds/changes';

@@ -1,4 +1,8 @@
 import { identifyWith, Permit } from '@synod/access';
+import { type BootstrappedCluster, foundSpan, Registration, type StoreChange } from '@synod/metadata';
+import { type Caller, Patience, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
+import { type AnswerTo, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
+import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import {
   DirectClient,
   OrderedSpan,
@@ -6,13 +10,9 @@ import {
   Routing,
   ShardRouter,
   SnapshotHolds,
-  StoreWatches,
   TimestampClient,
 } from '@synod/routing';
-import { type BootstrappedCluster, foundSpan, Registration, type StoreChange } from '@synod/metadata';
-import { type Caller, Patience, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
-import { type AnswerTo, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
-import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
+import { StoreWatches } from '@synod/store-client';
 import type { ShardId } from '@synod/two-phase-commit';
 import { REST_US_MAX } from '../maintenance/active-shards';
 import { BackgroundTasks, IDLE_TICK_US } from '../maintenance/background-task';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { checkHandle, type Footprint } from '@synod/messages';
 import type { StoreView } from '@synod/metadata';
-import type { AttemptOutcome } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
+import type { AttemptOutcome } from '@synod/store-client';
 import {
   beginTsOf,
   datedTxnId,

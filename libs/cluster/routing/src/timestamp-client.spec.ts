@@ -1,10 +1,10 @@
-import { MemoryCluster, ORACLE_NODES } from './testing/memory-cluster';
+import { MemoryNodes, ORACLE_NODES } from './testing/memory-nodes';
 
 const ORACLE = '/synod.consensus.v1.TimestampOracle/Exchange';
 
 describe('TimestampClient', () => {
   it('lets everything that asked in one turn share a request, and what comes meanwhile the next', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const { timestamps } = cluster.client();
     const counts: number[] = [];
     cluster.network.fate = ({ protocol, direction, message }) => {
@@ -23,7 +23,7 @@ describe('TimestampClient', () => {
 
   // Checks the invariant `timestamps-follow-their-request`.
   it('never serves a caller from a request that was sent before it called', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const { timestamps } = cluster.client();
     const early = timestamps.next();
     await cluster.time.advance(1_000); // On its way: the oracle has answered, the answer has not arrived.
@@ -34,7 +34,7 @@ describe('TimestampClient', () => {
   });
 
   it('follows the hint to the leader, and finds another one after its death', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const { timestamps } = cluster.client();
     cluster.oracleLeader = ORACLE_NODES[2];
     await cluster.time.until(timestamps.next());
@@ -44,7 +44,7 @@ describe('TimestampClient', () => {
   });
 
   it('rejects the calls before and after it is closed', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const { timestamps } = cluster.client();
     const before = timestamps.next();
     timestamps.close();
@@ -53,7 +53,7 @@ describe('TimestampClient', () => {
   });
 
   it('reports a timestamp that never arrived as unavailable: nothing happened', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const { timestamps } = cluster.client();
     cluster.network.fate = ({ direction }) => (direction === 'down' ? 'lost' : 'delivered');
     await expect(cluster.time.until(timestamps.next())).rejects.toMatchObject({ kind: 'unavailable' });

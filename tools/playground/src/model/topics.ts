@@ -59,7 +59,7 @@ export const TOPICS = {
   'record-aborted': [`${COMMIT}/decision.ts`, 'outcomeOf'],
   'resolve-commit': [`${COMMIT}/participant.ts`, 'resolvePrepared'],
   'resolve-abort': [`${COMMIT}/participant.ts`, 'resolvePrepared'],
-  'ask-outcome': ['libs/cluster/routing/src/transactions/committer.ts', 'outcome'],
+  'ask-outcome': ['libs/store-client/src/transactions/committer.ts', 'outcome'],
   'outcome-committed': [`${COMMIT}/coordinator.ts`, 'finish'],
   'outcome-aborted': [`${COMMIT}/coordinator.ts`, 'finish'],
 

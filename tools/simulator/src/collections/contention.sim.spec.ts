@@ -1,5 +1,5 @@
 import { collectionPrefix } from '@synod/messages';
-import { Committer } from '@synod/routing';
+import { Committer } from '@synod/store-client';
 import { onCluster, type TestProcess } from './quiet-cluster';
 import { open } from './stock';
 

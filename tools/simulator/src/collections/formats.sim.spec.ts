@@ -4,7 +4,7 @@ import { Layout } from '@synod/records';
 import type { AnyRecord, Collection } from '@synod/sdk';
 import { onCluster } from './quiet-cluster';
 
-const SAMPLE = path.resolve(__dirname, '../../../../libs/cluster/records/testdata/collection-rows-1.json');
+const SAMPLE = path.resolve(__dirname, '../../../../libs/models/records/testdata/collection-rows-1.json');
 const { prefix } = new Layout('sample');
 const DECLARATION = {
   key: ['tenant', 'id'],

@@ -159,7 +159,7 @@ it(
 );
 
 describe('the rows of format 3', () => {
-  const sample = path.resolve(__dirname, '../../../../libs/cluster/records/testdata/collection-rows-3.json');
+  const sample = path.resolve(__dirname, '../../../../libs/models/records/testdata/collection-rows-3.json');
   const frozenRows = (): [string, string][] => JSON.parse(readFileSync(sample, 'utf8')) as [string, string][];
   const where = anyOf(
     { deletedAt: gte(new Date(5)), 'a.b': not(oneOf([1n, 'x'])) },

@@ -1,6 +1,6 @@
 import type { QueryOrder } from '@synod/engine';
 import { type Fields, recordOf, recordsPrefix } from '@synod/records';
-import type { StoreClient } from '@synod/routing';
+import type { StoreClient } from '@synod/store-client';
 import { InputSurvey } from '../../../../apps/mapreduce-master/src/store/input-survey';
 import { queryOrder } from '../../../../apps/mapreduce-worker/src/orders-from-master';
 import { queryPages } from '../../../../apps/mapreduce-worker/src/store/split-pages';

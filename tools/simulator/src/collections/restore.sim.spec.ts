@@ -25,7 +25,7 @@ interface RestoreOptions {
   readonly atEnd?: () => Promise<unknown>;
 }
 
-const SAMPLE = path.resolve(__dirname, '../../../../libs/cluster/records/testdata/collection-definition-2.txt');
+const SAMPLE = path.resolve(__dirname, '../../../../libs/models/records/testdata/collection-definition-2.txt');
 const DECLARATION = { key: ['id'], indexes: { byTag: ['tags'], byMail: { fields: ['mail'], unique: true } } };
 const USERS = Array.from({ length: 20 }, (_, id) => ({ id, mail: `m${id}`, tags: ['all', `t${id % 3}`] }));
 const UNFINISHED = 'its restore is unfinished';

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { Committer } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { type AnyRecord, lt } from '@synod/sdk';
+import { Committer } from '@synod/store-client';
 import { z } from 'zod';
 import { INDEXES, onLayout } from './stock';
 

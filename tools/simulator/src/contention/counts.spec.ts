@@ -1,7 +1,8 @@
 import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import type { ListResult, StorageRequest } from '@synod/messages';
-import { type Committed, FailoverClient, type Transaction } from '@synod/routing';
+import { FailoverClient } from '@synod/routing';
 import { calmBut, World } from '@synod/simulation';
+import type { Committed, Transaction } from '@synod/store-client';
 import { SimulatedCluster } from '../simulated-cluster';
 import { type ClientHost, sleep } from '../workload/workload';
 

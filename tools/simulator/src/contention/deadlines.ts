@@ -1,7 +1,8 @@
 import { LOGICAL_BITS } from '@synod/metadata';
-import { rangeOf, type Transaction } from '@synod/routing';
+import { rangeOf } from '@synod/routing';
 import type { Entry } from '@synod/sdk';
 import { type Anomaly, verdictOf } from '@synod/simulation';
+import type { Transaction } from '@synod/store-client';
 import { type ClientHost, counted, pause, type Workload, type WorkloadContext } from '../workload/workload';
 
 const PREFIX = 'held/';

@@ -1,6 +1,7 @@
-import { rangeOf, type Transaction } from '@synod/routing';
+import { rangeOf } from '@synod/routing';
 import { UNLIMITED } from '@synod/runtime';
 import { History, verdictOf } from '@synod/simulation';
+import type { Transaction } from '@synod/store-client';
 import { impatiently } from '../workload/impatience';
 import { type ClientHost, pause, recordFailure, type Workload, type WorkloadContext } from '../workload/workload';
 import { ledgerAnomalies, type LedgerInput, type LedgerOutput, type PageQuery, UNIT, type View } from './ledger-check';

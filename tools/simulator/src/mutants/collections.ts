@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant';
 
-const COLLECTIONS = 'libs/cluster/client/src/collections';
-const WRITE_PLAN = 'libs/cluster/records/src/write-plan.ts';
+const COLLECTIONS = 'libs/sdk/src/collections';
+const WRITE_PLAN = 'libs/models/records/src/write-plan.ts';
 
 export const COLLECTION_MUTANTS: readonly Mutant[] = [
   {
@@ -33,7 +33,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: 'index-keeps-letter-case',
     area: 'collections',
     breaks: 'Texts that differ only in case compete for one entry of a unique index with ignoreCase.',
-    file: 'libs/cluster/records/src/layout.ts',
+    file: 'libs/models/records/src/layout.ts',
     find: 'folded.includes(field) ?',
     replace: '!folded.includes(field) ?',
   },
@@ -57,7 +57,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: 'concurrent-edits-miss-each-other',
     area: 'collections',
     breaks: 'An edit sees the unique values of the other edits in its transaction.',
-    file: 'libs/cluster/routing/src/collections/transaction-rows.ts',
+    file: 'libs/store-client/src/collections/transaction-rows.ts',
     find: 'if (this.wasEdited([...keys, ...uniqueKeys], since)) continue;',
     replace: '',
   },
@@ -81,7 +81,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: 'job-skips-the-record-at-a-cut',
     area: 'collections',
     breaks: "Each match of a job's query belongs to one split.",
-    file: 'libs/cluster/records/src/job-query.ts',
+    file: 'libs/models/records/src/job-query.ts',
     find: 'position <= through',
     replace: 'position < through',
   },

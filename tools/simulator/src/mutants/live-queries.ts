@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant';
 
-const LIVE = 'libs/cluster/client/src/collections/live';
+const LIVE = 'libs/sdk/src/collections/live';
 
 export const LIVE_QUERY_MUTANTS: readonly Mutant[] = [
   {

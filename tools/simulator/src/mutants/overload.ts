@@ -22,7 +22,7 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     name: 'equal-watches-read-alone',
     area: 'overload',
     breaks: 'The equal watches of a client share their reads.',
-    file: 'libs/cluster/routing/src/watches/equal-watches.ts',
+    file: 'libs/store-client/src/watches/equal-watches.ts',
     find: 'this.groups.set(name, reads);',
     replace: '',
   },

@@ -1,13 +1,13 @@
 import type { Mutant } from './mutant';
 
-const RECORDS = 'libs/cluster/records/src';
+const RECORDS = 'libs/models/records/src';
 
 export const QUERY_MUTANTS: readonly Mutant[] = [
   {
     name: 'commit-forgets-rejected-records',
     area: 'collections',
     breaks: 'A record that a filter has rejected, and that then changes, is a conflict.',
-    file: 'libs/cluster/routing/src/transactions/transaction.ts',
+    file: 'libs/store-client/src/transactions/transaction.ts',
     find: 'reads: [...this.versions.values()],',
     replace:
       "reads: [...this.versions.values()].filter(({ key }) => !key.includes('/seats/r') || this.buffered.has(name(key))),",

@@ -1,8 +1,8 @@
 import type { Mutant } from './mutant';
 
-const QUEUES = 'libs/cluster/client/src/queues';
-const DISPATCH = 'libs/cluster/queues/src';
-const TRANSITIONS = `${DISPATCH}/messages/transitions.ts`;
+const QUEUES = 'libs/sdk/src/queues';
+const DISPATCH = 'libs/dispatch/src';
+const TRANSITIONS = 'libs/models/queues/src/messages/transitions.ts';
 
 export const QUEUE_MUTANTS: readonly Mutant[] = [
   {
@@ -13,7 +13,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     find: 'if (!(await perform(tx.buffered, transitions.isHeld(keys, this.lease)))) throw this.lose();',
     replace: '',
     test: {
-      file: 'libs/cluster/client/src/queues/attempt.spec.ts',
+      file: 'libs/sdk/src/queues/attempt.spec.ts',
       title: 'the transaction of a handler writes nothing after another attempt has taken its lease',
     },
   },
@@ -107,7 +107,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     find: '!id.replace && ',
     replace: '',
     test: {
-      file: 'libs/cluster/queues/src/messages/transitions.spec.ts',
+      file: 'libs/models/queues/src/messages/transitions.spec.ts',
       title: 'a message keeps no result after a later one has taken over its id',
     },
   },

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant';
 
-const COORDINATION = 'libs/cluster/client/src/coordination';
+const COORDINATION = 'libs/sdk/src/coordination';
 const METADATA = 'libs/cluster/metadata/src';
 
 export const SDK_MUTANTS: readonly Mutant[] = [
@@ -20,7 +20,7 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     find: 'checkedController(() => lease.check())',
     replace: 'new AbortController()',
     test: {
-      file: 'libs/cluster/client/src/coordination/lock-queue.spec.ts',
+      file: 'libs/sdk/src/coordination/lock-queue.spec.ts',
       title: 'the signal of a lock reports an expired lease before any timer has fired',
     },
   },
@@ -51,7 +51,7 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     replace: '',
     livenessChecks: ['no-handle-left', 'clients-answered'],
     test: {
-      file: 'libs/cluster/client/src/coordination/lock-queue.spec.ts',
+      file: 'libs/sdk/src/coordination/lock-queue.spec.ts',
       title: 'a client deletes a key that appears after its place has ended',
     },
   },

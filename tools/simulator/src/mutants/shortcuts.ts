@@ -1,6 +1,6 @@
 import type { DirectedTest, Mutant } from './mutant';
 
-const TRANSACTIONS = 'libs/cluster/routing/src/transactions';
+const TRANSACTIONS = 'libs/store-client/src/transactions';
 const EARLY = `${TRANSACTIONS}/shortcuts/early-reads.ts`;
 const SHORTCUTS = `${TRANSACTIONS}/shortcuts/shortcuts.ts`;
 const READS = 'apps/storage-shard/src/leader/reads/reads.ts';

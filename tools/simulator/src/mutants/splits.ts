@@ -159,11 +159,11 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     name: 'watch-forgets-the-mark',
     area: 'splits',
     breaks: 'A watch goes on at a child where the parent has stopped.',
-    file: 'libs/cluster/routing/src/watches/merged-changes.ts',
+    file: 'libs/store-client/src/watches/merged-changes.ts',
     find: '({ completeTs }) => completeTs === position',
     replace: '({ completeTs, part }) => completeTs === position || part.map !== this.router.routing.map',
     test: {
-      file: 'libs/cluster/routing/src/watches/merged-changes.spec.ts',
+      file: 'libs/store-client/src/watches/merged-changes.spec.ts',
       title: 'a watch repeats no change when a shard splits that is ahead of the others',
     },
   },
@@ -175,8 +175,8 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     find: 'map.ancestorIn(part.map, heir)',
     replace: 'heir',
     test: {
-      file: 'libs/cluster/routing/src/watches/merged-changes.spec.ts',
-      title: 'a watch repeats no change when a shard splits that is ahead of the others',
+      file: 'libs/cluster/routing/src/pipeline/divide/divider.spec.ts',
+      title: 'a scan returns each key once, in order',
     },
   },
   {

@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant';
 
 const SERVER = 'apps/storage-shard/src';
-const CLIENT = 'libs/cluster/routing/src/watches';
+const CLIENT = 'libs/store-client/src/watches';
 
 export const WATCHES_MUTANTS: readonly Mutant[] = [
   {

@@ -1,6 +1,6 @@
 import { collectionPrefix, decodeDependents, encodeDependents, type Row, type Write } from '@synod/messages';
-import { type StoreClient, writeConditionally } from '@synod/routing';
 import { type Anomaly, verdictOf } from '@synod/simulation';
+import { type StoreClient, writeConditionally } from '@synod/store-client';
 import { type ClientHost, counted, pause, type Workload, type WorkloadContext } from '../workload/workload';
 
 const DEFINITION = collectionPrefix('rows');

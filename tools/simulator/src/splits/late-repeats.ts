@@ -1,6 +1,6 @@
-import { Committer } from '@synod/routing';
 import { callWithin } from '@synod/runtime';
 import { type Anomaly, type NodePorts, type SimNode, verdictOf, type World } from '@synod/simulation';
+import { Committer } from '@synod/store-client';
 import { datedTxnId } from '@synod/two-phase-commit';
 import { type ClientHost, counted, type Workload, type WorkloadContext } from '../workload/workload';
 

@@ -1,5 +1,5 @@
-import { oneShot } from '@synod/routing';
 import { type Anomaly, History, verdictOf } from '@synod/simulation';
+import { oneShot } from '@synod/store-client';
 import { type ClientHost, pause, recordFailure, type Workload, type WorkloadContext } from './workload';
 
 /** Number of inserts after which the workload switches to a new set of keys. */

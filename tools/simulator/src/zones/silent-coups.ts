@@ -1,9 +1,9 @@
 import type { Group } from '@synod/groups';
 import { collectionPrefix } from '@synod/messages';
-import type { StoreClient } from '@synod/routing';
 import { successor } from '@synod/runtime';
 import type { Collection } from '@synod/sdk';
 import type { Direction } from '@synod/simulation';
+import type { StoreClient } from '@synod/store-client';
 import { Broken } from '../broken';
 import type { SimulatedCluster } from '../simulated-cluster';
 import { type ClientHost, counted, pause, sleep, type Workload, type WorkloadContext } from '../workload/workload';

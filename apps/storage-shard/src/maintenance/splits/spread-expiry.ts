@@ -1,13 +1,6 @@
 import { definitionKeyOf, dependentsOf } from '@synod/messages';
-import {
-  type ClientPorts,
-  Committer,
-  type ShardRouter,
-  type SnapshotHolds,
-  SnapshotReader,
-  type TimestampClient,
-  TransactionClient,
-} from '@synod/routing';
+import type { ClientPorts, ShardRouter, SnapshotHolds, TimestampClient } from '@synod/routing';
+import { Committer, SnapshotReader, TransactionClient } from '@synod/store-client';
 import type { BackgroundTask } from '../background-task';
 
 /** Deletes expired records whose index entries lie on other shards, in ordinary transactions (invariant `dependents-expire-together`). */

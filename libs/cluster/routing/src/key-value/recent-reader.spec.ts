@@ -1,12 +1,12 @@
 import type { NewestValue, StorageRequest } from '@synod/messages';
 import { RecentReader } from './recent-reader';
-import { MemoryCluster } from '../testing/memory-cluster';
+import { MemoryNodes } from '../testing/memory-nodes';
 
 const FOUND = { value: Buffer.from('v'), version: 1n };
 
 /** Returns a reader for one shard. The replica's state is 30 ms old, and each answer takes 20 ms. */
 async function readerOf(atReplica: NewestValue) {
-  const cluster = new MemoryCluster(1);
+  const cluster = new MemoryNodes(1);
   const { time } = cluster;
   const { routing, router } = cluster.client();
   await time.until(routing.ready());

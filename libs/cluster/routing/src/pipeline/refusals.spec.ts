@@ -2,11 +2,11 @@ import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@
 import { callWithin, type Effect, serveRequests, SynodError } from '@synod/runtime';
 import { FailoverClient } from './send/failover-client';
 import { ShardBatcher } from './batch/shard-batcher';
-import { MemoryCluster } from '../testing';
+import { MemoryNodes } from '../testing';
 
 /** Starts a test server that accepts only `valid.token`. A request's `count` field sets the delay of its answer, in milliseconds. */
 function served(login: () => string) {
-  const cluster = new MemoryCluster();
+  const cluster = new MemoryNodes();
   const { time } = cluster;
   const valid = { token: 'old' };
   serveRequests<TimestampRequest, TimestampResponse>(
@@ -71,7 +71,7 @@ it('a read fails with the answer of the node, although the answer to an earlier 
 });
 
 it('a forbidden call does not fail or reorder the other calls of its batch', async () => {
-  const cluster = new MemoryCluster();
+  const cluster = new MemoryNodes();
   const { router } = cluster.client();
   const ran: number[] = [];
   const batcher = new ShardBatcher<number, number>(cluster.ports('client:1'), router, {

@@ -1,13 +1,13 @@
 import { clusterCodec, clusterKey, spanCodec, spanKey } from '@synod/metadata';
 import type { StorageRequest } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import { MemoryCluster, storageAddress, STORAGE_NODES } from '../testing/memory-cluster';
+import { MemoryNodes, storageAddress, STORAGE_NODES } from '../testing/memory-nodes';
 
 const STORAGE = '/synod.storage.v1.Storage/Exchange';
 const nothing = (shard: number): StorageRequest => ({ kind: 'read', shard, keys: [], readTs: 0n });
 
 /** Records the destination node of each storage request. Returns the list, which grows as requests are sent. */
-function watchRequests(cluster: MemoryCluster): string[] {
+function watchRequests(cluster: MemoryNodes): string[] {
   const sent: string[] = [];
   cluster.network.fate = ({ protocol, direction, server }) => {
     if (protocol === STORAGE && direction === 'up') sent.push(server);
@@ -22,7 +22,7 @@ function otherThan(leader: string | undefined): string {
 
 describe('ShardRouter', () => {
   it('asks the preferred leader first, and whoever answered last after that', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const client = cluster.client();
     await cluster.time.until(client.routing.ready());
     const sent = watchRequests(cluster);
@@ -36,7 +36,7 @@ describe('ShardRouter', () => {
   });
 
   it('goes round the replicas, pausing between rounds, until one has been elected', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const client = cluster.client();
     await cluster.time.until(client.routing.ready());
     const sent = watchRequests(cluster);
@@ -50,7 +50,7 @@ describe('ShardRouter', () => {
   });
 
   it('finds the new leader after the old one died with the request', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const client = cluster.client();
     const old = cluster.leaders.get(5)!;
     await cluster.time.until(client.router.send(nothing(5)));
@@ -61,7 +61,7 @@ describe('ShardRouter', () => {
   });
 
   it('is not led round in circles by two nodes that name each other', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const client = cluster.client();
     await cluster.time.until(client.routing.ready());
     const sent = watchRequests(cluster);
@@ -73,7 +73,7 @@ describe('ShardRouter', () => {
   });
 
   it('reports a write as unknown, and a read as unavailable, when no answer came back', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const client = cluster.client();
     await cluster.time.until(client.routing.ready());
     cluster.network.fate = ({ protocol, direction }) =>
@@ -93,7 +93,7 @@ describe('ShardRouter', () => {
   });
 
   it('passes on at once what no other node would answer differently', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const client = cluster.client();
     await cluster.time.until(client.routing.ready());
     const sent = watchRequests(cluster);
@@ -107,7 +107,7 @@ describe('ShardRouter', () => {
   });
 
   it('gives up when it is closed', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const client = cluster.client();
     await cluster.time.until(client.routing.ready());
     cluster.leaders.set(0, undefined);
@@ -120,7 +120,7 @@ describe('ShardRouter', () => {
 
 describe('Routing', () => {
   it('refuses a cluster that hashes keys in another way', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const record = { clusterId: 'memory', shardCount: 8, hash: 'crc16' };
     cluster.coordination.put(clusterKey(), clusterCodec.encode(record));
     const client = cluster.client();
@@ -128,7 +128,7 @@ describe('Routing', () => {
   });
 
   it('keeps a usable map when the cluster is replaced during a split', async () => {
-    const cluster = new MemoryCluster();
+    const cluster = new MemoryNodes();
     const { routing } = cluster.client();
     const { shardCount: root } = await cluster.time.until(routing.ready());
     const members = routing.placementOf(0)!.members;
@@ -146,7 +146,7 @@ describe('Routing', () => {
   });
 
   it('knows no shard before the cluster is bootstrapped', () => {
-    const client = new MemoryCluster().client();
+    const client = new MemoryNodes().client();
     expect(() => client.routing.shardOf(Buffer.from('k'))).toThrow('not bootstrapped yet');
   });
 });

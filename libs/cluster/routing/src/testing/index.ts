@@ -1,5 +1,5 @@
-// Cluster in memory, for tests of clients.
-export { MemoryCluster, ORACLE_NODES, STORAGE_NODES, storageAddress } from './memory-cluster';
+// Nodes and shards in memory, for tests of clients.
+export { MemoryNodes, ORACLE_NODES, STORAGE_NODES, storageAddress } from './memory-nodes';
 export { MemoryNetwork, type MessageFate, type MessageOnItsWay } from './memory-network';
-export { serveMemoryCoordinator } from './memory-coordinator';
-export { TestClient } from './test-client';
+export { orderedKey, routerOver, splitMap } from './split-map';
+export { anyEvents, shardsWith } from './splitting-shards';

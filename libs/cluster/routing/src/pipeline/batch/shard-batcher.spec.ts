@@ -1,6 +1,6 @@
 import { callWithin, SynodError } from '@synod/runtime';
 import { type Batch, type BatchKind, ShardBatcher } from './shard-batcher';
-import { MemoryCluster } from '../../testing/memory-cluster';
+import { MemoryNodes } from '../../testing/memory-nodes';
 
 type Send = BatchKind<string, string>['send'];
 
@@ -8,7 +8,7 @@ const TIMEOUT_US = 1_000_000;
 
 /** Returns a batcher for a single shard, and a log of the batches that it sends. Each operation is a string, which is also its key. */
 async function batcherWith(send: Send) {
-  const cluster = new MemoryCluster(1);
+  const cluster = new MemoryNodes(1);
   const { time } = cluster;
   const { routing, router } = cluster.client();
   await time.until(routing.ready());
@@ -77,7 +77,7 @@ describe('a call to an idle shard while another shard has a batch in flight', ()
     { rule: 'waits for that batch if the client is busy', calls: 40, answerUs: 10_000, sentUs: 10_000 },
     { rule: 'waits only briefly for a shard that hangs', calls: 40, answerUs: 900_000, sentUs: 50_000 },
   ])('$rule', async ({ calls, answerUs, sentUs }) => {
-    const cluster = new MemoryCluster(2);
+    const cluster = new MemoryNodes(2);
     const { time } = cluster;
     const { routing, router } = cluster.client();
     await time.until(routing.ready());

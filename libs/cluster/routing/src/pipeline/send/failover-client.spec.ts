@@ -1,12 +1,12 @@
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
 import { callWithin, serveRequests, SynodError } from '@synod/runtime';
-import { MemoryCluster } from '../../testing';
+import { MemoryNodes } from '../../testing';
 import { FailoverClient } from './failover-client';
 
 const SECOND_US = 1_000_000;
 
 it('a call reaches a leader soon after its restart, and all calls share one probe', async () => {
-  const cluster = new MemoryCluster();
+  const cluster = new MemoryNodes();
   const { time, network } = cluster;
   const received: TimestampRequest[] = [];
   for (const address of ['leader:1', 'follower:1'])
@@ -39,7 +39,7 @@ it.each([
   ['ends the requests on a connection that has fallen silent', SECOND_US / 2, 'rejected'],
   ['lets a connection that has just answered finish its requests', 0, 'fulfilled'],
 ])('the news of a restart %s', async (_, silenceUs, status) => {
-  const cluster = new MemoryCluster();
+  const cluster = new MemoryNodes();
   const { time } = cluster;
   serveRequests<TimestampRequest, TimestampResponse>(
     cluster.ports('node:1'),

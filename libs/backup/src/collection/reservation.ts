@@ -1,0 +1,125 @@
+import type { Write } from '@synod/messages';
+import {
+  asDropping,
+  decodeDefinition,
+  type Definition,
+  encodeDefinition,
+  HIGHEST,
+  type Layout,
+  needOfIndexes,
+  NULL,
+} from '@synod/records';
+import { UNLIMITED } from '@synod/runtime';
+import { type StoreClient, writeConditionally } from '@synod/store-client';
+import type { Timestamp } from '@synod/two-phase-commit';
+import { inWorkers } from '../workers';
+
+/** Limits of one conditional write. With one more row of the largest size, it stays below `CONDITIONAL_BYTES_MAX`. */
+const BATCH_ROWS = 1_000;
+const BATCH_BYTES = 512 << 10;
+/** Number of batches in flight. The writes of applications wait behind them. */
+const PARALLEL_BATCHES = 4;
+
+/**
+ * Sole right to fill a collection. Its definition has the mark `restoring`, which keeps applications out. Each write checks the version of
+ * that definition, so no delayed write lands after the end of the restore, after a drop, or after another restore has taken over.
+ */
+export class Reservation {
+  private constructor(
+    private readonly store: StoreClient,
+    private readonly layout: Layout,
+    private readonly version: Timestamp,
+    /** Whether the name belonged to an unfinished restore. */
+    readonly tookOver: boolean,
+  ) {}
+
+  /**
+   * Reserves a name that is free, or that belongs to an unfinished restore. Deletes the rows of that restore: they may be of another moment.
+   * @throws {SynodError} `already-exists` if a collection has the name
+   */
+  static async take(store: StoreClient, layout: Layout, definition: Definition): Promise<Reservation> {
+    const { prefix: key } = layout;
+    await store.router.admit(needOfIndexes(definition), UNLIMITED);
+    await store.spans.found(key);
+    const { value: tookOver, ts } = await store.transactions.run(async (tx) => {
+      const stored = await tx.get(key);
+      checkFree(layout, stored && decodeDefinition(layout.name, stored));
+      tx.write({ key, value: encodeDefinition({ ...definition, restoring: true }) });
+      return stored !== undefined;
+    });
+    const reservation = new Reservation(store, layout, ts, tookOver);
+    await reservation.erase();
+    return reservation;
+  }
+
+  /**
+   * Writes rows in any order.
+   * @throws {SynodError} `failed-precondition` if the reservation is lost
+   */
+  write(rows: readonly Write[]): Promise<void> {
+    const { store, layout, version } = this;
+    const checks = [{ key: layout.prefix, version }];
+    return inWorkers(this.batchesOf(rows), PARALLEL_BATCHES, async (writes) => {
+      const { key } = writes[0] as Write;
+      const { outcome } = await writeConditionally(store, { kind: 'conditional', key, checks, writes });
+      if (outcome !== 'written')
+        throw layout.error('failed-precondition', 'another restore has taken it over, or it was dropped meanwhile');
+    });
+  }
+
+  /** Opens the collection to applications, and ends the reservation. */
+  publish(definition: Definition): Promise<void> {
+    return this.write([{ key: this.layout.prefix, value: encodeDefinition(definition) }]);
+  }
+
+  private async erase(): Promise<void> {
+    const range = { start: this.layout.keyAt(NULL), end: this.layout.keyAt(HIGHEST) };
+    for await (const { rows } of this.store.pages(range, { limit: BATCH_ROWS * PARALLEL_BATCHES, keysOnly: true }))
+      await this.write(rows.map(({ key }) => ({ key, value: undefined })));
+  }
+
+  /** Yields batches whose rows lie on one shard, so that they need no transaction. */
+  private *batchesOf(rows: readonly Write[]): Generator<Write[]> {
+    const open = new Map<number, { readonly writes: Write[]; bytes: number }>();
+    for (const row of rows) {
+      const shard = this.store.routing.shardOf(row.key);
+      const batch = open.get(shard) ?? { writes: [], bytes: 0 };
+      open.set(shard, batch);
+      batch.writes.push(row);
+      batch.bytes += bytesOf(row);
+      if (batch.writes.length < BATCH_ROWS && batch.bytes < BATCH_BYTES) continue;
+      open.delete(shard);
+      yield batch.writes;
+    }
+    for (const { writes } of open.values()) yield writes;
+  }
+}
+
+export function bytesOf({ key, value }: Write): number {
+  return key.length + (value?.length ?? 0);
+}
+
+/** Returns the definition that a collection has in the cluster, whatever its state. */
+export async function storedDefinition(store: StoreClient, { name, prefix }: Layout): Promise<Definition | undefined> {
+  if (!(await store.spans.exists())) return undefined;
+  const { value } = await store.direct.get(prefix);
+  return value && decodeDefinition(name, value);
+}
+
+/** @throws {SynodError} `already-exists` unless a restore may take the name */
+export function checkFree(layout: Layout, stored: Definition | undefined): void {
+  if (stored === undefined || stored.restoring) return;
+  const problem = stored.dropping
+    ? `it is being dropped; finish that with "synod collection drop ${layout.name}", or`
+    : 'it exists, and a restore never overwrites a collection;';
+  throw layout.error('already-exists', `${problem} choose another name with --as`);
+}
+
+/** Stops an unfinished restore, and leaves a collection that `drop()` removes. Does nothing to any other collection. */
+export async function abandonRestore(store: StoreClient, { name, prefix: key }: Layout): Promise<void> {
+  await store.transactions.run(async (tx) => {
+    const value = await tx.get(key);
+    const stored = value && decodeDefinition(name, value);
+    if (stored?.restoring) tx.write({ key, value: encodeDefinition(asDropping(stored)) });
+  });
+}

@@ -1,0 +1,125 @@
+// One collection is restored into a running cluster in four steps:
+//   1. check    the name is free, the backup has the whole collection, and its keys fit under the name
+//   2. reserve  stores the definition with the mark `restoring`
+//   3. fill     writes the records with their index entries, and the progress of migrations
+//   4. publish  removes the mark
+// The entries are computed from the records. Copies would include those of expired records and of half-dropped indexes.
+import { isDefinitionKey, type Write } from '@synod/messages';
+import { type Definition, jsonOf, type Layout, parseStored, planWrite, RECORDS } from '@synod/records';
+import { SynodError } from '@synod/runtime';
+import type { StoreClient } from '@synod/store-client';
+import type { SavedRow } from '../part';
+import type { OnProgress } from '../progress';
+import { bytesOf, checkFree, Reservation, storedDefinition } from './reservation';
+import { isContent, type RowSource, savedDefinition } from './saved-collection';
+
+export interface CollectionRestore {
+  /** Collection in the backup. */
+  readonly from: Layout;
+  /** Collection to create. */
+  readonly to: Layout;
+  /** Opens the rows of the backup whose keys pass a filter. */
+  readonly open: (only: (key: Buffer) => boolean) => Promise<RowSource>;
+  readonly onProgress?: OnProgress | undefined;
+}
+
+export interface RestoredCollection {
+  readonly timestamp: bigint;
+  /** An index in the state `building` has no entries yet, as if it had just been declared. */
+  readonly definition: Definition;
+  readonly records: number;
+  /** Number of records that were left out because they had expired. */
+  readonly expired: number;
+  /** Whether an unfinished restore was replaced. */
+  readonly tookOver: boolean;
+}
+
+interface Copy extends CollectionRestore {
+  readonly source: RowSource;
+  readonly definition: Definition;
+}
+
+/** Limits of the rows that wait in memory for their write. */
+const PENDING_ROWS = 4_000;
+const PENDING_BYTES = 2 << 20;
+
+/**
+ * Creates a collection from a backup. After an interruption, a second call begins again. Of two calls at once, the later one wins.
+ * @throws {SynodError} `already-exists` if the name is taken; `not-found` if the backup lacks the collection
+ */
+export async function restoreCollection(store: StoreClient, restore: CollectionRestore): Promise<RestoredCollection> {
+  const { from, to } = restore;
+  // The reservation checks this again, but reading the backup may take long.
+  checkFree(to, await storedDefinition(store, to));
+  const source = await restore.open((key) => isContent(from, key) || isDefinitionKey(key));
+  const definition = await savedDefinition(source, from);
+  const copy = { ...restore, source, definition };
+  if (to.prefix.length > from.prefix.length) await checkKeySizes(copy);
+
+  const reservation = await Reservation.take(store, to, definition);
+  const counts = await fill(store, reservation, copy);
+  await reservation.publish(definition);
+  return { ...counts, timestamp: source.timestamp, definition, tookOver: reservation.tookOver };
+}
+
+/** Checks that all keys stay within their limit. The name of a collection is a part of each. */
+async function checkKeySizes(copy: Copy): Promise<void> {
+  for await (const { rows, fraction } of copy.source.pages()) {
+    copy.onProgress?.({ phase: 'verifying', fraction });
+    try {
+      for (const row of rows) if (isContent(copy.from, row.key)) writesOf(copy, row);
+    } catch (error) {
+      if (!(error instanceof SynodError) || error.kind !== 'invalid-argument') throw error;
+      throw new SynodError(error.kind, `${error.message}; choose a name that is no longer than "${copy.from.name}"`);
+    }
+  }
+}
+
+async function fill(
+  store: StoreClient,
+  reservation: Reservation,
+  copy: Copy,
+): Promise<Pick<RestoredCollection, 'records' | 'expired'>> {
+  const { source, from, onProgress } = copy;
+  const counts = { records: 0, expired: 0 };
+  const nowTs = await store.timestamps.next();
+  // A slow clock in another cluster must not lengthen a time to live.
+  const clockLag = source.timestamp > nowTs ? source.timestamp - nowTs : 0n;
+  let pending = { writes: [] as Write[], bytes: 0 };
+  const flush = async (): Promise<void> => {
+    // If a record expired before its entries were written, they would stay for ever.
+    await reservation.write(pending.writes.filter(({ deadline }) => deadline === undefined));
+    await reservation.write(pending.writes.filter(({ deadline }) => deadline !== undefined));
+    pending = { writes: [], bytes: 0 };
+  };
+  for await (const { rows, fraction } of source.pages()) {
+    onProgress?.({ phase: 'restoring', fraction });
+    for (const row of rows.filter(({ key }) => isContent(from, key))) {
+      const deadline = row.deadline === undefined ? undefined : row.deadline - clockLag;
+      if (deadline !== undefined && deadline <= nowTs) {
+        counts.expired++;
+        continue;
+      }
+      if (from.placeOf(row.key).startsWith(RECORDS)) counts.records++;
+      for (const write of writesOf(copy, { ...row, deadline })) {
+        pending.writes.push(write);
+        pending.bytes += bytesOf(write);
+      }
+      if (pending.writes.length >= PENDING_ROWS || pending.bytes >= PENDING_BYTES) await flush();
+    }
+    await flush();
+  }
+  return counts;
+}
+
+/** Returns a saved row under the new name, and for a record also its entries in the ready indexes. */
+function writesOf({ from, to, definition }: Copy, row: SavedRow): Write[] {
+  const place = from.placeOf(row.key);
+  const key = to.keyAt(to.checkSize(place, 'the key', definition.key));
+  if (!place.startsWith(RECORDS)) return [{ key, value: row.value }];
+  const json = jsonOf(row);
+  const replacement = { draft: { place, json, record: parseStored(json) }, expiry: { deadline: row.deadline } };
+  const indexes = definition.indexes.filter(({ state }) => state === 'ready');
+  // The record comes last, so that no flush writes it before its entries.
+  return planWrite(to, { ...definition, indexes }, place, undefined, replacement).writes.toReversed();
+}

@@ -1,0 +1,157 @@
+import { isJobRowKey, type Row, type ScanRange } from '@synod/messages';
+import { scanRoot, surveyRoot } from '@synod/routing';
+import { successor, SynodError } from '@synod/runtime';
+import type { StoreClient } from '@synod/store-client';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { type BackupFolder, isEmpty } from './files';
+import { type Manifest, writeManifest } from './manifest';
+import { PartWriter, type SavedRow } from './part';
+import type { OnProgress } from './progress';
+import { MARKER_KEY } from './restore-marker';
+import { writeSnapshot } from './snapshot-file';
+import { inWorkers } from './workers';
+
+interface SaveOptions {
+  readonly onProgress?: OnProgress;
+  /** Size in bytes at which the backup finishes one data file and starts the next. */
+  readonly partBytes?: number;
+  /** Returns a snapshot of the coordination service. Without it, the backup has the store alone. */
+  readonly snapshot?: (() => AsyncIterable<Buffer> | Iterable<Buffer>) | undefined;
+}
+
+const PART_BYTES = 8 << 20;
+/** Number of shards, or pieces of a shard, that are read concurrently. It is low, so that the nodes can still serve other clients. */
+const PARALLEL_SHARDS = 4;
+const PAGE_ROWS = 1_000;
+/** Time limit for reading one page. Long enough for an election and a node restart. */
+const PAGE_TIMEOUT_US = 60_000_000;
+const ALL_KEYS: ScanRange = { start: Buffer.alloc(0), end: Buffer.alloc(0) };
+
+/**
+ * Saves all keys of the store into an empty folder, while other clients continue. Invariant `backup-shows-one-moment`: all shards are read
+ * at one timestamp.
+ * @throws {SynodError} `already-exists` if the folder is not empty; `failed-precondition` if the store is only partly restored
+ */
+export async function saveBackup(
+  client: StoreClient,
+  folder: BackupFolder,
+  options: SaveOptions = {},
+): Promise<Manifest> {
+  await checkEmpty(folder);
+  const { clusterId } = await client.routing.ready();
+  const writer = new PartWriter(folder, options.partBytes ?? PART_BYTES);
+  // The client holds the snapshot, so the backup may take longer than the retention time.
+  const { ts: timestamp } = await client.transactions.read(async (snapshot) => {
+    // A get of the marker would be taken for a backup of an earlier release, which a cluster with collections refuses.
+    if ((await snapshot.scan({ start: MARKER_KEY, end: `${MARKER_KEY}\0` })).rows.length > 0)
+      throw new SynodError(
+        'failed-precondition',
+        'the store is only partly restored; finish "synod backup restore" first',
+      );
+    await copyShards(client, snapshot.readTs, writer, options);
+  });
+  await writer.flush();
+  const coordination = options.snapshot && (await writeSnapshot(folder, options.snapshot()));
+  const manifest = { clusterId, timestamp, ...writer.contents, ...(coordination && { coordination }) };
+  await writeManifest(folder, manifest);
+  return manifest;
+}
+
+/**
+ * Saves rows that were read without a cluster into an empty folder. After a failure, tries to leave the folder empty.
+ * @param pages rows in any order, each key once
+ * @throws {SynodError} `already-exists` if the folder is not empty; `failed-precondition` if the rows are those of a partly restored store
+ */
+export async function saveRows(
+  folder: BackupFolder,
+  origin: Omit<Manifest, 'parts'>,
+  pages: AsyncIterable<readonly SavedRow[]>,
+): Promise<Manifest> {
+  await checkEmpty(folder);
+  const writer = new PartWriter(folder, PART_BYTES);
+  const marker = Buffer.from(MARKER_KEY);
+  try {
+    for await (const rows of pages) {
+      if (rows.some(({ key }) => marker.equals(key)))
+        throw new SynodError(
+          'failed-precondition',
+          'the store was only partly restored; restore its backup again instead',
+        );
+      await writer.add(rows);
+    }
+    await writer.flush();
+  } catch (error) {
+    await Promise.allSettled(writer.parts.map(({ file }) => folder.remove(file)));
+    throw error;
+  }
+  const manifest = { ...origin, ...writer.contents };
+  await writeManifest(folder, manifest);
+  return manifest;
+}
+
+/** @throws {SynodError} `already-exists` if the folder has any files besides those of its volume */
+export async function checkEmpty(folder: BackupFolder): Promise<void> {
+  if (!(await isEmpty(folder)))
+    throw new SynodError('already-exists', 'the folder is not empty; name a new folder for each backup');
+}
+
+async function copyShards(
+  client: StoreClient,
+  readTs: Timestamp,
+  writer: PartWriter,
+  { onProgress, partBytes = PART_BYTES }: SaveOptions,
+): Promise<void> {
+  // A root that is founded after this read has no rows at `readTs`.
+  const map = await client.router.readMap({ timeoutUs: PAGE_TIMEOUT_US });
+  // One hashed root would be read by one worker, and show no progress until its end.
+  const first = map.hashedCount === 1 ? await piecesOf(client, 0, partBytes) : [ALL_KEYS];
+  const shards = map.roots.flatMap((id) =>
+    (id === 0 ? first : [ALL_KEYS]).map((range) => ({ id, range, keyCount: 0, done: false })),
+  );
+  await inWorkers(shards.values(), PARALLEL_SHARDS, async (shard, hasFailed) => {
+    for await (const rows of pagesOf(client, shard.id, shard.range, readTs)) {
+      if (hasFailed()) return;
+      await writer.add(rows);
+      shard.keyCount += rows.length;
+      onProgress?.({ phase: 'saving', fraction: fractionOf(shards) });
+    }
+    shard.done = true;
+  });
+}
+
+async function piecesOf({ router }: StoreClient, shard: ShardId, pieceBytes: number): Promise<ScanRange[]> {
+  if (!router.routing.store.supports('jobs-on-the-store')) return [ALL_KEYS];
+  return await surveyRoot(
+    router,
+    router.routing.map,
+    { shard, ...ALL_KEYS, limit: PAGE_ROWS, pieceBytes },
+    { timeoutUs: PAGE_TIMEOUT_US },
+  );
+}
+
+async function* pagesOf(
+  { router }: StoreClient,
+  shard: ShardId,
+  range: ScanRange,
+  readTs: Timestamp,
+): AsyncGenerator<readonly Row[]> {
+  for (let { start } = range; ;) {
+    const request = { kind: 'scan', shard, start, end: range.end, limit: PAGE_ROWS, readTs } as const;
+    const answer = await scanRoot(router, request, { timeoutUs: PAGE_TIMEOUT_US });
+    // A piece may start among the rows of jobs, and such a scan returns them.
+    yield answer.rows.filter(({ key }) => !isJobRowKey(key));
+    const last = answer.rows.at(-1);
+    if (!answer.more || last === undefined) return;
+    start = successor(last.key);
+  }
+}
+
+/** Estimates the progress of a backup, from 0 to 1. Assumes that all shards have a similar number of keys. */
+function fractionOf(shards: readonly { readonly keyCount: number; readonly done: boolean }[]): number {
+  const finished = shards.filter(({ done }) => done);
+  if (finished.length === 0) return 0;
+  const expected = Math.max(1, finished.reduce((sum, { keyCount }) => sum + keyCount, 0) / finished.length);
+  return (
+    shards.reduce((sum, { keyCount, done }) => sum + (done ? 1 : Math.min(1, keyCount / expected)), 0) / shards.length
+  );
+}

@@ -1,0 +1,56 @@
+import type { Namespace } from '@synod/messages';
+import { checkSameIndex, type OpenCollection, type Plan } from '@synod/records';
+import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
+import { SnapshotView, type StoreClient } from '@synod/store-client';
+import type { RecordSchema } from '../api/collections';
+import type { Calls } from '../calls';
+import type { OutsideWrites } from '../store/outside-writes';
+import type { Shares } from './live/shares';
+import type { RecordTurns } from './turns/record-turns';
+
+/** Parts of a client that its collections use. */
+export interface ClientParts {
+  readonly store: StoreClient;
+  readonly namespace: Namespace;
+  readonly calls: Calls;
+  readonly outside: OutsideWrites;
+  readonly waits: WaitPorts;
+  readonly shares: Shares;
+  /** Turns at the records that are being written, by the keys of their rows. */
+  readonly turns: Map<string, RecordTurns>;
+  /** Number of rows that an iteration fetches at a time. */
+  readonly pageRows: number;
+  readonly warn: (text: string) => void;
+}
+
+/** One collection as this process has declared it. */
+export interface Context extends ClientParts, OpenCollection {
+  readonly schema: RecordSchema | undefined;
+}
+
+/** Runs `read` on a new snapshot, which is protected from garbage collection meanwhile. */
+export async function inSnapshot<T>(
+  { store }: ClientParts,
+  nextCall: () => Call,
+  read: (view: SnapshotView) => Promise<T>,
+): Promise<T> {
+  const readTs = await store.timestamps.nextFor(nextCall());
+  return store.holds.during(readTs, () => read(new SnapshotView(store.reader, readTs, nextCall)));
+}
+
+/** Checks the index of a query by name. Another process may have dropped it, and given its name to a different one. */
+export function checkedPlan({ layout, declared }: Context, plan: Plan): Plan {
+  const index = plan.query.named && plan.sources[0]?.index;
+  const expected = index && declared.indexes.find(({ name }) => name === index.name);
+  if (index && expected) checkSameIndex(layout.name, index, expected);
+  return plan;
+}
+
+/** Warns once about a use that keeps its meaning, but is probably a mistake. */
+export function warnOnce({ calls, layout }: Context, problem: string): void {
+  calls.warnOnce(`collection ${layout.name}: ${problem}`);
+}
+
+export function hasKind(error: unknown, ...kinds: SynodError['kind'][]): error is SynodError {
+  return error instanceof SynodError && kinds.includes(error.kind);
+}

@@ -1,0 +1,115 @@
+import type { Row } from '@synod/messages';
+import type { Edit, Fields, Replacement, RowView } from '@synod/records';
+import { type Call, onAbort, SynodError } from '@synod/runtime';
+import { PresentView, SnapshotView, TransactionRows } from '@synod/store-client';
+import type { ReadOptions } from '../api/transactions';
+import { OpenTransaction } from '../store/transactions';
+import { type Context, hasKind, warnOnce } from './context';
+import { type Increment, incrementAlone } from './writes/increment';
+import { type Insert, insertTogether, newestRow, writeAlone } from './writes/single-write';
+
+/** Place where the calls of a collection run: each by itself, or all in one transaction. */
+export interface Scope {
+  /** Runs one call of the application. */
+  run<T>(work: () => Promise<T>): Promise<T>;
+  get(key: Buffer, call: Call, options: ReadOptions): Promise<Row | undefined>;
+  /** Reads rows from one snapshot. */
+  getMany(keys: readonly Buffer[], call: Call, options: ReadOptions): Promise<(Row | undefined)[]>;
+  edit(edit: Edit, call: Call): Promise<Replacement | undefined>;
+  insertMany(edits: readonly Insert[], call: Call): Promise<unknown>;
+  increment(increment: Increment, call: Call): Promise<Fields>;
+  /** Returns the rows for one query. */
+  open(nextCall: () => Call): Promise<{ readonly view: RowView; readonly close?: () => void }>;
+}
+
+export function ownScope(context: Context): Scope {
+  const { store } = context;
+  const refuseLock = ({ lock }: ReadOptions): void => {
+    if (lock === true) throw context.layout.error('invalid-argument', 'lock needs a transaction; use in(tx)');
+  };
+  return {
+    run: (work) => work(),
+    get(key, call, options) {
+      refuseLock(options);
+      return newestRow(context, key, call);
+    },
+    async getMany(keys, call, options) {
+      refuseLock(options);
+      const { view, close } = await this.open(() => call);
+      return (await view.read(keys).finally(close)).map((row) => (row && view.hides?.(row) === true ? undefined : row));
+    },
+    edit: (edit, call) => writeAlone(context, edit, call),
+    insertMany: (edits, call) => insertTogether(context, edits, call),
+    increment: (increment, call) => incrementAlone(context, increment, call),
+    async open(nextCall) {
+      const call = nextCall();
+      const hold = store.holds.hold(await store.timestamps.nextFor(call));
+      const cancel = onAbort(call.signal, () => hold.release());
+      const close = (): void => {
+        cancel();
+        hold.release();
+      };
+      return { view: new PresentView(store.reader, hold.ts, nextCall), close };
+    },
+  };
+}
+
+export function transactionScope(context: Context, tx: unknown): Scope {
+  const { layout, store, calls, reader } = context;
+  if (!(tx instanceof OpenTransaction) || tx.calls !== calls)
+    throw layout.error(
+      'invalid-argument',
+      'in takes a transaction or a snapshot of the connection that opened the collection',
+    );
+  const { buffered } = tx;
+  const rows = new TransactionRows(context, buffered);
+  const warnIfTimed = ({ timeoutUs }: Call): void => {
+    if (timeoutUs < Infinity)
+      warnOnce(context, 'timeoutMs is ignored after in(tx); pass it to the transaction or snapshot');
+  };
+  return {
+    // The count makes a transaction fail whose function has not awaited the call.
+    async run(work) {
+      buffered.checkOpen();
+      tx.reading++;
+      try {
+        return await work();
+      } catch (error) {
+        if (!hasKind(error, 'not-found', 'failed-precondition') || reader.newestVersion <= buffered.nowTs) throw error;
+        buffered.needsNewerDefinition = true;
+        // The calls of `toArray` lie within each other.
+        if (error.cause !== undefined) throw error;
+        throw new SynodError(error.kind, `${error.message}; the declaration is newer than the snapshot`, {
+          cause: error,
+        });
+      } finally {
+        tx.reading--;
+      }
+    },
+    async get(key, call, options) {
+      warnIfTimed(call);
+      return (await rows.read([key], options))[0];
+    },
+    getMany(keys, call, options) {
+      warnIfTimed(call);
+      return rows.read(keys, options);
+    },
+    insertMany(edits, call) {
+      warnIfTimed(call);
+      return rows.editAll(edits);
+    },
+    async increment(increment, call) {
+      return (await this.edit(increment, call))?.draft?.record as Fields;
+    },
+    edit(edit, call) {
+      warnIfTimed(call);
+      return rows.edit(edit);
+    },
+    open(nextCall) {
+      warnIfTimed(nextCall());
+      return Promise.resolve({
+        view: buffered.isReadOnly ? new SnapshotView(store.reader, buffered.readTs, () => buffered.call) : rows.view(),
+      });
+    },
+  };
+}

@@ -1,0 +1,125 @@
+import type { Row } from '@synod/messages';
+import {
+  atRecord,
+  changeOf,
+  type Edit,
+  type Fields,
+  jsonOf,
+  type Query,
+  progressPlace,
+  recordOf,
+} from '@synod/records';
+import { type Call, SynodError } from '@synod/runtime';
+import { allEnded } from '@synod/store-client';
+import type { BulkOptions, BulkProgress, UpdateManyOptions } from '../../api/collections';
+import { bytesOf, checkInteger, checkText } from '../../arguments';
+import { type Context, warnOnce } from '../context';
+import { beginSteps } from '../options';
+import { isSame, leavesOf, valueAt } from '../schema/paths';
+import { updatedDraft } from '../writes/draft';
+import { type Decide, Decisions } from './decisions';
+import { Sweep, type SweepTask } from './sweep';
+
+interface BulkTask extends Pick<SweepTask, 'query' | 'visitsOnce' | 'prepare' | 'isMistaken'> {
+  readonly decide: (row: Row) => ReturnType<Edit['decide']>;
+}
+
+const OPTIONS = ['id', 'onProgress', 'all'];
+const ID_BYTES_MAX = 200;
+/** Time after which a batch commits the records that are ready. It is shorter than the time after which another process takes over. */
+const BATCH_US = 500_000;
+
+export async function updateMany(
+  context: Context,
+  query: Query,
+  given: unknown,
+  options: UpdateManyOptions = {},
+): Promise<BulkProgress> {
+  const change = changeOf(context, given);
+  const nextCall = beginSteps(context, options, [...OPTIONS, 'concurrency']);
+  const { concurrency = Infinity } = options;
+  if (concurrency !== Infinity) checkInteger(concurrency, 'concurrency', 1);
+  let mistake = change.assigned?.length === 0 ? 'all fields of the change are undefined' : undefined;
+  const decide: Decide = async (row) => {
+    const argument = recordOf(row);
+    const record = await change.apply(argument);
+    if (record === undefined) {
+      if (!isSame(argument, recordOf(row))) mistake ??= 'the function changed its argument, but did not return it';
+      return undefined;
+    }
+    const draft = await updatedDraft(context, row, record, change);
+    // A schema may change only the order of the fields.
+    const isUnchanged = context.schema ? isSame(draft.record, recordOf(row)) : draft.json === jsonOf(row);
+    if (!isUnchanged) return { draft, expiry: { deadline: row.deadline } };
+    mistake ??= strippedField(record, draft.record);
+    return undefined;
+  };
+  const decisions = new Decisions(context, decide, concurrency);
+  const task: BulkTask = {
+    query,
+    visitsOnce: true,
+    async prepare(rows) {
+      return rows[await decisions.prepare(rows, Math.min(BATCH_US, Math.ceil(nextCall().timeoutUs / 4)))];
+    },
+    decide: (row) => decisions.resultOf(row),
+    isMistaken: () => mistake !== undefined,
+  };
+  const progress = await editMany(context, task, nextCall, options).finally(() => decisions.stop());
+  const id = options.id === undefined ? '' : `; the id ${JSON.stringify(options.id)} is not used up`;
+  if (mistake !== undefined && progress.changed === 0)
+    warnOnce(context, `a bulk change has changed no record, because ${mistake}${id}`);
+  return progress;
+}
+
+export function deleteMany(context: Context, query: Query, options: BulkOptions = {}): Promise<BulkProgress> {
+  const task: BulkTask = { query, decide: () => ({ draft: undefined }) };
+  return editMany(context, task, beginSteps(context, options, OPTIONS), options);
+}
+
+function strippedField(given: unknown, stored: Fields): string | undefined {
+  const paths = [...Object.keys(given as Fields).map((name) => [name]), ...leavesOf(given).map(([path]) => path)];
+  const path = paths.find(
+    (each) =>
+      typeof each.at(-1) === 'string' && valueAt(given, each) !== undefined && valueAt(stored, each) === undefined,
+  );
+  return path && `the schema has no field ${JSON.stringify(path.join('.'))}`;
+}
+
+async function editMany(
+  context: Context,
+  task: BulkTask,
+  nextCall: () => Call,
+  { id, onProgress }: BulkOptions,
+): Promise<BulkProgress> {
+  if (id !== undefined) {
+    checkText(id, 'id');
+    bytesOf(id, 'id', ID_BYTES_MAX);
+  }
+  const visit: SweepTask['visit'] = async (tx, rows) => {
+    const edits = rows.map(async (row) => {
+      try {
+        return await tx.edit({ place: context.layout.placeOf(row.key), decide: () => task.decide(row) });
+      } catch (error) {
+        throw atRecord(context, row, error);
+      }
+    });
+    return (await allEnded(edits)).filter((replacement) => replacement !== undefined).length;
+  };
+  const progressAt = id === undefined ? undefined : progressPlace(id);
+  let changed = 0;
+  const report = (progress: BulkProgress): void => {
+    ({ changed } = progress);
+    onProgress?.(progress);
+  };
+  try {
+    return await new Sweep(context, { ...task, visit, progressAt, onProgress: report }, nextCall).run();
+  } catch (error) {
+    if (!(error instanceof SynodError) || changed === 0) throw error;
+    // Most kinds would invite a repeat, because they promise that nothing has happened.
+    const kind = error.kind === 'invalid-argument' || error.kind === 'already-exists' ? error.kind : 'outcome-unknown';
+    throw new SynodError(kind, `${error.message}; ${changed} records were changed before`, {
+      ...error.details,
+      cause: error,
+    });
+  }
+}

@@ -1,0 +1,274 @@
+import type { Row } from '@synod/messages';
+import {
+  type Choice,
+  chosenPlan,
+  conditionText,
+  countMatches,
+  type Definition,
+  EVERYTHING,
+  Execution,
+  hasFilter,
+  keepsPositions,
+  type Match,
+  matches,
+  type Place,
+  type Plan,
+  planOf,
+  type Position,
+  type Query,
+  recordOf,
+} from '@synod/records';
+import { type Call, crc32, pause } from '@synod/runtime';
+import { SnapshotView, TransactionRows } from '@synod/store-client';
+import type { Timestamp } from '@synod/two-phase-commit';
+import type { BulkProgress } from '../../api/collections';
+import { checkedPlan, type Context, hasKind, warnOnce } from '../context';
+import { newestRow } from '../writes/single-write';
+
+/** Work on many records, such as the build of an index or a migration. */
+export interface SweepTask {
+  /** Query without `sort`. */
+  readonly query: Query;
+  /** Row that stores the progress; undefined if the work is not resumable. */
+  readonly progressAt: Place | undefined;
+  /** Whether a record that moves ahead in an index must not be visited again. A resumed sweep then needs its first snapshot. */
+  readonly visitsOnce?: boolean;
+  /** Does the slow work for the rows of a batch. Returns the first row that is not ready; the batch then ends before it. */
+  readonly prepare?: (rows: readonly Row[]) => Promise<Row | undefined>;
+  /** Reports whether the task has left a record alone by an evident mistake. Until it changes one, no progress is stored then. */
+  readonly isMistaken?: () => boolean;
+  /** Handles the records of a batch that still match, in its transaction, and returns the number of changed records. */
+  visit(tx: TransactionRows, rows: readonly Row[], definition: Definition): Promise<number>;
+  readonly onProgress?: ((progress: BulkProgress) => void) | undefined;
+}
+
+/** Value of a progress row (`FORMATS.collectionRows`). */
+interface Progress extends BulkProgress {
+  /** Checksum of the query. */
+  readonly query: number;
+  /** Plan that gives `after` its meaning; absent for a query by name. */
+  readonly choice?: Choice;
+  /** Timestamp of the first snapshot. */
+  readonly readTs: string;
+  /** Position of the last visited record. */
+  readonly after?: Position;
+  readonly done: boolean;
+}
+
+/** Number of records in a transaction. A larger batch keeps other writers waiting for longer. */
+const BATCH_RECORDS = 250;
+/** Time without stored progress after which a process takes the work over from another. */
+const TAKEOVER_US = 1_000_000;
+/** Time of a task's own work above which it may be the reason why a batch has missed its time limit. */
+const SLOW_US = 10_000_000;
+
+/**
+ * Visits the records of a query. A snapshot lists them. Each batch is a transaction that reads its records again, so it overwrites no
+ * newer write, and that stores the progress, so it takes effect once (invariant `migrated-once`).
+ * Source: the online indexer in Chrysafis et al., "FoundationDB Record Layer", SIGMOD 2019.
+ */
+export class Sweep {
+  private readonly progressKey: Buffer | undefined;
+  private batchRecords = BATCH_RECORDS;
+  /** Value of `after` in the stored progress. */
+  private storedAfter: Position | undefined;
+  /** Whether the task's own work has taken long for the present batch, and has ended. */
+  private wasSlow = false;
+
+  constructor(
+    private readonly context: Context,
+    private readonly task: SweepTask,
+    private readonly nextCall: () => Call,
+  ) {
+    this.progressKey = task.progressAt === undefined ? undefined : context.layout.keyAt(task.progressAt);
+  }
+
+  async run(): Promise<BulkProgress> {
+    for (let stored = await this.load(); ; stored = await this.follow()) {
+      const end = await this.resume(stored);
+      if (end !== undefined) return { visited: end.visited, changed: end.changed };
+    }
+  }
+
+  /** Returns undefined if another process has advanced the progress. */
+  private async resume(stored: Progress | undefined): Promise<Progress | undefined> {
+    const { store, reader, layout } = this.context;
+    const nowTs = await store.timestamps.nextFor(this.nextCall());
+    const now = new SnapshotView(store.reader, nowTs, this.nextCall);
+    const best = checkedPlan(this.context, planOf(layout, await reader.definition(now), this.task.query));
+    const { namedRange, choice } = best;
+    const identity = namedRange ? [namedRange.start, namedRange.end] : [conditionText(best.query.condition)];
+    const query = crc32(Buffer.from(JSON.stringify([...identity, this.task.visitsOnce === true])));
+    const progress = stored ?? {
+      query,
+      ...(!namedRange && { choice }),
+      readTs: String(nowTs),
+      visited: 0,
+      changed: 0,
+      done: false,
+    };
+    if (progress.query !== query)
+      throw layout.error('invalid-argument', 'the id belongs to another query or call; choose a new one');
+    if (progress.done) return progress;
+    const plan = chosenPlan(best.definition, { ...best.query, scan: true }, progress.choice ?? choice);
+    if (plan === undefined)
+      throw layout.error('failed-precondition', 'the index by which this id has begun was dropped; choose a new id');
+    if (stored === undefined) await this.checkCost(now, best);
+    this.storedAfter = progress.after;
+    const readsKeyOnly = plan.sources.length === 1 && plan.sources[0]?.index === undefined;
+    const needsFirst = stored !== undefined && this.task.visitsOnce === true && !readsKeyOnly;
+    const firstTs = BigInt(progress.readTs);
+    const hasFirst = needsFirst && firstTs <= nowTs && (await this.isFirstSnapshot(firstTs));
+    // With a value for each field, the records sort by key, so none can have moved ahead.
+    if (needsFirst && !hasFirst && !keepsPositions(plan)) throw this.cannotContinue(progress);
+    const readTs = hasFirst ? firstTs : nowTs;
+    try {
+      return await store.holds.during(readTs, () =>
+        this.walk(new SnapshotView(store.reader, readTs, this.nextCall), plan, progress),
+      );
+    } catch (error) {
+      // The next round finds that the snapshot has gone.
+      if (hasKind(error, 'expired') && hasFirst && !(await this.isFirstSnapshot(firstTs))) return undefined;
+      throw error;
+    }
+  }
+
+  /** Runs the filter of a query once in advance, so that a missing index fails the work before its first change. */
+  private async checkCost(view: SnapshotView, plan: Plan): Promise<void> {
+    const { context } = this;
+    if (plan.query.scan || !plan.sources.some(hasFilter)) return;
+    const scope = { view, layout: context.layout, warn: (problem: string) => warnOnce(context, problem) };
+    await context.store.holds.during(view.readTs, () => countMatches(scope, plan));
+  }
+
+  /** Reports whether the store has the snapshot at which the work began. A restored store has the progress, but nothing of its past. */
+  private async isFirstSnapshot(readTs: Timestamp): Promise<boolean> {
+    const { store, layout } = this.context;
+    try {
+      const view = new SnapshotView(store.reader, readTs, this.nextCall);
+      const [definition, progress] = await view.read([layout.prefix, this.progressKey as Buffer]);
+      return definition !== undefined && progress === undefined;
+    } catch (error) {
+      if (hasKind(error, 'expired')) return false;
+      throw error;
+    }
+  }
+
+  private cannotContinue({ visited, changed }: Progress): Error {
+    return this.context.layout.error(
+      'expired',
+      `updateMany has changed ${changed} of its first ${visited} records, and cannot continue after a restore or a pause beyond the ` +
+        'retention time; begin again with a new id, and with a change that skips the records that are done',
+    );
+  }
+
+  private async walk(view: SnapshotView, plan: Plan, start: Progress): Promise<Progress | undefined> {
+    const { layout, pageRows } = this.context;
+    const execution = new Execution({ view, layout }, plan, { output: 'keys', reverse: false, after: start.after });
+    let progress = start;
+    while (execution.goesOn()) {
+      for (const listed = await execution.next(pageRows); listed.length > 0;) {
+        const next = await this.commitSome(plan, listed, progress);
+        if (next === undefined) return undefined;
+        listed.splice(0, next.visited - progress.visited);
+        progress = next;
+        this.report(progress);
+      }
+    }
+    return this.progressKey === undefined ? progress : this.commit(plan, [], progress);
+  }
+
+  /** Commits the first matches. Halves a batch that exceeds the limits of a transaction, or that keeps losing to other writers. */
+  private async commitSome(plan: Plan, listed: readonly Match[], progress: Progress): Promise<Progress | undefined> {
+    for (let isFirstTry = true; ; isFirstTry = false) {
+      const batch = listed.slice(0, this.batchRecords);
+      this.wasSlow = false;
+      try {
+        const next = await this.commit(plan, batch, progress);
+        this.batchRecords = Math.min(BATCH_RECORDS, Math.ceil(this.batchRecords * 1.1));
+        return next;
+      } catch (error) {
+        // The task keeps its results, so the next try is quick.
+        if (isFirstTry && this.wasSlow && hasKind(error, 'unavailable')) continue;
+        if (!hasKind(error, 'invalid-argument', 'conflict') || batch.length === 1) throw error;
+        this.batchRecords = batch.length >> 1;
+      }
+    }
+  }
+
+  /** @param batch empty to store that the work is done */
+  private async commit(
+    { query: { condition } }: Plan,
+    batch: readonly Match[],
+    before: Progress,
+  ): Promise<Progress | undefined> {
+    const { context, progressKey } = this;
+    const { store, layout, reader } = context;
+    const committed = await store.transactions.run(
+      async (buffered) => {
+        const tx = new TransactionRows(context, buffered);
+        const keys = [layout.prefix, ...batch.map(({ row }) => row.key)];
+        const [definitionRow, ...read] = await tx.read(progressKey ? [...keys, progressKey] : keys);
+        const definition = reader.definitionIn(definitionRow);
+        if (progressKey !== undefined) {
+          const stored = progressIn(read.pop());
+          if (stored?.after !== this.storedAfter || stored?.done === true) return undefined;
+        }
+        const rows = read.map((row) =>
+          row && (condition === EVERYTHING || matches(condition, recordOf(row))) ? row : undefined,
+        );
+        const count = await this.readyCount(rows);
+        const changed = await this.task.visit(tx, present(rows.slice(0, count)), definition);
+        const last = batch[count - 1];
+        const progress: Progress = {
+          ...before,
+          ...(last ? { after: last.position } : { done: true }),
+          visited: before.visited + count,
+          changed: before.changed + changed,
+        };
+        const isStored = progressKey !== undefined && (progress.changed > 0 || this.task.isMistaken?.() !== true);
+        if (isStored) tx.write([{ key: progressKey, value: Buffer.from(JSON.stringify(progress)) }]);
+        return { progress, isStored };
+      },
+      { call: this.nextCall() },
+    );
+    if (committed.value?.isStored === true) this.storedAfter = committed.value.progress.after;
+    return committed.value?.progress;
+  }
+
+  /** Returns the number of leading rows that the task can visit now. */
+  private async readyCount(rows: readonly (Row | undefined)[]): Promise<number> {
+    const { clock } = this.context.waits;
+    const startUs = clock.monotonicUs();
+    const unready = await this.task.prepare?.(present(rows));
+    this.wasSlow = clock.monotonicUs() - startUs > SLOW_US;
+    return unready === undefined ? rows.length : rows.indexOf(unready);
+  }
+
+  /** Waits while another process advances the work, and returns its last progress. */
+  private async follow(): Promise<Progress | undefined> {
+    for (let seen: Progress | undefined; ;) {
+      const stored = await this.load();
+      if (stored === undefined || stored.done || stored.after === seen?.after) return stored;
+      seen = stored;
+      this.report(stored);
+      await pause(this.context.waits, this.nextCall(), TAKEOVER_US);
+    }
+  }
+
+  private async load(): Promise<Progress | undefined> {
+    return this.progressKey && progressIn(await newestRow(this.context, this.progressKey, this.nextCall()));
+  }
+
+  private report({ visited, changed }: Progress): void {
+    this.task.onProgress?.({ visited, changed });
+  }
+}
+
+function present(rows: readonly (Row | undefined)[]): Row[] {
+  return rows.filter((row) => row !== undefined);
+}
+
+function progressIn(row: Row | undefined): Progress | undefined {
+  return row && (JSON.parse(row.value.toString()) as Progress);
+}

@@ -1,0 +1,243 @@
+import path from 'node:path';
+import { formatAddress, GrpcChannels, GrpcServer, type ServiceHandlers } from '@synod/rpc';
+import { silentLog, SynodError } from '@synod/runtime';
+import { MemoryCluster } from '@synod/store-client/testing';
+import { type JobRequest, jobSpec } from './job-request';
+import { MapReduceClient } from '../deprecated';
+import { Masters } from './masters';
+
+type Handlers = ServiceHandlers<'synod.mapreduce.v1.MapReduce'>;
+
+const cleanups: (() => Promise<void> | void)[] = [];
+afterEach(async () => {
+  for (const cleanup of cleanups.splice(0)) await cleanup();
+});
+
+/** Starts a MapReduce master for tests. Returns the address of the master. */
+async function master(handlers: Handlers): Promise<string> {
+  const server = new GrpcServer({ log: silentLog, fault: () => undefined });
+  server.addService('synod.mapreduce.v1.MapReduce', handlers);
+  cleanups.push(() => server.stop({ drainMs: 0 }));
+  return formatAddress(await server.listen('127.0.0.1:0'));
+}
+
+function client(...masters: string[]): MapReduceClient {
+  const channels = new GrpcChannels();
+  cleanups.push(() => channels.close());
+  return new MapReduceClient(channels, () => masters);
+}
+
+const request: JobRequest = { program: 'wordcount', input: 'in/*', output: 'out' };
+const running = { job: { jobId: 'j', state: 'JOB_STATE_MAPPING', maps: { total: 2, completed: 1 } } } as const;
+const succeeded = {
+  job: { jobId: 'j', state: 'JOB_STATE_SUCCEEDED', counters: { words: '9007199254740991' } },
+} as const;
+
+describe('running a job', () => {
+  it('sends absolute paths, tells the progress, and returns the finished job', async () => {
+    const specs: unknown[] = [];
+    const address = await master({
+      SubmitJob: ({ spec }) => {
+        specs.push(spec);
+        return { jobId: 'j' };
+      },
+      WatchJob: async function* () {
+        yield running;
+        yield succeeded;
+      },
+    });
+    const states: string[] = [];
+    const job = await client(address).run(request, { onProgress: ({ state }) => states.push(state) });
+    expect(specs).toMatchObject([
+      { files: { glob: path.resolve('in/*') }, output: path.resolve('out'), builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT' },
+    ]);
+    expect(states).toEqual(['mapping', 'succeeded']);
+    expect(job.counters).toEqual({ words: 9_007_199_254_740_991 });
+  });
+
+  it('logs in again whenever the master rejects the token', async () => {
+    const expired = new SynodError('unauthenticated', 'expired');
+    const address = await master({
+      SubmitJob: (_, { token }) => (token === 't+' ? { jobId: 'j' } : Promise.reject(expired)),
+      WatchJob: async function* (_, { token }) {
+        yield running;
+        if (token !== 't++') throw expired;
+        yield succeeded;
+      },
+    });
+    const tokens = { token: 't', renewToken: (): Promise<string> => Promise.resolve((tokens.token += '+')) };
+    const channels = new GrpcChannels();
+    cleanups.push(() => channels.close());
+    expect(await new MapReduceClient(channels, () => [address], tokens).run(request)).toMatchObject({
+      state: 'succeeded',
+    });
+  });
+
+  it('reports a denial as definite only if no earlier answer was lost', async () => {
+    const errors = [new SynodError('outcome-unknown', 'the answer was lost')];
+    const address = await master({
+      SubmitJob: () => Promise.reject(errors.pop() ?? new SynodError('permission-denied', 'no')),
+    });
+    await expect(client(address).submit(request)).rejects.toMatchObject({ kind: 'outcome-unknown' });
+    await expect(client(address).submit(request)).rejects.toMatchObject({ kind: 'permission-denied' });
+  });
+
+  it('asks the next master if one is certain not to have taken it', async () => {
+    const address = await master({
+      SubmitJob: () => ({ jobId: 'j' }),
+      WatchJob: async function* () {
+        yield succeeded;
+      },
+    });
+    await client('127.0.0.1:1', address).run(request);
+  });
+
+  it('repeats a submission at the next master under the same request id', async () => {
+    const asked: string[] = [];
+    const handlers: Handlers = {
+      SubmitJob: ({ requestId }) => {
+        if (asked.push(requestId) === 1) throw new SynodError('outcome-unknown', 'the answer was lost');
+        return { jobId: 'j' };
+      },
+    };
+    expect(await client(await master(handlers), await master(handlers)).submit(request)).toMatchObject({ jobId: 'j' });
+    expect(asked).toEqual([asked[0], asked[0]]);
+  });
+
+  it('bypasses a forwarding standby only if the leader has a known address', async () => {
+    const leader = await master({ SubmitJob: () => ({ jobId: 'direct' }) });
+    const standby = await master({ SubmitJob: () => ({ jobId: 'forwarded', leader }) });
+    const twice = async (jobs: MapReduceClient) => [await jobs.submit(request), await jobs.submit(request)].map(String);
+    expect(await twice(client(standby, leader))).toEqual(['forwarded', 'direct']);
+    expect(await twice(client(standby))).toEqual(['forwarded', 'forwarded']);
+  });
+
+  it('follows the hint of a standby, and remembers the leader', async () => {
+    const hint = await master({ SubmitJob: () => ({ jobId: 'j' }) });
+    const SubmitJob = jest.fn(() => Promise.reject(new SynodError('not-leader', 'standby', { hint })));
+    const jobs = client(await master({ SubmitJob }));
+    expect([await jobs.submit(request), await jobs.submit(request)].map(String)).toEqual(['j', 'j']);
+    expect(SubmitJob).toHaveBeenCalledTimes(1);
+  });
+
+  it('watches on after the stream broke', async () => {
+    let watched = 0;
+    const address = await master({
+      SubmitJob: () => ({ jobId: 'j' }),
+      WatchJob: async function* () {
+        yield running;
+        if (++watched === 1) throw new SynodError('unavailable', 'reset');
+        yield succeeded;
+      },
+    });
+    expect((await client(address).run(request)).state).toBe('succeeded');
+  });
+
+  it.each(['overloaded', 'unauthenticated'] as const)(
+    'does not report a watch that is %s as a failed job',
+    async (kind) => {
+      const address = await master({
+        SubmitJob: () => ({ jobId: 'j' }),
+        WatchJob: async function* () {
+          yield running;
+          throw new SynodError(kind, 'no');
+        },
+      });
+      await expect(client(address).run(request)).rejects.toMatchObject({ kind: 'outcome-unknown' });
+    },
+  );
+
+  it('does not submit a job after the caller has given up', async () => {
+    const caller = new AbortController();
+    const standby = await master({
+      SubmitJob: () => {
+        caller.abort(new Error('given up'));
+        throw new SynodError('unavailable', 'no leader');
+      },
+    });
+    const jobs = client(standby, await master({ SubmitJob: () => ({ jobId: 'j' }) }));
+    await expect(jobs.submit(request, caller.signal)).rejects.toThrow('given up');
+  });
+
+  it('rejects as the job failed', async () => {
+    const address = await master({
+      SubmitJob: () => ({ jobId: 'j' }),
+      WatchJob: async function* () {
+        yield { job: { state: 'JOB_STATE_FAILED', failureKind: 'not-found', reason: 'no file matches in/*' } };
+      },
+    });
+    await expect(client(address).run(request)).rejects.toMatchObject({
+      kind: 'not-found',
+      message: 'no file matches in/*',
+    });
+  });
+
+  it('refuses an output into the store without a prefix', async () => {
+    const address = await master({ SubmitJob: () => ({ jobId: 'j' }) });
+    await expect(client(address).submit({ ...request, output: 'store:' })).rejects.toThrow('has no prefix');
+  });
+
+  it('yields each log once if the stream breaks', async () => {
+    let calls = 0;
+    const address = await master({
+      GetJobLogs: async function* () {
+        yield { log: { attempt: 'a' } };
+        if (++calls === 1) throw new SynodError('unavailable', 'deposed');
+        yield { log: { attempt: 'b' } };
+      },
+    });
+    const attempts = [];
+    for await (const { attempt } of client(address).logs('j')) attempts.push(attempt);
+    expect(attempts).toEqual(['a', 'b']);
+  });
+
+  it.each([{ input: '' }, { output: undefined }, { reducers: 2 ** 32 }, { splitBytes: NaN }])(
+    'refuses %p without a call',
+    async (wrong) => {
+      await expect(client().submit({ ...request, ...wrong })).rejects.toMatchObject({ kind: 'invalid-argument' });
+    },
+  );
+});
+
+it('a list of jobs is fetched in pages', async () => {
+  const address = await master({
+    ListJobs: ({ fromMs }) => (fromMs === '0' ? { jobs: [{ jobId: 'a' }], nextMs: 7 } : { jobs: [{ jobId: fromMs }] }),
+  });
+  expect(await client(address).list()).toMatchObject([{ jobId: 'a' }, { jobId: '7' }]);
+});
+
+it('the working folder is not read as a glob', () => {
+  const cwd = jest.spyOn(process, 'cwd').mockReturnValue('/app/[id]');
+  cleanups.push(() => cwd.mockRestore());
+  expect(jobSpec(request).files?.glob).toBe(String.raw`/app/\[id\]/in/*`);
+});
+
+it('a watch leaves silent masters, and finally reports that the job may still run', async () => {
+  const cluster = new MemoryCluster();
+  const channels = new GrpcChannels();
+  const calls = jest.spyOn(channels, 'callServerStream').mockImplementation(async function* (...[, , , { signal }]) {
+    yield await new Promise((_, reject) => signal?.addEventListener('abort', reject));
+  });
+  const failure = new Masters({ ...cluster.ports('client:0'), channels }, () => ['m:1', 'm:2'])
+    .watch('j')
+    .next()
+    .catch((error: unknown) => error);
+  expect(await cluster.time.until(failure)).toMatchObject({ kind: 'outcome-unknown' });
+  expect(calls.mock.calls.slice(0, 3).map(([address]) => address)).toEqual(['m:1', 'm:2', 'm:1']);
+});
+
+it.each(['unavailable', 'overloaded', 'already-exists'] as const)(
+  'a lost submission stays unknown if its repeats fail with %s',
+  async (kind) => {
+    const cluster = new MemoryCluster();
+    const channels = new GrpcChannels();
+    jest
+      .spyOn(channels, 'callUnary')
+      .mockRejectedValueOnce(new SynodError('outcome-unknown', 'lost'))
+      .mockRejectedValue(new SynodError(kind, 'no'));
+    const failure = new Masters({ ...cluster.ports('client:0'), channels }, () => ['m:1'])
+      .submit(request)
+      .catch((error: unknown) => error);
+    expect(await cluster.time.until(failure)).toMatchObject({ kind: 'outcome-unknown' });
+  },
+);

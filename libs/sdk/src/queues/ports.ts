@@ -1,0 +1,30 @@
+import type { Namespace } from '@synod/messages';
+import type { Clock, Random, Timers } from '@synod/runtime';
+import type { Executor } from '@synod/store-client';
+import type { KeyValues } from '../api/key-values';
+import type { Synod } from '../api/synod';
+import type { TransactionOptions } from '../api/transactions';
+import type { OutsideWrites } from '../store/outside-writes';
+import type { StoreTransaction } from '../store/transactions';
+import type { Suspects } from './suspects';
+
+export type { StoreTransaction };
+
+/** Calls with which queues read and write their rows. They take stored keys, which begin with the prefix of the namespace. */
+export interface Store extends Pick<Synod, 'snapshot'> {
+  readonly namespace: Namespace;
+  readonly kv: KeyValues;
+  readonly executor: Executor;
+  transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions, source?: string): Promise<T>;
+}
+
+export interface QueuePorts {
+  /** Clock for durations. No decision reads its wall time. */
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly suspects: Suspects;
+  readonly outside: OutsideWrites;
+  /** Tells a person about an error that no caller receives. */
+  readonly warn: (text: string) => void;
+}

@@ -1,0 +1,250 @@
+import type { KeyPrefix, ScanRange } from '@synod/messages';
+import type { RangeOptions } from '@synod/routing';
+import { type Call, SynodError } from '@synod/runtime';
+import { type BufferedTransaction, oneShot, type StoreClient, type TransactionRow } from '@synod/store-client';
+import type { Entries, Entry, KeyRange, ListOptions } from '../api/key-values';
+import type { Bytes } from '../api/options';
+import type {
+  OneShot,
+  OneShotResult,
+  ReadOptions,
+  Snapshot,
+  SnapshotOptions,
+  Transaction,
+  TransactionOptions,
+} from '../api/transactions';
+import { checkBigint, checkFunction, checkInteger, checkObject, wrong } from '../arguments';
+import type { Calls } from '../calls';
+import type { Ending } from '../iteration';
+import { guard } from '../signatures/guard';
+import { SNAPSHOT, TRANSACTION_ENTRIES_OPTIONS } from '../signatures/signatures';
+import { entriesOf, type RowSource } from './entries';
+import type { JsonLosses } from './json-losses';
+import { copyOneShot } from './one-shot';
+import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
+
+/** Transaction of the store. The queues add `enqueue` and `cancel` to it. */
+export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel'> & {
+  readonly buffered: BufferedTransaction;
+  /** Returns the same attempt, as the application sees it in a namespace. */
+  within(prefix: KeyPrefix): StoreTransaction;
+};
+
+/** Source text that allows early reads. `execute` runs no code of the application, which could notice them. */
+const EXECUTE_SOURCE = '(tx) => tx.execute()';
+
+/** Implements `Synod.transaction`, `Synod.snapshot` and `Synod.execute`. */
+export class Transactions {
+  constructor(
+    private readonly store: Pick<StoreClient, 'transactions' | 'router'>,
+    private readonly calls: Calls,
+    private readonly pageRows: number,
+    private readonly losses: JsonLosses,
+    private readonly prefix: KeyPrefix,
+  ) {}
+
+  /** @param source text of the application's function, if the transaction may take shortcuts */
+  async run<T>(
+    work: (tx: StoreTransaction) => Promise<T>,
+    options: TransactionOptions | undefined,
+    source?: string,
+  ): Promise<T> {
+    checkFunction(work, 'the work of a transaction');
+    return this.commit(options, source, async (buffered, call) => {
+      const tx = this.open(buffered, call);
+      const value = await work(tx);
+      checkReadsEnded(tx);
+      return value;
+    });
+  }
+
+  async snapshot<T>(work: (snapshot: Snapshot) => Promise<T>, options: SnapshotOptions | undefined): Promise<T> {
+    const call = this.calls.begin(options);
+    checkFunction(work, 'the work of a snapshot');
+    const at = options?.at;
+    if (at !== undefined) checkBigint(at, 'at');
+    return (
+      await this.store.transactions.read(
+        (buffered) => work(guard(this.calls, SNAPSHOT, this.open(buffered, call))),
+        at,
+        { call },
+      )
+    ).value;
+  }
+
+  async execute(transaction: OneShot, options: TransactionOptions | undefined): Promise<OneShotResult> {
+    const { succeeded, gets } = await this.commit(
+      options,
+      EXECUTE_SOURCE,
+      oneShot(copyOneShot(this.prefix, transaction)),
+    );
+    return {
+      succeeded,
+      entries: gets.map(({ key, value }) => value && entryOf(this.prefix.remove(Buffer.from(key)), value)),
+    };
+  }
+
+  private open(buffered: BufferedTransaction, call: Call): OpenTransaction {
+    return new OpenTransaction(buffered, this.calls, this.pageRows, this.losses, this.prefix, () =>
+      this.store.router.require('key-deadlines', 'getEntry', { call }),
+    );
+  }
+
+  private async commit<T>(
+    options: TransactionOptions | undefined,
+    source: string | undefined,
+    work: (buffered: BufferedTransaction, call: Call) => Promise<T>,
+  ): Promise<T> {
+    const call = this.calls.begin(options);
+    const maxAttempts = options?.attemptsMax;
+    if (maxAttempts !== undefined && maxAttempts !== Infinity) checkInteger(maxAttempts, 'attemptsMax', 1);
+    return (await this.store.transactions.run((buffered) => work(buffered, call), { call, maxAttempts, source })).value;
+  }
+}
+
+/** Throws if reads of a transaction still run. Call it as soon as the application's function has returned. */
+export function checkReadsEnded(tx: StoreTransaction): void {
+  if ((tx as OpenTransaction).reading === 0) return;
+  // The writes that would follow these reads are missing, so a commit would apply a part of the transaction.
+  const advice = 'await them all, for example with Promise.all instead of forEach; nothing was written';
+  throw new SynodError(
+    'failed-precondition',
+    `the transaction's function returned while its reads still ran; ${advice}`,
+  );
+}
+
+/** One attempt of a transaction, as its function sees it. */
+export class OpenTransaction implements StoreTransaction {
+  /** Number of reads in progress. */
+  reading = 0;
+  /** End of the queue of reads that are sent one at a time. */
+  private singleReads: Promise<unknown> | undefined;
+
+  constructor(
+    readonly buffered: BufferedTransaction,
+    readonly calls: Calls,
+    private readonly pageRows: number,
+    private readonly losses: JsonLosses,
+    private readonly prefix: KeyPrefix,
+    /** Throws if a node may leave out the deadline of a key. */
+    private readonly requireDeadlines: () => Promise<void>,
+  ) {}
+
+  get timestamp(): bigint {
+    return this.buffered.readTs;
+  }
+
+  within(prefix: KeyPrefix): StoreTransaction {
+    if (prefix === this.prefix) return this;
+    return new OpenTransaction(this.buffered, this.calls, this.pageRows, this.losses, prefix, this.requireDeadlines);
+  }
+
+  get(key: Bytes, options?: ReadOptions): Promise<string | undefined> {
+    return this.read(key, options, asText);
+  }
+
+  getBytes(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
+    return this.read(key, options, asBytes);
+  }
+
+  getJson<T>(key: Bytes, options?: ReadOptions): Promise<T | undefined> {
+    return this.read(key, options, asJson<T>);
+  }
+
+  async getEntry(key: Bytes, options?: ReadOptions): Promise<Entry | undefined> {
+    const reading = this.read(key, options, (own, _value, row) => versionedEntryOf({ ...row, key: own }));
+    return (await Promise.all([reading, this.requireDeadlines()]))[0];
+  }
+
+  entries(range?: KeyRange | Bytes, options?: ListOptions): Entries<Entry> {
+    return entriesOf(
+      {
+        name: 'entries of a transaction or snapshot',
+        rules: TRANSACTION_ENTRIES_OPTIONS,
+        calls: this.calls,
+        pageRows: this.pageRows,
+        prefix: this.prefix,
+        pages: (rest, paging, ending) => this.pages(rest, paging, ending),
+      },
+      range,
+      options,
+    );
+  }
+
+  put(key: Bytes, value: Bytes, options?: unknown): void {
+    this.write(key, value, options);
+  }
+
+  putJson(key: Bytes, value: unknown, options?: unknown): void {
+    const json = toJson(value);
+    this.losses.check(value, json);
+    this.write(key, json, options);
+  }
+
+  delete(key: Bytes): void {
+    this.buffered.write({ key: keyOf(this.prefix, key), value: undefined });
+  }
+
+  increment(key: Bytes, by = 1, options: unknown = {}): void {
+    checkObject(options, 'options');
+    checkInteger(by, 'the increment', Number.MIN_SAFE_INTEGER);
+    this.buffered.increment(keyOf(this.prefix, key), by, expiryOf(options).ttlMs);
+  }
+
+  private write(key: Bytes, value: Bytes, options: unknown): void {
+    const write = { key: keyOf(this.prefix, key), value: valueOf(value) };
+    if (options === undefined) return this.buffered.write(write);
+    checkObject(options, 'options');
+    this.buffered.write({ ...write, ...expiryOf(options) });
+  }
+
+  private async read<T>(
+    given: Bytes,
+    options: unknown,
+    convert: (key: Buffer, value: Buffer, row: TransactionRow) => T,
+  ): Promise<T | undefined> {
+    const key = keyOf(this.prefix, given);
+    // `keys.map(tx.get, tx)` passes an index.
+    const reading = readOptionsOf(typeof options === 'number' ? undefined : options);
+    this.reading++;
+    try {
+      const row = await this.buffered.getRow(key, reading).catch((error: unknown) => this.readAlone(key, error));
+      return row && convert(this.prefix.remove(key), row.value, row);
+    } finally {
+      this.reading--;
+    }
+  }
+
+  /** Repeats a read without its batch. A shard refuses a batch with too many bytes, but batching must not decide what a caller can read. */
+  private readAlone(key: Buffer, error: unknown): Promise<TransactionRow | undefined> {
+    if (!(error instanceof SynodError) || error.kind !== 'invalid-argument') throw error;
+    const value = (this.singleReads ?? Promise.resolve()).then(() => this.buffered.getRow(key));
+    this.singleReads = value.catch(() => undefined);
+    return value;
+  }
+
+  private async *pages(
+    range: ScanRange,
+    paging: Parameters<RowSource['pages']>[1],
+    ending: Ending,
+  ): ReturnType<RowSource['pages']> {
+    // Every page shows the same writes. Otherwise a loop would see its own writes only beyond the end of a page.
+    const own = this.buffered.writes();
+    for (let next: RangeOptions = { start: range.start, end: range.end, ...paging }; ;) {
+      this.reading++;
+      const { rows, after } = await ending.race(this.buffered.scan(next, own)).finally(() => this.reading--);
+      yield { rows, more: after !== undefined };
+      if (after === undefined) return;
+      // The transaction may have deleted many rows, so a short page is followed by longer ones.
+      next = { ...next, after, limit: Math.min(2 * (next.limit ?? 1), this.pageRows) };
+    }
+  }
+}
+
+function readOptionsOf(options: unknown): ReadOptions {
+  if (options === undefined) return {};
+  checkObject(options, 'options');
+  const { lock = false } = options;
+  if (typeof lock !== 'boolean') throw wrong(lock, 'lock', 'true or false');
+  return { lock };
+}

@@ -1,0 +1,30 @@
+// All parts, assembled for one caller.
+export { StoreClient, type ClusterStatus, type ScanPage, type ShardStatus } from './store-client';
+export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
+
+// Transactions.
+export { Committer } from './transactions/committer';
+export { readInParts, SnapshotReader } from './transactions/snapshot-reader';
+export { BufferedTransaction, type Transaction, type TransactionRow } from './transactions/transaction';
+export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
+export { TransactionClaims } from './transactions/transaction-claims';
+export { anchorKeyOf } from './transactions/handle';
+export type { Committed, TransactionOptions } from './transactions/parts';
+export { TransactionClient } from './transactions/transaction-client';
+export type { AttemptOutcome } from './transactions/committer';
+export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/outcome-unknown-error';
+
+// Writes across shards.
+export { writeConditionally } from './spread/conditional';
+
+// Watches.
+export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';
+
+// Reads and writes of collections.
+export { PresentView, SnapshotView } from './collections/row-view';
+export { allEnded, TransactionRows } from './collections/transaction-rows';
+export { definitionsAt } from './collections/span-definitions';
+
+// Reads and writes of queues.
+export { Executor, perform, planOf } from './queues/executor';
+export { BARE_COUNTS, findQueues, type FoundQueue, queueOf, readPage } from './queues/pages';

@@ -1,0 +1,206 @@
+import type { Row, ScanRange } from '@synod/messages';
+import {
+  type ClusterRecord,
+  type Coordination,
+  type NodeRegistration,
+  readStoreState,
+  type SpannedState,
+  votersOf,
+} from '@synod/metadata';
+import {
+  type CacheOptions,
+  type ClientPorts,
+  DirectClient,
+  emptyRead,
+  grownLimit,
+  isOverdue,
+  MergedScan,
+  OrderedSpan,
+  readTimestamp,
+  RecentReader,
+  Routing,
+  ShardRouter,
+  SnapshotHolds,
+  TimestampClient,
+} from '@synod/routing';
+import { type Call, callWithin, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { Committer } from './transactions/committer';
+import { SpreadWrites } from './spread/spread-writes';
+import { SnapshotReader } from './transactions/snapshot-reader';
+import { TransactionClient } from './transactions/transaction-client';
+import { StoreWatches } from './watches/store-watches';
+
+/** Replicas and leader of one shard. */
+export interface ShardStatus {
+  readonly shard: ShardId;
+  /** Ids of the nodes with a voting replica of the shard. */
+  readonly replicas: readonly string[];
+  /** Id of the leader; undefined if no leader answered in time. */
+  readonly leader: string | undefined;
+  /** True if no leader answered, although the shard may have one. Absent if a leader answered, or if the replicas say that there is none. */
+  readonly unanswered?: true;
+}
+
+export interface ClusterStatus {
+  readonly cluster: ClusterRecord;
+  readonly nodes: readonly NodeRegistration[];
+  readonly shards: readonly ShardStatus[];
+  readonly store: SpannedState;
+}
+
+export interface PageOptions {
+  /** Maximum number of rows in a page. */
+  readonly limit: number;
+  /** Timestamp at which to read; by default the present. */
+  readonly readTs?: Timestamp | undefined;
+  /** Whether to read from the last key to the first. */
+  readonly reverse?: boolean | undefined;
+  /** Whether the values may be left out. */
+  readonly keysOnly?: boolean | undefined;
+  /** Whether to leave out expired keys whose deletion is late. A page may then be empty, or exceed the limit. */
+  readonly hidesOverdue?: boolean;
+  /** Returns the call that fetches the next page. */
+  readonly nextCall?: () => Call;
+}
+
+export interface ScanPage {
+  /** Rows in the order of the scan. */
+  readonly rows: readonly Row[];
+  readonly more: boolean;
+  readonly readTs: Timestamp;
+}
+
+/** Time limit for one request of a scan whose call has no limit. */
+const SCAN_TIMEOUT_US = 30_000_000;
+/** Time limit for finding the leader of one shard. */
+const STATUS_TIMEOUT_US = 3_000_000;
+/** Time limit for the replicas of a shard to say that they have no leader. */
+const POLL_TIMEOUT_US = 500_000;
+
+/** All parts that one caller needs to use the store, assembled. The parts take checked bytes. */
+export class StoreClient<C extends Coordination = Coordination> {
+  readonly routing: Routing;
+  readonly router: ShardRouter;
+  readonly timestamps: TimestampClient;
+  readonly direct: DirectClient;
+  readonly spread: SpreadWrites;
+  readonly recent: RecentReader;
+  readonly holds: SnapshotHolds;
+  readonly reader: SnapshotReader;
+  readonly transactions: TransactionClient;
+  readonly watches: StoreWatches;
+  readonly spans: OrderedSpan;
+  private readonly committer: Committer;
+
+  /**
+   * Creates a client of a cluster.
+   * @param oracle returns the addresses of the timestamp oracle
+   * @param options.release cleanup callback, run as the last step of `close`
+   */
+  constructor(
+    readonly coordination: C,
+    oracle: () => readonly string[],
+    private readonly ports: ClientPorts,
+    private readonly options: CacheOptions & { readonly release?: () => void } = {},
+  ) {
+    this.routing = new Routing({ ...ports, coordination });
+    this.router = new ShardRouter(ports, this.routing);
+    this.timestamps = new TimestampClient(ports, oracle, this.routing);
+    this.committer = new Committer(ports, this.router);
+    this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
+    this.reader = new SnapshotReader(this.router);
+    const { routing, router, reader, timestamps, committer, holds } = this;
+    const direct = new DirectClient(ports, router, timestamps);
+    this.direct = direct;
+    this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer, holds, direct });
+    this.spread = new SpreadWrites({ ports, router, timestamps, committer, holds, direct });
+    this.recent = new RecentReader(ports, router, options);
+    this.spans = new OrderedSpan(router);
+    this.watches = new StoreWatches(ports, { router, timestamps, holds });
+  }
+
+  /** Yields the pages of a key range from one snapshot. Protects the snapshot from garbage collection until the iteration ends or aborts. */
+  async *pages(
+    range: ScanRange,
+    { limit, reverse, keysOnly, hidesOverdue, readTs: asked, nextCall = () => UNLIMITED }: PageOptions,
+  ): AsyncGenerator<ScanPage> {
+    let call = nextCall();
+    await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
+    const readTs = await readTimestamp(this.timestamps, asked, 'readTs', call);
+    const scan = new MergedScan(this.router, range, {
+      limit,
+      reverse,
+      keysOnly,
+      readTs,
+      timeoutUs: SCAN_TIMEOUT_US,
+    });
+    const hold = this.holds.hold(readTs);
+    const cancelAbort = onAbort(call.signal, () => hold.release());
+    try {
+      for (let hiddenCount = 0; ; call = nextCall()) {
+        const { rows: stored, more } = await scan.nextPage(call, grownLimit(limit, hiddenCount));
+        const rows = hidesOverdue === true ? stored.filter((row) => !isOverdue(row, readTs)) : stored;
+        hiddenCount += stored.length - rows.length;
+        yield { rows, more, readTs };
+        if (!more) return;
+      }
+    } finally {
+      cancelAbort();
+      hold.release();
+    }
+  }
+
+  async firstPage(range: ScanRange, options: PageOptions): Promise<ScanPage> {
+    const pages = this.pages(range, options);
+    const first = await pages.next();
+    await pages.return(undefined);
+    return first.value as ScanPage;
+  }
+
+  /** Returns the running nodes, and the replicas and leader of each shard. Sends a request to every shard. */
+  async status(call = UNLIMITED): Promise<ClusterStatus> {
+    const { clock } = this.ports;
+    const cluster = await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
+    const map = await this.router.readMap({ call, timeoutUs: SCAN_TIMEOUT_US });
+    // A shard without a leader is a result, so the search must leave time for the rest of the call.
+    const searchUs = Math.min(STATUS_TIMEOUT_US, Math.floor((call.deadlineUs - clock.monotonicUs()) / 2));
+    const search = callWithin(clock, searchUs, call.signal);
+    const leaders = await Promise.all(map.shards.map((shard) => this.leaderOf(shard, search)));
+    const store = await readStoreState(this.coordination, call);
+    const pollUs = Math.min(POLL_TIMEOUT_US, Math.floor((call.deadlineUs - clock.monotonicUs()) / 2));
+    const shards = await Promise.all(
+      store.shards.map(async ({ report }, shard): Promise<ShardStatus> => {
+        const replicas = votersOf(report).map(({ nodeId }) => nodeId);
+        const found = { shard, replicas, leader: leaders[shard] };
+        if (found.leader !== undefined) return found;
+        const addresses = replicas.map((id) => store.running.find(({ nodeId }) => nodeId === id)?.address);
+        const poll = callWithin(clock, pollUs, call.signal);
+        return (await this.router.isLeaderless(shard, addresses, poll)) ? found : { ...found, unanswered: true };
+      }),
+    );
+    return { cluster, shards, nodes: store.registrations, store };
+  }
+
+  /** Closes the client. Requests in progress fail. While a client is open, it keeps the Node process running. */
+  close(): void {
+    this.holds.close();
+    this.timestamps.close();
+    this.committer.close();
+    this.router.close();
+    this.routing.close();
+    this.options.release?.();
+  }
+
+  /** Returns the node id of a shard's leader; undefined if the leader was not found. */
+  private async leaderOf(shard: ShardId, call: Call): Promise<string | undefined> {
+    try {
+      await this.router.send(emptyRead(shard), { call });
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+      return undefined;
+    }
+    const address = this.router.leaderOf(shard);
+    return this.routing.nodes('storage-shard').find((node) => node.address === address)?.nodeId;
+  }
+}

@@ -1,0 +1,76 @@
+import { BATCH_OPERATIONS_MAX, type RequestOf, type Row, type ScanRange } from '@synod/messages';
+import {
+  type ScanLimits,
+  scanShards,
+  type ShardRequestOptions,
+  type ShardRouter,
+  type VersionedValue,
+} from '@synod/routing';
+import { SynodError, UNLIMITED } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
+
+/** Reads keys from all shards at one timestamp. The result includes every transaction that committed at or below this timestamp. */
+export class SnapshotReader {
+  constructor(private readonly router: ShardRouter) {}
+
+  /**
+   * Reads several keys.
+   * @param newest whether to return the newest versions, also those above `readTs`
+   * @returns the values in the order of `keys`
+   * @throws {SynodError} `unavailable`, `overloaded`
+   */
+  async read(
+    keys: readonly Buffer[],
+    readTs: Timestamp,
+    options: ShardRequestOptions,
+    newest?: true,
+  ): Promise<VersionedValue[]> {
+    const { router } = this;
+    await router.ready(options);
+    const { values } = await router.divider.byKeys(keys, options, (shard, own) =>
+      router.send({ kind: 'read', shard, keys: own, readTs, newest }, options),
+    );
+    return values;
+  }
+
+  /** Has the node that holds `key` run a step of a query. Returns undefined until the upgrade to such nodes is finalized. */
+  async query(
+    key: Buffer,
+    step: Omit<RequestOf<'query'>, 'kind' | 'shard'>,
+    options: ShardRequestOptions,
+  ): Promise<Buffer | undefined> {
+    const { router } = this;
+    await router.ready(options);
+    if (!router.routing.store.supports('queries')) return undefined;
+    // The node follows splits itself, so an outdated map costs only time.
+    const answer = await router.pages.run(options.call ?? UNLIMITED, () =>
+      router.send({ kind: 'query', shard: router.routing.shardOf(key), ...step }, options),
+    );
+    return answer.result;
+  }
+
+  /** Reads the first `limit` rows of a range, or fewer if the rows are large. */
+  async scan(
+    range: ScanRange,
+    limit: number,
+    readTs: Timestamp,
+    options: Omit<ScanLimits, 'limit' | 'readTs'>,
+  ): Promise<{ rows: Row[]; more: boolean }> {
+    await this.router.ready(options);
+    return scanShards(this.router, range, { ...options, limit, readTs });
+  }
+}
+
+/** Reads keys together. A shard refuses a read whose answer is too large, so such a read is repeated in halves. */
+export async function readInParts<T>(
+  keys: readonly Buffer[],
+  read: (keys: readonly Buffer[]) => Promise<T[]>,
+): Promise<T[]> {
+  try {
+    if (keys.length <= BATCH_OPERATIONS_MAX) return await read(keys);
+  } catch (error) {
+    if (!(error instanceof SynodError) || error.kind !== 'invalid-argument' || keys.length < 2) throw error;
+  }
+  const half = keys.length >> 1;
+  return [...(await readInParts(keys.slice(0, half), read)), ...(await readInParts(keys.slice(half), read))];
+}

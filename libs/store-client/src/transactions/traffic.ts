@@ -1,0 +1,48 @@
+import { type ClientPorts, type Cost, type ShardRouter, Waves } from '@synod/routing';
+import { Turnstiles } from '@synod/runtime';
+import { LocalTurns } from './local-turns';
+
+/** Number of running transactions at which the client starts to batch their requests (see `Waves`). */
+const BUSY_TRANSACTIONS = 12;
+/** Number of transactions that wait for a local turn at which the client batches the requests of those that have one. */
+const BUSY_WAITERS = 8;
+
+/** State of one transaction that decides whether its requests travel in waves. */
+export interface Pace {
+  isContended: boolean;
+}
+
+/** Queues that all transactions of one client share. After a conflict, a transaction passes `contended`, `turns`, and then its claims. */
+export class Traffic {
+  /** Admission of the transactions that have met a conflict, by its key. */
+  readonly contended: Turnstiles;
+  readonly turns: LocalTurns;
+  /** Number of running transactions that have met no contention. */
+  private uncontendedCount = 0;
+  private readonly waves: Waves;
+
+  constructor(ports: ClientPorts, { waits, roundTripUs }: ShardRouter) {
+    this.contended = new Turnstiles(waits);
+    this.turns = new LocalTurns(waits);
+    this.waves = new Waves(ports, roundTripUs, ports.tracer);
+  }
+
+  /** Counts a transaction that begins. */
+  enter(): Pace {
+    this.uncontendedCount++;
+    return { isContended: false };
+  }
+
+  /** Stops counting a transaction, because it has met contention or has ended. */
+  leave(pace: Pace): void {
+    if (!pace.isContended) this.uncontendedCount--;
+    pace.isContended = true;
+  }
+
+  /** Sends a request, in a wave if the client is busy. A contended transaction sends at once, because others wait for it. */
+  send<T>({ isContended }: Pace, send: () => Promise<T>, cost?: Cost): Promise<T> {
+    const isBusy =
+      (this.uncontendedCount >= BUSY_TRANSACTIONS && !isContended) || this.turns.waitingCount >= BUSY_WAITERS;
+    return isBusy ? this.waves.join(send, cost) : send();
+  }
+}

@@ -1,0 +1,451 @@
+import {
+  addToCounter,
+  bounded,
+  checkExpiry,
+  checkInteger,
+  checkTtl,
+  contains,
+  counterError,
+  expires,
+  type Expiry,
+  type Footprint,
+  isOrderedKey,
+  isWithinOneTag,
+  type ReadRange,
+  type ReadVersion,
+  type Row,
+  type ScanRange,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_KEYS_MAX,
+  TTL_MS_MAX,
+  type Write,
+} from '@synod/messages';
+import { deadlineAt, LOGICAL_BITS } from '@synod/metadata';
+import {
+  type Bytes,
+  keyBytes,
+  limitOf,
+  rangeOf,
+  type RangeOptions,
+  type ShardRequestOptions,
+  valueBytes,
+  type VersionedValue,
+} from '@synod/routing';
+import { type Call, compareBytes, successor, SynodError, UNLIMITED } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
+import type { Shortcuts } from './shortcuts/shortcuts';
+import type { SnapshotReader } from './snapshot-reader';
+import type { TransactionClaims } from './transaction-claims';
+
+/**
+ * Key as a transaction sees it. After a write of the transaction itself, the version is 0, and a time to live counts from the read
+ * timestamp, because the commit timestamp is still open.
+ */
+export type TransactionRow = Row;
+
+/** Page of a scan in a transaction. */
+export interface TransactionPage {
+  /** Rows in the order of the scan. */
+  readonly rows: readonly TransactionRow[];
+  /** Value of `after` for the next page; undefined if the range has no more rows. */
+  readonly after: Buffer | undefined;
+}
+
+export interface ReadOptions {
+  /** Whether to wait for a turn at the key before reading it. */
+  readonly lock?: boolean | undefined;
+}
+
+/** Maximum number of tries to move the snapshot, which concurrent reads can prevent. */
+const MOVES_MAX = 3;
+
+/** Running transaction. The user's function receives it as an argument. */
+export interface Transaction {
+  /** Timestamp at which the transaction reads. A locking read may raise it; all earlier reads then hold at the new timestamp too. */
+  readonly readTs: Timestamp;
+  /** Returns the value of a key at `readTs`, or undefined if the key does not exist. The transaction sees its own writes. */
+  get(key: Bytes, options?: ReadOptions): Promise<Buffer | undefined>;
+  /** Reads as `get` does, and returns the version and the deadline too. */
+  getRow(key: Bytes, options?: ReadOptions): Promise<TransactionRow | undefined>;
+  /** Returns the values of several keys, in the order of the keys. */
+  getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(Buffer | undefined)[]>;
+  /** Returns one page of a range, including this transaction's own writes. These writes do not count towards the page's row limit. */
+  scan(options: RangeOptions): Promise<TransactionPage>;
+  /** Buffers a write in memory. The write takes effect when the transaction commits. */
+  put(key: Bytes, value: Bytes, expiry?: Expiry): void;
+  delete(key: Bytes): void;
+  /** Adds to a key's integer at the commit, without reading the key. */
+  increment(key: Bytes, by: number, ttlMs?: number): void;
+}
+
+/**
+ * Client side of one transaction attempt. Reads keys from one snapshot, and keeps writes in memory until the commit.
+ * Source: Kung & Robinson, "On Optimistic Methods for Concurrency Control", TODS 1981.
+ */
+export class BufferedTransaction implements Transaction {
+  private readonly seen = new Map<string, Promise<VersionedValue>>();
+  private readonly versions = new Map<string, ReadVersion>();
+  private readonly buffered = new Map<string, Write>();
+  private bytes = 0;
+  /** Number of distinct keys that were read or written. */
+  private keyCount = 0;
+  private readonly ranges: ReadRange[] = [];
+  /** Reads that were requested together and have not been sent yet. */
+  private round: { readonly keys: Buffer[]; readonly values: Promise<VersionedValue[]> } | undefined;
+  private ended = false;
+  /** Whether the function has used a collection or an index that is newer than the snapshot. It then runs again. */
+  needsNewerDefinition = false;
+  /** Ranges that the scans have asked for. */
+  readonly scanned: ScanRange[] = [];
+  /** Keys that the transaction has read after their deadline. */
+  private readonly expired: { readonly key: Buffer; readonly deadline: Timestamp }[] = [];
+  /** Keys that were claimed when they were read. */
+  private readonly contended: Buffer[] = [];
+  /** Locking reads that were requested together and have not asked for their claims yet. */
+  private lockRound: { readonly keys: Buffer[]; readonly done: Promise<void> } | undefined;
+  private lastLock: Promise<unknown> | undefined;
+  private fetches = 0;
+  readonly shortcuts: Shortcuts | undefined;
+
+  constructor(
+    private readonly reader: Pick<SnapshotReader, 'read' | 'scan'>,
+    /** Timestamp of the snapshot, or the shortcuts that know it. */
+    private snapshot: Timestamp | Shortcuts,
+    private readonly limits: ShardRequestOptions,
+    /** Absent in a read-only transaction, whose snapshot never moves. */
+    private readonly claims?: Pick<TransactionClaims, 'lock' | 'holds'>,
+  ) {
+    this.shortcuts = typeof snapshot === 'bigint' ? undefined : snapshot;
+  }
+
+  get readTs(): Timestamp {
+    void this.shortcuts?.needSnapshot();
+    return this.nowTs;
+  }
+
+  /** Value of `readTs` for a caller that needs a time, and reads nothing at it. Early reads then need no confirmation. */
+  get nowTs(): Timestamp {
+    return typeof this.snapshot === 'bigint' ? this.snapshot : this.snapshot.timestamp();
+  }
+
+  get isReadOnly(): boolean {
+    return this.claims === undefined;
+  }
+
+  get call(): Call {
+    return this.limits.call ?? UNLIMITED;
+  }
+
+  async get(key: Bytes, options?: ReadOptions): Promise<Buffer | undefined> {
+    return (await this.getRow(key, options))?.value;
+  }
+
+  async getRow(key: Bytes, options?: ReadOptions): Promise<TransactionRow | undefined> {
+    this.checkOpen();
+    const bytes = keyBytes(key);
+    const text = name(bytes);
+    const own = this.buffered.get(text);
+    if (own !== undefined && own.by === undefined) return this.rowAfter(own, undefined);
+    if (options?.lock === true && this.claims?.holds(bytes) === false) {
+      await this.lock(bytes, this.claims);
+      this.checkOpen();
+    }
+    const { value, version, deadline } = await (this.seen.get(text) ?? this.fetch(bytes, text));
+    const row = value && { key: bytes, value, version, deadline };
+    return own === undefined ? row : this.rowAfter(own, row);
+  }
+
+  getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(Buffer | undefined)[]> {
+    return Promise.all(keys.map((key) => this.get(key, options)));
+  }
+
+  /**
+   * Returns rows that the caller can predict, as an insert can. They are not read if the run may guess; the commit then checks them.
+   * @param expected rows with their live versions; a key without a row has no value, and version 0
+   */
+  expect(expected: readonly (VersionedValue & { readonly key: Buffer })[]): Promise<TransactionRow | undefined>[] {
+    this.checkOpen();
+    const isUnknown = (text: string): boolean => !this.seen.has(text) && !this.buffered.has(text);
+    const unknown = expected.filter(({ key }) => isUnknown(name(keyBytes(key))));
+    const isGuessed = this.tryGuess(unknown);
+    return expected.map(async ({ key, value, version }) => {
+      const text = name(key);
+      if (!isUnknown(text)) return this.getRow(key);
+      if (isGuessed) return value && { key, value, version };
+      const found = await this.fetch(key, text);
+      return found.value && { key, value: found.value, version: found.version, deadline: found.deadline };
+    });
+  }
+
+  /** @param own writes that the page shows. Pass the same `writes()` for all pages of an iteration. */
+  async scan(options: RangeOptions, own = this.writes()): Promise<TransactionPage> {
+    this.checkOpen();
+    const { shortcuts } = this;
+    const arrival = shortcuts?.needSnapshot();
+    if (arrival !== undefined) await arrival;
+    const { readTs } = this;
+    const range = rangeOf(options);
+    const { reverse = false, keysOnly = false } = options;
+    this.scanned.push(bounded(range));
+    const limit = limitOf(options);
+    const scan = (ts: Timestamp): ReturnType<SnapshotReader['scan']> =>
+      this.reader.scan(range, limit, ts, { ...this.limits, reverse, keysOnly });
+    const { rows: stored, more } = await (shortcuts?.scan(readTs, scan) ?? scan(readTs));
+    for (const { key, deadline } of stored) this.noteDeadline(key, deadline);
+    const after = more ? stored.at(-1)?.key : undefined;
+    // Changes beyond this page are no conflict.
+    const read =
+      after === undefined ? range : reverse ? { ...range, start: after } : { ...range, end: successor(after) };
+    this.addRange({ ...bounded(read), readTs, rowCount: stored.length });
+    const merged = new Map<string, TransactionRow | undefined>(stored.map((row) => [name(row.key), row]));
+    for (const write of own.filter(({ key }) => contains(read, key))) {
+      const before = merged.get(name(write.key));
+      merged.set(name(write.key), this.rowAfter(write, keysOnly ? before && { deadline: before.deadline } : before));
+    }
+    const rows = [...merged.values()].filter((row) => row !== undefined);
+    return { rows: rows.sort((a, b) => (reverse ? byKey(b, a) : byKey(a, b))), after };
+  }
+
+  put(key: Bytes, value: Bytes, expiry?: Expiry): void {
+    const write = { key: keyBytes(key), value: valueBytes(value) };
+    this.write(expiry === undefined ? write : { ...write, ttlMs: expiry.ttlMs, deadline: expiry.deadline });
+  }
+
+  delete(key: Bytes): void {
+    this.write({ key: keyBytes(key), value: undefined });
+  }
+
+  increment(key: Bytes, by: number, ttlMs?: number): void {
+    checkInteger(by, 'the increment');
+    checkTtl(ttlMs, 'ttl_ms');
+    const write = { key: keyBytes(key), value: undefined, by, ttlMs };
+    const before = this.buffered.get(name(write.key));
+    if (before === undefined) return this.write(write);
+    const kept = expires(before) ? before : { ...before, ttlMs };
+    if (before.by === undefined) return this.write({ ...kept, value: applied(write, before.value) });
+    if (!Number.isSafeInteger(before.by + by)) throw counterError(write.key, 'too-large');
+    this.write({ ...kept, by: before.by + by });
+  }
+
+  /** Returns a key that the transaction has read during another transaction's turn, and writes. Its commit would almost surely fail. */
+  contendedKey(): Buffer | undefined {
+    return this.contended.find((key) => this.buffered.has(name(key)) && this.claims?.holds(key) === false);
+  }
+
+  /** Returns the keys that the transaction has read although their deadline is at or below `ts`. `ts` must not exceed `readTs`. */
+  keysExpiredAt(ts: Timestamp): Buffer[] {
+    return this.expired.filter(({ deadline }) => deadline <= ts).map(({ key }) => key);
+  }
+
+  /** Returns the writes so far. */
+  writes(): Write[] {
+    return [...this.buffered.values()];
+  }
+
+  /** Makes all further reads and writes fail. */
+  end(): void {
+    this.ended = true;
+    this.shortcuts?.noteEnd();
+  }
+
+  /** Returns the transaction's reads and writes so far. The writes are in key order. */
+  footprint(): Footprint {
+    const writes = this.writes().sort(byKey);
+    return { reads: [...this.versions.values()], ranges: [...this.ranges], writes };
+  }
+
+  private tryGuess(rows: readonly ReadVersion[]): boolean {
+    const fresh = rows.filter(({ key, version }) => this.versions.get(name(key))?.version !== version);
+    // A guess must not contradict an earlier guess, or a scan.
+    const isOpen = ({ key }: ReadVersion): boolean =>
+      !this.versions.has(name(key)) && !this.scanned.some((range) => contains(range, key));
+    const fits = this.keyCount + fresh.length <= TRANSACTION_KEYS_MAX;
+    if (!fits || !fresh.every(isOpen) || this.shortcuts?.tryGuess(fresh) !== true) return false;
+    for (const { key, version } of fresh) {
+      this.countKey(name(key));
+      this.versions.set(name(key), { key, version, live: true });
+    }
+    return true;
+  }
+
+  private noteDeadline(key: Buffer, deadline: Timestamp | undefined): void {
+    if (deadline !== undefined && deadline <= this.nowTs && !this.isReadOnly) this.expired.push({ key, deadline });
+  }
+
+  /** Records a page that was read. The pages of one iteration become one range, so their number has no limit. */
+  private addRange(page: ReadRange): void {
+    const index = this.ranges.findLastIndex(({ start, end }) => end.equals(page.start) || start.equals(page.end));
+    const known = this.ranges[index];
+    const joined = known && joinedRange(known, page);
+    if (joined === undefined) this.ranges.push(page);
+    else this.ranges[index] = joined;
+  }
+
+  /** Returns the row that one of the transaction's own writes leaves. */
+  private rowAfter(write: Write, before: Partial<TransactionRow> | undefined): TransactionRow | undefined {
+    const value = applied(write, before?.value);
+    const kept = write.by === undefined ? undefined : before?.deadline;
+    const deadline = kept ?? (write.ttlMs === undefined ? write.deadline : deadlineAt(this.nowTs, write));
+    return value && { key: write.key, value, version: 0n, deadline };
+  }
+
+  /** Reads a key from its shard. Reads that the caller starts together are batched into one request per shard. */
+  private fetch(key: Buffer, text: string): Promise<VersionedValue> {
+    this.countKey(text);
+    this.fetches++;
+    this.round ??= { keys: [], values: Promise.resolve().then(() => this.sendRound()) };
+    const index = this.round.keys.push(key) - 1;
+    const value = this.round.values.then(
+      (values) => {
+        const found = values[index] as VersionedValue;
+        const { version } = found;
+        this.shortcuts?.noteWait();
+        // A row of an early read may be deleted, and collected, below the timestamp. Only a live check notices that.
+        const isLive = this.shortcuts?.hasBegunEarly === true && found.value !== undefined;
+        this.versions.set(text, isLive ? { key, version, live: true } : { key, version });
+        this.noteDeadline(key, found.deadline);
+        if (found.claimed) this.contended.push(key);
+        return found;
+      },
+      (error: unknown) => {
+        this.seen.delete(text); // The caller may ask for the key again.
+        if (!this.buffered.has(text) && !this.versions.has(text)) this.keyCount--;
+        throw error;
+      },
+    );
+    this.seen.set(text, value);
+    return value;
+  }
+
+  /** Claims a key, and moves the snapshot behind the grant. Keys that the caller asks for together are claimed together, in order. */
+  private lock(key: Buffer, claims: Pick<TransactionClaims, 'lock'>): Promise<void> {
+    if (this.lockRound === undefined) {
+      const keys: Buffer[] = [];
+      const done = Promise.resolve(this.lastLock).then(async () => {
+        this.lockRound = undefined;
+        if (this.shortcuts !== undefined && !this.ended) await this.shortcuts.beforeLock();
+        const ts = this.ended ? undefined : await claims.lock(keys);
+        if (ts !== undefined) await this.moveSnapshot(ts);
+      });
+      this.lockRound = { keys, done };
+      this.lastLock = done.catch(() => undefined);
+    }
+    this.lockRound.keys.push(key);
+    return this.lockRound.done;
+  }
+
+  /**
+   * Moves the snapshot to a later timestamp if every read so far has the same result there (invariant `one-snapshot-per-attempt`).
+   * Otherwise the attempt goes on with its old snapshot, and the commit finds out whether it must run again.
+   * Source: Riegel, Felber & Fetzer, "A Lazy Snapshot Algorithm with Eager Validation", DISC 2006.
+   */
+  private async moveSnapshot(ts: Timestamp): Promise<void> {
+    for (let move = 0; move < MOVES_MAX && this.scanned.length === 0; move++) {
+      const { fetches } = this;
+      await Promise.allSettled(this.seen.values());
+      const earlier = [...this.versions.values()];
+      const later =
+        earlier.length === 0
+          ? []
+          : await this.read(
+              earlier.map(({ key }) => key),
+              ts,
+            );
+      if (earlier.some(({ version }, index) => later[index]?.version !== version)) return;
+      if (fetches !== this.fetches || this.scanned.length > 0 || this.ended) continue;
+      this.snapshot = ts;
+      return;
+    }
+  }
+
+  private sendRound(): Promise<VersionedValue[]> {
+    const keys = this.round?.keys ?? [];
+    this.round = undefined;
+    return typeof this.snapshot === 'bigint' ? this.read(keys, this.snapshot) : this.snapshot.read(keys, undefined);
+  }
+
+  private read(keys: readonly Buffer[], ts: Timestamp): Promise<VersionedValue[]> {
+    return this.shortcuts?.read(keys, ts) ?? this.reader.read(keys, ts, this.limits);
+  }
+
+  checkOpen(): void {
+    if (!this.ended) return;
+    throw new SynodError(
+      'failed-precondition',
+      'the transaction has ended; await all of its calls before its function returns',
+    );
+  }
+
+  /** Buffers a write whose key and value are checked, and which the caller does not change afterwards. */
+  write(write: Write): void {
+    this.checkOpen();
+    checkExpiry(write, 'the write');
+    if (write.deadline !== undefined && (write.deadline - this.nowTs) >> LOGICAL_BITS > TTL_MS_MAX)
+      throw new SynodError('invalid-argument', 'the deadline of the key lies more than 100 years ahead');
+    const text = name(write.key);
+    const before = this.buffered.get(text);
+    const bytes = this.bytes - sizeOf(before) + sizeOf(write);
+    if (bytes > TRANSACTION_BYTES_MAX) {
+      throw new SynodError(
+        'invalid-argument',
+        `the transaction writes ${bytes} bytes: at most ${TRANSACTION_BYTES_MAX}`,
+      );
+    }
+    this.countKey(text);
+    this.bytes = bytes;
+    this.buffered.set(text, write);
+  }
+
+  /** Buffers writes of different keys: all of them, or none if one is refused. */
+  writeAll(writes: readonly Write[]): void {
+    const { bytes, keyCount } = this;
+    const replaced = writes.map(({ key }) => this.buffered.get(name(key)));
+    try {
+      for (const write of writes) this.write(write);
+    } catch (error) {
+      for (const { key } of writes) this.buffered.delete(name(key));
+      for (const write of replaced) if (write !== undefined) this.buffered.set(name(write.key), write);
+      [this.bytes, this.keyCount] = [bytes, keyCount];
+      throw error;
+    }
+  }
+
+  private countKey(text: string): void {
+    if (this.seen.has(text) || this.buffered.has(text) || this.versions.has(text)) return;
+    const count = this.keyCount + 1;
+    if (count > TRANSACTION_KEYS_MAX)
+      throw new SynodError('invalid-argument', `the transaction uses ${count} keys: at most ${TRANSACTION_KEYS_MAX}`);
+    this.keyCount = count;
+  }
+}
+
+/** Returns the union of two adjacent ranges; undefined if it would lie in other shards than they do. */
+function joinedRange(a: ReadRange, b: ReadRange): ReadRange | undefined {
+  const [low, high] = a.end.equals(b.start) ? [a, b] : [b, a];
+  const joined = { ...low, end: high.end, rowCount: low.rowCount + high.rowCount };
+  const fits = (part: ReadRange): boolean =>
+    part.start.compare(part.end) < 0 && isOrderedKey(part.start) === isOrderedKey(joined.start);
+  const widens = isWithinOneTag(low) && isWithinOneTag(high) && !isWithinOneTag(joined);
+  return fits(low) && fits(high) && !widens ? joined : undefined;
+}
+
+/** Converts a key into a string with one character for each byte. Different keys have different strings. */
+function name(key: Buffer): string {
+  return key.toString('latin1');
+}
+
+/** Returns the value of a key after a write. */
+function applied({ key, value, by }: Write, before: Buffer | undefined): Buffer | undefined {
+  if (by === undefined) return value;
+  const sum = addToCounter(before, by);
+  if (typeof sum === 'string') throw counterError(key, sum);
+  return Buffer.from(String(sum));
+}
+
+function sizeOf(write: Write | undefined): number {
+  return write === undefined ? 0 : write.key.length + (write.value?.length ?? 0);
+}
+
+function byKey(a: Write, b: Write): number {
+  return compareBytes(a.key, b.key);
+}
