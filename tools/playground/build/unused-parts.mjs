@@ -8,21 +8,22 @@ const EMPTY = 'module.exports = {};';
 
 /** Of the client, chapters use only keys and transactions. @type {readonly UnusedPart[]} */
 const CLIENT = [
-  [/client.src.collections.index\.ts$/, 'export const openCollections = () => ({});'],
+  [/libs.sdk.src.collections.index\.ts$/, 'export const openCollections = () => ({});'],
   [
-    /client.src.coordination.index\.ts$/,
+    /libs.sdk.src.coordination.index\.ts$/,
     'export const openCoordination = () => ({ coordination: {}, locks: {}, close() {} });',
   ],
   [
-    /client.src.queues.queues\.ts$/,
+    /libs.sdk.src.queues.queues\.ts$/,
     'export const openQueues = ({ transaction }) => ({ queues: {}, transaction, close() {} });',
   ],
-  [/cluster.queues.src.index\.ts$/, 'module.exports = { DispatchClient: class { close() {} }, Executor: class {} };'],
-  [/client.src.jobs.job-results\.ts$/, EMPTY],
-  [/client.src.jobs.jobs\.ts$/, 'module.exports = { ClusterJobs: class {} };'],
-  [/client.src.jobs.masters\.ts$/, 'module.exports = { Masters: class { close() {} } };'],
-  [/client.src.signatures.guard\.ts$/, 'module.exports = { guard: (_calls, _surface, owner) => owner };'],
-  [/client.src.signatures.signatures\.ts$/, EMPTY],
+  [/libs.dispatch.src.index\.ts$/, 'module.exports = { DispatchClient: class { close() {} } };'],
+  [/store-client.src.queues.executor\.ts$/, 'module.exports = { Executor: class {} };'],
+  [/libs.sdk.src.jobs.job-results\.ts$/, EMPTY],
+  [/libs.sdk.src.jobs.jobs\.ts$/, 'module.exports = { ClusterJobs: class {} };'],
+  [/libs.sdk.src.jobs.masters\.ts$/, 'module.exports = { Masters: class { close() {} } };'],
+  [/libs.sdk.src.signatures.guard\.ts$/, 'module.exports = { guard: (_calls, _surface, owner) => owner };'],
+  [/libs.sdk.src.signatures.signatures\.ts$/, EMPTY],
 ];
 
 /** No chapter has users, locks, elections, a tunnel, queues or collections. @type {readonly UnusedPart[]} */
@@ -51,7 +52,17 @@ const LIBRARIES = [
 export const unusedParts = {
   name: 'unused-parts',
   setup(build) {
-    for (const [filter, contents] of [...CLIENT, ...NODES, ...LIBRARIES])
-      build.onLoad({ filter }, () => ({ contents }));
+    const parts = [...CLIENT, ...NODES, ...LIBRARIES];
+    const unmatched = new Set(parts.map(([filter]) => filter));
+    for (const [filter, contents] of parts) {
+      build.onLoad({ filter }, () => {
+        unmatched.delete(filter);
+        return { contents };
+      });
+    }
+    // A file that has moved would otherwise return to the download unnoticed.
+    build.onEnd(() => ({
+      errors: [...unmatched].map((filter) => ({ text: `no file matches the unused part ${filter}` })),
+    }));
   },
 };
