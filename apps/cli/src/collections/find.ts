@@ -68,7 +68,7 @@ export function defineFind(command: Command): void {
     .addOption(total('--sum', 'print the sums of these fields'))
     .addOption(total('--min', 'print the lowest values of these fields'))
     .addOption(total('--max', 'print the highest values of these fields'))
-    .option('--explain', 'print the plan, and read no records')
+    .option('--explain', 'print the plan in place of the records')
     .option('--json', 'print one JSON value: the page with its cursors, the totals, or the plan')
     .addHelpText('after', HELP)
     .action(find);

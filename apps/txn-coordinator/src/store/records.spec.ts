@@ -119,3 +119,32 @@ it(
     for (const at of [0, 1]) await bench.call('WriteRecord', { write: { collection, put: '{"name":"a"}' } }, { at });
   }),
 );
+
+it(
+  'a path that can be read in two ways is refused in queries, conditions and writes',
+  onBench(async (bench) => {
+    const { call } = bench;
+    const record = { id: 1, lines: [{ n: 1 }, { n: 2 }], stats: { views: 1 }, 'address.city': 'Oslo' };
+    await declare(bench, record);
+    const condition = '{"lines.0":null}';
+    const write = (fields: storeV1.RecordWrite) => call('WriteRecord', { write: { collection, ...fields } });
+    for (const refused of [
+      () => call('QueryRecords', { query: { collection, condition } }),
+      () => call('QueryRecords', { query: { collection }, sort: [{ field: 'lines.0' }] }),
+      () => call('CountRecords', { query: { collection, condition } }),
+      () => call('Execute', { conditions: [{ record: { collection, key }, matches: condition }] }),
+      () => write({ delete: key, ifMatches: condition }),
+    ])
+      expect(await refusal(refused())).toMatch(/^invalid-argument.*"lines.0" can mean a position/);
+    expect(
+      await refusal(call('AggregateRecords', { query: { collection }, by: ['lines.n'], sum: ['lines.n'] })),
+    ).toMatch(/^invalid-argument.*both come from the array "lines"/);
+    for (const given of [key, '{"id":2}'])
+      expect(await refusal(write({ key: given, upsert: '{"stats.views":2}' }))).toMatch(
+        /^invalid-argument.*"stats.views" looks like a path/,
+      );
+    expect((await write({ key, upsert: '{"address.city":"Rome"}' })).written?.json).toBe(
+      JSON.stringify({ ...record, 'address.city': 'Rome' }),
+    );
+  }),
+);

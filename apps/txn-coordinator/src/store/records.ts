@@ -4,12 +4,14 @@ import {
   conditionOf,
   type Fields,
   matches,
+  naming,
   type OptionWords,
   parseOperators,
   parseRecord,
   sortOptionOf,
   stringifyRecord,
   withAdviceIn,
+  withFields,
 } from '@synod/records';
 import {
   expiryToWire,
@@ -85,7 +87,8 @@ export function recordCondition(
       return readStep(record, rights, (entry) => entry?.version === BigInt(version));
     case 'matches': {
       const condition = conditionOf(parseOperators(text));
-      return readStep(record, rights, (entry) => entry !== undefined && matches(condition, entry.record));
+      const holds = (fields: Fields): boolean => naming(record.collection, () => matches(condition, fields));
+      return readStep(record, rights, (entry) => entry !== undefined && holds(entry.record));
     }
     default:
       throw invalid('a record needs one of exists, version and matches');
@@ -117,8 +120,10 @@ export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: Call
       case 'update':
       case 'increment':
         return { json: stringifyRecord(await records[kind](key, fields, all)) };
-      case 'upsert':
-        return { json: stringifyRecord(await records.upsert(key, (old?: Fields) => ({ ...old, ...fields }), all)) };
+      case 'upsert': {
+        const change = (old?: Fields): Fields => naming(name, () => withFields(old, fields));
+        return { json: stringifyRecord(await records.upsert(key, change, all)) };
+      }
       case 'delete':
         return { deleted: await records.delete(key, all) };
     }

@@ -5,7 +5,7 @@ import { checkNotRestoring, type Declaration, decodeDefinition, type Definition 
 import type { Layout } from './layout';
 import { type Plan, planOf } from './plans/planner';
 import type { Query } from './plans/query';
-import { type QueryScope, WrongGuess } from './queries/execution';
+import { type QueryScope, WrongGuess } from './queries/plan-steps';
 import type { RowView } from './row-view';
 
 /** Beginning of the rows of all collections outside the default namespace. */

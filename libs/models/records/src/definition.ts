@@ -41,7 +41,8 @@ export interface Definition extends Declaration {
   readonly restoring?: true;
 }
 
-const INDEXES_MAX = 64;
+export const INDEXES_MAX = 64;
+export const INDEX_FIELDS_MAX = 16;
 const RESTORING_FORMAT = 2;
 const NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u;
 
@@ -81,6 +82,11 @@ export function checkName(name: unknown, what: string): asserts name is string {
   if (typeof name === 'string' && NAME.test(name)) return;
   const rule = '1 to 64 letters, digits and the signs _ . -, and begins with no dot or dash';
   throw new SynodError('invalid-argument', `the name of ${what} has ${rule}`);
+}
+
+/** Reports whether the name of a field looks like another library's notation for an order. A declaration refuses such a name. */
+export function namesDirection(field: string): boolean {
+  return /^-| (asc|desc)$/i.test(field);
 }
 
 export function encodeDefinition(definition: Definition): Buffer {

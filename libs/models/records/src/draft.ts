@@ -1,6 +1,7 @@
 import type { OpenCollection } from './collection-reader';
+import { hasNested } from './conditions/unclear-paths';
 import type { Declaration } from './definition';
-import { naming } from './field-error';
+import { FieldError, naming } from './field-error';
 import type { Layout, Place } from './layout';
 import { type Fields, isPlain, parseStored, stringifyRecord } from './record-json';
 
@@ -44,6 +45,22 @@ export function changeOf({ layout, declared }: OpenCollection, change: unknown):
     return { ...record, ...fields };
   };
   return { apply, assigned: isRecord ? undefined : Object.keys(fields) };
+}
+
+/**
+ * Returns a record with some of its fields replaced, for an upsert that takes fields.
+ * @param stored undefined if the record is missing
+ * @throws {FieldError} for a name with a dot, unless it can only mean a field that the record has
+ */
+export function withFields(stored: Fields | undefined, fields: Fields): Fields {
+  const isStored = (name: string): boolean =>
+    stored !== undefined && Object.hasOwn(stored, name) && !hasNested(stored, name);
+  const path = Object.keys(fields).find((name) => name.includes('.') && !isStored(name));
+  if (path === undefined) return { ...stored, ...fields };
+  throw new FieldError(
+    path,
+    'looks like a path, which an upsert does not take: pass the whole nested object, or use put',
+  );
 }
 
 /**

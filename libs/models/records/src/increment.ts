@@ -1,5 +1,6 @@
 import { AMOUNTS_BYTES_MAX, type Row } from '@synod/messages';
 import { checkFieldName } from './conditions/operators';
+import { doubtAbout, DOUBTS, hasNested } from './conditions/unclear-paths';
 import { describe, FieldError, naming, QueryError } from './field-error';
 import type { Layout } from './layout';
 import { type Fields, isPlain, stringifyRecord } from './record-json';
@@ -11,6 +12,7 @@ export type Amounts = Readonly<Record<string, number | bigint>>;
 const FIELDS_MAX = 100;
 /** Beyond this range, adding 1 may leave a number unchanged. */
 const EXACT_RANGE = `±${Number.MAX_SAFE_INTEGER}`;
+const IN_ARRAY = 'lies in an array, which an increment cannot enter: pass a function to update';
 
 /**
  * Checks and copies the amounts of an increment.
@@ -43,7 +45,7 @@ export function checkKeepsKey(layout: Layout, key: readonly string[], amounts: A
 
 /**
  * Returns the record of a row after an increment. A missing field counts as 0. The leader and the client both use this function.
- * @throws {SynodError} `failed-precondition` if a field is no number, or would overflow
+ * @throws {SynodError} `failed-precondition` if a field is no number, would overflow, or can be read in two ways
  */
 export function incremented(layout: Layout, { key }: Pick<Row, 'key'>, before: Fields, amounts: Amounts): Draft {
   let record = before;
@@ -54,8 +56,11 @@ export function incremented(layout: Layout, { key }: Pick<Row, 'key'>, before: F
         `the field ${JSON.stringify(field)} ${problem}; the record is unchanged`,
       );
     };
-    // As in an index, a field whose own name has dots comes before a path.
-    record = sumAt(record, Object.hasOwn(record, field) ? [field] : field.split('.'), amount, refuse) as Fields;
+    const isOwnName = Object.hasOwn(record, field);
+    // Two equal values are one answer for a query, but an increment would change only one of them.
+    const doubt = isOwnName && hasNested(record, field) ? DOUBTS.dotted : doubtAbout(record, field);
+    if (doubt !== undefined) refuse(doubt === DOUBTS.dotted ? doubt : IN_ARRAY);
+    record = sumAt(record, isOwnName ? [field] : field.split('.'), amount, refuse) as Fields;
   }
   return { place: layout.placeOf(key), json: naming(layout.name, () => stringifyRecord(record)), record };
 }
@@ -69,6 +74,7 @@ function sumAt(
 ): unknown {
   if (step !== undefined) {
     const parent = value === undefined ? {} : value;
+    if (Array.isArray(parent)) return refuse(IN_ARRAY);
     if (!isPlain(parent)) return refuse('lies in a value that is no object');
     return { ...parent, [step]: sumAt(Object.hasOwn(parent, step) ? parent[step] : undefined, rest, amount, refuse) };
   }

@@ -5,7 +5,7 @@ import { conditionOf } from './conditions/operators';
 import type { DeclaredIndex } from './definition';
 
 /** Largest JSON of a `where`. The conditions of all indexes must fit into the definition's row, which every transaction reads. */
-const WHERE_BYTES_MAX = 4 << 10;
+export const WHERE_BYTES_MAX = 4 << 10;
 
 /**
  * Checks the options `where` and `ignoreCase`, and returns the index with their stored form. An option without an effect is left out.

@@ -32,6 +32,7 @@ export {
   withReadyIndex,
 } from './definition';
 export { withIndexOptions } from './index-options';
+export { checkIndexPaths } from './index-paths';
 export {
   decodeEntry,
   DEFINITION,
@@ -47,7 +48,7 @@ export {
 } from './layout';
 
 // Conditions.
-export { type Condition, conditionText, EVERYTHING, matches, testsOf } from './conditions/condition';
+export { type Condition, conditionText, EVERYTHING, isUnclear, matches, testsOf } from './conditions/condition';
 export {
   CONDITION_MAX,
   conditionOf,
@@ -59,6 +60,7 @@ export {
 } from './conditions/operators';
 export { parseCondition, parseOperators } from './conditions/condition-json';
 export { type ComparedField, elementsAt } from './conditions/field-values';
+export { doubtAbout } from './conditions/unclear-paths';
 export { restrictionOf } from './conditions/implication';
 
 // Plans.
@@ -66,13 +68,13 @@ export { ALL_RECORDS, type Query, queryOf } from './plans/query';
 export { namedQueryOf } from './plans/named-query';
 export { type Choice, chosenPlan, hasFilter, keepsPositions, type Plan, planOf, sortsInMemory } from './plans/planner';
 export { type Position, positionIn } from './plans/positions';
-export { explain, type Explanation } from './plans/explain';
+export type { Explanation } from './plans/explain';
 
 // Reads.
 export type { RowView, ViewPage, ViewRange } from './row-view';
 export { CollectionReader, type OpenCollection, readDefinitions } from './collection-reader';
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
-export { countMatches, Execution, type QueryScope, totalsOf } from './queries/execution';
+export { countMatches, Execution, explainQuery, type QueryScope, rehearse, totalsOf } from './queries/execution';
 export { aggregationOf } from './queries/totals';
 export type { Match } from './queries/step';
 export { decodeStep, runStep } from './queries/remote-step';
@@ -81,7 +83,7 @@ export { readableRecord, recordsPrefix, standInRows } from './job-input';
 export { planJobQuery, type QueryPart, type QuerySpan, readQueryPart } from './job-query';
 
 // Writes.
-export { type Change, changeOf, type Draft, encodeDraft } from './draft';
+export { type Change, changeOf, type Draft, encodeDraft, withFields } from './draft';
 export { type Amounts, amountsOf, checkKeepsKey, incremented } from './increment';
 export {
   atRecord,

@@ -18,7 +18,7 @@ import {
   VALUE_BYTES_MAX,
 } from '@synod/messages';
 import type { ErrorKind, SynodError } from '@synod/runtime';
-import { matches } from './conditions/condition';
+import { matchesAsIndexed } from './conditions/condition';
 import { foldElement } from './conditions/letter-case';
 import { checkName, type Index, whereOf } from './definition';
 import { collectionError, describe, FieldError, naming } from './field-error';
@@ -142,7 +142,7 @@ export class Layout {
 
   /** Returns the entries of the record at `place` in one index, in their order. Only a partial index may have none. */
   entriesOf(index: Index, place: Place, record: Fields): IndexEntry[] {
-    if (index.where !== undefined && !matches(whereOf(index), record)) return [];
+    if (index.where !== undefined && !matchesAsIndexed(whereOf(index), record)) return [];
     const pointer = String.fromCharCode(place.length >> 8, place.length & 0xff) + place;
     const entries: IndexEntry[] = [];
     for (const tuple of naming(this.name, () => tuplesOf(index, record))) {

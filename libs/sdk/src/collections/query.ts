@@ -3,7 +3,7 @@ import {
   aggregationOf,
   countMatches,
   Execution,
-  explain,
+  explainQuery,
   type Fields,
   type FoundPage,
   jsonOf,
@@ -110,7 +110,7 @@ export class ScopedQuery implements RecordQuery<Fields> {
   explain(options?: object): Promise<QueryPlan> {
     const { layout, reader } = this.context;
     return this.read(options, [], async (view) =>
-      explain(layout, planOf(layout, await reader.definition(view), this.query)),
+      explainQuery(view, layout, planOf(layout, await reader.definition(view), this.query)),
     );
   }
 

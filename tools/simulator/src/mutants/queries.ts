@@ -48,4 +48,28 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     find: 'plan.sources.slice(0, sourceNumber)',
     replace: 'plan.sources.slice(0, 0)',
   },
+  {
+    name: 'index-answers-for-a-position',
+    area: 'collections',
+    breaks: 'A partial index does not settle a path that can mean a position.',
+    file: `${RECORDS}/queries/walk.ts`,
+    find: 'listsUnclearRecords(index))',
+    replace: 'listsUnclearRecords(index) && false)',
+    test: {
+      file: `${RECORDS}/conditions/unclear-paths.spec.ts`,
+      title: 'does not answer for a position',
+    },
+  },
+  {
+    name: 'merge-overtakes-a-part',
+    area: 'collections',
+    breaks: 'A match of a divided plan waits until no other part can have an earlier one.',
+    file: `${RECORDS}/queries/merged-steps.ts`,
+    find: 'this.release(lagging?.frontier)',
+    replace: 'this.release(undefined)',
+    test: {
+      file: `${RECORDS}/queries/merged-steps.spec.ts`,
+      title: 'still fails if the page lies beyond 10,000 rejected records',
+    },
+  },
 ];

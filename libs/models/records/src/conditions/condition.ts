@@ -6,6 +6,7 @@ import { encodeElement, HIGHEST, NULL, type Packed } from '../tuple';
 import { type ComparedField, elementsAt, textsAt } from './field-values';
 import { foldElement, foldText } from './letter-case';
 import { compareText, pointAt, type Range, rangeWith } from './ranges';
+import { doubtAbout, isCompound } from './unclear-paths';
 
 export type Condition = Test | { readonly kind: 'not'; readonly part: Condition } | Junction<'all'> | Junction<'any'>;
 
@@ -33,8 +34,63 @@ export type BoundName = 'gt' | 'gte' | 'lt' | 'lte';
 export const EVERYTHING: Condition = { kind: 'all', parts: [] };
 export const NOTHING: Condition = { kind: 'any', parts: [] };
 
+const compoundPaths = new WeakMap<Condition, readonly string[]>();
+
+/** @throws {FieldError} if the answer depends on a path that can be read in two ways in this record */
 export function matches(condition: Condition, record: Fields): boolean {
+  const answer = answerOf(condition, record);
+  if (typeof answer === 'boolean') return answer;
+  throw answer;
+}
+
+/** Reports whether `matches` refuses a record. */
+export function isUnclear(condition: Condition, record: Fields): boolean {
+  return hasUnclearPath(condition, record) && typeof answerOf(condition, record) !== 'boolean';
+}
+
+/** Reads every path as `valuesAt` does, and refuses no record. The entries of a partial index follow this answer in every release. */
+export function matchesAsIndexed(condition: Condition, record: Fields): boolean {
   return holds(condition, { record });
+}
+
+/** Returns the paths of a condition that some record can make unclear. */
+export function compoundPathsOf(condition: Condition): readonly string[] {
+  const known = compoundPaths.get(condition);
+  if (known !== undefined) return known;
+  const paths = [...new Set(testsOf(condition).map(({ field }) => field))].filter(isCompound);
+  compoundPaths.set(condition, paths);
+  return paths;
+}
+
+function hasUnclearPath(condition: Condition, record: Fields): boolean {
+  return compoundPathsOf(condition).some((path) => doubtAbout(record, path) !== undefined);
+}
+
+function answerOf(condition: Condition, record: Fields): boolean | FieldError {
+  if (!hasUnclearPath(condition, record)) return holds(condition, { record });
+  const answer = decided(condition, { record });
+  return typeof answer === 'boolean' ? answer : new FieldError(answer.field, answer.doubt);
+}
+
+/** Test whose path can be read in two ways. */
+interface OpenTest {
+  readonly field: string;
+  readonly doubt: string;
+}
+
+/** Evaluates a condition as SQL does one with unknown values: an open test counts only if the other tests do not decide. */
+function decided(condition: Condition, subject: Subject): boolean | OpenTest {
+  if ('field' in condition) {
+    const doubt = doubtAbout(subject.record, condition.field);
+    return doubt === undefined ? holds(condition, subject) : { field: condition.field, doubt };
+  }
+  if (condition.kind === 'not') {
+    const answer = decided(condition.part, subject);
+    return typeof answer === 'boolean' ? !answer : answer;
+  }
+  const decisive = condition.kind === 'any';
+  const answers = condition.parts.map((part) => decided(part, subject));
+  return answers.includes(decisive) ? decisive : (answers.find((answer) => answer !== !decisive) ?? !decisive);
 }
 
 /** Record under test. Many tests of one large field convert it only once. */

@@ -8,7 +8,16 @@ import type { Layout } from '../layout';
 import { NULL } from '../tuple';
 import { type NamedRange, resolveNamed } from './named-query';
 import type { Query } from './query';
-import { hasPoints, onlyValueOf, type OrderColumn, type Source, type SourceNeeds, sourceOf } from './source';
+import {
+  hasPoints,
+  onlyValueOf,
+  type OrderColumn,
+  runCountOf,
+  type Source,
+  type SourceNeeds,
+  sourceOf,
+  STEP_RUNS_MAX,
+} from './source';
 
 export interface Plan {
   readonly definition: Definition;
@@ -39,7 +48,13 @@ export function planOf(layout: Layout, definition: Definition, query: Query): Pl
   const indexes = [undefined, ...definition.indexes.filter(({ state }) => state === 'ready')];
   const order = orderOf(definition, query);
   const plans = splitsOf(query.condition).map((branches, split) => {
-    const needs = { key: definition.key, order, sourceCount: branches.length, whole: query.condition };
+    const needs = {
+      key: definition.key,
+      order,
+      sourceCount: branches.length,
+      whole: query.condition,
+      runsMax: Infinity,
+    };
     return assemble(
       definition,
       query,
@@ -52,8 +67,16 @@ export function planOf(layout: Layout, definition: Definition, query: Query): Pl
   return bestOf(plans, ({ sources }) => sources.map(rankOf).reduce((a, b) => (isBetter(a, b) ? b : a)));
 }
 
-/** Returns the plan for a choice that another process or an earlier call has made; undefined if it does not fit the query or the indexes. */
-export function chosenPlan(definition: Definition, query: Query, [split = 0, ...ids]: Choice): Plan | undefined {
+/**
+ * Returns the plan for a choice that another process or an earlier call has made; undefined if it does not fit the query or the indexes.
+ * @param runsMax number of runs above which the plan sorts in memory instead
+ */
+export function chosenPlan(
+  definition: Definition,
+  query: Query,
+  [split = 0, ...ids]: Choice,
+  runsMax = Infinity,
+): Plan | undefined {
   const branches = splitsOf(query.condition)[split];
   if (branches?.length !== ids.length) return undefined;
   const needs = {
@@ -61,12 +84,18 @@ export function chosenPlan(definition: Definition, query: Query, [split = 0, ...
     order: orderOf(definition, query),
     sourceCount: ids.length,
     whole: query.condition,
+    runsMax,
   };
   const sources = branches.flatMap((branch, at) => {
     const index = definition.indexes.find(({ id, state }) => id === ids[at] && state === 'ready');
     return (index?.id ?? 0) === ids[at] && implies(branch, whereOf(index)) ? sourceOf(index, branch, needs) : [];
   });
   return sources.length < ids.length ? undefined : assemble(definition, query, needs.order, split, sources);
+}
+
+/** Reports whether a node derives the same plan from its choice, and so can run its steps. */
+export function fitsOneStep({ sources }: Plan): boolean {
+  return sources.every((source) => sources.length * runCountOf(source) <= STEP_RUNS_MAX);
 }
 
 export function hasFilter({ filter }: Source): boolean {

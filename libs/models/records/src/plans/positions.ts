@@ -2,7 +2,7 @@
 //   with sort      the elements of the order's fields; inverted for a descending field. It depends on no index.
 //   without sort   the place of the row that lists the record; in a union, after the number of its source
 import { KEY_BYTES_MAX } from '@synod/messages';
-import { matches } from '../conditions/condition';
+import { matchesAsIndexed } from '../conditions/condition';
 import { elementsAt } from '../conditions/field-values';
 import { rangeWith } from '../conditions/ranges';
 import { indexPlace, type Place, RECORDS } from '../layout';
@@ -15,7 +15,7 @@ export type Position = Packed;
 
 /** Returns the position at which a plan lists the record at `place`; undefined if the record does not match. */
 export function positionIn(plan: Plan, place: Place, record: Fields): Position | undefined {
-  const number = plan.sources.findIndex(({ condition }) => matches(condition, record));
+  const number = plan.sources.findIndex(({ condition }) => matchesAsIndexed(condition, record));
   const source = plan.sources[number];
   if (source === undefined) return undefined;
   return plan.order.length > 0

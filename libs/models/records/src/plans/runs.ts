@@ -6,7 +6,7 @@ import type { Layout, Place } from '../layout';
 import { HIGHEST, NULL, type Packed } from '../tuple';
 import { type Plan, sortsInMemory } from './planner';
 import { groupElements, headOf, type Position } from './positions';
-import { type Column, firstLike, rangesOf, RUNS_MAX, type Source } from './source';
+import { type Column, firstLike, rangesOf, type Source } from './source';
 
 export interface Run {
   readonly number: number;
@@ -65,7 +65,7 @@ export function runsOf(layout: Layout, plan: Plan, course: Course): Run[] {
 export function markAt(plan: Plan, position: Position, { reverse }: Pick<Course, 'reverse'>): Mark {
   if (plan.order.length > 0) {
     const group = position.slice(0, groupElements(plan, position).join('').length);
-    return { group, run: sortsInMemory(plan) === reverse ? RUNS_MAX : -1, place: '' };
+    return { group, run: sortsInMemory(plan) === reverse ? Number.MAX_SAFE_INTEGER : -1, place: '' };
   }
   if (plan.sources.length === 1) return { group: '', run: 0, place: position };
   return { group: '', run: position.charCodeAt(0), place: position.slice(1) };

@@ -46,12 +46,14 @@ export interface SourceNeeds {
   readonly sourceCount: number;
   /** Condition of the whole query. */
   readonly whole: Condition;
+  /** Number of runs that the plan may merge. */
+  readonly runsMax: number;
 }
 
 /** Number of ranges of a plan above which a further field is filtered instead. */
-const RANGES_MAX = 10_000;
-/** Number of runs that a plan merges. Each costs a read for every page. */
-export const RUNS_MAX = 1_000;
+export const RANGES_MAX = 10_000;
+/** Number of runs that a node merges in one step. It is part of the protocol, because the node derives the runs from the client's choice. */
+export const STEP_RUNS_MAX = 1_000;
 
 /** The caller must have checked that the condition implies the index's own. */
 export function sourceOf(index: Index | undefined, condition: Condition, needs: SourceNeeds): Source {
@@ -80,6 +82,11 @@ export function sourceOf(index: Index | undefined, condition: Condition, needs: 
     filter: { kind: 'all', parts: conjunctsOf(condition).filter(isOpen) },
     ...bestPresorting(columns, points, needs),
   };
+}
+
+/** Returns the number of runs that a source merges. Each costs a read for every page. */
+export function runCountOf({ columns, splitDepth }: Source): number {
+  return columns.slice(0, splitDepth).reduce((count, column) => count * rangesOf(column).length, 1);
 }
 
 export function hasPoints({ restriction }: Column): boolean {
@@ -127,7 +134,7 @@ function bestPresorting(columns: readonly Column[], points: readonly Column[], n
   let runCount = needs.sourceCount;
   for (const [at, column] of points.entries()) {
     runCount *= rangesOf(column).length;
-    if (runCount > RUNS_MAX || best.presorted.length === needs.order.length) break;
+    if (runCount > needs.runsMax || best.presorted.length === needs.order.length) break;
     const next = presortingOf(columns, at + 1, needs);
     if (next.presorted.length > best.presorted.length) best = next;
   }
@@ -153,7 +160,7 @@ function presortingOf(columns: readonly Column[], splitDepth: number, { key, ord
 }
 
 /** A branch of `anyOf` may restrict a field further than the whole condition does. It would list an array at another element. */
-function picksSameElement({ restriction: a }: Column, { restriction: b }: Column): boolean {
+export function picksSameElement({ restriction: a }: Column, { restriction: b }: Column): boolean {
   if (a === undefined || b === undefined) return a === b;
   return liesWithin(a.ranges, b.ranges) && liesWithin(b.ranges, a.ranges);
 }

@@ -1,11 +1,11 @@
 import type { Row } from '@synod/messages';
-import { FieldError, QueryError } from '../field-error';
 import type { Layout } from '../layout';
 import { type Plan, sortsInMemory } from '../plans/planner';
 import { sortedPosition, unsortedPosition } from '../plans/positions';
 import { type Fields, stringifyRecord } from '../record-json';
 import { FieldPicker } from './field-picker';
 import type { Entry } from './merged-entries';
+import type { PathGuard } from './path-guard';
 import { type Goal, type Match, sizeOf, sortMatches } from './step';
 import { Totals } from './totals';
 
@@ -23,16 +23,22 @@ export class Collector {
   private group = '';
   private bytes = 0;
   private readonly picker: FieldPicker;
+  /** Paths that are checked in each match. */
+  private readonly guarded: readonly string[];
 
   constructor(
     private readonly layout: Layout,
     private readonly plan: Plan,
     private readonly goal: Goal,
+    /** Undefined if the step gets no records. */
+    private readonly guard: PathGuard | undefined,
   ) {
+    this.guarded = guard?.unfilteredPaths() ?? [];
     this.totals = typeof goal.output === 'object' ? new Totals(goal.output, 3 * RESULT_BYTES) : undefined;
     this.picker = new FieldPicker([
       ...(typeof goal.output === 'object' ? Object.values(goal.output).flat() : (plan.query.select ?? [])),
       ...(sortsInMemory(plan) ? plan.order.map(({ field }) => field) : []),
+      ...this.guarded,
     ]);
   }
 
@@ -40,9 +46,14 @@ export class Collector {
     return (this.totals?.bytes ?? this.bytes) >= RESULT_BYTES;
   }
 
-  /** @param parsed the record, if the caller has parsed it already */
-  add(entry: Entry, row: Row, parsed: Fields | undefined): void {
-    const { layout, plan, goal } = this;
+  /** @param whole the record, if the caller has parsed it already */
+  add(entry: Entry, row: Row, whole: Fields | undefined): void {
+    const { layout, plan, goal, guarded } = this;
+    let parsed = whole;
+    if (guarded.length > 0) {
+      parsed ??= this.picker.pick(row);
+      this.guard?.check(row, parsed, guarded);
+    }
     if (sortsInMemory(plan)) return this.addUnsorted(entry, row, parsed ?? this.picker.pick(row));
     this.count++;
     if (this.totals !== undefined) return this.addToTotals(this.totals, row, parsed ?? this.picker.pick(row));
@@ -75,15 +86,10 @@ export class Collector {
   }
 
   private addToTotals(totals: Totals, row: Row, record: Fields): void {
-    const { layout, plan } = this;
     try {
       totals.add(record);
     } catch (error) {
-      if (!(error instanceof FieldError || error instanceof QueryError)) throw error;
-      throw layout.error(
-        error.kind,
-        `${error.message} (at the record ${layout.keyText(plan.definition.key, layout.placeOf(row.key))})`,
-      );
+      throw this.guard?.atRecord(row, error) ?? error;
     }
   }
 

@@ -1,32 +1,29 @@
-import type { Timestamp } from '@synod/two-phase-commit';
-import { testsOf } from '../conditions/condition';
+import { compoundPathsOf, testsOf } from '../conditions/condition';
+import type { Definition } from '../definition';
 import { naming } from '../field-error';
 import type { Layout } from '../layout';
-import { adviceFor } from '../plans/explain';
-import { type Plan, sortsInMemory } from '../plans/planner';
-import { type Mark, markAt, runsOf } from '../plans/runs';
+import { type Cost, remedyFor } from '../plans/advice';
+import { explain, type Explanation } from '../plans/explain';
+import { partsOf } from '../plans/parts';
+import { chosenPlan, fitsOneStep, hasFilter, type Plan, sortsInMemory } from '../plans/planner';
+import { STEP_RUNS_MAX } from '../plans/source';
 import type { RowView } from '../row-view';
-import { decodeResult, encodeStep } from './remote-step';
-import { type Goal, type Match, sizeOf, sortMatches, type StepLimits, type StepResult } from './step';
-import { type Aggregation, type Total, Totals } from './totals';
-import { Walk } from './walk';
+import { MergedSteps } from './merged-steps';
+import { PlanSteps, type QueryScope, type Steps } from './plan-steps';
+import { readSample, sampleOf } from './sample';
+import { type Goal, type Match, sizeOf, sortMatches, type StepResult } from './step';
+import { type Aggregation, aggregationOf, type Total, Totals } from './totals';
+
+export type { QueryScope };
 
 /** Numbers of records that a query may reject or sort in memory before it warns, and before it fails. `scan` lifts both. */
 export const WASTE = { warning: 1_000, max: 10_000 } as const;
 const SORTED_BYTES_MAX = 256 << 20;
 const NO_LIMIT = Number.MAX_SAFE_INTEGER;
 
-/** Snapshot of one collection, as a query reads it. */
-export interface QueryScope {
-  readonly view: RowView;
-  readonly layout: Layout;
-  /** Version of the plan's definition, if it is only a guess. The first step then checks it. */
-  readonly guess?: Timestamp | undefined;
-  readonly warn?: ((problem: string) => void) | undefined;
-}
-
-/** Signal that the snapshot has another definition than the guessed one. */
-export class WrongGuess extends Error {}
+/** Remedies in the warnings so far, by their query's shape. A query that warns at each call must not read a sample each time. */
+const remedies = new WeakMap<Definition, Map<string, string>>();
+const REMEDIES_MAX = 1_000;
 
 /** Returns the number of matches, up to `limit`. The plan must have no `sort`. */
 export async function countMatches(scope: QueryScope, plan: Plan, limit = Infinity): Promise<number> {
@@ -53,21 +50,38 @@ export async function totalsOf(scope: QueryScope, plan: Plan, aggregation: Aggre
   return totals.result();
 }
 
+/**
+ * Runs a query without a result, so that a bulk change fails before its first write: for a missing index, or for a path that can be read in
+ * two ways. The plan must have no `sort`.
+ */
+export async function rehearse(scope: QueryScope, plan: Plan): Promise<void> {
+  // Unlike a count, totals read the records that an index lists.
+  if (compoundPathsOf(plan.query.condition).length > 0) await totalsOf(scope, plan, aggregationOf({}));
+  else if (!plan.query.scan && plan.sources.some(hasFilter)) await countMatches(scope, plan);
+}
+
+/** Describes a plan. Reads some records if there is advice, to leave out an index that they do not fit. */
+export async function explainQuery(view: RowView, layout: Layout, plan: Plan): Promise<Explanation> {
+  const explanation = explain(layout, plan);
+  if (explanation.advice === undefined) return explanation;
+  return explain(layout, plan, sampleOf(layout, await readSample(view, layout)));
+}
+
 /** One call of a query at its client. It asks for step after step, and enforces the limits on wasted work. */
 export class Execution {
-  private mark: Mark | undefined;
+  private readonly steps: Steps;
   private hasEnded = false;
   private hasWarned = false;
   private rejected = 0;
-  /** Present if the steps run in this process. */
-  private walk: Walk | undefined;
+  /** Error for the next step, once too many records were rejected. */
+  private refusal: Error | undefined;
 
   constructor(
     private readonly scope: QueryScope,
     private readonly plan: Plan,
     private readonly goal: Goal,
   ) {
-    this.mark = goal.after === undefined ? undefined : markAt(plan, goal.after, goal);
+    this.steps = stepsOf(scope, plan, goal);
   }
 
   get hasRejectedTooMany(): boolean {
@@ -79,7 +93,7 @@ export class Execution {
    * @throws {SynodError} `failed-precondition` if the query has examined too many records that do not match
    */
   goesOn(): boolean {
-    if (this.hasRejectedTooMany) throw this.tooMuch('filter');
+    if (this.refusal !== undefined) throw this.refusal;
     return !this.hasEnded;
   }
 
@@ -88,7 +102,7 @@ export class Execution {
     let { matches, sorted, isGroupOpen } = await this.step(wanted);
     if (!sortsInMemory(this.plan)) return matches;
     for (;;) {
-      if (!this.plan.query.scan) this.checkSorted(sorted, matches);
+      if (!this.plan.query.scan) await this.checkSorted(sorted, matches);
       if (!isGroupOpen || this.goal.keep !== undefined) sortMatches(matches, this.goal);
       if (!isGroupOpen || !this.goesOn()) return matches;
       const rest = await this.step(0);
@@ -99,51 +113,41 @@ export class Execution {
   async step(wanted: number): Promise<StepResult> {
     const { scan } = this.plan.query;
     const limits = { wanted, rejectedMax: scan ? NO_LIMIT : WASTE.max - this.rejected };
-    const result = await (this.walk?.step(limits) ?? this.delegate(limits));
-    this.mark = result.resume;
+    const result = await this.steps.step(limits);
     this.hasEnded = result.resume === undefined;
     if (!scan) this.rejected += result.rejected;
-    if (this.rejected >= WASTE.warning && !this.hasRejectedTooMany) this.warn('filter');
+    if (this.hasRejectedTooMany) this.refusal = await this.tooMuch('filter');
+    else if (this.rejected >= WASTE.warning) await this.warn('filter');
     return result;
   }
 
-  /** Sends a step to the node with its first rows. Runs it here if the view cannot do that. */
-  private async delegate(limits: StepLimits): Promise<StepResult> {
-    const { plan, goal, mark } = this;
-    const { view, layout, guess } = this.scope;
-    const answer = await view.delegate?.(this.firstKey(), encodeStep(plan, guess, { goal, limits, mark }));
-    if (answer !== undefined && answer.length > 0) return decodeResult(answer);
-    if (guess !== undefined) throw new WrongGuess();
-    this.walk = new Walk(view, layout, plan, goal, mark);
-    return this.walk.step(limits);
+  private async checkSorted(count: number, matches: readonly Match[]): Promise<void> {
+    if (count > WASTE.max) throw await this.tooMuch('sort');
+    if (matches.reduce((sum, match) => sum + sizeOf(match), this.steps.heldBytes) > SORTED_BYTES_MAX)
+      throw await this.tooMuch('sort', `over ${SORTED_BYTES_MAX >> 20} MiB of`);
+    if (count >= WASTE.warning) await this.warn('sort');
   }
 
-  private firstKey(): Buffer {
-    const { layout } = this.scope;
-    const [run] = runsOf(layout, this.plan, { reverse: this.goal.reverse, after: this.mark });
-    return layout.keyAt(run?.ranges[0]?.[run.reverse ? 'end' : 'start'] ?? '');
-  }
-
-  private checkSorted(count: number, held: readonly Match[]): void {
-    if (count > WASTE.max) throw this.tooMuch('sort');
-    if (held.reduce((sum, match) => sum + sizeOf(match), 0) > SORTED_BYTES_MAX)
-      throw this.tooMuch('sort', `over ${SORTED_BYTES_MAX >> 20} MiB of`);
-    if (count >= WASTE.warning) this.warn('sort');
-  }
-
-  private warn(cost: 'filter' | 'sort'): void {
-    if (this.hasWarned) return;
+  private async warn(cost: Cost): Promise<void> {
+    const { warn, layout } = this.scope;
+    if (this.hasWarned || warn === undefined) return;
     this.hasWarned = true;
-    this.scope.warn?.(
-      `${this.wasteText(cost, `${WASTE.warning} or more`)}, and will fail above ${WASTE.max}; ${this.remedy(cost)}`,
+    const problem = `${this.wasteText(cost, `${WASTE.warning} or more`)}, and will fail above ${WASTE.max}`;
+    const shape = `${problem} ${remedyFor(layout, this.plan, cost, [])}`;
+    const known = remedies.get(this.plan.definition) ?? new Map<string, string>();
+    const remedy = known.get(shape) ?? (await this.remedy(cost));
+    if (known.size < REMEDIES_MAX) remedies.set(this.plan.definition, known.set(shape, remedy));
+    warn(`${problem}; ${remedy}`);
+  }
+
+  private async tooMuch(cost: Cost, amount = `over ${WASTE.max}`): Promise<Error> {
+    return this.scope.layout.error(
+      'failed-precondition',
+      `${this.wasteText(cost, amount)}; ${await this.remedy(cost)}`,
     );
   }
 
-  private tooMuch(cost: 'filter' | 'sort', amount = `over ${WASTE.max}`): Error {
-    return this.scope.layout.error('failed-precondition', `${this.wasteText(cost, amount)}; ${this.remedy(cost)}`);
-  }
-
-  private wasteText(cost: 'filter' | 'sort', amount: string): string {
+  private wasteText(cost: Cost, amount: string): string {
     const fields = new Set(testsOf(this.plan.query.condition).map(({ field }) => JSON.stringify(field)));
     const query = fields.size === 0 ? 'a query of all records' : `a query by ${[...fields].join(', ')}`;
     return cost === 'sort'
@@ -151,15 +155,18 @@ export class Execution {
       : `${query} examines ${amount} records that do not match`;
   }
 
-  private remedy(cost: 'filter' | 'sort'): string {
-    const { index } = this.plan.query;
-    const general =
-      cost === 'filter'
-        ? 'declare a partial index with the filter as its where'
-        : 'sort by fields of one index, in one direction';
-    const advice =
-      adviceFor(this.scope.layout, this.plan, cost) ??
-      `narrow the condition, ${index === undefined ? general : `try another index than ${index}`}`;
-    return `${advice}, or pass { scan: true } to find`;
+  private async remedy(cost: Cost): Promise<string> {
+    const { view, layout } = this.scope;
+    const rows = view.isWritable === true ? this.steps.sample : await readSample(view, layout);
+    return remedyFor(layout, this.plan, cost, sampleOf(layout, rows));
   }
+}
+
+/** Returns the way to run the steps of a plan. */
+function stepsOf(scope: QueryScope, plan: Plan, goal: Goal): Steps {
+  if (fitsOneStep(plan)) return new PlanSteps(scope, plan, goal);
+  const narrow = chosenPlan(plan.definition, plan.query, plan.choice, STEP_RUNS_MAX);
+  if (narrow?.presortedCount === plan.presortedCount) return new PlanSteps(scope, narrow, goal);
+  const parts = scope.view.delegate && partsOf(plan);
+  return parts === undefined ? new PlanSteps(scope, plan, goal) : new MergedSteps(scope, parts, goal);
 }

@@ -2,8 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { fuzz, JSON_TOKENS, ofKind } from '@synod/harness';
 import fc from 'fast-check';
 import { valuesAt } from '../conditions/field-values';
+import { doubtAbout } from '../conditions/unclear-paths';
 import { Layout, recordOf } from '../layout';
-import { stringifyRecord } from '../record-json';
+import { type Fields, stringifyRecord } from '../record-json';
 import { FieldPicker } from './field-picker';
 
 const layout = new Layout('things');
@@ -13,6 +14,9 @@ const name = fc.constantFrom(
   'b',
   'ab',
   'a.b',
+  'a.b.a',
+  'a.0',
+  'a[0]',
   '',
   '"',
   '\\',
@@ -48,7 +52,8 @@ it('picked fields have the values that JSON.parse gives', () => {
     fc.property(record, fc.array(name), dependents, (fields, paths, places) => {
       const row = { key, value: layout.recordValue(stringifyRecord(fields), places) };
       const [picked, whole] = [new FieldPicker(paths).pick(row), recordOf(row)];
-      return paths.every((path) => isDeepStrictEqual(valuesAt(picked, path), valuesAt(whole, path)));
+      const readingsIn = (parsed: Fields) => paths.map((path) => [valuesAt(parsed, path), doubtAbout(parsed, path)]);
+      return isDeepStrictEqual(readingsIn(picked), readingsIn(whole));
     }),
     { numRuns: 5_000 },
   );

@@ -1,4 +1,5 @@
 import { decodeDependents, type Row } from '@synod/messages';
+import { topNamesOf } from '../conditions/unclear-paths';
 import { recordOf } from '../layout';
 import { type Fields, parseStored, stringifyName } from '../record-json';
 
@@ -32,14 +33,13 @@ export class FieldPicker {
   private readonly names: readonly Name[] | undefined;
 
   constructor(paths: readonly string[]) {
-    // A path with dots may also be the name of one field.
-    const names = new Set(paths.flatMap((path) => [path, path.split('.', 1)[0] as string]));
+    const names = new Set(paths.flatMap(topNamesOf));
     if (names.size <= NAMES_MAX && !names.has('__proto__'))
       this.names = [...names].map((text) => ({ text, json: Buffer.from(stringifyName(text)) }));
   }
 
   /**
-   * Returns a record that has the same values at the paths as the stored one.
+   * Returns a record that has the same values at the paths as the stored one, in every reading of them.
    * @throws {SynodError} `corrupt`
    */
   pick(row: Pick<Row, 'key' | 'value'>): Fields {

@@ -11,6 +11,7 @@ import type { Layout } from '../layout';
 import { type Choice, chosenPlan, type Plan } from '../plans/planner';
 import { type Query, queryOf } from '../plans/query';
 import type { Mark } from '../plans/runs';
+import { STEP_RUNS_MAX } from '../plans/source';
 import { type Fields, isPlain, parseStored, stringifyRecord } from '../record-json';
 import type { RowView } from '../row-view';
 import { packed, unpacked } from '../tuple';
@@ -78,7 +79,7 @@ export async function runStep(
 ): Promise<Buffer> {
   const [row] = await view.read([layout.prefix]);
   if (row === undefined || (version !== undefined && version !== String(row.version))) return Buffer.alloc(0);
-  const plan = chosenPlan(decodeDefinition(layout.name, row.value), query, choice);
+  const plan = chosenPlan(decodeDefinition(layout.name, row.value), query, choice, STEP_RUNS_MAX);
   check(plan !== undefined);
   const { matches, ...summary } = await new Walk(view, layout, plan, goal, mark).step(limits);
   const to = new ByteWriter().blob(Buffer.from(stringifyRecord(summary)));

@@ -1,8 +1,9 @@
 import { storedElement, valuesAt } from '../conditions/field-values';
 import { compareText } from '../conditions/ranges';
+import { checkPaths, isCompound } from '../conditions/unclear-paths';
 import { describe, FieldError, QueryError } from '../field-error';
 import { fieldsOf } from '../plans/query';
-import type { Fields } from '../record-json';
+import { type Fields, isPlain } from '../record-json';
 import { type Packed, UNSORTABLE } from '../tuple';
 
 /** Fields of `aggregate`. */
@@ -31,27 +32,30 @@ export class Totals {
   bytes = 0;
   private readonly groups = new Map<Packed, Subtotal>();
   private readonly columns: readonly { measure: Measure; at: number; field: string }[];
+  private readonly compoundPaths: readonly string[];
 
   constructor(
     private readonly fields: Aggregation,
     private readonly bytesMax = Infinity,
   ) {
     this.columns = MEASURES.flatMap((measure) => fields[measure].map((field, at) => ({ measure, at, field })));
+    this.compoundPaths = [...new Set(Object.values(fields).flat())].filter(isCompound);
   }
 
   get size(): number {
     return this.groups.size;
   }
 
-  /** @throws {FieldError} for a value that cannot be added or compared */
+  /** @throws {FieldError} for a value that cannot be added or compared, and for paths that can be read in two ways */
   add(record: Fields): void {
     const { fields } = this;
+    checkPaths(record, this.compoundPaths);
     if (fields.by.length === 0) return this.addTo(this.subtotalOf([]), record);
     const groups = this.groupsOf(record);
     if (groups.length === 1) return this.addTo(this.subtotalOf(groups[0] as unknown[]), record);
     // Each group would otherwise pass through all elements of a measured array.
     const own = new Totals({ ...fields, by: [] });
-    own.add(record);
+    own.addTo(own.subtotalOf([]), record);
     for (const by of groups) this.merge({ ...own.subtotalOf([]), by });
   }
 
@@ -90,8 +94,15 @@ export class Totals {
 
   private groupsOf(record: Fields): unknown[][] {
     let groups: unknown[][] = [[]];
+    /** Fields of `by` so far that put the record into several groups. */
+    const spreading: string[] = [];
     for (const field of this.fields.by) {
       const values = [...new Map(valuesAt(record, field).map((value) => [comparable(field, value), value])).values()];
+      if (values.length > 1) {
+        const others = [...spreading, ...this.columns.map((column) => column.field)];
+        for (const other of others) checkApart(record, field, other);
+        spreading.push(field);
+      }
       if (groups.length * values.length > RECORD_GROUPS_MAX)
         throw new QueryError(`a record would count in over ${RECORD_GROUPS_MAX} groups`);
       groups = groups.flatMap((group) => values.map((value) => [...group, value]));
@@ -128,6 +139,35 @@ export class Totals {
     if ((this.bytes += bytes) > this.bytesMax)
       throw new QueryError('the values of the groups are too large; aggregate shorter fields');
   }
+}
+
+/**
+ * Refuses a second field from the elements of an array whose elements fall into several groups. Totals count whole records, so each group
+ * would get the values of all elements, and not those of its own.
+ */
+function checkApart(record: Fields, grouped: string, other: string): void {
+  const array = sharedArray(record, grouped, other);
+  if (array === undefined) return;
+  const [name, otherName, arrayName] = [grouped, other, array].map((path) => JSON.stringify(path));
+  throw new QueryError(
+    `the fields ${name} and ${otherName} both come from the array ${arrayName}, so each group would get the values of all its ` +
+      'elements: keep the elements as records of their own, or add them up in a loop or a job',
+  );
+}
+
+/** Returns the path of an array with several elements that two paths both lead to or through; undefined if there is none. */
+function sharedArray(record: Fields, a: string, b: string): string | undefined {
+  const stepsOf = (path: string): string[] => (Object.hasOwn(record, path) ? [path] : path.split('.'));
+  const [steps, others] = [stepsOf(a), stepsOf(b)];
+  let value: unknown = record;
+  for (const [at, step] of steps.entries()) {
+    if (step !== others[at] || !isPlain(value) || !Object.hasOwn(value, step)) return undefined;
+    value = value[step];
+    if (!Array.isArray(value)) continue;
+    if (value.length > 1) return steps.slice(0, at + 1).join('.');
+    [value] = value as unknown[];
+  }
+  return undefined;
 }
 
 function comparable(field: string, value: unknown): Packed {

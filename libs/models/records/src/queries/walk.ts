@@ -1,7 +1,8 @@
 import type { Row } from '@synod/messages';
-import { matches, testsOf } from '../conditions/condition';
+import { compoundPathsOf, matchesAsIndexed, testsOf } from '../conditions/condition';
 import { valuesAt } from '../conditions/field-values';
 import { type Range, rangeWith } from '../conditions/ranges';
+import { listsUnclearRecords } from '../index-paths';
 import { decodeEntry, isFirstEntry, type Layout, linkedKey, recordOf } from '../layout';
 import { hasFilter, type Plan, sortsInMemory } from '../plans/planner';
 import { listingPlace } from '../plans/positions';
@@ -12,6 +13,8 @@ import type { RowView } from '../row-view';
 import { Collector } from './collector';
 import { FieldPicker } from './field-picker';
 import { type Entry, MergedEntries } from './merged-entries';
+import { PathGuard } from './path-guard';
+import { SAMPLE_RECORDS } from './sample';
 import type { Goal, StepLimits, StepResult } from './step';
 
 /**
@@ -31,6 +34,8 @@ const WASTE_MARGIN = 1.1;
 
 /** Runs the steps of a plan over the rows of a view. Nodes and writing transactions use the same class. */
 export class Walk {
+  /** First records that a transaction has examined. Advice needs some, and a further read would add to the transaction's conflicts. */
+  readonly sample: Row[] = [];
   private readonly entries: MergedEntries;
   private readonly needsRecords: boolean;
   private readonly readsRecords: boolean;
@@ -39,6 +44,9 @@ export class Walk {
   private readonly firstVerdicts: readonly Verdict[];
   /** For each source: the parser of the fields that its filter tests. */
   private readonly pickers: readonly FieldPicker[];
+  /** For each source: the compound paths of its filter. */
+  private readonly filteredPaths: readonly (readonly string[])[];
+  private readonly guard: PathGuard;
   private readonly places: (readonly Range[] | undefined)[] = [];
   /** Entries that were taken, and the number of the next one to examine. */
   private batch: Entry[] = [];
@@ -57,7 +65,10 @@ export class Walk {
       at > 0 || restrictsBeyondRanges(source) ? 'unsure' : hasFilter(source) ? 'untested' : 'matches',
     );
     this.pickers = plan.sources.map(({ filter }) => new FieldPicker(testsOf(filter).map(({ field }) => field)));
-    this.needsRecords = output !== 'count' && output !== 'keys';
+    this.filteredPaths = plan.sources.map(({ filter }) => compoundPathsOf(filter));
+    this.guard = new PathGuard(layout, plan);
+    this.needsRecords =
+      (output !== 'count' && output !== 'keys') || plan.sources.some(({ index }) => listsUnclearRecords(index));
     this.readsRecords = this.needsRecords || this.firstVerdicts.some((verdict) => verdict !== 'matches');
     const measured = typeof output === 'object' ? Object.values(output).flat() : [];
     this.workPerByte = 1 + (testsOf(plan.query.condition).length + measured.length) / 4;
@@ -72,8 +83,9 @@ export class Walk {
 
   async step({ wanted, rejectedMax }: StepLimits): Promise<StepResult> {
     const { view, layout, plan } = this;
-    const collector = new Collector(layout, plan, this.goal);
+    const collector = new Collector(layout, plan, this.goal, this.needsRecords ? this.guard : undefined);
     const hasGroups = sortsInMemory(plan);
+    const keepsSample = view.isWritable === true && (this.needsRecords || plan.sources.every(hasFilter));
     let [work, pausedAt, rejected, examined] = [0, 0, 0, 0];
     let last: Entry | undefined;
     const isGroupOpen = (): boolean =>
@@ -88,6 +100,7 @@ export class Walk {
       for (const row of await this.rowsOf(this.batch.slice(this.next, this.next + count))) {
         last = this.batch[this.next++] as Entry;
         examined++;
+        if (keepsSample && row !== undefined && this.sample.length < SAMPLE_RECORDS) this.sample.push(row);
         work +=
           row === undefined || !this.readsRecords ? WORK.entry : WORK.record + row.value.length * this.workPerByte;
         if (row !== undefined && view.hides?.(row) !== true && this.examine(last, row, collector) === 'rejected')
@@ -184,7 +197,10 @@ export class Walk {
     const verdict = this.verdictOf(entry);
     if (verdict === 'matches') return collector.add(entry, row, undefined);
     const { source, sourceNumber } = entry.run;
-    if (!matches(source.filter, (this.pickers[sourceNumber] as FieldPicker).pick(row)))
+    const picked = (this.pickers[sourceNumber] as FieldPicker).pick(row);
+    const paths = this.filteredPaths[sourceNumber] as readonly string[];
+    if (paths.length > 0) this.guard.check(row, picked, paths);
+    if (!matchesAsIndexed(source.filter, picked))
       return verdict === 'unsure' && this.standingOf(entry) === 'repeats' ? undefined : 'rejected';
     if (verdict === 'untested') return collector.add(entry, row, undefined);
     const record = recordOf(row);
@@ -194,8 +210,8 @@ export class Walk {
   /** Enforces the invariant `each-record-once`: of all entries that list a matching record, exactly one passes. */
   private countsAt({ run: { source, sourceNumber }, row: listing }: Entry, row: Row, record: Fields): boolean {
     const { layout, plan } = this;
-    if (sourceNumber > 0 && plan.sources.slice(0, sourceNumber).some(({ condition }) => matches(condition, record)))
-      return false;
+    const earlier = plan.sources.slice(0, sourceNumber);
+    if (earlier.some(({ condition }) => matchesAsIndexed(condition, record))) return false;
     const hasSeveral = source.index?.fields.some((field) => valuesAt(record, field).length > 1) === true;
     return !hasSeveral || listingPlace(source, layout.placeOf(row.key), record) === layout.placeOf(listing.key);
   }

@@ -1,4 +1,12 @@
-import { type ComparedField, type Condition, elementsAt, type Fields, restrictionOf, testsOf } from '@synod/records';
+import {
+  type ComparedField,
+  type Condition,
+  doubtAbout,
+  elementsAt,
+  type Fields,
+  restrictionOf,
+  testsOf,
+} from '@synod/records';
 import type { Cancel } from '@synod/runtime';
 import { type Interval, Intervals } from './intervals';
 
@@ -13,7 +21,8 @@ interface FieldTable<T> {
   readonly compared: ComparedField;
   readonly points: SetsByText<T>;
   readonly ranges: Intervals<Interval & { readonly owner: T }>;
-  triggerCount: number;
+  /** Owner of each trigger in the table. */
+  readonly owners: Map<Trigger, T>;
 }
 
 /** Number of ranges above which a test is no trigger. Only the exclusion of many values has more, and most records pass it. */
@@ -55,10 +64,11 @@ export class ConditionLookup<T> {
     return () => this.unfiled.delete(owner);
   }
 
-  /** Visits the owner of each condition that the record matches, at least once, and may visit others. */
+  /** Visits the owner of each condition that matches or refuses the record, at least once, and may visit others. */
   search(record: Fields, visit: (owner: T) => void): void {
     for (const owner of this.unfiled) visit(owner);
-    for (const { compared, points, ranges } of this.tables.values()) {
+    for (const { compared, points, ranges, owners } of this.tables.values()) {
+      if (doubtAbout(record, compared.field) !== undefined) for (const owner of owners.values()) visit(owner);
       for (const element of elementsAt(record, compared)) {
         for (const owner of points.get(element) ?? []) visit(owner);
         ranges.search(element, ({ owner }) => visit(owner));
@@ -66,23 +76,25 @@ export class ConditionLookup<T> {
     }
   }
 
-  private file({ compared, points, ranges }: Trigger, owner: T): Cancel {
+  private file(trigger: Trigger, owner: T): Cancel {
+    const { compared, points, ranges } = trigger;
     const name = nameOf(compared);
     const table: FieldTable<T> = this.tables.get(name) ?? {
       compared,
       points: new SetsByText(),
       ranges: new Intervals(),
-      triggerCount: 0,
+      owners: new Map(),
     };
     this.tables.set(name, table);
-    table.triggerCount++;
+    table.owners.set(trigger, owner);
     const removePoints = table.points.add(points, owner);
     const intervals = ranges.map(({ start, end }) => ({ start, end, owner }));
     for (const interval of intervals) table.ranges.add(interval);
     return () => {
       removePoints();
       for (const interval of intervals) table.ranges.delete(interval);
-      if (--table.triggerCount === 0) this.tables.delete(name);
+      table.owners.delete(trigger);
+      if (table.owners.size === 0) this.tables.delete(name);
     };
   }
 

@@ -2,8 +2,10 @@ import type { Row } from '@synod/messages';
 import {
   type Condition,
   countMatches,
+  doubtAbout,
   type Fields,
   type FoundPage,
+  isUnclear,
   jsonOf,
   matches,
   type PageRequest,
@@ -63,14 +65,20 @@ function pageResult({ layout }: QueryScope, page: FoundPage): Result<FoundPage> 
   const places = new Set((beyond ? [...rows, beyond.row] : rows).map(({ key }) => layout.placeOf(key)));
   const affects = ({ place, after }: Transition): boolean => {
     if (places.has(place)) return true;
-    const position = after && positionIn(plan, place, after);
-    return position !== undefined && (low === undefined || position > low) && (high === undefined || position < high);
+    if (after === undefined) return false;
+    // The next read refuses such a record. An error here would end the loops of other queries too.
+    if (isUnclear(plan.query.condition, after)) return true;
+    const position = positionIn(plan, place, after);
+    if (position === undefined) return false;
+    if (plan.order.some(({ field }) => doubtAbout(after, field) !== undefined)) return true;
+    return (low === undefined || position > low) && (high === undefined || position < high);
   };
   return { value: page, condition: plan.query.condition, places, absorb: (transitions) => !transitions.some(affects) };
 }
 
 function countResult({ query: { condition } }: Plan, counted: number, limit: number): Result<number> {
   const weightOf = (record: Fields | undefined): number => Number(record !== undefined && matches(condition, record));
+  const isRefused = (record: Fields | undefined): boolean => record !== undefined && isUnclear(condition, record);
   const isLowerBound = counted >= limit;
   let count = counted;
   return {
@@ -80,6 +88,7 @@ function countResult({ query: { condition } }: Plan, counted: number, limit: num
     condition,
     places: [],
     absorb(transitions) {
+      if (transitions.some(({ before, after }) => isRefused(before) || isRefused(after))) return false;
       const next = transitions.reduce((sum, { before, after }) => sum + weightOf(after) - weightOf(before), count);
       if (isLowerBound && next < limit) return false;
       count = next;

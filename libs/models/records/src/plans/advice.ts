@@ -1,0 +1,213 @@
+// Advice names indexes with which a query would filter less, or sort less. Invariant `advice-helps`: each proposal is tried on the rules of
+// a declaration, on some records and on the planner. The text has no value of the query, which may be a secret.
+import { SynodError } from '@synod/runtime';
+import { type Condition, conditionText, conjunctsOf, testsOf } from '../conditions/condition';
+import { type ComparedField, valuesAt } from '../conditions/field-values';
+import { restrictionOf } from '../conditions/implication';
+import { type Index, INDEX_FIELDS_MAX, INDEXES_MAX, namesDirection } from '../definition';
+import { WHERE_BYTES_MAX } from '../index-options';
+import { checkIndexPaths } from '../index-paths';
+import type { Layout, Place } from '../layout';
+import type { Fields } from '../record-json';
+import { chosenPlan, type Plan, planOf } from './planner';
+import { type Column, firstLike, hasPoints, onlyValueOf, RANGES_MAX, rangesOf, type Source } from './source';
+
+/** Work that an index can spare a query. */
+export type Cost = 'filter' | 'sort';
+
+/** Some records of a collection. */
+export type Sample = readonly { readonly place: Place; readonly record: Fields }[];
+
+/** Query that asks for advice. */
+interface Request {
+  readonly layout: Layout;
+  readonly plan: Plan;
+  readonly cost: Cost;
+  readonly sample: Sample;
+}
+
+/** Length of a proposed name, which leaves room for a number within the 64 characters of a name. */
+const STEM_LENGTH_MAX = 60;
+
+/** Returns all ways out for the error or the warning about a query's cost. */
+export function remedyFor(layout: Layout, plan: Plan, cost: Cost, sample: Sample): string {
+  const advice =
+    adviceFor(layout, plan, cost, sample) ?? ['narrow the condition', ...generalAdvice(plan, cost)].join(', ');
+  return `${advice}, or pass { scan: true } to find`;
+}
+
+/** Names the indexes that would lower a cost; undefined if none would. */
+export function adviceFor(layout: Layout, plan: Plan, cost: Cost, sample: Sample): string | undefined {
+  const request = { layout, plan, cost, sample };
+  const parts = conjunctsOf(plan.query.condition);
+  const unions = parts.flatMap((split) =>
+    split.kind === 'any' ? [split.parts.map((branch) => [...parts, ...conjunctsOf(branch)])] : [],
+  );
+  for (const branches of [[parts], ...unions]) {
+    const wanted = branches.map((each) => idealColumns(request, { kind: 'all', parts: each }));
+    const advice = adviceWith(request, wanted);
+    if (advice !== undefined) return advice;
+  }
+  const existing = plan.definition.indexes.find((index) => helpsByName(request, plan.definition.indexes, index));
+  if (existing !== undefined) return passText(existing);
+  // The index for a filter and an order may be impossible, as with two arrays. One for the order alone still spares the sort.
+  return cost === 'sort' ? adviceWith(request, [fitting(request, sortedColumns(plan))]) : undefined;
+}
+
+function generalAdvice({ query, definition, sources }: Plan, cost: Cost): string[] {
+  if (query.index !== undefined) return [`try another index than ${query.index}`];
+  if (cost === 'sort') return ['sort by fields of one index, in one direction'];
+  if (definition.indexes.length >= INDEXES_MAX) return ['drop an index to make room for a better one'];
+  const fits = sources.every(({ filter }) => Buffer.byteLength(conditionText(filter)) <= WHERE_BYTES_MAX);
+  return fits ? ['declare a partial index with the filter as its where'] : [];
+}
+
+/** Returns the steps after which a query reads indexes with these columns; undefined if they are impossible, or gain nothing. */
+function adviceWith(request: Request, columns: readonly (readonly Column[])[]): string | undefined {
+  const { layout, plan } = request;
+  const { definition, query } = plan;
+  const indexes = [...definition.indexes];
+  const wanted = [...new Set(columns.map((each) => indexFor(each, plan, indexes)))];
+  if (indexes.length > INDEXES_MAX) return undefined;
+  const steps = wanted.flatMap((index) => {
+    if (index === undefined) return [];
+    if (!definition.indexes.includes(index)) return `declare the index ${declarationText(index)}`;
+    return index.state === 'ready' ? [] : `await ready() for the index ${index.name}`;
+  });
+  const trial = indexes.map((index): Index => (wanted.includes(index) ? { ...index, state: 'ready' } : index));
+  if (steps.length > 0 && isBetter(request, planOf(layout, { ...definition, indexes: trial }, query)))
+    return steps.join(' and ');
+  const [only] = wanted;
+  return columns.length === 1 && helpsByName(request, trial, only)
+    ? [...steps, passText(only)].join(' and ')
+    : undefined;
+}
+
+/** Reports whether a query gains by naming an index, or the key. A query that has overruled the planner is not sent back to its choice. */
+function helpsByName(request: Request, indexes: readonly Index[], index: Index | undefined): boolean {
+  const { definition, query } = request.plan;
+  const named = chosenPlan({ ...definition, indexes }, query, [0, index?.id ?? 0]);
+  if (named === undefined || !isBetter(request, named)) return false;
+  return planOf(request.layout, definition, { ...query, index: undefined }).sources[0]?.index !== index;
+}
+
+function isBetter({ plan, cost }: Request, other: Plan): boolean {
+  const merit = (each: Plan): number =>
+    cost === 'sort' ? each.presortedCount : Math.min(...each.sources.map(narrowness));
+  return merit(other) > merit(plan);
+}
+
+/** Counts the fields that narrow a source. Values count for more than a range, and a range for more than an exclusion. */
+function narrowness({ columns, depth, isUnique }: Source): number {
+  const weights = { points: 3, ranges: 2, exclusion: 1 };
+  const used = columns.slice(0, depth).filter((column, at) => firstLike(columns, column) === at);
+  return isUnique
+    ? Infinity
+    : used.reduce((sum, { restriction }) => sum + weights[restriction?.kind ?? 'exclusion'], 0);
+}
+
+/** Returns the fields with values, and then those of the order or one with a range. */
+function idealColumns(request: Request, condition: Condition): Column[] {
+  const tested = testsOf(condition).map(({ field, ignoreCase }) => ({
+    field,
+    ignoreCase,
+    restriction: restrictionOf(condition, { field, ignoreCase }),
+  }));
+  const withKind = (kind: string): Column[] => tested.filter(({ restriction }) => restriction?.kind === kind);
+  const sorted = sortedColumns(request.plan);
+  const points = withinRangesMax([
+    ...tested.filter((column) => onlyValueOf(column) !== undefined),
+    ...withKind('points'),
+  ]);
+  // A sort needs all its fields, so a field with values gives way to them.
+  if (request.cost === 'sort') return fitting(request, points, fitting(request, sorted));
+  const leading = fitting(request, points);
+  // An array with an excluded element mostly has other elements too, at which an index would list its record.
+  const exclusions = withKind('exclusion').filter(({ field }) =>
+    request.sample.every(({ record }) => valuesAt(record, field).length === 1),
+  );
+  const ranges = [...withKind('ranges'), ...(sorted.length > 0 && tested.some(hasPoints) ? [] : exclusions)];
+  const range = ranges.find((column) => canDeclare(request, distinct([...leading, column])));
+  const last = range === undefined || range.field === sorted[0]?.field ? sorted : [range];
+  const unfit = last.findIndex((_, at) => !canDeclare(request, distinct([...leading, ...last.slice(0, at + 1)])));
+  return distinct([...leading, ...(unfit < 0 ? last : last.slice(0, unfit))]);
+}
+
+function sortedColumns({ order, query }: Plan): Column[] {
+  return order.slice(0, query.sort.length);
+}
+
+/** Leaves out the fields whose values would give too many combinations. A source is not read in order beyond such a field. */
+function withinRangesMax(points: readonly Column[]): Column[] {
+  const kept: Column[] = [];
+  let count = 1;
+  for (const column of distinct(points)) {
+    if (count * rangesOf(column).length > RANGES_MAX) continue;
+    count *= rangesOf(column).length;
+    kept.push(column);
+  }
+  return kept;
+}
+
+/** Returns those of `columns` that an index can hold together with `last`, and then `last`. */
+function fitting(request: Request, columns: readonly Column[], last: readonly Column[] = []): Column[] {
+  const kept: Column[] = [];
+  for (const column of columns) if (canDeclare(request, distinct([...kept, column, ...last]))) kept.push(column);
+  return distinct([...kept, ...last]);
+}
+
+function distinct(columns: readonly Column[]): Column[] {
+  return columns.filter(({ field }, at) => columns.findIndex((other) => other.field === field) === at);
+}
+
+/** Reports whether a declaration accepts an index with these columns, and the index accepts the records of the sample. */
+function canDeclare({ layout, sample }: Request, columns: readonly ComparedField[]): boolean {
+  if (columns.length > INDEX_FIELDS_MAX || columns.some(({ field }) => namesDirection(field))) return false;
+  const index = indexOver(columns, '', 0);
+  try {
+    for (const { place, record } of sample) {
+      layout.entriesOf(index, place, record);
+      checkIndexPaths(layout, index, record);
+    }
+    return true;
+  } catch (error) {
+    if (error instanceof SynodError && error.kind === 'invalid-argument') return false;
+    throw error;
+  }
+}
+
+/** Returns the index with these columns, and adds it to `indexes` if it is missing. Undefined stands for the key. */
+function indexFor(columns: readonly Column[], { definition }: Plan, indexes: Index[]): Index | undefined {
+  if (columns.every(({ field, ignoreCase }, at) => field === definition.key[at] && !ignoreCase)) return undefined;
+  const proposed = indexOver(columns, freeName(columns, indexes), definition.nextId + indexes.length);
+  const shapeOf = ({ fields, ignoreCase = [], where }: Index): string => JSON.stringify([fields, ignoreCase, where]);
+  const existing = indexes.find((index) => shapeOf(index) === shapeOf(proposed));
+  if (existing === undefined) indexes.push(proposed);
+  return existing ?? proposed;
+}
+
+function indexOver(columns: readonly ComparedField[], name: string, id: number): Index {
+  const fields = columns.map(({ field }) => field);
+  const ignoreCase = columns.filter((column) => column.ignoreCase).map(({ field }) => field);
+  return { name, fields, ignoreCase, unique: false, id, state: 'ready' };
+}
+
+/** Returns a name that no index has, and that a program can write without quotes. */
+function freeName(columns: readonly ComparedField[], indexes: readonly Index[]): string {
+  const words = columns.flatMap(({ field }) => field.match(/[\p{L}\p{Nd}]+/gu) ?? []);
+  const joined = `by${words.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('')}`;
+  // The upper case of a letter may have a combining mark.
+  const stem = (joined.match(/[\p{L}\p{Nd}]/gu) ?? []).slice(0, STEM_LENGTH_MAX).join('');
+  let name = stem;
+  for (let number = 2; indexes.some((index) => index.name === name); number++) name = `${stem}${number}`;
+  return name;
+}
+
+function passText(index: Index | undefined): string {
+  return `pass { index: '${index?.name ?? 'key'}' } to find`;
+}
+
+function declarationText({ name, fields, ignoreCase = [] }: Index): string {
+  const list = (names: readonly string[]): string => `[${names.map((field) => JSON.stringify(field)).join(', ')}]`;
+  return `${name}: ${ignoreCase.length === 0 ? list(fields) : `{ fields: ${list(fields)}, ignoreCase: ${list(ignoreCase)} }`}`;
+}

@@ -1,0 +1,75 @@
+import type { Row } from '@synod/messages';
+import type { Timestamp } from '@synod/two-phase-commit';
+import type { Layout } from '../layout';
+import { fitsOneStep, type Plan } from '../plans/planner';
+import { type Mark, markAt, runsOf } from '../plans/runs';
+import type { RowView } from '../row-view';
+import { decodeResult, encodeStep } from './remote-step';
+import type { Goal, StepLimits, StepResult } from './step';
+import { Walk } from './walk';
+
+/** Snapshot of one collection, as a query reads it. */
+export interface QueryScope {
+  readonly view: RowView;
+  readonly layout: Layout;
+  /** Version of the plan's definition, if it is only a guess. The first step then checks it. */
+  readonly guess?: Timestamp | undefined;
+  readonly warn?: ((problem: string) => void) | undefined;
+}
+
+/** Signal that the snapshot has another definition than the guessed one. */
+export class WrongGuess extends Error {}
+
+/** Steps of one call. Each goes on where the one before has ended. */
+export interface Steps {
+  step(limits: StepLimits): Promise<StepResult>;
+  /** Size of the matches that were read, but not yet returned. */
+  readonly heldBytes: number;
+  /** Some records that the steps have examined in a transaction. */
+  readonly sample: readonly Row[];
+}
+
+/** Runs the steps of one plan: at a node if it can, and otherwise in this process. */
+export class PlanSteps implements Steps {
+  readonly heldBytes = 0;
+  private mark: Mark | undefined;
+  /** Present if the steps run in this process. */
+  private walk: Walk | undefined;
+
+  constructor(
+    private readonly scope: QueryScope,
+    private readonly plan: Plan,
+    private readonly goal: Goal,
+  ) {
+    this.mark = goal.after === undefined ? undefined : markAt(plan, goal.after, goal);
+  }
+
+  get sample(): readonly Row[] {
+    return this.walk?.sample ?? [];
+  }
+
+  async step(limits: StepLimits): Promise<StepResult> {
+    const result = await (this.walk?.step(limits) ?? this.delegate(limits));
+    this.mark = result.resume;
+    return result;
+  }
+
+  /** Sends a step to the node with its first rows. Runs it here if the view or the node cannot do that. */
+  private async delegate(limits: StepLimits): Promise<StepResult> {
+    const { plan, goal, mark } = this;
+    const { view, layout, guess } = this.scope;
+    const answer = fitsOneStep(plan)
+      ? await view.delegate?.(this.firstKey(), encodeStep(plan, guess, { goal, limits, mark }))
+      : undefined;
+    if (answer !== undefined && answer.length > 0) return decodeResult(answer);
+    if (guess !== undefined) throw new WrongGuess();
+    this.walk = new Walk(view, layout, plan, goal, mark);
+    return this.walk.step(limits);
+  }
+
+  private firstKey(): Buffer {
+    const { layout } = this.scope;
+    const [run] = runsOf(layout, this.plan, { reverse: this.goal.reverse, after: this.mark });
+    return layout.keyAt(run?.ranges[0]?.[run.reverse ? 'end' : 'start'] ?? '');
+  }
+}
