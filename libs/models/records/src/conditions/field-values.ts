@@ -21,7 +21,12 @@ export function valuesAt(record: Fields, path: string): readonly unknown[] {
     if (!values.some(isPlain)) return [null];
     const dot = path.indexOf('.', at);
     const step = path.slice(at, dot < 0 ? undefined : dot);
-    values = values.flatMap((value) => spread(isPlain(value) && Object.hasOwn(value, step) ? value[step] : null));
+    const next: unknown[] = [];
+    for (const value of values) {
+      const child = isPlain(value) && Object.hasOwn(value, step) ? value[step] : null;
+      for (const element of spread(child)) next.push(element);
+    }
+    values = next;
     at += step.length + 1;
   }
   return values;

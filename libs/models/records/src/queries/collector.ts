@@ -23,8 +23,6 @@ export class Collector {
   private group = '';
   private bytes = 0;
   private readonly picker: FieldPicker;
-  /** Paths that are checked in each match. */
-  private readonly guarded: readonly string[];
 
   constructor(
     private readonly layout: Layout,
@@ -33,12 +31,11 @@ export class Collector {
     /** Undefined if the step gets no records. */
     private readonly guard: PathGuard | undefined,
   ) {
-    this.guarded = guard?.unfilteredPaths() ?? [];
     this.totals = typeof goal.output === 'object' ? new Totals(goal.output, 3 * RESULT_BYTES) : undefined;
     this.picker = new FieldPicker([
       ...(typeof goal.output === 'object' ? Object.values(goal.output).flat() : (plan.query.select ?? [])),
       ...(sortsInMemory(plan) ? plan.order.map(({ field }) => field) : []),
-      ...this.guarded,
+      ...(guard?.unfiltered ?? []),
     ]);
   }
 
@@ -48,11 +45,11 @@ export class Collector {
 
   /** @param whole the record, if the caller has parsed it already */
   add(entry: Entry, row: Row, whole: Fields | undefined): void {
-    const { layout, plan, goal, guarded } = this;
+    const { layout, plan, goal, guard } = this;
     let parsed = whole;
-    if (guarded.length > 0) {
+    if (guard?.suspects(row) === true) {
       parsed ??= this.picker.pick(row);
-      this.guard?.check(row, parsed, guarded);
+      guard.check(row, parsed, guard.unfiltered);
     }
     if (sortsInMemory(plan)) return this.addUnsorted(entry, row, parsed ?? this.picker.pick(row));
     this.count++;

@@ -4,26 +4,33 @@ import { checkPaths, doubtAbout, isCompound } from '../conditions/unclear-paths'
 import { FieldError, QueryError } from '../field-error';
 import { type Layout, recordOf } from '../layout';
 import type { Plan } from '../plans/planner';
-import type { Source } from '../plans/source';
 import type { Fields } from '../record-json';
 
 /** Enforces the invariant `one-reading` for the records that a step meets. A query without compound paths pays nothing. */
 export class PathGuard {
+  /** Compound paths that the filter of some source does not test: those of the order, and those that an index settles. */
+  readonly unfiltered: readonly string[];
   private readonly sorted: readonly string[];
+  /** Texts of which a record must contain one to make an unfiltered path unclear; undefined if any record can. */
+  private readonly signs: readonly Buffer[] | undefined;
 
   constructor(
     private readonly layout: Layout,
     private readonly plan: Plan,
   ) {
-    this.sorted = plan.order.map(({ field }) => field).filter(isCompound);
+    const { sources, order, query } = plan;
+    const isFiltered = (path: string): boolean => sources.every(({ filter }) => compoundPathsOf(filter).includes(path));
+    this.sorted = order.map(({ field }) => field).filter(isCompound);
+    this.unfiltered = [...this.sorted, ...compoundPathsOf(query.condition).filter((path) => !isFiltered(path))];
+    // An index holds no record with an array on the path of a field, so only a name with a dot can make that path unclear.
+    const isIndexed = (path: string): boolean =>
+      !path.includes('[') && sources.every(({ index }) => index?.fields.includes(path));
+    this.signs = this.unfiltered.every(isIndexed) ? this.unfiltered.flatMap(dottedPairsOf) : undefined;
   }
 
-  /** Returns the compound paths that the filter of some source does not test: those of the order, and those that an index settles. */
-  unfilteredPaths(): string[] {
-    const isFiltered = (path: string): boolean =>
-      this.plan.sources.every(({ filter }: Source) => compoundPathsOf(filter).includes(path));
-    const settled = compoundPathsOf(this.plan.query.condition).filter((path) => !isFiltered(path));
-    return [...new Set([...this.sorted, ...settled])];
+  /** Reports whether the unfiltered paths need a check in a record. It parses nothing, so a page by a nested field stays cheap. */
+  suspects({ value }: Row): boolean {
+    return this.signs?.some((sign) => value.includes(sign)) ?? true;
   }
 
   /**
@@ -49,4 +56,10 @@ export class PathGuard {
     const key = layout.keyText(plan.definition.key, layout.placeOf(row.key));
     return layout.error(error.kind, `${error.message} (at the record ${key})`);
   }
+}
+
+/** Returns each two neighbouring steps of a path with their dot, as they stand in the JSON of a name. */
+function dottedPairsOf(path: string): Buffer[] {
+  const steps = path.split('.');
+  return steps.slice(1).map((step, at) => Buffer.from(JSON.stringify(`${steps[at]}.${step}`).slice(1, -1)));
 }
