@@ -27,7 +27,7 @@ export function partsOf(plan: Plan): Plan[] | undefined {
 }
 
 /** Divides the condition of a source by the values of its widest merged column. Yields the conjuncts of each share. */
-function* sharesOf(source: Source): Generator<readonly Condition[]> {
+function* sharesOf(source: Source): Generator<readonly Condition[], void, void> {
   const conjuncts = conjunctsOf(source.condition);
   const runCount = runCountOf(source);
   if (runCount <= STEP_RUNS_MAX) return yield conjuncts;
