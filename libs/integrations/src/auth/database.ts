@@ -1,4 +1,4 @@
-import type { AnyRecord, Collection, Synod } from 'synod';
+import { type AnyRecord, type Collection, gte, type Synod } from 'synod';
 import type { Table } from './tables';
 
 /** Collection with the last serial id of each table. */
@@ -32,7 +32,7 @@ export class Database {
    */
   async nextSerial(table: Table): Promise<number> {
     const [rows, serials] = await Promise.all([this.open(table), this.open(SERIALS)]);
-    const highest = await rows.find('key', { id: { gte: 0 } }).first({ reverse: true });
+    const highest = await rows.find({ id: gte(0) }, { sort: { id: 'desc' } }).first();
     const counter = await serials.upsert({ id: table.name }, (before) => ({
       last: Math.max(Number(before?.['last'] ?? 0), Number(highest?.['id'] ?? 0)) + 1,
     }));
