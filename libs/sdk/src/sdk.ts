@@ -40,10 +40,14 @@ export type {
   CollectionInfo,
   CollectionOptions,
   Collections,
+  DerivedFields,
+  DerivedInput,
+  DerivedRecord,
   FieldRange,
   IndexDeclaration,
   IndexDeclarations,
   IndexFields,
+  LiteralHint,
   Query,
   RecordChange,
   RecordEntry,
@@ -58,6 +62,7 @@ export type {
   UniqueValues,
   UpdateManyOptions,
   Where,
+  Widened,
 } from './api/collections';
 export type {
   ConditionOptions,

@@ -296,7 +296,9 @@ describe('without its optional native modules', () => {
 
 it('the types refuse mistakes in queries, and accept the programs of releases 0.3.0 and 0.4.0', async () => {
   cpSync(path.join(WORKSPACE, 'tools/package/types'), path.join(folder, 'types'), { recursive: true });
-  expect(await typeCheck('types/queries.ts', 'types/release-0.3.0.ts', 'types/release-0.4.0.ts')).toBe('');
+  expect(
+    await typeCheck('types/derive.ts', 'types/queries.ts', 'types/release-0.3.0.ts', 'types/release-0.4.0.ts'),
+  ).toBe('');
 });
 
 it('every exported name is documented, and the examples in the documentation compile and run', async () => {

@@ -1,4 +1,12 @@
-import type { CheckedCondition, FieldPath, FieldValue, KnownFields, QueryPath, RecordCondition } from './conditions';
+import type {
+  CheckedCondition,
+  FieldName,
+  FieldPath,
+  FieldValue,
+  KnownFields,
+  QueryPath,
+  RecordCondition,
+} from './conditions';
 import type { AggregateOptions, FindOptions, GroupTotals, QueryPlan, SelectedRecord } from './queries';
 import type { CallOptions } from './options';
 import type { KeyArgument, RecordKey, RecordWrites } from './record-writes';
@@ -47,13 +55,53 @@ export type IndexDeclarations<Field = string, Filter = UncheckedCondition> = Rea
   Record<string, IndexDeclaration<Field, Filter>>
 >;
 
-/** Shape of a collection. The cluster stores the key and the indexes; the schema stays in the process. */
+/** Result of `derive`: some fields of a record. A field that is undefined is removed. `then` rules out a promise. */
+export type DerivedFields<Input> = { readonly [F in keyof Input]?: Input[F] | undefined } & { readonly then?: never };
+
+/** Record of a collection with `derive`. Without a schema, the derived fields are the only ones with a type. */
+export type DerivedRecord<T, Derived> = [Derived] extends [never] ? T : AnyRecord extends T ? T & Widened<Derived> : T;
+
+/** Any object. As a bound, it makes the compiler infer `'open'` instead of `string`, so that a derived value fits a field of literals. */
+export type LiteralHint =
+  object | { readonly [field: string]: '' | 0 | true | LiteralHint } | readonly ('' | 0 | true | LiteralHint)[];
+
+/** Type without literals, such as `string` for `'open'`. */
+export type Widened<V> = V extends Date | Uint8Array
+  ? V
+  : V extends object
+    ? { [F in keyof V]: Widened<V[F]> }
+    : V extends string
+      ? string
+      : V extends number
+        ? number
+        : V extends boolean
+          ? boolean
+          : V;
+
+/** Record that a write takes if `derive` returns `Derived`. The derived fields are optional. */
+export type DerivedInput<Input, Derived> = Input extends unknown
+  ? { [F in keyof Input as Exclude<F, FieldName<Derived>>]: Input[F] } & {
+      [F in keyof Input as Extract<F, FieldName<Derived>>]?: Input[F];
+    }
+  : never;
+
+/** Shape of a collection. The cluster stores the key and the indexes; the schema and `derive` stay in the process. */
 export interface CollectionDeclaration<T = AnyRecord, K = readonly string[], I = IndexDeclarations, Input = T> {
-  /** Validator of each record that this process writes. Its output is stored. */
+  /**
+   * Description of the stored record, which checks each record that this handle writes. It may fill in defaults, trim texts and coerce
+   * dates. Convert other input before the call, and compute fields in `derive`.
+   */
   readonly schema?: RecordSchema<Input, T>;
   /** Fields that identify a record. They cannot change later. */
   readonly key: K;
   readonly indexes?: I;
+  /**
+   * Returns the computed fields of a record, which replace those that the caller has passed. Runs before the schema at every write of this
+   * handle, and again after a concurrent write. It must be synchronous.
+   * @param record copy of the new record. No schema has checked it or filled in its defaults, and its derived fields are missing or outdated.
+   * @param before copy of the stored record; undefined if there is none
+   */
+  derive?(record: Input, before: T | undefined): DerivedFields<Input>;
 }
 
 /** Options of a call that builds indexes. `timeoutMs` limits each batch, not the whole call. */
@@ -279,9 +327,12 @@ export interface RecordReads<T, K extends readonly string[], I, Options = unknow
 
 // The compiler tries the overload of a second declaration first, and explains the failure of the one that it tried last. So an error names
 // the mistake in a condition, while `Parameters` and `ReturnType` still see the overload of release 0.3.0.
-/** They include queries by the name of an index. */
+/** They include the deprecated queries by the name of an index. */
 export interface RecordReads<T, K extends readonly string[], I> {
-  /** Returns a query of an index, or of `key`. Nothing is read yet. */
+  /**
+   * Returns a query of an index, or of `key`. Nothing is read yet.
+   * @deprecated Pass a condition, as in `find({ city }, { index: 'byCity' })`. This form reads any object as a range, also one from a request.
+   */
   find<Name extends (keyof I & string) | 'key'>(index: Name, where?: Where<T, IndexFields<K, I, Name>>): RecordQuery<T>;
 }
 
@@ -342,7 +393,8 @@ export interface Collection<
   watch(key?: Partial<RecordKey<T, K>>, options?: Omit<KeyWatchOptions, 'keysOnly'>): RecordWatch<T, K>;
   /**
    * Rewrites all records in batches, while others go on writing.
-   * @param change returns the new record, or undefined to leave it. It runs again after a concurrent write.
+   * @param change returns the new record, or undefined to leave it. It runs again after a concurrent write. `derive` runs for each
+   * returned record, so `migrate((record) => record)` fills in a new derived field.
    */
   migrate<Old = T>(
     change: (record: Old) => Input | undefined | Promise<Input | undefined>,
@@ -360,9 +412,12 @@ export interface Collection<
 }
 
 // A second declaration, as for `RecordReads`.
-/** It also takes queries by the name of an index. */
+/** It also takes the deprecated queries by the name of an index. */
 export interface Collection<T, K extends readonly string[], I, Input> {
-  /** Returns a query of an index, or of `key`. Nothing is read yet. */
+  /**
+   * Returns a query of an index, or of `key`. Nothing is read yet.
+   * @deprecated Pass a condition, as in `find({ city }, { index: 'byCity' })`. This form reads any object as a range, also one from a request.
+   */
   find<Name extends (keyof I & string) | 'key'>(
     index: Name,
     where?: Where<T, IndexFields<K, I, Name>>,
@@ -371,6 +426,39 @@ export interface Collection<T, K extends readonly string[], I, Input> {
 
 /** Calls of `Synod` that open collections. */
 export interface Collections {
+  // This overload comes first, because the compiler fixes the result of `derive` at its first try. It does not begin with `T`, so that
+  // `collection<User>(…)`, after which the compiler infers nothing, passes it by. A declaration of the type `any` leaves `Derived` at `never`.
+  /**
+   * Declares a collection with derived fields, which a write need not pass. With a schema, they must be fields of the schema.
+   * @throws {SynodError} as a declaration without `derive` does
+   * @example
+   * ```ts
+   * const notes = await synod.collection('notes', {
+   *   key: ['id'],
+   *   indexes: { byChange: ['updatedAt'] },
+   *   derive: () => ({ updatedAt: new Date() }),
+   * });
+   * const { updatedAt } = await notes.put({ id: 1, text: 'Buy tea' });
+   * console.log(updatedAt.toISOString());
+   * ```
+   */
+  collection<
+    const K extends readonly (keyof T & string)[],
+    Derived extends DerivedFields<AnyRecord extends T ? unknown : Input> & LiteralHint = never,
+    T = AnyRecord,
+    const I extends IndexDeclarations<FieldPath<T>, RecordCondition<T>> = number extends K['length']
+      ? IndexDeclarations<FieldPath<T>, RecordCondition<T>>
+      : Record<never, never>,
+    Input = T,
+    Given extends PropertyKey = never,
+  >(
+    name: string,
+    declaration: Omit<CollectionDeclaration<T, K, I, Input>, 'derive'> & {
+      readonly indexes?: IndexDeclarations<string, KnownFields<T, Given>>;
+      readonly derive: (record: Input, before: T | undefined) => Derived;
+    },
+    options?: CollectionOptions,
+  ): Promise<Collection<DerivedRecord<T, Derived>, K, I, DerivedInput<Input, Derived>>>;
   /**
    * Opens a collection by its stored declaration, without a schema.
    * @throws {SynodError} `not-found`
@@ -387,7 +475,7 @@ export interface Collections {
    * ```ts
    * const users = await synod.collection('users', { key: ['id'], indexes: { byCity: ['city'] } });
    * await users.put({ id: 1, name: 'Ada', city: 'London' });
-   * console.log(await users.find('byCity', { city: 'London' }).toArray());
+   * console.log(await users.find({ city: 'London' }).toArray());
    * ```
    */
   collection<

@@ -70,8 +70,8 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
   /** Adds a record, or replaces the one with its key, including the deadline. Returns it as stored. */
   put(record: Input, options?: ExpiryOptions & VersionOptions & Options): Promise<T>;
   /**
-   * Changes a record, and returns it as stored. The deadline stays, unless the options give a new one. The schema takes the changed values
-   * as input, and does not transform the others again.
+   * Changes a record, and returns it as stored. The deadline stays, unless the options give a new one. The schema checks the whole record,
+   * and stored fields that it does not know stay.
    * @param change fields to replace, or a function that returns the new record. The function runs again after a concurrent write.
    * @throws {SynodError} `not-found`
    */
@@ -97,6 +97,7 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
   /**
    * Adds to numbers of a record, once, and returns the new record. A missing field counts as 0, and the deadline stays. **No schema checks
    * the result**, so state a limit with `if`. Outside a transaction the store computes the sum, and concurrent calls do not conflict.
+   * With `derive`, an increment runs as an update instead, and the schema checks it.
    * @throws {SynodError} `not-found`; `failed-precondition` if the condition does not hold, or a field is no number or would overflow
    * @example
    * ```ts

@@ -1,5 +1,5 @@
 import type { Namespace } from '@synod/messages';
-import { checkSameIndex, type OpenCollection, type Plan } from '@synod/records';
+import { checkSameIndex, type Fields, type OpenCollection, type Plan } from '@synod/records';
 import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
 import { SnapshotView, type StoreClient } from '@synod/store-client';
 import type { RecordSchema } from '../api/collections';
@@ -18,6 +18,8 @@ export interface ClientParts {
   readonly shares: Shares;
   /** Turns at the records that are being written, by the keys of their rows. */
   readonly turns: Map<string, RecordTurns>;
+  /** Collections for which the client has warned about the search for a schema's input. */
+  readonly searched: Set<string>;
   /** Number of rows that an iteration fetches at a time. */
   readonly pageRows: number;
   readonly warn: (text: string) => void;
@@ -26,7 +28,11 @@ export interface ClientParts {
 /** One collection as this process has declared it. */
 export interface Context extends ClientParts, OpenCollection {
   readonly schema: RecordSchema | undefined;
+  readonly derive: Derive | undefined;
 }
+
+/** Function `derive` of a declaration. Its result is unchecked. */
+export type Derive = (record: Fields, before: Fields | undefined) => unknown;
 
 /** Runs `read` on a new snapshot, which is protected from garbage collection meanwhile. */
 export async function inSnapshot<T>(

@@ -1,30 +1,29 @@
-import { checkName, type Declaration, type DeclaredIndex, type Layout, withIndexOptions } from '@synod/records';
+import { checkName, type DeclaredIndex, type Layout, withIndexOptions } from '@synod/records';
 import type { RecordSchema } from '../api/collections';
-import { checkFields, checkObject, invalid, wrong } from '../arguments';
-import { hasKind } from './context';
+import { checkFields, checkFunction, checkObject, invalid, wrong } from '../arguments';
+import { type Context, type Derive, hasKind } from './context';
 
 const FIELDS_MAX = 16;
 
 /** Checks the second argument of `Synod.collection`, and returns a copy. */
-export function declarationOf(
-  layout: Layout,
-  given: unknown,
-): { declared: Declaration; schema: RecordSchema | undefined } {
+export function declarationOf(layout: Layout, given: unknown): Pick<Context, 'declared' | 'schema' | 'derive'> {
   try {
-    checkFields(given, 'the declaration', ['schema', 'key', 'indexes']);
+    checkFields(given, 'the declaration', ['schema', 'key', 'indexes', 'derive']);
     const {
       schema,
       key,
       indexes = {},
-    } = given as { schema?: Partial<RecordSchema> | null; key?: unknown; indexes?: unknown };
+      derive,
+    } = given as { schema?: Partial<RecordSchema> | null; key?: unknown; indexes?: unknown; derive?: unknown };
     if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
       throw wrong(schema, 'schema', 'a Standard Schema, such as one of zod');
+    if (derive !== undefined) checkFunction(derive, 'derive');
     checkObject(indexes, 'indexes');
     const declared = { key: fieldsOf(key, 'key'), indexes: Object.entries(indexes).map(indexOf) };
     const nested = declared.key.find((field) => field.includes('.'));
     if (nested !== undefined)
       throw invalid(`key names ${JSON.stringify(nested)}: only an index may have nested fields`);
-    return { declared, schema: schema as RecordSchema | undefined };
+    return { declared, schema: schema as RecordSchema | undefined, derive: derive as Derive | undefined };
   } catch (error) {
     throw hasKind(error, 'invalid-argument') ? layout.error(error.kind, error.message) : error;
   }

@@ -3,10 +3,9 @@
 //   scope                                 runs a call by itself, or in a transaction
 //   live/                                 pages and counts that follow the changes
 //   upkeep/                               definitions, index builds and migrations
-//   writes/                               a record with its index entries
+//   writes/                               a record with its derived fields and its index entries
 //   turns/                                concurrent writes of one record
-//   schema/                               the schema's part in an update
-// @synod/records has the stored formats, plans and runs the queries, and plans the writes.
+// ../schema has the schema's part in a write. @synod/records has the stored formats, plans and runs the queries, and plans the writes.
 import { ORDERED_PREFIX } from '@synod/messages';
 import {
   checkSameKey,
@@ -26,8 +25,8 @@ import { begin, flagOf } from './options';
 import { declare } from './upkeep/definitions';
 import { newestRow } from './writes/single-write';
 
-export function openCollections(client: Omit<ClientParts, 'shares' | 'turns'>): Collections {
-  const parts: ClientParts = { ...client, shares: new Shares(), turns: new Map() };
+export function openCollections(client: Omit<ClientParts, 'shares' | 'turns' | 'searched'>): Collections {
+  const parts: ClientParts = { ...client, shares: new Shares(), turns: new Map(), searched: new Set() };
   const collection = async (name: string, declaration?: unknown, options?: CollectionOptions): Promise<Collection> => {
     const layout = Layout.in(parts.namespace, name);
     // Nodes of an earlier release refuse the qualified name in queries.
@@ -85,7 +84,7 @@ async function openStored(parts: ClientParts, layout: Layout, options: unknown):
   const row = (await parts.store.spans.exists(call)) ? await newestRow(parts, layout.prefix, call) : undefined;
   if (row === undefined) throw layout.error('not-found', 'it does not exist');
   const declared = decodeDefinition(layout.name, row.value);
-  const context = contextOf(parts, layout, { declared, schema: undefined });
+  const context = contextOf(parts, layout, { declared, schema: undefined, derive: undefined });
   // A collection that is being dropped opens too, so that `drop` can finish.
   if (!declared.dropping) context.reader.definitionIn(row);
   return new StoredCollection(context);
@@ -94,12 +93,12 @@ async function openStored(parts: ClientParts, layout: Layout, options: unknown):
 function contextOf(
   parts: ClientParts,
   layout: Layout,
-  { declared, schema }: Pick<Context, 'declared' | 'schema'>,
+  { declared, schema, derive }: Pick<Context, 'declared' | 'schema' | 'derive'>,
 ): Context {
   const reader = new CollectionReader(
     layout,
     (definition) => checkSameKey(layout.name, definition, declared),
     (problem) => parts.calls.warnOnce(`collection ${layout.name}: ${problem}`),
   );
-  return { ...parts, layout, reader, declared, schema };
+  return { ...parts, layout, reader, declared, schema, derive };
 }

@@ -26,8 +26,10 @@ import { type Context, warnOnce } from './context';
 import { findOne } from './find-one';
 import { begin, flagOf } from './options';
 import { recordEntryOf, ScopedQuery } from './query';
-import { childOf, isSame } from './schema/paths';
+import { childOf, isSame } from '../schema/paths';
 import type { Scope } from './scope';
+import { checkKeepsSums } from './writes/derive';
+import { putDerived } from './writes/derived-put';
 import { draftOf, draftsOf, updatedDraft } from './writes/draft';
 import type { Insert } from './writes/single-write';
 
@@ -107,6 +109,10 @@ export class ScopedRecords
     return scope.run(async () => {
       const call = begin(context, options, WRITE_OPTIONS);
       const expiry = expiryIn(options) ?? {};
+      if (context.derive !== undefined) {
+        const check = (place: Place, row: Row | undefined): void => this.checkVersion(place, row, options);
+        return putDerived(context, { record, expiry, check }, (edit) => scope.edit(edit, call));
+      }
       const draft = await draftOf(context, record);
       const decide = (row: Row | undefined): Replacement => {
         this.checkVersion(draft.place, row, options);
@@ -153,7 +159,7 @@ export class ScopedRecords
         const changed = this.returned(apply(row && recordOf(row)), 'an upsert');
         const given = isPlain(changed) ? { ...keyFields, ...changed } : changed;
         const draft = await (row
-          ? updatedDraft(context, row, given, { apply, assigned: undefined })
+          ? updatedDraft(context, row, given, { assigned: undefined })
           : draftOf(context, given));
         if (draft.place === place) return { draft, expiry: expiry ?? { deadline: row?.deadline } };
         throw layout.error(
@@ -173,12 +179,22 @@ export class ScopedRecords
       const [place, condition] = [this.placeOf(key), this.conditionIn(options)];
       const amounts = naming(layout.name, () => amountsOf(given));
       checkKeepsKey(layout, declared.key, amounts);
-      const decide = (row: Row | undefined): Replacement => {
+      const decide = (row: Row | undefined): { draft: Draft; expiry: Expiry } => {
         this.checkExists(place, row);
         this.checkCondition(place, row, condition);
         return { draft: incremented(layout, row, recordOf(row), amounts), expiry: { deadline: row.deadline } };
       };
-      const record = await scope.increment({ place, decide, amounts, condition }, call);
+      const decideAsUpdate = async (row: Row | undefined): Promise<Replacement> => {
+        const { draft, expiry } = decide(row);
+        const checked = await updatedDraft(context, row as Row, draft.record, { assigned: undefined });
+        checkKeepsSums(context, amounts, checked.record);
+        return { draft: checked, expiry };
+      };
+      // A leader can compute the sum, but it cannot run `derive`.
+      const record =
+        context.derive === undefined
+          ? await scope.increment({ place, decide, amounts, condition }, call)
+          : ((await scope.edit({ place, decide: decideAsUpdate }, call))?.draft?.record as Fields);
       const changed = Object.keys(amounts).flatMap((path) => [path, ...path.split('.', 1)]);
       this.warnBesideKey(key, () => record, changed);
       return record;

@@ -244,7 +244,10 @@ const QUERY = surface<Query<unknown>>('query', {
   updateMany: strict('change options'),
   deleteMany: strict('options'),
 });
-const find = { ...strict('index where'), advice: 'pass options such as limit to the next call, as in page({ limit })' };
+const find = {
+  ...strict('condition options'),
+  advice: 'pass options such as limit to the next call, as in page({ limit })',
+};
 const recordCalls = {
   get: lenient('key options'),
   getEntry: lenient('key options'),

@@ -160,6 +160,31 @@ describe.each(['its own shard', 'another shard'])('an expired record with entrie
   );
 
   it(
+    'is missing for derive',
+    onCluster(async (process) => {
+      const { synod } = process;
+      const logins = await synod.collection('logins', {
+        key: ['id'],
+        derive: (_login, before) => ({ isNew: before === undefined }),
+      });
+      await logins.insertMany(
+        range(4).map((id) => ({ id })),
+        SHORT,
+      );
+      await logins.insert({ id: 4 });
+      await expireUnswept(process);
+      const written = [
+        await logins.put({ id: 0 }),
+        await logins.upsert({ id: 1 }, () => ({})),
+        await synod.transaction((tx) => logins.in(tx).put({ id: 2 })),
+        await logins.put({ id: 4 }),
+      ];
+      expect(written.map(({ isNew }) => isNew)).toEqual([true, true, true, false]);
+      await expect(logins.increment({ id: 3 }, { n: 1 })).rejects.toMatchObject({ kind: 'not-found' });
+    }),
+  );
+
+  it(
     'is not renewed by an update that has read it just before its deadline',
     onCluster(async (process) => {
       const logins = await filled(process, 1);

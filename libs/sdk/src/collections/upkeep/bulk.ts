@@ -15,7 +15,8 @@ import type { BulkOptions, BulkProgress, UpdateManyOptions } from '../../api/col
 import { bytesOf, checkInteger, checkText } from '../../arguments';
 import { type Context, warnOnce } from '../context';
 import { beginSteps } from '../options';
-import { isSame, leavesOf, valueAt } from '../schema/paths';
+import { alterationsOf, isTidying } from '../../schema/alterations';
+import { fieldText, isSame, leavesOf, valueAt } from '../../schema/paths';
 import { updatedDraft } from '../writes/draft';
 import { type Decide, Decisions } from './decisions';
 import { Sweep, type SweepTask } from './sweep';
@@ -51,7 +52,7 @@ export async function updateMany(
     // A schema may change only the order of the fields.
     const isUnchanged = context.schema ? isSame(draft.record, recordOf(row)) : draft.json === jsonOf(row);
     if (!isUnchanged) return { draft, expiry: { deadline: row.deadline } };
-    mistake ??= strippedField(record, draft.record);
+    mistake ??= context.derive ? undoneField(record, draft.record) : strippedField(record, draft.record);
     return undefined;
   };
   const decisions = new Decisions(context, decide, concurrency);
@@ -83,6 +84,11 @@ function strippedField(given: unknown, stored: Fields): string | undefined {
       typeof each.at(-1) === 'string' && valueAt(given, each) !== undefined && valueAt(stored, each) === undefined,
   );
   return path && `the schema has no field ${JSON.stringify(path.join('.'))}`;
+}
+
+function undoneField(given: unknown, stored: Fields): string | undefined {
+  const undone = alterationsOf(given, stored).find((alteration) => !isTidying(alteration));
+  return undone && `derive or the schema undoes the change of ${fieldText(undone.field)}`;
 }
 
 async function editMany(

@@ -3,8 +3,9 @@ import { FieldError } from '@synod/records';
 import type { RecordSchema } from '../../api/collections';
 import type { Baseline } from './baseline';
 import type { Difference } from './differences';
-import { type Assignment, idOf, isSame, leavesOf, type Path, valueAt } from './paths';
-import { pathOf, type Trial, trial } from './validation';
+import { type Assignment, idOf, isSame, leavesOf, type Path, valueAt } from '../../schema/paths';
+import { erasure } from '../../schema/update';
+import { pathOf, type Trial, trial } from '../../schema/validation';
 
 /** Knowledge about one update. Paths are those of the caller's record. */
 export interface Facts extends Pick<Baseline, 'misses'> {
@@ -87,25 +88,14 @@ export class Restoration {
     throw new FieldError(unsure.path.join('.'), `${problem}: write the whole input with put`);
   }
 
-  /** Returns the omitted fields that belong to another release. A schema that checks a field, or keeps all others, removes it on purpose. */
+  /** Returns the omitted fields that belong to another release. */
   private async unknownFields(): Promise<Miss[]> {
     const { schema, input, isUntouched } = this.facts;
-    const offered = this.omitted.filter(({ path }) => valueAt(input, path) !== undefined);
-    if (offered.length === 0) return this.omitted;
-    const changes = offered.flatMap(({ path }): Assignment[] => [
-      [path, UNFIT],
-      [path.with(-1, STRANGE), true],
-    ]);
-    const { value, issues = [] } = await trial(schema, input, changes);
-    const checked = new Set(Array.from(issues, (issue) => idOf(pathOf(issue))));
-    const unknown = this.omitted.filter(
-      ({ path, outputPath }) =>
-        valueAt(input, path) === undefined ||
-        !(checked.has(idOf(path)) || valueAt(value, outputPath.with(-1, STRANGE)) === true),
-    );
+    const removed = await removedOnPurpose(schema, input, this.omitted);
+    const unknown = this.omitted.filter((miss) => !removed.includes(miss));
     const changed = unknown.find(({ path }) => !isUntouched(path));
     if (changed === undefined) return unknown;
-    throw new FieldError(changed.path.join('.'), 'is stored, but not in the schema, so its change would erase it');
+    throw erasure(changed.path);
   }
 
   private async lostValues(): Promise<Miss[]> {
@@ -199,6 +189,25 @@ export class Restoration {
     // The field is optional. The schema may draw a new value, or hash the given one or a default.
     throw unknowable(miss, [miss]);
   }
+}
+
+/** Returns the omitted fields that the schema removes on purpose: it checks such a field, or keeps all others. */
+export async function removedOnPurpose<Field extends Pick<Miss, 'path' | 'outputPath'>>(
+  schema: RecordSchema,
+  input: unknown,
+  omitted: readonly Field[],
+): Promise<Field[]> {
+  const offered = omitted.filter(({ path }) => valueAt(input, path) !== undefined);
+  if (offered.length === 0) return [];
+  const changes = offered.flatMap(({ path }): Assignment[] => [
+    [path, UNFIT],
+    [path.with(-1, STRANGE), true],
+  ]);
+  const { value, issues = [] } = await trial(schema, input, changes);
+  const checked = new Set(Array.from(issues, (issue) => idOf(pathOf(issue))));
+  return offered.filter(
+    ({ path, outputPath }) => checked.has(idOf(path)) || valueAt(value, outputPath.with(-1, STRANGE)) === true,
+  );
 }
 
 /** Reports whether the schema has read a value from the clock, as for a field `updatedAt`. */

@@ -1,6 +1,6 @@
 // A schema turns input into output, and only the output is stored. The record of an update mixes both: what the caller has changed is input,
 // and the rest is output, which must not be transformed again. Standard Schema has no inverse, so an update learns by running the schema:
-//   1. check    if the schema returns the record as it is, that is the result. Most updates end here.
+//   1. check    if the schema returns the record as it is, that is the result
 //   2. recover  find the inputs that give the stored values, such as 5 for 500 cents, or a text for a Date (baseline.ts)
 //   3. run      validate these inputs with the caller's changes. Rules and derived fields thus see what they saw at the insert.
 //   4. restore  put back the untouched values without a known input, such as a hash or the field of a newer release (restoration.ts)
@@ -9,10 +9,11 @@ import { FieldError, type Fields, isPlain } from '@synod/records';
 import type { Clock } from '@synod/runtime';
 import type { RecordSchema } from '../../api/collections';
 import { type Baseline, BaselineSearch } from './baseline';
-import { type Difference, differencesOf, type Origin, originsOf } from './differences';
-import { type Assignment, hasCycle, idOf, isContainer, isSame, type Path, textOf, valueAt, withValues } from './paths';
+import { type Difference, differencesOf } from './differences';
+import { type Origin, originsOf } from '../../schema/origins';
+import { type Assignment, idOf, isContainer, isSame, type Path, textOf, valueAt, withValues } from '../../schema/paths';
 import { Restoration } from './restoration';
-import { type Trial, trial } from './validation';
+import { type Trial, trial } from '../../schema/validation';
 
 export interface Update {
   readonly stored: Fields;
@@ -21,7 +22,11 @@ export interface Update {
   /** Fields that the caller has set by name; undefined if a function has computed the record. */
   readonly assigned: readonly string[] | undefined;
   readonly clock: Clock;
-  readonly warn: (text: string) => void;
+}
+
+export interface Found extends Trial {
+  /** First field whose input differs from its stored value. */
+  readonly recovered?: Path | undefined;
 }
 
 const UNFIT_ADVICE = 'the stored record is no valid input, so pass such fields with the update';
@@ -30,9 +35,8 @@ const UNFIT_ADVICE = 'the stored record is no valid input, so pass such fields w
  * Returns the record to store, or the schema's refusal.
  * @throws {FieldError} if the right value of a field cannot be known
  */
-export async function validateUpdate(schema: RecordSchema, update: Update): Promise<Trial> {
+export async function search(schema: RecordSchema, update: Update): Promise<Found> {
   const { stored, given } = update;
-  if (hasCycle(given)) throw new FieldError('', 'contains itself');
   const startMs = update.clock.wallMs();
   const plain = await trial(schema, given);
   if (!isPlain(given) || (plain.issues === undefined && isSame(plain.value, given))) return plain;
@@ -66,7 +70,8 @@ export async function validateUpdate(schema: RecordSchema, update: Update): Prom
     startMs,
     endMs: update.clock.wallMs(),
   };
-  return { value: withValues(result.value, await new Restoration(facts, differences).values()) };
+  const value = withValues(result.value, await new Restoration(facts, differences).values());
+  return { value, recovered: inputs.find(([, recovered]) => recovered !== undefined)?.[0] };
 }
 
 /** Returns the baseline of the stored record under the paths of the caller's record. */
@@ -82,20 +87,11 @@ function moved({ inputs, misses }: Baseline, origins: ReadonlyMap<string, Origin
   return { inputs: move(inputs), misses: move(misses) };
 }
 
-/** Looks at the numbers that the schema converts to other numbers. No type tells their input from their output. */
-function checkNumbers(
-  { given, assigned, warn }: Update,
-  { inputs }: Baseline,
-  isUntouched: (path: Path) => boolean,
-): void {
+/** Refuses to set a converted number to its stored value. No type tells the input of such a number from its output. */
+function checkNumbers({ given, assigned }: Update, { inputs }: Baseline, isUntouched: (path: Path) => boolean): void {
   for (const [path, input] of inputs.values()) {
     if (typeof input !== 'number' || typeof valueAt(given, path) !== 'number') continue;
     if (isUntouched(path) && path.length === 1 && assigned?.includes(String(path[0])) === true) throw ambiguous(path);
-    if (isUntouched(path) || assigned !== undefined) continue;
-    const field = JSON.stringify(nameOf(path));
-    warn(
-      `the schema converts the field ${field}, and takes each new value as input, also one that was computed from the stored value`,
-    );
   }
 }
 

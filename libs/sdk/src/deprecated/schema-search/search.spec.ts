@@ -192,7 +192,7 @@ it('a record that was read may serve as the change', async () => {
   expect(after).toEqual({ ...KEY, name: 'b', price: 500 });
 });
 
-it('a function that sets a converted number gets a warning', async () => {
+it('a converted number that a function sets counts as input, with a warning', async () => {
   const { after, warnings } = await updated(named({ price: cents }), { price: 5 }, (it) => ({ ...it, price: 6 }));
   expect([after['price'], warnings]).toEqual([600, [expect.stringContaining('"price"')]]);
 });

@@ -1,4 +1,4 @@
-import type { RecordSchema, SchemaResult } from '../../api/collections';
+import type { RecordSchema, SchemaResult } from '../api/collections';
 import { type Assignment, type Path, withValues } from './paths';
 
 export type Issue = NonNullable<SchemaResult['issues']>[number];

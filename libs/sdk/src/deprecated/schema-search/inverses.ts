@@ -1,6 +1,6 @@
 // Inverses of the usual transforms. Each only proposes an input; it counts once the schema has turned it into the stored value.
 import { isDate, isUint8Array } from 'node:util/types';
-import { isContainer, leavesOf } from './paths';
+import { isContainer, leavesOf } from '../../schema/paths';
 
 /** Input that the schema has accepted for a field, and its output. */
 export interface Sample {

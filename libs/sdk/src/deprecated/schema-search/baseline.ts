@@ -1,6 +1,6 @@
 import { isPlain } from '@synod/records';
 import type { RecordSchema } from '../../api/collections';
-import { partnersOf } from './elements';
+import { partnersOf } from '../../schema/elements';
 import { type Inverse, INVERSES, type Sample } from './inverses';
 import {
   type Assignment,
@@ -14,8 +14,8 @@ import {
   stepsOf,
   textOf,
   valueAt,
-} from './paths';
-import { pathOf, type Trial, trial, unknownFieldsOf } from './validation';
+} from '../../schema/paths';
+import { pathOf, type Trial, trial, unknownFieldsOf } from '../../schema/validation';
 
 /** Input from which a schema makes a stored record again, as far as one was found. Both maps go by `idOf`. */
 export interface Baseline {

@@ -12,6 +12,12 @@ export function idOf(path: Path): string {
   return JSON.stringify(path);
 }
 
+/** Names a field in a message, without the positions in arrays. */
+export function fieldText(path: Path): string {
+  const names = path.filter((step) => typeof step === 'string');
+  return names.length === 0 ? 'the record' : `the field ${JSON.stringify(names.join('.'))}`;
+}
+
 export function isContainer(value: unknown): value is Fields {
   return Array.isArray(value) || isPlain(value);
 }

@@ -1,0 +1,133 @@
+// A schema describes the stored record: it accepts that record, and returns it unchanged. An update therefore passes three steps.
+//   1. check    run the schema on the changed record. If that comes back as it is, it is the result. Most updates end here.
+//   2. keep     put back what the caller has not changed: the fields of a newer release, and texts from before a rule such as `trim`
+//   3. confirm  check that the schema returns its own output unchanged
+// The schema sees only the changed record, the stored one, and its own output.
+import { FieldError, type Fields, isPlain } from '@synod/records';
+import type { RecordSchema } from '../api/collections';
+import { type Alteration, alterationsOf, isReplacement, isTidying } from './alterations';
+import { originsOf } from './origins';
+import { type Assignment, hasCycle, idOf, isSame, leavesOf, type Path, valueAt, withValues } from './paths';
+import { pathOf, type Trial, trial, unknownFieldsOf } from './validation';
+
+/** Stored fields that the schema has left out of its output for `input`. */
+export interface Stripped {
+  readonly input: unknown;
+  readonly fields: readonly Path[];
+}
+
+/**
+ * Result of the check of an update.
+ * - `valid`: `value` is the record to store
+ * - `invalid`: the schema refuses the record. `unfit` is a field in which it also refuses or replaces the stored record.
+ * - `erasing`: the caller has changed a stored field that the schema leaves out
+ * - `converted`: the schema does not describe the stored record, because it converts or computes a field
+ */
+export type Verdict =
+  | { readonly kind: 'valid'; readonly value: unknown; readonly stripped?: Stripped }
+  | { readonly kind: 'invalid'; readonly refusal: Trial; readonly unfit?: Path | undefined }
+  | { readonly kind: 'erasing'; readonly field: Path; readonly stripped: Stripped }
+  | { readonly kind: 'converted'; readonly field: Path };
+
+/** Result of a schema for a record without the fields that a strict object has refused. */
+interface LenientTrial extends Trial {
+  readonly input: unknown;
+}
+
+/**
+ * Checks the record of an update.
+ * @param readStored returns the stored record, which most updates do not need
+ * @param given stored record with the caller's changes
+ * @throws {FieldError} if the record contains itself
+ */
+export async function checkUpdate(schema: RecordSchema, readStored: () => Fields, given: unknown): Promise<Verdict> {
+  checkNoCycle(given);
+  const first = await trial(schema, given);
+  if (first.issues === undefined && (!isPlain(given) || isSame(first.value, given)))
+    return { kind: 'valid', value: first.value };
+  if (!isPlain(given)) return { kind: 'invalid', refusal: first };
+
+  const stored = readStored();
+  const origins = originsOf(given, stored);
+  const isUntouched = (path: Path): boolean => origins.get(idOf(path))?.isUntouched === true;
+  const checkStored = async (): Promise<Trial> => lenient(schema, stored, await trial(schema, stored), () => true);
+  const result = await lenient(schema, given, first, isUntouched);
+  if (result.issues !== undefined)
+    return { kind: 'invalid', refusal: result, unfit: unfit(stored, await checkStored()) };
+
+  let before: Trial | undefined;
+  const kept: Alteration[] = [];
+  for (const alteration of alterationsOf(given, result.value)) {
+    const { path, output } = alteration;
+    const origin = origins.get(idOf(path));
+    const hasStoredValue = isUntouched(path) || leavesOf(alteration.given, path).some(([leaf]) => isUntouched(leaf));
+    if (origin === undefined || (output !== undefined && !hasStoredValue)) continue;
+    before ??= await checkStored();
+    if (!leavesAlone(stored, before, origin.storedPath)) {
+      if (output !== undefined && !isTidying(alteration)) return { kind: 'converted', field: alteration.field };
+      kept.push(alteration);
+    } else if (valueAt(result.input, path) === undefined) {
+      // The schema knows this field, and a strict object refuses it only after the change, as in another variant of a union.
+      return { kind: 'invalid', refusal: first };
+    }
+  }
+
+  const converted = await convertedField(schema, result.value);
+  if (converted !== undefined) return { kind: 'converted', field: converted };
+  const fields = kept.filter(({ output }) => output === undefined).map(({ path }) => path);
+  const stripped = { input: result.input, fields };
+  const erased = fields.find((path) => !isUntouched(path));
+  if (erased !== undefined) return { kind: 'erasing', field: erased, stripped };
+  const values = kept.map((alteration): Assignment => [alteration.path, alteration.given]);
+  return { kind: 'valid', value: withValues(result.value, values), stripped };
+}
+
+/** Returns a field in which a schema refuses or changes its own output; undefined if the schema describes that output. */
+export async function convertedField(schema: RecordSchema, output: unknown): Promise<Path | undefined> {
+  const { value, issues } = await trial(schema, output);
+  return issues === undefined ? alterationsOf(output, value)[0]?.field : firstPathOf(issues);
+}
+
+/** @throws {FieldError} if a record contains itself, so that it cannot be copied */
+export function checkNoCycle(record: unknown): void {
+  if (hasCycle(record)) throw new FieldError('', 'contains itself');
+}
+
+export function erasure(field: Path): FieldError {
+  return new FieldError(field.join('.'), 'is stored, but not in the schema, so its change would erase it');
+}
+
+/**
+ * Repeats a run without the stored fields that a strict object does not know. Some libraries report only one such field at a time.
+ * @param first result of the schema for the whole record
+ */
+async function lenient(
+  schema: RecordSchema,
+  record: unknown,
+  first: Trial,
+  isStored: (path: Path) => boolean,
+): Promise<LenientTrial> {
+  let [input, result] = [record, first];
+  for (;;) {
+    const unknown = [...(result.issues ?? [])].flatMap(unknownFieldsOf).filter(isStored);
+    const removals = unknown.map((path): Assignment => [path, undefined]);
+    const rest = removals.length === 0 ? input : withValues(input, removals);
+    if (isSame(rest, input)) return { ...result, input };
+    input = rest;
+    result = await trial(schema, input);
+  }
+}
+
+/** Reports whether the schema accepts a stored value as it is. If an update then alters the value, the caller's change is the reason. */
+function leavesAlone(stored: Fields, { value, issues }: Trial, path: Path): boolean {
+  return issues === undefined && alterationsOf(valueAt(stored, path), valueAt(value, path)).length === 0;
+}
+
+/** Returns a field in which the schema refuses or replaces the stored record. */
+function unfit(stored: Fields, { value, issues }: Trial): Path | undefined {
+  return issues === undefined ? alterationsOf(stored, value).find(isReplacement)?.field : firstPathOf(issues);
+}
+
+function firstPathOf([issue]: NonNullable<Trial['issues']>): Path {
+  return issue === undefined ? [] : pathOf(issue);
+}
