@@ -46,6 +46,7 @@ export async function openModel(synod: Synod) {
       byAssignee: ['tenant', 'status', 'assignee', 'createdAt'],
       byTitle: { fields: ['tenant', 'title'], unique: true },
     },
+    derive: (_issue, before) => ({ createdAt: before?.createdAt ?? new Date() }),
   });
   // With an id, the migration resumes after a crash, and later starts skip it. So servers of the first version must have stopped.
   await issues.migrate(withPriority, { id: 'priority' });

@@ -79,9 +79,7 @@ export class Tracker {
       const { lastNumber: number } = await tenants
         .in(tx)
         .update({ name: tenant }, (old) => ({ ...old, lastNumber: old.lastNumber + 1 }));
-      return issues
-        .in(tx)
-        .insert({ ...draft, tenant, number, status: 'open', author: email, assignee: null, createdAt: new Date() });
+      return issues.in(tx).insert({ ...draft, tenant, number, status: 'open', author: email, assignee: null });
     });
   }
 

@@ -123,12 +123,16 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
 it('the examples in "Collections" compile strictly, and find their records', async () => {
   mkdirSync(path.join(folder, 'collections/node_modules'), { recursive: true });
   symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'collections/node_modules/zod'));
-  const [first = '', live = '', liveCount = '', partial = '', ...rest] = codeIn(page('develop/collections'));
+  const [schemas = ''] = /^## Schemas and derived fields$.*?(?=^## )/ms.exec(page('develop/collections')) ?? [];
+  const others = page('develop/collections').replace(schemas, '');
+  const [first = '', live = '', liveCount = '', partial = '', ...rest] = codeIn(others);
+  const recipes = program('collections/recipes.ts', codeIn(schemas).join(''));
   const [file, accounts] = [program('collections/issues.ts', first), program('collections/accounts.ts', partial)];
   // The loops never end, so they are only compiled.
   const loops = program('collections/live.ts', `${first}declare const signal: AbortSignal;\n${live}${liveCount}`);
   expect(rest).toEqual([]);
-  await typeCheck(file, accounts, loops);
+  await typeCheck(file, accounts, loops, recipes);
+  expect((await runProgram(recipes)).trim().split('\n')).toEqual(schemas.match(/(?<=^console\.log.*; \/\/ ).*/gm));
   expect(await runProgram(accounts)).toBe("{ id: 2, mail: 'Ada@example.com' }\n");
   expect(await runProgram(file)).toMatch(/title: 'Slow',\s+status: 'closed',.*\] undefined 1\n$/s);
 });
