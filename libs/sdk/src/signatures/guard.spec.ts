@@ -81,7 +81,7 @@ describe.each(['plain', 'traced'])('every call of a %s client', (mode) => {
         const options = { [foreign]: 'a', timeoutMs: -1, ...(method === 'schedule' && { queue: 'q' }) };
         // These calls check the time limit before the names.
         if (/^(job\.(progress|logs)|queues\.(configure|schedule|peek|retry|purge))$/.test(name)) options.timeoutMs = 1;
-        const samples: Record<string, unknown> = { options, change: () => 1, id: true, program: true };
+        const samples: Record<string, unknown> = { options, change: () => 1, condition: {}, id: true, program: true };
         bench.warnings.length = 0;
         const error = await errorOf(
           owner,
