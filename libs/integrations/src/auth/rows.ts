@@ -38,8 +38,6 @@ const BATCH_ROWS = 100;
 const PAGE_ROWS_MAX = 10_000;
 /** Plugins and administrators search by fields without an index. A database of SQL would be slow then, but would answer. */
 const SCAN = { scan: true } as const;
-/** A finite number turns off the SDK's shortcuts, which could run a sign-up and its hooks again without any conflict. */
-const ATTEMPTS = { attemptsMax: 100 } as const;
 
 /** Reads and writes the rows of tables, inside one transaction or outside any. */
 export class Rows {
@@ -58,7 +56,7 @@ export class Rows {
     const { database, tables } = this;
     // A collection that is declared after the start of a transaction would make it run again.
     await Promise.all([...tables.values()].map((table) => database.open(table)));
-    return database.synod.transaction((tx) => work(new Rows(database, tables, tx)), ATTEMPTS);
+    return database.synod.transaction((tx) => work(new Rows(database, tables, tx)));
   }
 
   async insert(table: Table, row: AnyRecord): Promise<AnyRecord> {

@@ -123,7 +123,7 @@ export type StorageRequest =
   | ({
       readonly kind: 'read';
       readonly readTs: Timestamp;
-      /** Whether to return the newest versions, also those above `readTs`. */
+      /** Whether to return the newest versions, also those above `readTs`. Only clients of 0.4.0 ask for that. */
       readonly newest?: true | undefined;
     } & KeysRequest)
   /** Reads the keys in `[start, end)` that exist at the timestamp `readTs`, in byte order. Returns at most `limit` rows and about 1 MiB. */

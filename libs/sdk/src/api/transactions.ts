@@ -74,7 +74,7 @@ export interface Transaction extends Snapshot {
 
 /** Options of `Synod.transaction`. */
 export interface TransactionOptions extends CallOptions {
-  /** Maximum number of runs of the function; 100 by default. A finite value also turns off the shortcuts that can cost a second run. */
+  /** Maximum number of runs of the function; 100 by default. */
   readonly attemptsMax?: number;
 }
 

@@ -75,7 +75,7 @@ export function transactionScope(context: Context, tx: unknown): Scope {
       try {
         return await work();
       } catch (error) {
-        if (!hasKind(error, 'not-found', 'failed-precondition') || reader.newestVersion <= buffered.nowTs) throw error;
+        if (!hasKind(error, 'not-found', 'failed-precondition') || reader.newestVersion <= buffered.readTs) throw error;
         buffered.needsNewerDefinition = true;
         // The calls of `toArray` lie within each other.
         if (error.cause !== undefined) throw error;

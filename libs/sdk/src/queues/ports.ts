@@ -15,7 +15,7 @@ export interface Store extends Pick<Synod, 'snapshot'> {
   readonly namespace: Namespace;
   readonly kv: KeyValues;
   readonly executor: Executor;
-  transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions, source?: string): Promise<T>;
+  transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
 }
 
 export interface QueuePorts {

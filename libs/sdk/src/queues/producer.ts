@@ -100,7 +100,6 @@ export class Producer {
     work: (tx: Transaction) => T | Promise<T>,
     options?: TransactionOptions,
     frame?: Frame,
-    source?: string,
   ): Promise<T> {
     checkFunction(work, 'the work of a transaction');
     const limits = this.calls.steps(options);
@@ -113,7 +112,7 @@ export class Producer {
       const enqueue = (queue: string, data: unknown, given?: MessageOptions): void => {
         if (deferred === undefined) throw ended();
         const request = this.request(queue, data, given);
-        const plan = planOf(enqueueOf(request, timeOf(tx.buffered.nowTs)), []);
+        const plan = planOf(enqueueOf(request, timeOf(tx.buffered.readTs)), []);
         if (plan === undefined) deferred.push(request);
         else tx.buffered.writeAll(plan.writes);
       };
@@ -144,7 +143,7 @@ export class Producer {
         deferred = undefined;
       }
     };
-    return this.store.transaction(run, options, source);
+    return this.store.transaction(run, options);
   }
 
   /** Returns a name that no other message has, for `Row.name`. */
@@ -181,7 +180,7 @@ export class Producer {
     for (const request of requests) {
       const { keys, id, replace } = request;
       if (replace && id !== undefined) await new ById(this.store, keys, limits).cancel(tx, id);
-      if (await perform(tx.buffered, enqueueOf(request, timeOf(tx.buffered.nowTs)))) count++;
+      if (await perform(tx.buffered, enqueueOf(request, timeOf(tx.buffered.readTs)))) count++;
     }
     return count;
   }

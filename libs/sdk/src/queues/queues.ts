@@ -75,13 +75,7 @@ export function openQueues(
   return {
     queues: new StoredQueues(background, jobs, calls),
     shared: background.shared,
-    transaction: (work, options) =>
-      producer.transaction(
-        ports.outside.guarded(work),
-        options,
-        undefined,
-        typeof work === 'function' ? String(work) : undefined,
-      ),
+    transaction: (work, options) => producer.transaction(ports.outside.guarded(work), options),
     metrics: () => Object.fromEntries([...background.counters].map(([queue, counters]) => [queue, { ...counters }])),
     close: () => background.close(),
   };

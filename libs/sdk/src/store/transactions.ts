@@ -30,9 +30,6 @@ export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel'> & {
   within(prefix: KeyPrefix): StoreTransaction;
 };
 
-/** Source text that allows early reads. `execute` runs no code of the application, which could notice them. */
-const EXECUTE_SOURCE = '(tx) => tx.execute()';
-
 /** Implements `Synod.transaction`, `Synod.snapshot` and `Synod.execute`. */
 export class Transactions {
   constructor(
@@ -43,14 +40,9 @@ export class Transactions {
     private readonly prefix: KeyPrefix,
   ) {}
 
-  /** @param source text of the application's function, if the transaction may take shortcuts */
-  async run<T>(
-    work: (tx: StoreTransaction) => Promise<T>,
-    options: TransactionOptions | undefined,
-    source?: string,
-  ): Promise<T> {
+  async run<T>(work: (tx: StoreTransaction) => Promise<T>, options: TransactionOptions | undefined): Promise<T> {
     checkFunction(work, 'the work of a transaction');
-    return this.commit(options, source, async (buffered, call) => {
+    return this.commit(options, async (buffered, call) => {
       const tx = this.open(buffered, call);
       const value = await work(tx);
       checkReadsEnded(tx);
@@ -73,11 +65,7 @@ export class Transactions {
   }
 
   async execute(transaction: OneShot, options: TransactionOptions | undefined): Promise<OneShotResult> {
-    const { succeeded, gets } = await this.commit(
-      options,
-      EXECUTE_SOURCE,
-      oneShot(copyOneShot(this.prefix, transaction)),
-    );
+    const { succeeded, gets } = await this.commit(options, oneShot(copyOneShot(this.prefix, transaction)));
     return {
       succeeded,
       entries: gets.map(({ key, value }) => value && entryOf(this.prefix.remove(Buffer.from(key)), value)),
@@ -92,13 +80,12 @@ export class Transactions {
 
   private async commit<T>(
     options: TransactionOptions | undefined,
-    source: string | undefined,
     work: (buffered: BufferedTransaction, call: Call) => Promise<T>,
   ): Promise<T> {
     const call = this.calls.begin(options);
     const maxAttempts = options?.attemptsMax;
     if (maxAttempts !== undefined && maxAttempts !== Infinity) checkInteger(maxAttempts, 'attemptsMax', 1);
-    return (await this.store.transactions.run((buffered) => work(buffered, call), { call, maxAttempts, source })).value;
+    return (await this.store.transactions.run((buffered) => work(buffered, call), { call, maxAttempts })).value;
   }
 }
 

@@ -2,6 +2,7 @@ import type { Row, Write } from '@synod/messages';
 import {
   decodeEntry,
   type Edit,
+  type Fields,
   type Index,
   type OpenCollection,
   packed,
@@ -20,9 +21,6 @@ interface EditLog {
   count: number;
   readonly lastEdit: Map<string, number>;
 }
-
-/** Rows by their packed keys. */
-type Rows = ReadonlyMap<string, Row | undefined>;
 
 const logs = new WeakMap<BufferedTransaction, EditLog>();
 
@@ -67,11 +65,15 @@ export class TransactionRows {
   async editAll(edits: readonly Edit[]): Promise<(Replacement | undefined)[]> {
     const { layout, reader } = this.context;
     const keys = edits.map(({ place }) => layout.keyAt(place));
-    const areInserts = edits.every(({ isInsert }) => isInsert);
+    const likelyKeys: Buffer[] = [];
+    for (const edit of edits) {
+      const record = edit.isInsert === true ? (await edit.decide(undefined))?.draft?.record : undefined;
+      if (record !== undefined) likelyKeys.push(...this.uniqueKeysOf(edit.place, record));
+    }
     for (;;) {
       const since = this.log.count;
-      const expected = areInserts ? await this.rowsOfInserts(edits) : undefined;
-      const [definitionRow, ...rows] = await this.readUnless(expected, [layout.prefix, ...keys]);
+      // The transaction keeps what it has read, so an insert needs no second round trip for its unique values.
+      const [definitionRow, ...rows] = await this.read([layout.prefix, ...keys, ...likelyKeys]);
       const definition = reader.definitionIn(definitionRow);
       if (this.wasEdited(keys, since)) continue;
       const replacements: (Replacement | undefined)[] = [];
@@ -84,7 +86,7 @@ export class TransactionRows {
       const uniqueKeys = plans
         .flatMap(({ taken, doubtful }) => [...taken, ...doubtful])
         .map(({ place }) => layout.keyAt(place));
-      const entries = (await this.readUnless(expected, uniqueKeys)).filter((entry) => entry !== undefined);
+      const entries = (await this.read(uniqueKeys)).filter((entry) => entry !== undefined);
       if (this.wasEdited([...keys, ...uniqueKeys], since)) continue;
       const owners = new Map(entries.map(({ key, value }) => [layout.placeOf(key), decodeEntry(value).record]));
       const index = violatedIndex(plans, owners);
@@ -101,7 +103,6 @@ export class TransactionRows {
         ...plans.flatMap(({ writes }) => writes),
         ...freed.map(({ place }) => ({ key: layout.keyAt(place), value: undefined })),
       ]);
-      if (areInserts) this.tx.shortcuts?.noteInsert();
       return replacements;
     }
   }
@@ -117,41 +118,18 @@ export class TransactionRows {
     for (const { key } of writes) this.log.lastEdit.set(packed(key), this.log.count);
   }
 
-  /**
-   * Returns the rows on which inserts depend by the known definition: the definition, the records and their unique entries. They are read
-   * together, or guessed. Returns undefined if they must be read step by step.
-   */
-  private async rowsOfInserts(edits: readonly Edit[]): Promise<Rows | undefined> {
+  /** Returns the keys of a new record's unique entries, by the definition that this process has last seen. */
+  private uniqueKeysOf(place: Place, record: Fields): Buffer[] {
     const { layout, reader } = this.context;
-    const { known } = reader;
-    if (known === undefined) return undefined;
-    const unique = known.definition.indexes.filter((index) => index.unique);
-    const places: Place[] = [];
+    const indexes = reader.known?.definition.indexes.filter(({ unique }) => unique) ?? [];
     try {
-      for (const edit of edits) {
-        const record = (await edit.decide(undefined))?.draft?.record;
-        const entries = record ? unique.flatMap((index) => layout.entriesOf(index, edit.place, record)) : [];
-        places.push(edit.place, ...entries.filter(({ isUnique }) => isUnique).map(({ place }) => place));
-      }
-      const absent = places.map((place) => ({ key: layout.keyAt(place), value: undefined, version: 0n }));
-      const expected = [{ key: layout.prefix, value: known.value, version: known.version }, ...absent];
-      const rows = await allEnded(this.tx.expect(expected));
-      if (rows.some((row, at) => at > 0 && row !== undefined)) this.tx.shortcuts?.noteDuplicate();
-      return new Map(expected.map(({ key }, at) => [packed(key), rows[at]]));
+      const entries = indexes.flatMap((index) => layout.entriesOf(index, place, record));
+      return entries.filter(({ isUnique }) => isUnique).map((entry) => layout.keyAt(entry.place));
     } catch (error) {
-      // The rows may be too large for one answer, and the index that refuses a record may have been dropped.
-      if (error instanceof SynodError && error.kind === 'invalid-argument') return undefined;
+      // The index that refuses the record may have been dropped. If not, planning the write meets the same error.
+      if (error instanceof SynodError && error.kind === 'invalid-argument') return [];
       throw error;
     }
-  }
-
-  /** Reads rows unless all are at hand. */
-  private readUnless(
-    rows: Rows | undefined,
-    keys: readonly Buffer[],
-  ): (Row | undefined)[] | Promise<(Row | undefined)[]> {
-    if (!keys.every((key) => rows?.has(packed(key)))) return this.read(keys);
-    return keys.map((key) => rows?.get(packed(key)));
   }
 
   private wasEdited(keys: readonly Buffer[], since: number): boolean {

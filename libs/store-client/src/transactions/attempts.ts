@@ -7,7 +7,6 @@ import {
   type Call,
   type Cancel,
   orWithin,
-  pipelineDepth,
   SynodError,
   UNLIMITED,
   waitFor,
@@ -20,19 +19,14 @@ import { newHandle } from './handle';
 import { commitAtAnchor } from './one-shard-commit';
 import { OutcomeUnknownError } from './outcome-unknown-error';
 import { awaitDeletion, checkNotOutdated, OutdatedRun } from './outdated-run';
-import type { ReadKeys } from './shortcuts/early-reads';
-import type { Habit } from './shortcuts/habits';
-import { type Beginning, Shortcuts } from './shortcuts/shortcuts';
 import type { TimeUse } from './time-use';
 import type { Pace } from './traffic';
 import { BufferedTransaction } from './transaction';
-import { TransactionClaims, unlessBug } from './transaction-claims';
+import { TransactionClaims } from './transaction-claims';
 import type { Committed, SharedParts, TransactionOptions } from './parts';
 
 /** Default time limit for asking for an outcome. */
 export const SETTLE_US = 30_000_000;
-/** Errors of a commit that has had no effect, and whose content is the cause. */
-const INVALID_COMMIT: readonly SynodError['kind'][] = ['invalid-argument', 'failed-precondition', 'permission-denied'];
 
 /** Result of one run of a transaction's function. */
 interface Run<T> {
@@ -46,10 +40,9 @@ interface Run<T> {
 /** Attempts of one transaction. Each runs the function and commits. A further one begins only if the last is known to have aborted. */
 export class Attempts<T> {
   private readonly call: Call;
-  /** Absent if the transaction takes no shortcuts. */
-  private readonly habit: Habit | undefined;
-  /** Parts that need the first timestamp. */
-  private begun: { readonly hold: SnapshotHold; readonly claims: TransactionClaims } | undefined;
+  /** First snapshot. Its timestamp is the priority of all attempts, and the lower one wins a conflict. */
+  private readonly hold: SnapshotHold;
+  private readonly claims: TransactionClaims;
   private readonly backoff: Backoff;
   /** Id and anchor. The first attempt with writes chooses them, and later attempts keep them (invariant `one-record-per-transaction`). */
   private txn: TxnHandle | undefined;
@@ -64,106 +57,61 @@ export class Attempts<T> {
     private readonly options: TransactionOptions,
     private readonly time: TimeUse,
     private readonly pace: Pace,
+    /** Timestamp that was requested after the transaction's call began. */
+    beginTs: Timestamp,
   ) {
-    const { source, maxAttempts = Infinity } = options;
-    // A failed shortcut costs a run, and a caller who limits the runs would notice that.
-    const isAllowed = source !== undefined && maxAttempts === Infinity && parts.routing.store.supports('live-checks');
-    this.habit = isAllowed ? parts.habits.of(source) : undefined;
+    const { ports, routing, router, timestamps, traffic, holds } = parts;
+    const beginWait = (): Call => {
+      traffic.leave(pace);
+      return time.limit;
+    };
+    const claimParts = { clock: ports.clock, routing, router, timestamps, turns: traffic.turns };
     this.call = options.call ?? UNLIMITED;
-    this.backoff = new Backoff(parts.router.waits);
-  }
-
-  /** First snapshot. Its timestamp is the priority of all attempts, and the lower one wins a conflict. */
-  private get hold(): SnapshotHold {
-    invariant(this.begun !== undefined, 'timestamp-before-commit');
-    return this.begun.hold;
-  }
-
-  private get claims(): TransactionClaims {
-    invariant(this.begun !== undefined, 'timestamp-before-commit');
-    return this.begun.claims;
+    this.backoff = new Backoff(router.waits);
+    this.claims = new TransactionClaims(claimParts, beginTs, beginWait, options.mayClaim);
+    this.hold = holds.hold(beginTs);
   }
 
   async untilCommitted(): Promise<Committed<T>> {
-    const beginning = { knownTs: this.parts.knownTs, arrival: this.begin(), ts: () => this.begun?.hold.ts };
     let committed: Footprint | undefined;
     try {
-      await this.untilStart(beginning);
       for (let run: Run<T> | undefined; ;) {
-        run ??= await this.runFunction(beginning).catch((error: unknown) => this.afterOutdatedRun(error));
+        run ??= await this.runFunction().catch((error: unknown) => this.afterOutdatedRun(error));
         if (run === undefined) continue;
         const { value, footprint, transaction } = run;
         const attempts = this.claims.attempt;
         // All reads come from one snapshot, so a transaction without writes is already serializable and needs no commit.
-        if (footprint.writes.length === 0) return { value, attempts, ts: transaction.nowTs, settled: this.settled };
+        if (footprint.writes.length === 0) return { value, attempts, ts: transaction.readTs, settled: this.settled };
         if (this.hold.lost) throw outlived();
         const txn = (this.txn ??= await this.chooseHandle(footprint));
-        let ended: AttemptOutcome | undefined;
-        try {
-          ended = await this.tryCommit({ txn, attempt: attempts, priority: this.hold.ts }, run);
-        } catch (error) {
-          await this.afterFailedCommit(run, error);
-        }
-        if (ended === undefined || ended.outcome.state === 'aborted') {
-          run = ended && (await this.afterRefusal(run, ended));
+        const ended = await this.tryCommit({ txn, attempt: attempts, priority: this.hold.ts }, run);
+        if (ended.outcome.state === 'aborted') {
+          run = await this.afterRefusal(run, ended);
           continue;
         }
         // The owner may commit under the same id, so a foreign attempt is bad input and must not stop a coordinator.
         if (this.options.owner !== undefined && ended.outcome.attempt !== attempts) throw idReused();
         invariant(ended.outcome.attempt === attempts, 'one-attempt-commits', () => `${txn.id}: ${attempts}`);
         committed = footprint;
-        this.noteTimestamp(ended.outcome.commitTs);
         this.parts.ports.onWrites?.(footprint.writes);
         return { value, attempts, ts: ended.outcome.commitTs, settled: this.settled, txn };
       }
     } finally {
-      this.begun?.claims.release(committed);
-      this.begun?.hold.release();
+      this.claims.release(committed);
+      this.hold.release();
       this.leaveTurnstile?.();
     }
   }
 
-  private async begin(): Promise<Timestamp> {
-    const { pace, time } = this;
-    const { ports, routing, router, timestamps, traffic, holds } = this.parts;
-    const ts = await this.nextTimestamp();
-    const beginWait = (): Call => {
-      traffic.leave(pace);
-      return time.limit;
-    };
-    const claimParts = { clock: ports.clock, routing, router, timestamps, turns: traffic.turns };
-    this.begun = {
-      hold: holds.hold(ts),
-      claims: new TransactionClaims(claimParts, ts, beginWait, this.options.mayClaim),
-    };
-    this.noteTimestamp(ts);
-    return ts;
-  }
-
-  /** Waits until the first run may start. Even an early one lets the caller's code go on first. */
-  private untilStart({ arrival }: Beginning): Promise<unknown> {
-    // Near the shards, the wait for the timestamp is too short to risk a second read.
-    const isEarly = pipelineDepth(this.parts.router.roundTripUs()) > 1 && this.habit?.beginsEarly === true;
-    return isEarly ? Promise.race([arrival, Promise.resolve()]) : arrival;
-  }
-
-  private nextTimestamp(): Promise<Timestamp> {
-    return this.parts.traffic.send(this.pace, () => this.parts.timestamps.nextFor(this.call));
-  }
-
-  private noteTimestamp(ts: Timestamp): void {
-    if (ts > this.parts.knownTs) this.parts.knownTs = ts;
-  }
-
   /**
-   * Runs the function once. Returns undefined if a shortcut has failed.
+   * Runs the function once.
    * @throws {OutdatedRun} in place of the function's result or error, if it needs a newer snapshot
    */
-  private async runFunction(beginning: Beginning): Promise<Run<T> | undefined> {
-    const isFirst = this.begun === undefined || this.claims.attempt === 1;
-    const transaction = this.open(isFirst ? beginning : (this.claims.readTs ?? (await this.nextTimestamp())));
-    const { shortcuts } = transaction;
-    const { ports, router, direct } = this.parts;
+  private async runFunction(): Promise<Run<T>> {
+    const { ports, router, direct, traffic, timestamps } = this.parts;
+    const readTs =
+      this.claims.attempt === 1 ? this.hold.ts : await traffic.send(this.pace, () => timestamps.nextFor(this.call));
+    const transaction = this.open(readTs);
     const startUs = ports.clock.monotonicUs();
     let run: Run<T> | undefined;
     let failure: unknown;
@@ -176,34 +124,22 @@ export class Attempts<T> {
     }
     this.time.addRuns(-1);
     transaction.end();
-    if (this.begun === undefined) await beginning.arrival;
-    if (shortcuts?.areTaken === true) {
-      const commits = run !== undefined && run.footprint.writes.length > 0;
-      if (!(await (commits ? shortcuts.mayCommit() : shortcuts.holdsWithoutCommit())))
-        return this.afterFailedShortcut();
-    }
     if (direct !== undefined) checkNotOutdated(transaction, this.hold.ts);
     if (run === undefined) throw failure;
-    this.habit?.noteReturn();
     return run;
   }
 
-  private open(start: Beginning | Timestamp): BufferedTransaction {
-    const { call, time, habit } = this;
+  private open(readTs: Timestamp): BufferedTransaction {
+    const { call, time, claims } = this;
     const { ports, reader, traffic } = this.parts;
-    const limits = { call, timeoutUs: time.limit.deadlineUs - ports.clock.monotonicUs() };
-    const read: ReadKeys = (keys, ts, newest) =>
-      time.waitingFor(traffic.send(this.pace, () => reader.read(keys, ts, limits, newest)));
-    // An early function that waits for the timestamp is not slow.
-    if (typeof start !== 'bigint' && this.begun === undefined) void time.waitingFor(start.arrival);
     return new BufferedTransaction(
-      { read: (keys, ts) => read(keys, ts), scan: (...args) => time.waitingFor(reader.scan(...args)) },
-      typeof start === 'bigint' ? start : habit === undefined ? this.hold.ts : new Shortcuts(read, habit, start),
-      limits,
       {
-        lock: (keys) => time.waitingFor(this.claims.lock(keys)),
-        holds: (key) => this.begun?.claims.holds(key) === true,
+        read: (...args) => time.waitingFor(traffic.send(this.pace, () => reader.read(...args))),
+        scan: (...args) => time.waitingFor(reader.scan(...args)),
       },
+      readTs,
+      { call, timeoutUs: time.limit.deadlineUs - ports.clock.monotonicUs() },
+      { lock: (keys) => time.waitingFor(claims.lock(keys)), holds: (key) => claims.holds(key) },
     );
   }
 
@@ -258,21 +194,6 @@ export class Attempts<T> {
     return next;
   }
 
-  /** Ends the attempt. Only the first takes shortcuts, so its run need not count against the limit. */
-  private afterFailedShortcut(): undefined {
-    this.claims.release();
-  }
-
-  /** @throws `error` unless an invalid commit has followed a wrong guess. The function would then have ended at its insert. */
-  private async afterFailedCommit({ transaction, footprint }: Run<T>, error: unknown): Promise<void> {
-    // A coordinator of 0.3.0 rejects live checks, even those of a right guess.
-    if (error instanceof SynodError && error.kind === 'invalid-argument' && footprint.reads.some(({ live }) => live))
-      return this.afterFailedShortcut();
-    const isInvalid = error instanceof SynodError && INVALID_COMMIT.includes(error.kind);
-    if (!isInvalid || (await transaction.shortcuts?.holdsWithoutCommit()) !== false) throw error;
-    this.afterFailedShortcut();
-  }
-
   /** @throws `error` unless it is an `OutdatedRun` */
   private async afterOutdatedRun(error: unknown): Promise<undefined> {
     const { direct } = this.parts;
@@ -290,8 +211,6 @@ export class Attempts<T> {
     const { attempt } = claims;
     const { action, pauses, queuesAt } = this.abort({ kind: 'refused', footprint: run.footprint, key: ended.key });
     if (action === 'give-up') throw aborted(ended, attempt);
-    this.habit?.pauseEarlyReads();
-    run.transaction.shortcuts?.noteRefusal(ended.key);
     traffic.leave(this.pace);
     if (pauses) await this.backoff.pause(time.limit);
     if (queuesAt !== undefined) {
@@ -305,30 +224,7 @@ export class Attempts<T> {
     await claims.queue();
     if (ports.clock.monotonicUs() >= time.limit.deadlineUs) throw aborted(ended, attempt);
     if (ended.conflict) time.retryAfterConflict(ended.reason);
-    if (action === 'commit-again' && (await this.wasOvertaken(run))) {
-      this.runs++;
-      return undefined;
-    }
     return action === 'commit-again' ? run : undefined;
-  }
-
-  /**
-   * Reports whether the earlier holders of its claims have changed what a run has read. The commit would find that too, but end the turn,
-   * and far from the shards a second turn is costly.
-   */
-  private async wasOvertaken({ footprint }: Run<T>): Promise<boolean> {
-    const { claims, runs, options, time } = this;
-    const reads = footprint.reads.filter(({ key, version }) => version > 0n && claims.holds(key));
-    if (reads.length === 0 || !claims.isFar || isLastRun({ runs, runsMax: options.maxAttempts })) return false;
-    // Nodes read the newest versions only since that feature.
-    if (!this.parts.routing.store.supports('live-checks')) return false;
-    const keys = reads.map(({ key }) => key);
-    const [newest, readTs] = await Promise.all([
-      this.parts.reader.read(keys, this.hold.ts, { call: time.limit }, true).catch(unlessBug),
-      this.nextTimestamp(),
-    ]);
-    claims.readTs = readTs;
-    return newest?.some(({ version }, at) => reads[at]?.version !== version) === true;
   }
 }
 

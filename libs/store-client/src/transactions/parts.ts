@@ -3,15 +3,12 @@ import type { ClientPorts, DirectClient, Routing, ShardRouter, SnapshotHolds, Ti
 import type { Call } from '@synod/runtime';
 import type { Timestamp, TxnHandle } from '@synod/two-phase-commit';
 import type { Committer } from './committer';
-import type { Habits } from './shortcuts/habits';
 import type { SnapshotReader } from './snapshot-reader';
 import type { Traffic } from './traffic';
 
 export interface TransactionOptions {
   /** Maximum number of runs of the function; 100 by default. */
   readonly maxAttempts?: number | undefined;
-  /** Source text of the application's function. With it, and without `maxAttempts`, the first run may take `Shortcuts`. */
-  readonly source?: string | undefined;
   /** Call that runs the transaction. Its time limit replaces `timeoutUs` and `settleUs`, and also ends the wait for the function. */
   readonly call?: Call;
   /** Time limit for all attempts, up to the last commit request; 30 s by default. */
@@ -28,7 +25,7 @@ export interface TransactionOptions {
 export interface Committed<T> {
   /** Return value of the caller's transaction function. */
   readonly value: T;
-  /** Timestamp at which the transaction took effect. A transaction without writes takes effect at its read timestamp, or after early reads just before it. */
+  /** Timestamp at which the transaction took effect. A transaction without writes takes effect at its read timestamp. */
   readonly ts: Timestamp;
   readonly attempts: number;
   /** Number of commits whose answer was lost. */
@@ -52,9 +49,6 @@ export interface Parts {
 export interface SharedParts extends Parts {
   readonly ports: ClientPorts;
   readonly traffic: Traffic;
-  readonly habits: Habits;
-  /** Highest timestamp at which a transaction of the client has begun or committed. */
-  knownTs: Timestamp;
   /** Name of the client's user in a secure cluster. The first commit fetches it from a storage node. */
   user?: string | undefined;
 }

@@ -15,20 +15,14 @@ export class SnapshotReader {
 
   /**
    * Reads several keys.
-   * @param newest whether to return the newest versions, also those above `readTs`
    * @returns the values in the order of `keys`
    * @throws {SynodError} `unavailable`, `overloaded`
    */
-  async read(
-    keys: readonly Buffer[],
-    readTs: Timestamp,
-    options: ShardRequestOptions,
-    newest?: true,
-  ): Promise<VersionedValue[]> {
+  async read(keys: readonly Buffer[], readTs: Timestamp, options: ShardRequestOptions): Promise<VersionedValue[]> {
     const { router } = this;
     await router.ready(options);
     const { values } = await router.divider.byKeys(keys, options, (shard, own) =>
-      router.send({ kind: 'read', shard, keys: own, readTs, newest }, options),
+      router.send({ kind: 'read', shard, keys: own, readTs }, options),
     );
     return values;
   }

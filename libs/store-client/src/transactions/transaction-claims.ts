@@ -8,7 +8,7 @@ import {
   type ScanRange,
 } from '@synod/messages';
 import type { Routing, ShardRouter } from '@synod/routing';
-import { type Call, type Cancel, type Clock, compareBytes, pipelineDepth, SynodError } from '@synod/runtime';
+import { type Call, type Cancel, type Clock, compareBytes, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { LocalTurns } from './local-turns';
 
@@ -42,15 +42,12 @@ const RELEASE_TIMEOUT_US = 1_000_000;
  * Source: Havender, "Avoiding Deadlock in Multitasking Systems", IBM Systems Journal, 1968.
  */
 export class TransactionClaims {
-  /** Read timestamp for the next attempt, if it was fetched beside the claims. */
-  readTs: Timestamp | undefined;
   /** Number of the present attempt. A shard ends claims by this number, so each `release` uses one up. */
   attempt = 1;
   private conflicts = 0;
   /** Highest number of shards of a scanned range. */
   private widestRange = 0;
   private workMs = LEASE_MS_MIN;
-  private hasTriedTogether = false;
   private waitedUs = 0;
   /** Claims that the next attempt takes before it starts, by name. */
   private readonly wanted = new Map<string, Claim>();
@@ -79,11 +76,6 @@ export class TransactionClaims {
   /** Whether the cluster has claims. Before the end of an upgrade, transactions only back off. */
   get areSupported(): boolean {
     return this.parts.routing.store.supports('claims');
-  }
-
-  /** Whether round trips to the shards cost more than requests do. */
-  get isFar(): boolean {
-    return pipelineDepth(this.parts.router.roundTripUs()) > 1;
   }
 
   private get leaseMs(): number {
@@ -137,14 +129,7 @@ export class TransactionClaims {
       const call = this.call();
       const claims = [...this.wanted.values()];
       await this.takeLocalTurn(call);
-      // After a local turn, only other clients can hold the keys. Far from the shards, the hope that none does saves round trips.
-      const hopes = this.endTurn !== undefined && !this.hasTriedTogether;
-      if (!this.isFar) await this.take(this.place(claims), call);
-      else if (!hopes) await this.takeAhead(claims, call);
-      else if (!(await this.takeTogether(claims, call))) {
-        this.release();
-        await this.queue();
-      }
+      await this.take(this.place(claims), call);
     }
     this.waitedUs = 0;
   }
@@ -157,21 +142,19 @@ export class TransactionClaims {
     const { asked } = this;
     const attempt = this.attempt++;
     this.endTurn?.();
-    this.endTurn = this.readTs = undefined;
+    this.endTurn = undefined;
     if (asked.size === 0) return;
-    const { routing } = this.parts;
+    const { routing, router } = this.parts;
     // A definition may have been checked at a copy, away from its claim.
     const reads = committed?.reads.filter(({ key }) => !isDefinitionKey(key)) ?? [];
     for (const { key } of [...reads, ...(committed?.writes ?? [])]) asked.delete(routing.shardOf(key));
-    for (const shard of asked) this.releaseAt(shard, attempt);
+    for (const shard of asked) {
+      const request = { kind: 'release', shard, priority: this.priority, attempt } as const;
+      router.send(request, { timeoutUs: RELEASE_TIMEOUT_US }).catch(() => undefined);
+    }
     asked.clear();
     this.held.clear();
     this.last = undefined;
-  }
-
-  private releaseAt(shard: ShardId, attempt: number): void {
-    const request = { kind: 'release', shard, priority: this.priority, attempt } as const;
-    this.parts.router.send(request, { timeoutUs: RELEASE_TIMEOUT_US }).catch(() => undefined);
   }
 
   /** Waits for the client's other transactions. With one key, the shard's queue is quicker, and the transaction holds nothing in it. */
@@ -185,52 +168,6 @@ export class TransactionClaims {
     const name = nameOf(claim);
     const known = this.wanted.get(name);
     if (known === undefined ? this.wanted.size < BATCH_OPERATIONS_MAX : known.shared) this.wanted.set(name, claim);
-  }
-
-  /**
-   * Tries the claims at all shards at once, without waiting for any, and fetches the timestamp meanwhile. It covers the previous local turn,
-   * and the commit finds what another client has written since. Reports whether all claims were granted.
-   */
-  private async takeTogether(claims: readonly Claim[], call: Call): Promise<boolean> {
-    this.hasTriedTogether = true;
-    const placed = this.place(claims);
-    const [left, readTs] = await Promise.all([
-      this.tryAll(placed, call),
-      this.parts.timestamps.nextFor(call).catch(unlessBug),
-    ]);
-    if (left.length === 0) this.readTs = readTs;
-    return left.length === 0;
-  }
-
-  /**
-   * Waits for the claims at the first shard, and then tries all others at once. Asking them one by one would add a round trip for each
-   * shard to a turn for which others wait. If a shard refuses, gives the later ones back, and begins again at that shard.
-   */
-  private async takeAhead(claims: readonly Claim[], call: Call): Promise<void> {
-    let left = this.place(claims);
-    for (let shards = shardsIn(left); shards.length > 2; shards = shardsIn(left)) {
-      const first = left.filter(({ shard }) => shard === shards[0]);
-      if (!(await this.take(first, call))) return;
-      left = await this.tryAll(left.slice(first.length), call);
-      if (left.length === 0) return;
-      // A shard refuses an attempt that it has released. The claims that stay end with the next number too.
-      for (const shard of shardsIn(left)) this.releaseAt(shard, this.attempt);
-      this.attempt++;
-      this.last = undefined;
-    }
-    await this.take(left, call);
-  }
-
-  /** Asks all shards at once, without waiting for a turn. Returns the claims from the first shard that has refused. */
-  private async tryAll(claims: readonly Placed[], call: Call): Promise<Placed[]> {
-    const claimsAt = (shard: ShardId): Placed[] => claims.filter((claim) => claim.shard === shard);
-    const shards = shardsIn(claims);
-    const grants = await Promise.all(
-      shards.map((shard) => this.ask(shard, claimsAt(shard), false, this.attempt, call)),
-    );
-    const refuser = shards[grants.indexOf(false)] ?? Infinity;
-    for (const claim of claims) if (claim.shard < refuser && !claim.shared) this.held.add(nameOf(claim));
-    return claims.filter(({ shard }) => shard >= refuser);
   }
 
   private place(claims: readonly Claim[]): Placed[] {
@@ -288,12 +225,8 @@ export class TransactionClaims {
 }
 
 /** Ignores a failure, because an attempt can do without turns and claims. If the failure lasts, its next request reports it. */
-export function unlessBug(error: unknown): undefined {
+function unlessBug(error: unknown): undefined {
   if (!(error instanceof SynodError)) throw error;
-}
-
-function shardsIn(claims: readonly Placed[]): ShardId[] {
-  return [...new Set(claims.map(({ shard }) => shard))];
 }
 
 const NO_END = Buffer.alloc(0);

@@ -4,7 +4,6 @@ import type { Timestamp, TxnHandle } from '@synod/two-phase-commit';
 import { Attempts, callFunction, SETTLE_US } from './attempts';
 import type { AttemptOutcome } from './committer';
 import type { Committed, Parts, SharedParts, TransactionOptions } from './parts';
-import { Habits } from './shortcuts/habits';
 import type { SnapshotReader } from './snapshot-reader';
 import { TimeUse } from './time-use';
 import { Traffic } from './traffic';
@@ -17,13 +16,7 @@ export class TransactionClient {
   private readonly parts: SharedParts;
 
   constructor(ports: ClientPorts, parts: Parts) {
-    this.parts = {
-      ...parts,
-      ports,
-      traffic: new Traffic(ports, parts.router),
-      habits: new Habits(ports),
-      knownTs: 0n,
-    };
+    this.parts = { ...parts, ports, traffic: new Traffic(ports, parts.router) };
   }
 
   /**
@@ -36,12 +29,13 @@ export class TransactionClient {
     work: (transaction: BufferedTransaction) => Promise<T>,
     options: TransactionOptions = {},
   ): Promise<Committed<T>> {
-    const { ports, traffic } = this.parts;
+    const { ports, traffic, timestamps } = this.parts;
     const { call = UNLIMITED, timeoutUs = TIMEOUT_US } = options;
     const time = new TimeUse(ports.clock, orWithin(call, ports.clock, timeoutUs));
     const pace = traffic.enter();
     try {
-      return await new Attempts(this.parts, work, options, time, pace).untilCommitted();
+      const beginTs = await traffic.send(pace, () => timestamps.nextFor(call));
+      return await new Attempts(this.parts, work, options, time, pace, beginTs).untilCommitted();
     } catch (error) {
       throw time.explain(error);
     } finally {

@@ -33,7 +33,6 @@ import {
 } from '@synod/routing';
 import { type Call, compareBytes, successor, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import type { Shortcuts } from './shortcuts/shortcuts';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TransactionClaims } from './transaction-claims';
 
@@ -105,27 +104,17 @@ export class BufferedTransaction implements Transaction {
   private lockRound: { readonly keys: Buffer[]; readonly done: Promise<void> } | undefined;
   private lastLock: Promise<unknown> | undefined;
   private fetches = 0;
-  readonly shortcuts: Shortcuts | undefined;
 
   constructor(
     private readonly reader: Pick<SnapshotReader, 'read' | 'scan'>,
-    /** Timestamp of the snapshot, or the shortcuts that know it. */
-    private snapshot: Timestamp | Shortcuts,
+    private snapshotTs: Timestamp,
     private readonly limits: ShardRequestOptions,
     /** Absent in a read-only transaction, whose snapshot never moves. */
     private readonly claims?: Pick<TransactionClaims, 'lock' | 'holds'>,
-  ) {
-    this.shortcuts = typeof snapshot === 'bigint' ? undefined : snapshot;
-  }
+  ) {}
 
   get readTs(): Timestamp {
-    void this.shortcuts?.needSnapshot();
-    return this.nowTs;
-  }
-
-  /** Value of `readTs` for a caller that needs a time, and reads nothing at it. Early reads then need no confirmation. */
-  get nowTs(): Timestamp {
-    return typeof this.snapshot === 'bigint' ? this.snapshot : this.snapshot.timestamp();
+    return this.snapshotTs;
   }
 
   get isReadOnly(): boolean {
@@ -159,38 +148,15 @@ export class BufferedTransaction implements Transaction {
     return Promise.all(keys.map((key) => this.get(key, options)));
   }
 
-  /**
-   * Returns rows that the caller can predict, as an insert can. They are not read if the run may guess; the commit then checks them.
-   * @param expected rows with their live versions; a key without a row has no value, and version 0
-   */
-  expect(expected: readonly (VersionedValue & { readonly key: Buffer })[]): Promise<TransactionRow | undefined>[] {
-    this.checkOpen();
-    const isUnknown = (text: string): boolean => !this.seen.has(text) && !this.buffered.has(text);
-    const unknown = expected.filter(({ key }) => isUnknown(name(keyBytes(key))));
-    const isGuessed = this.tryGuess(unknown);
-    return expected.map(async ({ key, value, version }) => {
-      const text = name(key);
-      if (!isUnknown(text)) return this.getRow(key);
-      if (isGuessed) return value && { key, value, version };
-      const found = await this.fetch(key, text);
-      return found.value && { key, value: found.value, version: found.version, deadline: found.deadline };
-    });
-  }
-
   /** @param own writes that the page shows. Pass the same `writes()` for all pages of an iteration. */
   async scan(options: RangeOptions, own = this.writes()): Promise<TransactionPage> {
     this.checkOpen();
-    const { shortcuts } = this;
-    const arrival = shortcuts?.needSnapshot();
-    if (arrival !== undefined) await arrival;
     const { readTs } = this;
     const range = rangeOf(options);
     const { reverse = false, keysOnly = false } = options;
     this.scanned.push(bounded(range));
     const limit = limitOf(options);
-    const scan = (ts: Timestamp): ReturnType<SnapshotReader['scan']> =>
-      this.reader.scan(range, limit, ts, { ...this.limits, reverse, keysOnly });
-    const { rows: stored, more } = await (shortcuts?.scan(readTs, scan) ?? scan(readTs));
+    const { rows: stored, more } = await this.reader.scan(range, limit, readTs, { ...this.limits, reverse, keysOnly });
     for (const { key, deadline } of stored) this.noteDeadline(key, deadline);
     const after = more ? stored.at(-1)?.key : undefined;
     // Changes beyond this page are no conflict.
@@ -245,7 +211,6 @@ export class BufferedTransaction implements Transaction {
   /** Makes all further reads and writes fail. */
   end(): void {
     this.ended = true;
-    this.shortcuts?.noteEnd();
   }
 
   /** Returns the transaction's reads and writes so far. The writes are in key order. */
@@ -254,22 +219,8 @@ export class BufferedTransaction implements Transaction {
     return { reads: [...this.versions.values()], ranges: [...this.ranges], writes };
   }
 
-  private tryGuess(rows: readonly ReadVersion[]): boolean {
-    const fresh = rows.filter(({ key, version }) => this.versions.get(name(key))?.version !== version);
-    // A guess must not contradict an earlier guess, or a scan.
-    const isOpen = ({ key }: ReadVersion): boolean =>
-      !this.versions.has(name(key)) && !this.scanned.some((range) => contains(range, key));
-    const fits = this.keyCount + fresh.length <= TRANSACTION_KEYS_MAX;
-    if (!fits || !fresh.every(isOpen) || this.shortcuts?.tryGuess(fresh) !== true) return false;
-    for (const { key, version } of fresh) {
-      this.countKey(name(key));
-      this.versions.set(name(key), { key, version, live: true });
-    }
-    return true;
-  }
-
   private noteDeadline(key: Buffer, deadline: Timestamp | undefined): void {
-    if (deadline !== undefined && deadline <= this.nowTs && !this.isReadOnly) this.expired.push({ key, deadline });
+    if (deadline !== undefined && deadline <= this.readTs && !this.isReadOnly) this.expired.push({ key, deadline });
   }
 
   /** Records a page that was read. The pages of one iteration become one range, so their number has no limit. */
@@ -285,7 +236,7 @@ export class BufferedTransaction implements Transaction {
   private rowAfter(write: Write, before: Partial<TransactionRow> | undefined): TransactionRow | undefined {
     const value = applied(write, before?.value);
     const kept = write.by === undefined ? undefined : before?.deadline;
-    const deadline = kept ?? (write.ttlMs === undefined ? write.deadline : deadlineAt(this.nowTs, write));
+    const deadline = kept ?? (write.ttlMs === undefined ? write.deadline : deadlineAt(this.readTs, write));
     return value && { key: write.key, value, version: 0n, deadline };
   }
 
@@ -298,18 +249,14 @@ export class BufferedTransaction implements Transaction {
     const value = this.round.values.then(
       (values) => {
         const found = values[index] as VersionedValue;
-        const { version } = found;
-        this.shortcuts?.noteWait();
-        // A row of an early read may be deleted, and collected, below the timestamp. Only a live check notices that.
-        const isLive = this.shortcuts?.hasBegunEarly === true && found.value !== undefined;
-        this.versions.set(text, isLive ? { key, version, live: true } : { key, version });
+        this.versions.set(text, { key, version: found.version });
         this.noteDeadline(key, found.deadline);
         if (found.claimed) this.contended.push(key);
         return found;
       },
       (error: unknown) => {
         this.seen.delete(text); // The caller may ask for the key again.
-        if (!this.buffered.has(text) && !this.versions.has(text)) this.keyCount--;
+        if (!this.buffered.has(text)) this.keyCount--;
         throw error;
       },
     );
@@ -323,7 +270,6 @@ export class BufferedTransaction implements Transaction {
       const keys: Buffer[] = [];
       const done = Promise.resolve(this.lastLock).then(async () => {
         this.lockRound = undefined;
-        if (this.shortcuts !== undefined && !this.ended) await this.shortcuts.beforeLock();
         const ts = this.ended ? undefined : await claims.lock(keys);
         if (ts !== undefined) await this.moveSnapshot(ts);
       });
@@ -344,16 +290,11 @@ export class BufferedTransaction implements Transaction {
       const { fetches } = this;
       await Promise.allSettled(this.seen.values());
       const earlier = [...this.versions.values()];
-      const later =
-        earlier.length === 0
-          ? []
-          : await this.read(
-              earlier.map(({ key }) => key),
-              ts,
-            );
+      const keys = earlier.map(({ key }) => key);
+      const later = keys.length === 0 ? [] : await this.reader.read(keys, ts, this.limits);
       if (earlier.some(({ version }, index) => later[index]?.version !== version)) return;
       if (fetches !== this.fetches || this.scanned.length > 0 || this.ended) continue;
-      this.snapshot = ts;
+      this.snapshotTs = ts;
       return;
     }
   }
@@ -361,11 +302,7 @@ export class BufferedTransaction implements Transaction {
   private sendRound(): Promise<VersionedValue[]> {
     const keys = this.round?.keys ?? [];
     this.round = undefined;
-    return typeof this.snapshot === 'bigint' ? this.read(keys, this.snapshot) : this.snapshot.read(keys, undefined);
-  }
-
-  private read(keys: readonly Buffer[], ts: Timestamp): Promise<VersionedValue[]> {
-    return this.shortcuts?.read(keys, ts) ?? this.reader.read(keys, ts, this.limits);
+    return this.reader.read(keys, this.readTs, this.limits);
   }
 
   checkOpen(): void {
@@ -380,7 +317,7 @@ export class BufferedTransaction implements Transaction {
   write(write: Write): void {
     this.checkOpen();
     checkExpiry(write, 'the write');
-    if (write.deadline !== undefined && (write.deadline - this.nowTs) >> LOGICAL_BITS > TTL_MS_MAX)
+    if (write.deadline !== undefined && (write.deadline - this.readTs) >> LOGICAL_BITS > TTL_MS_MAX)
       throw new SynodError('invalid-argument', 'the deadline of the key lies more than 100 years ahead');
     const text = name(write.key);
     const before = this.buffered.get(text);
@@ -411,7 +348,7 @@ export class BufferedTransaction implements Transaction {
   }
 
   private countKey(text: string): void {
-    if (this.seen.has(text) || this.buffered.has(text) || this.versions.has(text)) return;
+    if (this.seen.has(text) || this.buffered.has(text)) return;
     const count = this.keyCount + 1;
     if (count > TRANSACTION_KEYS_MAX)
       throw new SynodError('invalid-argument', `the transaction uses ${count} keys: at most ${TRANSACTION_KEYS_MAX}`);

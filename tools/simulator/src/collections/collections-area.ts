@@ -22,7 +22,6 @@ const PAGE_ROWS = 6;
 export const COLLECTION_STATES = [
   'build-met-duplicates',
   'filter-compared',
-  'guess-was-wrong',
   'index-built',
   'index-half-built',
   'late-attempt-refused',

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SynodError } from '@synod/runtime';
-import type { CallOptions, Collection, Transaction } from '@synod/sdk';
+import type { CallOptions, Collection } from '@synod/sdk';
 import type { World } from '@synod/simulation';
 import { Broken } from '../broken';
 import type { Application } from '../sdk/application';
-import { withSource, type Workload } from '../workload/workload';
+import { type Workload } from '../workload/workload';
 import { CAPPED, CAPPED_MAX, type Item, ITEMS, NEW_RELEASE, OLD_RELEASE } from './items';
 import { Replay } from './replay';
 
@@ -151,7 +151,7 @@ export class ItemUsers implements Workload<Application> {
           if ((await items.in(tx).find('byGroup', { group: CAPPED }).count()) >= CAPPED_MAX) return false;
           return items.in(tx).insert({ ...fields, id: 100 + id, group: CAPPED, log: [name] }, { ttlMs: 300 });
         }, options),
-      (options) => this.insertByGuess(app, { ...fields, id, log: [name] }, options),
+      (options) => this.insertInTransaction(app, { ...fields, id, log: [name] }, options),
     ];
     const outcome = await app.call(writes[random.below(writes.length)] as (typeof writes)[number]);
     this.outcomes.set(name, outcome.kind === 'yes' && outcome.value === false ? 'no' : outcome.kind);
@@ -159,29 +159,12 @@ export class ItemUsers implements Workload<Application> {
       this.world.probes.sometimes('old-release-kept-new-index');
   }
 
-  /** Inserts an item in a transaction that guesses its rows. */
-  private async insertByGuess(app: Application, item: Item, options: CallOptions): Promise<void> {
-    const source = `insert ${this.writeCount}`;
-    const startUs = this.world.now;
-    await app.synod.transaction(
-      withSource(source, () => Promise.resolve()),
-      options,
-    );
-    // The time limit covers both transactions.
-    const usedMs = (this.world.now - startUs) / 1_000;
-    const rest =
-      options.timeoutMs === undefined ? options : { ...options, timeoutMs: Math.max(0, options.timeoutMs - usedMs) };
-    let hasPassed = false;
-    const work = async (tx: Transaction): Promise<void> => {
+  /** Inserts an item as the last step of a transaction. */
+  private async insertInTransaction(app: Application, item: Item, options: CallOptions): Promise<void> {
+    await app.synod.transaction(async (tx) => {
       if (item.code % 2 === 0) tx.increment(`edits/${item.id % 4}`);
       await this.itemsOf(app).in(tx).insert(item);
-      hasPassed = true;
-    };
-    await app.synod.transaction(withSource(source, work), rest).catch((error: unknown) => {
-      if (hasPassed && error instanceof SynodError && error.kind === 'already-exists')
-        this.world.probes.sometimes('guess-was-wrong');
-      throw error;
-    });
+    }, options);
   }
 
   private async deploy(app: Application): Promise<void> {

@@ -241,21 +241,12 @@ it(
 );
 
 it(
-  'inserts succeed at a coordinator that rejects live checks',
-  onLayout('split', async (stock, { synod }) => {
-    const inTransaction = (id: number) => synod.transaction((tx) => stock.in(tx).insert({ id }));
-    await inTransaction(0);
+  'an insert succeeds at a coordinator that rejects live checks',
+  onLayout('split', async (stock) => {
     const commit = jest.spyOn(Committer.prototype, 'commit');
-    for (const insert of [() => inTransaction(1), () => stock.insert({ id: 2 })]) {
-      commit.mockRejectedValueOnce(new SynodError('invalid-argument', 'reads[0].key is empty'));
-      await insert();
-    }
-    expect(commit.mock.calls.map(([, { reads }]) => reads.some(({ live }) => live))).toEqual([
-      true,
-      false,
-      true,
-      false,
-    ]);
+    commit.mockRejectedValueOnce(new SynodError('invalid-argument', 'reads[0].key is empty'));
+    await stock.insert({ id: 2 });
+    expect(commit.mock.calls.map(([, { reads }]) => reads.some(({ live }) => live))).toEqual([true, false]);
     commit.mockRestore();
   }),
 );

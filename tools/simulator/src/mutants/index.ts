@@ -18,7 +18,6 @@ import { OVERLOAD_MUTANTS } from './overload';
 import { QUEUE_MUTANTS } from './queues';
 import { SDK_MUTANTS } from './sdk';
 import { SHARED_WRITE_MUTANTS } from './shared-writes';
-import { SHORTCUT_MUTANTS } from './shortcuts';
 import { SPANS_MUTANTS } from './spans';
 import { SHARD_CONTENTS_MUTANTS } from './shard-contents';
 import { SPLITS_MUTANTS } from './splits';
@@ -52,7 +51,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...QUEUE_MUTANTS,
   ...SDK_MUTANTS,
   ...COLLECTION_MUTANTS,
-  ...SHORTCUT_MUTANTS,
   ...QUERY_MUTANTS,
   ...INCREMENT_MUTANTS,
   ...SHARED_WRITE_MUTANTS,

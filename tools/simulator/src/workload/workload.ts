@@ -104,8 +104,3 @@ export function pause(host: CoordinationClient, maxUs: number): Promise<void> {
 export function sleep({ timers }: CoordinationClient, delayUs: number): Promise<void> {
   return new Promise((resolve) => void timers.after(delayUs, resolve));
 }
-
-/** Gives a transaction's function a source text that allows both shortcuts, whatever it does. Functions with one name share a habit. */
-export function withSource<F extends object>(name: string, work: F): F {
-  return Object.assign(work, { toString: () => `(tx) => records.in(tx).insert('${name}')` });
-}

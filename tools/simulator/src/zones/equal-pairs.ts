@@ -1,16 +1,13 @@
-import type { Probes } from '@synod/runtime';
 import type { Transaction } from '@synod/sdk';
 import type { Verdict } from '@synod/simulation';
-import { type ClientHost, counted, withSource, type Workload, type WorkloadContext } from '../workload/workload';
+import { type ClientHost, counted, type Workload, type WorkloadContext } from '../workload/workload';
 
 const PAIRS = 3;
 const WRITERS = 2;
-/** Number of source texts of each function. A pause of early reads concerns only one. */
-const SOURCES = 3;
 
 /**
- * Workload of transactions that begin before their timestamps. Writers raise both counters of a pair. Every run of a function must find
- * the two equal, even a run that does not count, and no result may miss an acknowledged write.
+ * Workload of transactions on pairs of counters. Writers raise both counters of a pair. Every run of a function must find the two equal,
+ * even a run that does not count, and no result may miss an acknowledged write.
  */
 export class EqualPairs implements Workload {
   readonly name = 'equal pairs';
@@ -18,10 +15,7 @@ export class EqualPairs implements Workload {
   private readonly acknowledged = new Array<number>(PAIRS).fill(0);
   private readonly problems: string[] = [];
 
-  constructor(
-    private readonly context: WorkloadContext,
-    private readonly probes: Probes,
-  ) {}
+  constructor(private readonly context: WorkloadContext) {}
 
   step(host: ClientHost, client: number): Promise<void> {
     return counted(this.context, this.transact(host, client < WRITERS ? 'raise' : 'read'));
@@ -30,17 +24,15 @@ export class EqualPairs implements Workload {
   check(): { name: string; verdict: Verdict }[] {
     const anomalies = this.problems.map((detail) => ({ name: 'wrong-pair', detail, operations: [] }));
     const verdict: Verdict = anomalies.length === 0 ? { verdict: 'legal' } : { verdict: 'illegal', anomalies };
-    return [{ name: 'early-reads-are-one-snapshot', verdict }];
+    return [{ name: 'one-snapshot-per-attempt', verdict }];
   }
 
   private async transact({ client, random }: ClientHost, kind: 'raise' | 'read'): Promise<void> {
-    const { world } = this.context;
-    const [pair, way, startUs] = [random.below(PAIRS), random.below(3), world.now];
+    const [pair, way] = [random.below(PAIRS), random.below(3)];
     const keys = [`left/${pair}`, `right/${pair}`];
     if (random.below(2) === 0) keys.reverse();
     const least = (this.acknowledged[pair] ?? 0) + (kind === 'raise' ? 1 : 0);
     const work = async (tx: Transaction): Promise<number> => {
-      if (world.now === startUs) this.probes.sometimes('function-began-early');
       if (way === 0) await Promise.all(keys.map((key) => tx.get(key)));
       const counts: number[] = [];
       for (const key of way === 1 ? keys.slice(1) : keys) counts.push(Number((await tx.get(key)) ?? 0));
@@ -50,7 +42,7 @@ export class EqualPairs implements Workload {
       for (const key of keys) tx.put(key, String(count + 1));
       return count + 1;
     };
-    const count = await client.transaction(withSource(`${kind} ${random.below(SOURCES)}`, work));
+    const count = await client.transaction(work);
     if (count < least) this.problems.push(`a ${kind} of pair ${pair} has returned ${count}, and not at least ${least}`);
     this.acknowledged[pair] = Math.max(this.acknowledged[pair] ?? 0, count);
   }

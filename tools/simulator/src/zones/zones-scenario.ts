@@ -8,12 +8,7 @@ import { FreshReads } from './fresh-reads';
 import { SilentCoups } from './silent-coups';
 
 /** Rare states that the runs across zones must reach. */
-export const ZONES_STATES: readonly string[] = [
-  'two-oracles',
-  'two-shard-leaders',
-  'read-met-latch',
-  'function-began-early',
-];
+export const ZONES_STATES: readonly string[] = ['two-oracles', 'two-shard-leaders', 'read-met-latch'];
 
 const RETENTION_MS = 600_000;
 
@@ -38,7 +33,7 @@ export function zonesScenario(seed: number): Scenario {
     turbulent: false,
     workloads: (context, cluster) => [
       new SilentCoups(context, cluster),
-      ...(seed % 2 === 0 ? [new EqualPairs(context, cluster.world.probes)] : []),
+      ...(seed % 2 === 0 ? [new EqualPairs(context)] : []),
       new Timestamps(context, 4),
       seed % 4 === 1 ? new Watchers(context, cluster, RETENTION_MS) : new FreshReads(context),
     ],

@@ -23,7 +23,14 @@ it('a page of two shards waits for a write that has its timestamp at the second 
   expect((await bench.time.until(page)).entries).toMatchObject([{ value: Buffer.from('x') }]);
 });
 
-// Invariant `early-reads-are-one-snapshot`.
+// Clients of 0.4.0 ask for the newest versions, and rely on these two rules.
+it('a read of the newest versions shows a write above its timestamp', async () => {
+  const knownTs = bench.now();
+  await bench.ask(onePhaseOf(1, { txn: 't', writes: { '1/a': 'x' } }));
+  const read = bench.host(1).reads.read({ ...readOf(1, ['1/a'], knownTs), newest: true }, URGENT);
+  expect((await bench.time.until(read)).values).toMatchObject([{ value: Buffer.from('x') }]);
+});
+
 it('a read of the newest versions waits for an intent above its timestamp', async () => {
   const knownTs = bench.now();
   await bench.ask(onePhaseOf(1, { txn: 's', writes: { '1/other': 'x' } }));

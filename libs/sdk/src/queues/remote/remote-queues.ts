@@ -35,7 +35,7 @@ export class RemoteQueues {
     this.attendance = new Attendance(shared);
   }
 
-  /** Runs a transaction in the client's namespace. It takes no shortcuts, so each run of `work` reads one snapshot. */
+  /** Runs a transaction in the client's namespace. */
   transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options: CallOptions): Promise<T> {
     const { store } = this.shared;
     return store.transaction((tx) => work(tx.within(store.namespace.keys)), options);

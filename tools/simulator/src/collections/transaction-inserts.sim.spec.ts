@@ -1,5 +1,4 @@
 import type { Collection, Transaction } from '@synod/sdk';
-import { withSource } from '../workload/workload';
 import { onCluster, type TestProcess } from './quiet-cluster';
 
 const USERS = { key: ['id'], indexes: { byEmail: { fields: ['email'], unique: true } } } as const;
@@ -15,8 +14,8 @@ type Work<T> = (users: ReturnType<typeof within>, tx: Transaction) => Promise<T>
 
 interface Scene extends TestProcess {
   readonly users: Collection;
-  /** Runs a transaction that guesses. `requests` then has only its requests. */
-  readonly guessing: <T>(work: Work<T>) => Promise<T>;
+  /** Runs a transaction. `requests` then has only its requests. */
+  readonly transact: <T>(work: Work<T>) => Promise<T>;
 }
 
 function scene(test: (scene: Scene) => Promise<void>, options = {}): () => Promise<void> {
@@ -25,38 +24,51 @@ function scene(test: (scene: Scene) => Promise<void>, options = {}): () => Promi
     await synod.collection('users', USERS);
     const users = await synod.collection('users');
     await users.insert(ADA);
-    let count = 0;
-    const guessing: Scene['guessing'] = async (work) => {
-      const source = `function ${count++}`;
-      await synod.transaction(withSource(source, async () => undefined));
+    const transact: Scene['transact'] = (work) => {
       requests.length = 0;
-      return synod.transaction(withSource(source, (tx: Transaction) => work(within(users, tx), tx)));
+      return synod.transaction((tx) => work(within(users, tx), tx));
     };
-    await test({ ...process, users, guessing });
+    await test({ ...process, users, transact });
     expect((await users.check()).problems).toEqual([]);
   }, options);
 }
 
 const trips = (requests: string[]): string[] => requests.filter((kind) => /^(read|commit)/.test(kind));
 
-it(
-  'inserts commit without a read, also of a deleted key',
-  scene(async ({ users, guessing, requests }) => {
+it.each([{}, { initialStoreVersion: 5 }])('inserts read all their rows in one request: %j', (options) =>
+  scene(async ({ users, transact, requests }) => {
     await users.delete({ id: 1 });
-    await guessing(async (own) => [await own.insert(ADA), await own.insertMany([{ id: 2, email: 'bob' }, { id: 3 }])]);
-    expect(trips(requests)).toEqual(['commit-one-phase']);
-    expect(await users.find('key').count()).toBe(3);
+    await transact((own) => own.insertMany([ADA, { id: 2, email: 'bob' }, { id: 3 }]));
+    expect(trips(requests)).toEqual(['read', 'commit-one-phase']);
+    expect(await users.find({}).count()).toBe(3);
+  }, options)(),
+);
+
+it(
+  'a transaction never looks at the text of its function',
+  scene(async ({ synod, users }) => {
+    const toString = jest.spyOn(Function.prototype, 'toString');
+    const work = (tx: Transaction) => users.in(tx).put({ id: 2 });
+    for (let round = 0; round < 3; round++) await synod.transaction(work);
+    const wasRead = toString.mock.contexts.includes(work);
+    toString.mockRestore();
+    expect(wasRead).toBe(false);
   }),
 );
 
 it(
-  'before the upgrade, an insert reads all its rows in one request',
+  'far from the shards, a function runs once, on a snapshot that is no older than its call',
   scene(
-    async ({ guessing, requests }) => {
-      await guessing((own) => own.insert({ id: 2, email: 'bob' }));
-      expect(trips(requests)).toEqual(['read', 'commit-one-phase']);
+    async ({ synod, other }) => {
+      const work = jest.fn(async (tx: Transaction) => ({ ts: tx.timestamp, value: await tx.get('key') }));
+      for (let round = 1; round <= 20; round++) {
+        await other.kv.put('key', String(round));
+        const { version } = (await other.kv.getEntry('key'))!;
+        const { ts, value } = await synod.transaction(work);
+        expect([value, ts > version, work.mock.calls.length]).toEqual([String(round), true, round]);
+      }
     },
-    { initialStoreVersion: 5 },
+    { roundTripUs: 36_000 },
   ),
 );
 
@@ -78,6 +90,17 @@ describe('the code after the insert of a duplicate does not run', () => {
     };
   const programs: Record<string, Program> = {
     'in the function': plain,
+    'after a read':
+      ({ users }, id, effect) =>
+      async (tx) => {
+        await users.in(tx).get({ id: 0 });
+        await users.in(tx).insert({ id, area: '(030) 1234'.split('(')[1] });
+        effect();
+      },
+    'in a wrapper that shows the text of another function': ({ users }, id, effect) => {
+      const work = (tx: Transaction) => users.in(tx).insert({ id });
+      return Object.assign((tx: Transaction) => work(tx).then(effect), { toString: () => work.toString() });
+    },
     'in a bound function': (...args) => plain(...args).bind(undefined),
     'in a wrapped function':
       (...args) =>
@@ -121,35 +144,12 @@ describe('the code after the insert of a duplicate does not run', () => {
   );
 });
 
-it(
-  'an order keeps guessing, also after a new index',
-  scene(async ({ synod, other, users, requests }) => {
-    const order = async (id: number): Promise<string[]> => {
-      requests.length = 0;
-      await synod.transaction(async (tx) => {
-        await Promise.all([1].map((key) => users.in(tx).update({ id: key }, (user) => ({ ...user, last: id }))));
-        await users.in(tx).insert({ id, email: String(id) });
-      });
-      return trips(requests);
-    };
-    expect(await order(2)).toEqual(['read', 'read', 'commit-one-phase']);
-    for (const id of [3, 4]) expect(await order(id)).toEqual(['read', 'commit-one-phase']);
-    const insert = (id: number) => synod.transaction((tx) => users.in(tx).insert({ id }));
-    await insert(5);
-    await other.collection('users', { ...USERS, indexes: { ...USERS.indexes, byAge: ['age'] } });
-    await insert(6);
-    requests.length = 0;
-    await insert(7);
-    expect(trips(requests)).toEqual(['commit-one-phase']);
-  }),
-);
-
 describe.each(DUPLICATES)('a duplicate in $index', ({ index, user }) => {
   const refusal = { kind: 'already-exists', details: { index } };
 
   it(
     'is the error, whatever the function does next',
-    scene(async ({ synod, users, guessing }) => {
+    scene(async ({ synod, users, transact }) => {
       await synod.kv.put('text', 'no number');
       const sights: unknown[] = [];
       const sequels: Work<unknown>[] = [
@@ -158,22 +158,22 @@ describe.each(DUPLICATES)('a duplicate in $index', ({ index, user }) => {
         async (_, tx) => tx.increment('text'),
         (own) => own.delete({ id: user.id }),
         (own) => own.update({ id: user.id }, { email: 'free' }),
-        async (own) => sights.push(await own.find('key').toArray()),
+        async (own) => sights.push(await own.find({}).toArray()),
         async (_, tx) => sights.push(await tx.get('text', { lock: true })),
       ];
       for (const sequel of sequels)
-        await expect(guessing((own, tx) => own.insert(user).then(() => sequel(own, tx)))).rejects.toMatchObject(
+        await expect(transact((own, tx) => own.insert(user).then(() => sequel(own, tx)))).rejects.toMatchObject(
           refusal,
         );
       expect(sights).toEqual([]);
-      expect(await users.find('key').toArray()).toEqual([ADA]);
+      expect(await users.find({}).toArray()).toEqual([ADA]);
     }),
   );
 
   it(
     'can be caught by a helper of the function',
-    scene(async ({ synod, guessing }) => {
-      await guessing((own, tx) =>
+    scene(async ({ synod, transact }) => {
+      await transact((own, tx) =>
         own.insert(user).then(
           () => tx.put('new', ''),
           () => tx.put('known', ''),
@@ -201,53 +201,55 @@ describe.each(DUPLICATES)('a duplicate in $index', ({ index, user }) => {
   );
 
   it(
-    'stops the guesses of its function',
-    scene(async ({ synod, users, requests, sleep }) => {
-      const insert = (each: typeof ADA) => synod.transaction((tx) => users.in(tx).insert(each));
+    'ends the only run of a function whose last statement is the insert',
+    scene(async ({ synod, users, requests }) => {
+      let runs = 0;
+      const insert = (each: typeof ADA) =>
+        synod.transaction(async (tx) => {
+          runs++;
+          await users.in(tx).insert(each);
+        });
       await insert({ id: 8, email: 'eve' });
       requests.length = 0;
-      for (let round = 0; round < 3; round++) {
-        await expect(insert(user)).rejects.toMatchObject(refusal);
-        if (round === 0) await sleep(61_000);
-      }
-      expect(trips(requests).filter((kind) => kind !== 'read')).toHaveLength(1);
+      await expect(insert(user)).rejects.toMatchObject(refusal);
+      expect([runs, trips(requests).filter((kind) => kind !== 'read')]).toEqual([2, []]);
     }),
   );
 
   it(
     'is found among concurrent inserts of one transaction',
-    scene(async ({ users, guessing }) => {
+    scene(async ({ users, transact }) => {
       await users.delete({ id: 1 });
-      const ends = await guessing((own) => Promise.allSettled([own.insert(ADA), own.insert(user)]));
+      const ends = await transact((own) => Promise.allSettled([own.insert(ADA), own.insert(user)]));
       expect(ends).toMatchObject([{ status: 'fulfilled' }, { reason: refusal }]);
     }),
   );
 
   it(
     'does not count after its deadline',
-    scene(async ({ users, guessing, sleep }) => {
+    scene(async ({ users, transact, sleep }) => {
       await users.put(ADA, { ttlMs: 5 });
       await sleep(10);
-      await guessing((own) => own.insert(user));
-      expect(await users.find('key').toArray()).toEqual([user]);
+      await transact((own) => own.insert(user));
+      expect(await users.find({}).toArray()).toEqual([user]);
     }),
   );
 });
 
 it(
-  'a guessed insert keeps an index that another process has added',
-  scene(async ({ other, guessing }) => {
+  'an insert keeps an index that another process has added',
+  scene(async ({ other, transact }) => {
     const newer = await other.collection('users', { ...USERS, indexes: { ...USERS.indexes, byAge: ['age'] } });
-    await guessing((own) => own.insert({ id: 2, age: 30 }));
-    expect(await newer.find('byAge', { age: 30 }).count()).toBe(1);
+    await transact((own) => own.insert({ id: 2, age: 30 }));
+    expect(await newer.find({ age: 30 }, { index: 'byAge' }).count()).toBe(1);
   }),
 );
 
 it(
-  'a guessed insert fails if its collection was dropped',
-  scene(async ({ other, guessing }) => {
+  'an insert fails if its collection was dropped',
+  scene(async ({ other, transact }) => {
     await (await other.collection('users')).drop();
-    await expect(guessing((own) => own.insert({ id: 2 }))).rejects.toMatchObject({ kind: 'not-found' });
+    await expect(transact((own) => own.insert({ id: 2 }))).rejects.toMatchObject({ kind: 'not-found' });
     await other.collection('users', USERS);
   }),
 );
