@@ -106,6 +106,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
       namespace,
       kv: stored.kv,
       executor: new Executor(store),
+      open: (buffered, call) => stored.transactions.open(buffered, call),
       snapshot: (work, options) => stored.transactions.snapshot(work, options),
       transaction: (...args) => stored.transactions.run(...args),
     },

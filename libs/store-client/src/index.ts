@@ -14,8 +14,8 @@ export { TransactionClient } from './transactions/transaction-client';
 export type { AttemptOutcome } from './transactions/committer';
 export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/outcome-unknown-error';
 
-// Writes across shards.
-export { writeConditionally } from './spread/conditional';
+// Writes outside transactions.
+export { writeConditionally, Writes } from './writes';
 
 // Watches.
 export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';
@@ -26,5 +26,5 @@ export { allEnded, TransactionRows } from './collections/transaction-rows';
 export { definitionsAt } from './collections/span-definitions';
 
 // Reads and writes of queues.
-export { Executor, perform, planOf } from './queues/executor';
+export { Executor, perform, planOf, type TransitionPlan } from './queues/executor';
 export { BARE_COUNTS, findQueues, type FoundQueue, queueOf, readPage } from './queues/pages';

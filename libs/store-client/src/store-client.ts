@@ -30,6 +30,7 @@ import { SpreadWrites } from './spread/spread-writes';
 import { SnapshotReader } from './transactions/snapshot-reader';
 import { TransactionClient } from './transactions/transaction-client';
 import { StoreWatches } from './watches/store-watches';
+import { Writes } from './writes';
 
 /** Replicas and leader of one shard. */
 export interface ShardStatus {
@@ -84,7 +85,7 @@ export class StoreClient<C extends Coordination = Coordination> {
   readonly router: ShardRouter;
   readonly timestamps: TimestampClient;
   readonly direct: DirectClient;
-  readonly spread: SpreadWrites;
+  readonly writes: Writes;
   readonly recent: RecentReader;
   readonly holds: SnapshotHolds;
   readonly reader: SnapshotReader;
@@ -114,7 +115,8 @@ export class StoreClient<C extends Coordination = Coordination> {
     const direct = new DirectClient(ports, router, timestamps);
     this.direct = direct;
     this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer, holds, direct });
-    this.spread = new SpreadWrites({ ports, router, timestamps, committer, holds, direct });
+    const groups = new SpreadWrites({ ports, router, timestamps, committer, holds, direct });
+    this.writes = new Writes({ routing, direct, groups, transactions: this.transactions });
     this.recent = new RecentReader(ports, router, options);
     this.spans = new OrderedSpan(router);
     this.watches = new StoreWatches(ports, { router, timestamps, holds });

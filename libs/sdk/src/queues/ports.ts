@@ -1,6 +1,6 @@
 import type { Namespace } from '@synod/messages';
-import type { Clock, Random, Timers } from '@synod/runtime';
-import type { Executor } from '@synod/store-client';
+import type { Call, Clock, Random, Timers } from '@synod/runtime';
+import type { BufferedTransaction, Executor } from '@synod/store-client';
 import type { KeyValues } from '../api/key-values';
 import type { Synod } from '../api/synod';
 import type { TransactionOptions } from '../api/transactions';
@@ -15,6 +15,8 @@ export interface Store extends Pick<Synod, 'snapshot'> {
   readonly namespace: Namespace;
   readonly kv: KeyValues;
   readonly executor: Executor;
+  /** Gives a transaction of the executor the calls that an application has. */
+  open(buffered: BufferedTransaction, call: Call): StoreTransaction;
   transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
 }
 

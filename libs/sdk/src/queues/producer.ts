@@ -12,7 +12,7 @@ import {
   transitions,
 } from '@synod/queues';
 import { SynodError, UNLIMITED } from '@synod/runtime';
-import { perform, planOf } from '@synod/store-client';
+import { perform, planOf, type TransitionPlan } from '@synod/store-client';
 import type { CallOptions, MessageOptions } from '../api/options';
 import type { Enqueued } from '../api/queues';
 import type { Transaction, TransactionOptions } from '../api/transactions';
@@ -77,10 +77,14 @@ export class Producer {
   async enqueue(queue: string, data: unknown, options: unknown): Promise<Enqueued> {
     const request = this.request(queue, data, options);
     const limits = this.calls.steps(options);
-    const isAdded =
-      (await this.writeAlone(request, limits)) ||
-      (await this.store.transaction((tx) => this.writeAll(tx, [request], limits), limits())) > 0;
-    return { id: request.id ?? request.uid, duplicate: !isAdded };
+    const plan = await this.planAlone(request, limits);
+    const call = this.calls.begin(limits());
+    const { isDone } = await this.store.executor.commitPlan(
+      plan,
+      async (tx) => (await this.writeAll(this.store.open(tx, call), [request], limits)) > 0,
+      call,
+    );
+    return { id: request.id ?? request.uid, duplicate: !isDone };
   }
 
   /** Adds a message in a transaction. Unlike `tx.enqueue`, it waits for its reads, and so knows whether the message is a duplicate. */
@@ -152,21 +156,20 @@ export class Producer {
     return uid + (group === undefined ? tag : groupTag(group));
   }
 
-  /** Adds a message with one write. Returns false, and writes nothing, if it needs a transaction. */
-  private async writeAlone(request: Request, limits: () => CallOptions): Promise<boolean> {
+  /** Plans the one write that adds a message. Returns undefined if the message needs a transaction. */
+  private async planAlone(request: Request, limits: () => CallOptions): Promise<TransitionPlan | undefined> {
     const { executor } = this.store;
     const { start, id, group, replace, policy } = request;
     // A transaction brings its own time, so a message that needs one must not wait for the clock first.
-    if (group !== undefined || !isInline(request.data)) return false;
+    if (group !== undefined || !isInline(request.data)) return undefined;
     if (id !== undefined && (replace || policy.resultTtlMs !== undefined || !executor.hasConditionalWrites))
-      return false;
+      return undefined;
     const isDelayed = start.delayMs > 0 || start.runAtMs > 0;
     const nowMs = (isDelayed ? undefined : this.clock.recentMs()) ?? (await this.clock.read(limits()));
     const dueAtMs = isDelayed ? dueTime(start, nowMs) : (this.latestMs = Math.max(this.latestMs, nowMs));
     // The write assumes that the queue does not know the id.
     const absent = readsOf(request).map((key) => ({ key: Buffer.from(key), value: undefined, version: 0n }));
-    const steps = enqueueOf(request, nowMs, dueAtMs, { sole: true });
-    return (await executor.tryOneWrite(steps, absent, this.calls.begin(limits())))?.isDone === true;
+    return planOf(enqueueOf(request, nowMs, dueAtMs, { sole: true }), absent);
   }
 
   /** Writes messages in their order, after one round of reads for all of them. Returns the number that were no duplicates. */

@@ -72,7 +72,7 @@ export class Transactions {
     };
   }
 
-  private open(buffered: BufferedTransaction, call: Call): OpenTransaction {
+  open(buffered: BufferedTransaction, call: Call): OpenTransaction {
     return new OpenTransaction(buffered, this.calls, this.pageRows, this.losses, this.prefix, () =>
       this.store.router.require('key-deadlines', 'getEntry', { call }),
     );

@@ -1,4 +1,4 @@
-// The executor first runs a transition on the rows that its caller knows, and then commits in the cheapest way that fits:
+// The executor first runs a transition on the rows that its caller knows, and gives `Writes.commit` the cheapest plan that fits:
 //
 //   the transition                                    commits as            round trips
 //   reads nothing, and writes one key                 a put                 1
@@ -10,11 +10,12 @@ import { LOGICAL_BITS } from '@synod/metadata';
 import type { Step, Steps, Stored } from '@synod/queues';
 import type { BufferedTransaction } from '../transactions/transaction';
 import type { StoreClient } from '../store-client';
+import type { Change } from '../writes';
 import type { Call } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 
 /** Writes of a transition, and the rows on which they depend. */
-interface Plan {
+export interface TransitionPlan {
   readonly reads: readonly Stored[];
   readonly writes: readonly Write[];
 }
@@ -23,14 +24,14 @@ export interface Outcome {
   /** Whether the transition has happened. */
   readonly isDone: boolean;
   /** Version of the written rows; undefined after a transaction. */
-  readonly version?: Timestamp;
+  readonly version?: Timestamp | undefined;
 }
 
 const SCAN_ROWS_MAX = 1_000;
 
 /** Commits the transitions of messages. */
 export class Executor {
-  constructor(private readonly store: Pick<StoreClient, 'routing' | 'direct' | 'transactions'>) {}
+  constructor(private readonly store: Pick<StoreClient, 'routing' | 'writes'>) {}
 
   get hasConditionalWrites(): boolean {
     return this.store.routing.store.supports('dispatchers');
@@ -40,24 +41,31 @@ export class Executor {
    * @param transition may run several times. If it reads only one known key, it must refuse every other value of that key.
    * @param known rows as the caller last saw them. The commit checks them.
    */
-  async commit(transition: () => Steps<boolean>, known: readonly Stored[], call: Call): Promise<Outcome> {
-    const outcome = await this.tryOneWrite(transition(), known, call);
-    if (outcome !== undefined) return outcome;
-    return { isDone: (await this.store.transactions.run((tx) => perform(tx, transition()), { call })).value };
+  commit(transition: () => Steps<boolean>, known: readonly Stored[], call: Call): Promise<Outcome> {
+    return this.commitPlan(planOf(transition(), known), (tx) => perform(tx, transition()), call);
   }
 
-  /** Returns undefined, and writes nothing, if the transition needs a transaction. */
-  async tryOneWrite(steps: Steps<boolean>, known: readonly Stored[], call: Call): Promise<Outcome | undefined> {
-    const plan = planOf(steps, known);
-    const mutation = plan && this.mutationOf(plan);
-    if (mutation === undefined) return undefined;
-    const { outcome, ts } = await this.store.direct.mutate(mutation, call);
-    if (outcome === 'written') return { isDone: true, version: ts };
-    // Another version does not mean that the transition is refused: a renewal writes the same value.
-    return mutation.kind === 'conditional' ? undefined : { isDone: false };
+  /**
+   * @param planned result of `planOf`
+   * @param transact makes the same transition in a transaction, and returns whether it has happened
+   */
+  commitPlan(
+    planned: TransitionPlan | undefined,
+    transact: (tx: BufferedTransaction) => Promise<boolean>,
+    call: Call,
+  ): Promise<Outcome> {
+    const plan = planned && this.mutationOf(planned);
+    const change: Change<Outcome> = {
+      plan,
+      written: (version) => ({ isDone: true, version }),
+      // Another value refuses the transition. Another version does not, because a renewal writes the same value.
+      mismatched: plan?.kind === 'compare-and-set' ? () => ({ isDone: false }) : undefined,
+      retry: async (tx) => ({ isDone: await transact(tx) }),
+    };
+    return this.store.writes.commit(change, call);
   }
 
-  private mutationOf({ reads, writes }: Plan): Mutation | undefined {
+  private mutationOf({ reads, writes }: TransitionPlan): Mutation | undefined {
     const [read, write] = [reads[0], writes[0]];
     if (write === undefined) return undefined;
     if (writes.length === 1 && reads.every(({ key }) => key.equals(write.key)))
@@ -76,7 +84,7 @@ export class Executor {
 }
 
 /** Runs a transition without I/O. Returns undefined if it needs more than the known rows. */
-export function planOf(steps: Steps<unknown>, known: readonly Stored[]): Plan | undefined {
+export function planOf(steps: Steps<unknown>, known: readonly Stored[]): TransitionPlan | undefined {
   const reads = new Set<Stored>();
   let writes: Write[] = [];
   for (let next = steps.next(); next.done !== true;) {

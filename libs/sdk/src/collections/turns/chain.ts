@@ -7,14 +7,16 @@ import {
   type Write,
 } from '@synod/messages';
 import { mutationOf, type OpenCollection, type Place, type Replacement } from '@synod/records';
-import { following, type Mutated, shardOfMutation, type VersionedValue } from '@synod/routing';
-import type { Call } from '@synod/runtime';
-import type { StoreClient } from '@synod/store-client';
+import { following, type VersionedValue } from '@synod/routing';
+import type { Writes } from '@synod/store-client';
 
 /** Write in a chain. */
 export interface Link {
   readonly write: ConditionalWrite;
-  readonly result: Promise<Mutated>;
+  /** Whether the record was stored as this write has planned it. */
+  readonly isStored: Promise<boolean>;
+  /** Resolves `isStored`. Only the first call counts. */
+  readonly settle: (isStored: boolean) => void;
 }
 
 /** Stand-in for the version or the deadline of a planned row. It equals no timestamp. */
@@ -28,16 +30,17 @@ export class Chain {
   row: Row | undefined;
   last: Link | undefined;
   /** Whether a transaction had its turn at the record when it was read. */
-  readonly isClaimed: boolean;
-  isSent = false;
+  private readonly isClaimed: boolean;
+  private isSent = false;
   private isFull = false;
   private bytes = 0;
   private expiry: Expiry = {};
   private start!: () => void;
-  private readonly started = new Promise<void>((resolve) => (this.start = resolve));
+  /** Moment at which all writers send their writes. They resume in the order of their links, each in its own asynchronous context. */
+  readonly started = new Promise<void>((resolve) => (this.start = resolve));
 
   constructor(
-    private readonly store: StoreClient,
+    private readonly writes: Pick<Writes, 'takesSuccessor'>,
     key: Buffer,
     { value, version, deadline, claimed }: VersionedValue,
   ) {
@@ -47,22 +50,18 @@ export class Chain {
 
   /** Whether a further edit can build on `row`. */
   get isOpen(): boolean {
-    const { store, map } = this.store.routing;
     if (this.isSent || this.isFull) return false;
-    return this.last === undefined || (store.supports('chains') && shardOfMutation(map, this.last.write) !== undefined);
+    return this.last === undefined || this.writes.takesSuccessor(this.last.write);
   }
 
   /** Adds the write that replaces `row`. Returns undefined if it needs a transaction, or if the chain has left without it. */
-  add(
-    collection: OpenCollection,
-    place: Place,
-    { draft, expiry: asked = {} }: Replacement,
-    call: Call,
-  ): Link | undefined {
+  add(collection: OpenCollection, place: Place, { draft, expiry: asked = {} }: Replacement): Link | undefined {
     const { row, last } = this;
     if (this.isSent && last !== undefined) return undefined;
     const expiry = asked.deadline === PLANNED ? this.expiry : asked;
-    const planned = mutationOf(collection, place, row && last ? { ...row, version: 0n } : row, { draft, expiry });
+    const before = row && last ? { ...row, version: 0n } : row;
+    // The holder of a claim is about to change the record. A plan would fail, and its locks would delay that holder.
+    const planned = this.isClaimed ? undefined : mutationOf(collection, place, before, { draft, expiry });
     if (planned === undefined) {
       this.isFull = true;
       return undefined;
@@ -81,8 +80,9 @@ export class Chain {
       version: PLANNED,
       deadline: expiry.ttlMs === undefined ? expiry.deadline : PLANNED,
     };
-    // The reactions to one promise run in a row, each in the asynchronous context of its own caller.
-    return (this.last = { write, result: this.started.then(() => this.store.direct.mutate(write, call)) });
+    let settle!: Link['settle'];
+    const isStored = new Promise<boolean>((resolve) => (settle = resolve));
+    return (this.last = { write, isStored, settle });
   }
 
   send(): void {

@@ -18,11 +18,11 @@ async function bench() {
 it('a read that leads to no write serves only the calls that began before it', async () => {
   const { store, turns, first, round } = await bench();
   const [second, third] = [turns.next(turns.enter(UNLIMITED)), turns.next(turns.enter(UNLIMITED))];
-  turns.open(round, new Chain(store, KEY, MISSING));
+  turns.open(round, new Chain(store.writes, KEY, MISSING));
   turns.leave(first);
   const next = await second;
   expect(next.chain === undefined).toBe(true);
-  turns.open(next, new Chain(store, KEY, MISSING));
+  turns.open(next, new Chain(store.writes, KEY, MISSING));
   turns.pass(next);
   expect((await third) === next).toBe(true);
 });

@@ -1,13 +1,13 @@
-// A write outside a transaction is first tried as a conditional write, which costs as much as a put. It assumes that the definition is the
-// known one, that the record has not changed, and that its unique values are free. If any of this is wrong, a transaction finds out.
+// A write outside a transaction is planned as a conditional write, which costs as much as a put. The plan assumes that the definition is the
+// known one, that the record has not changed, and that its unique values are free. If any of this is wrong, `Writes.commit` runs the edit
+// in a transaction.
 //
 // Concurrent calls for one record take turns (record-turns.ts). The first reads the record, and each further one builds on the write before it
 // (chain.ts). If that write fails, the call takes another turn.
 import type { Row } from '@synod/messages';
 import { type Edit, joinMutations, mutationOf, packed, type Replacement } from '@synod/records';
-import type { Mutated } from '@synod/routing';
 import { type Call, waitFor } from '@synod/runtime';
-import { TransactionRows } from '@synod/store-client';
+import { type BufferedTransaction, TransactionRows } from '@synod/store-client';
 import type { ClientParts, Context } from '../context';
 import { Chain, type Link } from '../turns/chain';
 import { RecordTurns, type Round } from '../turns/record-turns';
@@ -49,8 +49,9 @@ async function takeTurn(
   turns: RecordTurns,
   round: Round,
 ): Promise<Replacement | undefined | 'again'> {
-  const { context, edit, call } = write;
-  const chain = round.chain ?? turns.open(round, await newChain(write));
+  const { context, edit, key, call } = write;
+  const { writes } = context.store;
+  const chain = round.chain ?? turns.open(round, new Chain(writes, key, await writes.read(key, call)));
   const before = chain.last;
   let replacement: Replacement | undefined;
   try {
@@ -61,64 +62,49 @@ async function takeTurn(
     turns.record('won');
     throw error;
   }
-  const link = replacement && chain.add(context, edit.place, replacement, call);
+  const link = replacement && chain.add(context, edit.place, replacement);
   turns.pass(round);
   if (replacement === undefined) return (await isConfirmed(write, before)) ? undefined : 'again';
-  if (before !== undefined) return (await link?.result)?.outcome === 'written' ? replacement : 'again';
-  // A hopeless commit would abort its group, and its locks would delay the holder of the claim.
-  if (chain.isClaimed && (await link?.result)?.outcome === 'spread') return writeInTransaction(write, { lock: true });
-  const outcome = link && (await commit(context, link, call));
-  return outcome === 'written' ? replacement : writeInTransaction(write, { lock: outcome !== 'spread' });
+  try {
+    if (link !== undefined) await chain.started;
+    if (before === undefined) return await commitFirst(write, replacement, link);
+    const isStored = link !== undefined && (await writes.send(link.write, call)).outcome === 'written';
+    link?.settle(isStored);
+    return isStored ? replacement : 'again';
+  } finally {
+    link?.settle(false);
+  }
 }
 
-async function newChain({ context: { store }, key, call }: RecordWrite): Promise<Chain> {
-  const read = store.direct.get(key, call);
-  store.spread.announce(read);
-  return new Chain(store, key, await read);
+/** Commits the first write of a chain. Its transaction waits for its turn among all processes, so every round makes progress. */
+function commitFirst(
+  { context, edit, key, call }: RecordWrite,
+  replacement: Replacement,
+  link: Link | undefined,
+): Promise<Replacement | undefined> {
+  const written = (): Replacement => {
+    link?.settle(true);
+    return replacement;
+  };
+  const retry = async (tx: BufferedTransaction): Promise<Replacement | undefined> => {
+    link?.settle(false);
+    await tx.getRow(key, { lock: true });
+    return new TransactionRows(context, tx).edit(edit);
+  };
+  return context.store.writes.commit({ plan: link?.write, written, retry }, call);
 }
 
 /** Reports whether the row that an edit has seen was stored. Invariant `refusals-are-current`: no caller hears of any other row. */
 async function isConfirmed({ context, call }: RecordWrite, before: Link | undefined): Promise<boolean> {
   if (before === undefined) return true;
-  const isWritten = before.result.then(
-    ({ outcome }) => outcome === 'written',
-    () => false,
-  );
-  return waitFor(context.store.router.waits, call, isWritten, 'earlier writes of the same record');
+  return waitFor(context.store.router.waits, call, before.isStored, 'earlier writes of the same record');
 }
 
-/** Returns the outcome of a conditional write, on one shard or across several. */
-async function commit(
-  { store }: Context,
-  { write, result }: Link,
-  call: Call,
-): Promise<Mutated['outcome'] | 'refused'> {
-  const { outcome } = await result;
-  return outcome === 'spread' ? store.spread.commit(write, call) : outcome;
-}
-
-/** Writes in a transaction. With `lock`, it waits for its turn among all processes. */
-async function writeInTransaction(
-  { context, edit, key, call }: RecordWrite,
-  { lock }: { readonly lock: boolean },
-): Promise<Replacement | undefined> {
-  const committed = await context.store.transactions.run(
-    async (tx) => {
-      if (lock) await tx.getRow(key, { lock });
-      return new TransactionRows(context, tx).edit(edit);
-    },
-    { call },
-  );
-  return committed.value;
-}
-
-/** Inserts different records, all or none. The first try assumes that they are missing, so it needs neither a read nor a turn. */
+/** Inserts different records, all or none. The plan assumes that they are missing, so it needs neither a read nor a turn. */
 export async function insertTogether(context: Context, edits: readonly Insert[], call: Call): Promise<void> {
-  const { direct, transactions } = context.store;
-  const write = joinMutations(edits.map((edit) => mutationOf(context, edit.place, undefined, edit.decide(undefined))));
-  if (write !== undefined && (await commit(context, { write, result: direct.mutate(write, call) }, call)) === 'written')
-    return;
-  await transactions.run((tx) => new TransactionRows(context, tx).editAll(edits), { call });
+  const plan = joinMutations(edits.map((edit) => mutationOf(context, edit.place, undefined, edit.decide(undefined))));
+  const retry = (tx: BufferedTransaction): Promise<unknown> => new TransactionRows(context, tx).editAll(edits);
+  await context.store.writes.commit({ plan, written: () => undefined, retry }, call);
 }
 
 export async function newestRow({ store }: ClientParts, key: Buffer, call: Call): Promise<Row | undefined> {
