@@ -23,7 +23,7 @@ describe('Lockstep', () => {
     expect(await deliveryTimes(latenciesUs)).toEqual(expected);
   });
 
-  it('holds nothing back far from the shards', async () => {
-    expect(await deliveryTimes([35_000, 70_000], 35_000)).toEqual([35_000, 70_000]);
+  it('holds an answer for less than a millisecond at a round trip of 35 ms', async () => {
+    expect(await deliveryTimes([35_000, 70_000], 35_000)).toEqual([35_869, 70_000]);
   });
 });

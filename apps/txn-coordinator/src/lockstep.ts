@@ -1,4 +1,4 @@
-import { type Cancel, type Clock, pipelineDepth, type Timers } from '@synod/runtime';
+import { type Cancel, type Clock, gatheringUs, type Timers } from '@synod/runtime';
 
 /** Maximum time to delay a response while other requests from the same event-loop turn are still unanswered. */
 const HOLD_US_MAX = 20_000;
@@ -16,7 +16,7 @@ interface Round {
 /**
  * Keeps concurrent commits in step, so that they share messages and disk syncs. If several requests are sent together, each response is
  * held back until the other responses arrive. The delay is capped by both a fixed limit and the request's own latency.
- * Far from the shards nothing is held back, because their batches overlap anyway.
+ * The limit shrinks with the distance from the shards, whose batches then overlap.
  */
 export class Lockstep {
   private round: Round | undefined;
@@ -28,7 +28,6 @@ export class Lockstep {
 
   /** Returns a request's result, but first waits for the other requests that began in the same event-loop turn. */
   async join<T>(request: Promise<T>): Promise<T> {
-    if (pipelineDepth(this.roundTripUs()) > 1) return request;
     const round = (this.round ??= this.startRound());
     round.unanswered++;
     try {
@@ -52,6 +51,7 @@ export class Lockstep {
       return round.release();
     }
     const { clock, timers } = this.ports;
-    round.cancelHold ??= timers.after(Math.min(clock.monotonicUs() - round.sentUs, HOLD_US_MAX), round.release);
+    const holdUs = Math.min(clock.monotonicUs() - round.sentUs, gatheringUs(HOLD_US_MAX, this.roundTripUs()));
+    round.cancelHold ??= timers.after(holdUs, round.release);
   }
 }

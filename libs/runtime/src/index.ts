@@ -1,7 +1,7 @@
 // Interfaces through which a node uses clocks, disks, networks and random numbers. Their simulated implementations are in
 // libs/testing/simulation.
 export type { Cancel, Clock, Timers } from './clock';
-export { BatchSpacing, pipelineDepth, RoundTrip } from './round-trip';
+export { BatchSpacing, gatheringUs, pipelineDepth, RoundTrip } from './round-trip';
 export { stopwatch } from './stopwatch';
 export type { Random } from './random';
 export type { Disk, DiskFile, OpenOptions } from './disk';

@@ -55,6 +55,14 @@ export function pipelineDepth(roundTripUs: number): number {
   return Math.min(DEPTH_MAX, Math.max(1, Math.floor(roundTripUs / US_PER_BATCH)));
 }
 
+/**
+ * Returns the time for which a batch may wait for further work. The batches in flight share `sharedUs`, so the wait shrinks with the
+ * distance: far from the receiver, the next batch leaves soon anyway.
+ */
+export function gatheringUs(sharedUs: number, roundTripUs: number): number {
+  return Math.floor(sharedUs / pipelineDepth(roundTripUs));
+}
+
 /** Spreads the batches in flight evenly over the time that one takes. If the receiver slows down, batches become rarer and larger. */
 export class BatchSpacing {
   private latestStartUs = 0;

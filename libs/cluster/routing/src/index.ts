@@ -18,7 +18,7 @@ export { emptyRead, type ShardRequestOptions, ShardRouter } from './pipeline/sha
 export type { Covered, Part } from './pipeline/divide/divider';
 export { divide, shardOfMutation } from './pipeline/divide/footprint-parts';
 export { type Batch, ShardBatcher } from './pipeline/batch/shard-batcher';
-export { type Cost, Waves } from './pipeline/batch/waves';
+export { BUSY_CALLS, type Cost, Waves } from './pipeline/batch/waves';
 export { FailoverClient } from './pipeline/send/failover-client';
 
 // Single keys and ranges.

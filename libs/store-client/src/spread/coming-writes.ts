@@ -1,6 +1,6 @@
-import type { Timers } from '@synod/runtime';
+import { gatheringUs, type Timers } from '@synod/runtime';
 
-/** Longest wait of a group for other writers. */
+/** Longest wait of a group for other writers. It shrinks with the distance from the shards. */
 const WAIT_US_MAX = 10_000;
 
 /**
@@ -10,7 +10,10 @@ const WAIT_US_MAX = 10_000;
 export class ComingWrites {
   private readonly reads = new Set<Promise<unknown>>();
 
-  constructor(private readonly timers: Timers) {}
+  constructor(
+    private readonly timers: Timers,
+    private readonly roundTripUs: () => number,
+  ) {}
 
   add(read: Promise<unknown>): void {
     const forget = (): boolean => this.reads.delete(read);
@@ -22,7 +25,7 @@ export class ComingWrites {
   arrival(): Promise<void> | undefined {
     if (this.reads.size === 0) return undefined;
     return new Promise((resolve) => {
-      const cancel = this.timers.after(WAIT_US_MAX, resolve);
+      const cancel = this.timers.after(gatheringUs(WAIT_US_MAX, this.roundTripUs()), resolve);
       void Promise.allSettled(this.reads).then(() => {
         cancel();
         this.timers.after(0, resolve);

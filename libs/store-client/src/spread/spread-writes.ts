@@ -9,7 +9,7 @@
 import { type ConditionalWrite, type Footprint, mutationBytes } from '@synod/messages';
 import { packed } from '@synod/records';
 import { type Batch, type DirectClient, divide, MUTATE_TIMEOUT_US, ShardBatcher } from '@synod/routing';
-import { type Call, callWithin, orWithin, pipelineDepth, SynodError } from '@synod/runtime';
+import { type Call, callWithin, orWithin, SynodError } from '@synod/runtime';
 import type { ShardId, TxnHandle } from '@synod/two-phase-commit';
 import type { AttemptOutcome } from '../transactions/committer';
 import { newHandle } from '../transactions/handle';
@@ -38,7 +38,7 @@ type Result = 'written' | 'refused';
 
 const ABORTS_MAX = 3;
 /** Time for which a group holds up the next, beyond its round trips. It may be waiting for a lock, or for a shard without a leader. */
-const PATIENCE_US = 100_000;
+const LATE_AFTER_US = 100_000;
 const COMMIT_ROUND_TRIPS = 8;
 /** Time limit for finding the failed checks of a group. */
 const SORT_US = 1_000_000;
@@ -54,25 +54,24 @@ export class SpreadWrites {
     const { ports, router, timestamps } = parts;
     this.beginnings = new BeginTimestamps(ports.clock, timestamps, router.routing.store);
     this.answering = new AnsweringShards(ports.clock);
-    this.coming = new ComingWrites(ports.timers);
+    this.coming = new ComingWrites(ports.timers, router.roundTripUs);
     this.batcher = new ShardBatcher<Member, Result>(ports, router, {
       send: (batch) => this.send(batch),
       queueOf: ({ shards }) => (this.answering.includes(shards) ? 'common' : shards.join()),
-      company: () => this.coming.arrival(),
+      waitForMore: () => this.coming.arrival(),
       receiver: 'the transaction coordinator',
-      patienceUs: () => this.patienceUs,
+      lateAfterUs: () => this.lateAfterUs,
     });
   }
 
-  private get patienceUs(): number {
-    return PATIENCE_US + COMMIT_ROUND_TRIPS * this.parts.router.roundTripUs();
+  private get lateAfterUs(): number {
+    return LATE_AFTER_US + COMMIT_ROUND_TRIPS * this.parts.router.roundTripUs();
   }
 
-  /** Announces a read that may lead to a write across shards. Far from the shards, groups overlap, and wait for nobody. */
+  /** Announces a read that may lead to a write across shards. */
   announce(read: Promise<unknown>): void {
-    const { routing, roundTripUs } = this.parts.router;
-    if (routing.cluster !== undefined && routing.map.hasSplits && pipelineDepth(roundTripUs()) === 1)
-      this.coming.add(read);
+    const { routing } = this.parts.router;
+    if (routing.cluster !== undefined && routing.map.hasSplits) this.coming.add(read);
   }
 
   /**
@@ -110,7 +109,7 @@ export class SpreadWrites {
     const joined = members.filter((member) => member !== undefined);
     const shards = new Set(joined.flatMap((member) => member.shards));
     // The trust must end before the next group overtakes this one.
-    this.answering.asked(shards, 0.9 * this.patienceUs);
+    this.answering.asked(shards, 0.9 * this.lateAfterUs);
     const ended = await this.commitGroup(joined, footprint, batch);
     if (ended?.outcome.state === 'committed') {
       this.answering.answered(shards);

@@ -1,11 +1,6 @@
-import { type ClientPorts, type Cost, type ShardRouter, Waves } from '@synod/routing';
+import { BUSY_CALLS, type ClientPorts, type Cost, type ShardRouter, Waves } from '@synod/routing';
 import { Turnstiles } from '@synod/runtime';
 import { LocalTurns } from './local-turns';
-
-/** Number of running transactions at which the client starts to batch their requests (see `Waves`). */
-const BUSY_TRANSACTIONS = 12;
-/** Number of transactions that wait for a local turn at which the client batches the requests of those that have one. */
-const BUSY_WAITERS = 8;
 
 /** State of one transaction that decides whether its requests travel in waves. */
 export interface Pace {
@@ -41,8 +36,7 @@ export class Traffic {
 
   /** Sends a request, in a wave if the client is busy. A contended transaction sends at once, because others wait for it. */
   send<T>({ isContended }: Pace, send: () => Promise<T>, cost?: Cost): Promise<T> {
-    const isBusy =
-      (this.uncontendedCount >= BUSY_TRANSACTIONS && !isContended) || this.turns.waitingCount >= BUSY_WAITERS;
+    const isBusy = (this.uncontendedCount >= BUSY_CALLS && !isContended) || this.turns.waitingCount >= BUSY_CALLS;
     return isBusy ? this.waves.join(send, cost) : send();
   }
 }

@@ -13,7 +13,7 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../../ports';
 import { type PendingCall, PendingCalls } from '../admit/pending-calls';
 import type { ShardRouter } from '../shard-router';
-import { Waves } from './waves';
+import { BUSY_CALLS, Waves } from './waves';
 
 /** Operations that travel to a shard in one request. */
 export interface Batch<Op> {
@@ -42,11 +42,11 @@ export interface BatchKind<Op, Result> {
   /** Returns the queue of an operation in place of its shard's. It may change while the operation waits. */
   readonly queueOf?: (operation: Op) => string;
   /** Returns a short wait after which more operations will have arrived, if there is one. */
-  readonly company?: () => Promise<void> | undefined;
+  readonly waitForMore?: () => Promise<void> | undefined;
   /** Name of the receiver in error messages, if that is not the shard. */
   readonly receiver?: string;
   /** Time after which a batch no longer holds up the next. Needed if a batch may wait for a lock. */
-  readonly patienceUs?: () => number;
+  readonly lateAfterUs?: () => number;
 }
 
 interface Entry<Op, Result> extends PendingCall, Traced {
@@ -60,6 +60,8 @@ type QueueName = ShardId | string;
 interface Queue<Op, Result> {
   readonly name: QueueName;
   readonly shard: ShardId;
+  /** Whether this is the queue of one locked key. Its batches wait at the shard, one at a time. */
+  readonly isLocked: boolean;
   entries: Entry<Op, Result>[];
   inflight: number;
   /** Number of those batches for which the next does not wait. */
@@ -74,11 +76,6 @@ const BATCH_BYTES = { min: 16 << 10, max: 512 << 10, growth: (): number => 2 << 
 const LATE_BATCHES_MAX = 16;
 /** Estimated memory overhead per call in bytes, excluding its key and values. */
 const CALL_BYTES = 256;
-/**
- * Threshold of pending calls. At or above it, the client sends the batches of all shards together. Below it, each batch is sent
- * independently.
- */
-const BUSY_CALLS = 8;
 
 /**
  * Collects single-key operations into batches. Each shard has one queue and few batches in flight (`pipelineDepth`), so batches grow
@@ -142,12 +139,12 @@ export class ShardBatcher<Op, Result> {
     this.enqueue(this.kind.queueOf?.(entry.operation) ?? place, entry);
   }
 
-  private enqueue(name: QueueName, entry: Entry<Op, Result>): void {
+  private enqueue(name: QueueName, entry: Entry<Op, Result>, { isLocked } = { isLocked: false }): void {
     let queue = this.queues.get(name);
     if (queue === undefined)
       this.queues.set(
         name,
-        (queue = { name, shard: entry.shard, entries: [], inflight: 0, late: 0, isForming: false }),
+        (queue = { name, shard: entry.shard, isLocked, entries: [], inflight: 0, late: 0, isForming: false }),
       );
     queue.entries.push(entry);
     if (!queue.isForming) this.formBatch(queue);
@@ -156,15 +153,11 @@ export class ShardBatcher<Op, Result> {
   /** Schedules the next batch of a queue, if it has operations and may have a further batch in flight. */
   private formBatch(queue: Queue<Op, Result>): void {
     if (queue.isForming || queue.entries.length === 0) return;
-    const locked = queue.name !== queue.shard && this.kind.queueOf === undefined;
-    if (
-      queue.inflight > 0 &&
-      (locked || queue.inflight - Math.min(queue.late, LATE_BATCHES_MAX) >= pipelineDepth(this.router.roundTripUs()))
-    )
-      return;
+    const depth = queue.isLocked ? 1 : pipelineDepth(this.router.roundTripUs());
+    if (queue.inflight - Math.min(queue.late, LATE_BATCHES_MAX) >= depth) return;
     queue.isForming = true;
-    const inWaves = (): boolean => this.pending.count >= BUSY_CALLS && !locked;
-    const send = (): Promise<void> => this.sendBatch(queue, locked);
+    const inWaves = (): boolean => this.pending.count >= BUSY_CALLS && !queue.isLocked;
+    const send = (): Promise<void> => this.sendBatch(queue);
     if (inWaves()) void this.waves.join(send);
     // Let the other calls of this event-loop turn join the batch.
     else this.atEndOfTurn(() => void (inWaves() ? this.waves.join(send) : send()));
@@ -178,15 +171,15 @@ export class ShardBatcher<Op, Result> {
     });
   }
 
-  private async sendBatch(queue: Queue<Op, Result>, locked: boolean): Promise<void> {
-    const company = this.kind.company?.();
-    if (company !== undefined) await company;
+  private async sendBatch(queue: Queue<Op, Result>): Promise<void> {
+    const more = this.kind.waitForMore?.();
+    if (more !== undefined) await more;
     const taken = this.staying(queue, this.nextBatch(queue.entries, this.ports.clock.monotonicUs()));
     queue.isForming = false;
     queue.inflight++;
     this.formBatch(queue);
-    const cancel = this.kind.patienceUs && this.overtakeAfter(this.kind.patienceUs(), queue);
-    const unsent = await this.exchange(queue.shard, taken, locked);
+    const cancel = this.kind.lateAfterUs && this.overtakeAfter(this.kind.lateAfterUs(), queue);
+    const unsent = await this.exchange(queue.shard, taken, queue.isLocked);
     cancel?.();
     queue.entries.unshift(...unsent);
     queue.inflight--;
@@ -276,7 +269,7 @@ export class ShardBatcher<Op, Result> {
     if (result === 'again') return;
     if (result !== 'locked') return this.pending.end(entry)?.resolve(result);
     entry.wasLocked = true;
-    this.enqueue(entry.key.toString('latin1'), entry);
+    this.enqueue(entry.key.toString('latin1'), entry, { isLocked: true });
   }
 
   /** Fails only the calls that the error concerns, although a shard rejects a batch as a whole. Returns the operations to send again. */

@@ -7,9 +7,13 @@ import { BatchSpacing, type Clock, type Timers, type Tracer } from '@synod/runti
 const WAVE_US_MAX = 50_000;
 /**
  * Maximum number of request batches (waves) that may be sent while a costly request, such as a commit, waits. A delay of two batches lets
- * newer transactions reach their commit too, so the commits are sent together.
+ * newer transactions reach their commit too, so the commits are sent together. The waves in flight share this number, so it shrinks with
+ * the distance.
  */
 const SKIPS_MAX = 2;
+
+/** Number of unfinished calls from which a client sends in waves. Below it, there is too little to share. */
+export const BUSY_CALLS = 8;
 
 /** Cost class of a request. Normal requests are sent first. Costly requests are delayed, so that they form larger batches. */
 export type Cost = 'normal' | 'costly';
@@ -55,7 +59,8 @@ export class Waves {
 
   private takeWave(): (() => Promise<void>)[] {
     const { normal, costly } = this.waiting;
-    const skip = normal.length > 0 && costly.length > 0 && this.skips < SKIPS_MAX && this.spacing.depth === 1;
+    const skipsMax = Math.floor(SKIPS_MAX / this.spacing.depth);
+    const skip = normal.length > 0 && costly.length > 0 && this.skips < skipsMax;
     this.skips = skip ? this.skips + 1 : 0;
     return normal.splice(0).concat(skip ? [] : costly.splice(0));
   }
