@@ -43,8 +43,9 @@ export type ErrorKind =
  * Cause of a failure, where a caller needs more than the kind.
  * - `no-leader` (`not-leader`): the replica knows of no leader.
  * - `other-cluster` (`unavailable`): the node belongs to another cluster than the client.
+ * - `too-large` (`invalid-argument`): a read or a transaction has too many keys or bytes, so a part of it may succeed.
  */
-export type ErrorReason = 'no-leader' | 'other-cluster';
+export type ErrorReason = 'no-leader' | 'other-cluster' | 'too-large';
 
 /** Error that callers are expected to handle. Its message describes the failure, its location and the remedy. */
 export class SynodError extends Error {
@@ -65,6 +66,15 @@ export class SynodError extends Error {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.name = 'SynodError';
   }
+}
+
+/** Returns the error for a read or a transaction with too many keys or bytes. */
+export function tooLarge(message: string): SynodError {
+  return new SynodError('invalid-argument', message, { reason: 'too-large' });
+}
+
+export function isTooLarge(error: unknown): error is SynodError {
+  return error instanceof SynodError && error.details.reason === 'too-large';
 }
 
 /** Error that stops a node after its removal from the cluster. Counts as a normal exit, because the operator asked for the removal. */

@@ -36,7 +36,7 @@ export {
   type Traced,
   type Tracer,
 } from './tracer';
-export { NodeRemoved, SynodError, type ErrorKind, type ErrorReason } from './errors';
+export { isTooLarge, NodeRemoved, SynodError, tooLarge, type ErrorKind, type ErrorReason } from './errors';
 export { failureOfRead, mayResend } from './retry';
 export { Ticker, untilNextTick } from './ticker';
 

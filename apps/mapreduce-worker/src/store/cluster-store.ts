@@ -1,10 +1,10 @@
 import type { StorePort } from '@synod/engine';
 import { rangeOf } from '@synod/routing';
 import { systemClock, SynodError, systemTimers } from '@synod/runtime';
-import type { StoreClient } from '@synod/store-client';
+import { readInParts, type StoreClient } from '@synod/store-client';
 import { CollectionSink } from './collection-sink';
 import { FencedSink } from './fenced-sink';
-import { READ_LIMIT, readInParts } from './read-in-parts';
+import { READ_LIMIT } from './rewrite';
 import { queryPages, splitPages } from './split-pages';
 
 const LOOKUP_PAGE_ROWS = 1_000;

@@ -2,8 +2,10 @@
 // Invariant `rewrite-keeps-newer-writes`: a result replaces a key of the input only if the key is unchanged since the snapshot.
 import type { JobSettings } from '@synod/engine';
 import type { Entry } from '@synod/runtime';
-import type { StoreClient, Transaction } from '@synod/store-client';
-import { READ_LIMIT, readInParts } from './read-in-parts';
+import { readInParts, type StoreClient, type Transaction } from '@synod/store-client';
+
+/** Time limit of one read. It is long enough for the election of a shard's leader. */
+export const READ_LIMIT = { timeoutUs: 30_000_000 } as const;
 
 export class Rewrite {
   private readonly snapshotTs: bigint;

@@ -12,6 +12,8 @@ it('an error keeps its reason whatever its wording', () => {
 it.each([
   ['not-leader', 'shard 3 has no leader that this node knows of; try again', 'no-leader'],
   ['not-leader', 'shard 3 is led by s2', undefined],
+  ['invalid-argument', 'keys hold more than 8388608 bytes: read fewer', 'too-large'],
+  ['invalid-argument', 'keys[0] is empty', undefined],
   [
     'unavailable',
     'the node belongs to another cluster than this client; if the cluster was restored or replaced, connect again',

@@ -1,5 +1,5 @@
 import { slotOf } from '@synod/consistent-hashing';
-import { ByteReader, SynodError } from '@synod/runtime';
+import { ByteReader, SynodError, tooLarge } from '@synod/runtime';
 import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { type ConditionalWrite, type Mutation, mutationBytes } from './mutation';
 import { expires, type Expiry, type Footprint, type ReadRange, type ReadVersion, type Write } from './transaction';
@@ -218,7 +218,7 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
   // Outside these bounds, the overlap cannot change the verdict.
   if (keys > TRANSACTION_KEYS_MAX && keys <= 2 * TRANSACTION_KEYS_MAX) keys -= countRewritten(transaction);
   if (keys > TRANSACTION_KEYS_MAX) {
-    throw invalid(`reads and writes name ${keys} keys: a transaction has at most ${TRANSACTION_KEYS_MAX}`);
+    throw tooLarge(`reads and writes name ${keys} keys: a transaction has at most ${TRANSACTION_KEYS_MAX}`);
   }
   checkRanges(ranges);
   checkDistinctKeys(reads, 'reads');
@@ -235,7 +235,7 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
     bytes += key.length + (value?.length ?? 0);
   }
   if (bytes > TRANSACTION_BYTES_MAX) {
-    throw invalid(`reads and writes have ${bytes} bytes: a transaction has at most ${TRANSACTION_BYTES_MAX}`);
+    throw tooLarge(`reads and writes have ${bytes} bytes: a transaction has at most ${TRANSACTION_BYTES_MAX}`);
   }
   return bytes;
 }
@@ -249,7 +249,7 @@ function countRewritten({ reads, writes }: Footprint): number {
 function checkRanges(ranges: readonly ReadRange[]): void {
   if (ranges.length > TRANSACTION_RANGES_MAX) {
     const advice = 'read by key or with findOne, or use fewer and wider ones';
-    throw invalid(
+    throw tooLarge(
       `the transaction has ${ranges.length} queries and lists: one that writes has at most ${TRANSACTION_RANGES_MAX}; ${advice}`,
     );
   }

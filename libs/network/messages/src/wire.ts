@@ -142,11 +142,13 @@ const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'unimplemented',
 ]);
 
+const REASONS: readonly ErrorReason[] = ['no-leader', 'other-cluster', 'too-large'];
+
 export function errorFromWire(error: WireRemoteError | null | undefined): RemoteError {
   const { kind, message, hint, reason: sent, oldestId, creditBytes } = required(error, 'error');
   // A later release may send a kind of error that this release does not know. The request may have had an effect, so use `outcome-unknown`.
   const known = KINDS.has(kind) ? (kind as ErrorKind) : 'outcome-unknown';
-  const reason = sent === 'no-leader' || sent === 'other-cluster' ? sent : reasonInWording(known, message);
+  const reason = REASONS.find((each) => each === sent) ?? reasonInWording(known, message);
   return {
     kind: known,
     message,
@@ -157,8 +159,12 @@ export function errorFromWire(error: WireRemoteError | null | undefined): Remote
   };
 }
 
-/** Returns the reason of an error from a server of 0.2.0, which sends none. Its clients read the same words, so servers must keep them. */
+/**
+ * Returns the reason of an error from a released server that sends none: 0.2.0 knows no reasons, and 0.4.0 lacks `too-large`. Clients of
+ * 0.2.0 read the same words, so servers must keep them.
+ */
 function reasonInWording(kind: ErrorKind, message: string): ErrorReason | undefined {
   if (kind === 'not-leader' && message.includes('has no leader')) return 'no-leader';
+  if (kind === 'invalid-argument' && message.endsWith('bytes: read fewer')) return 'too-large';
   return message.endsWith('if the cluster was restored or replaced, connect again') ? 'other-cluster' : undefined;
 }

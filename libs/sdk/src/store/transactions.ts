@@ -1,6 +1,6 @@
 import type { KeyPrefix, ScanRange } from '@synod/messages';
 import type { RangeOptions } from '@synod/routing';
-import { type Call, SynodError } from '@synod/runtime';
+import { type Call, isTooLarge, SynodError } from '@synod/runtime';
 import { type BufferedTransaction, oneShot, type StoreClient, type TransactionRow } from '@synod/store-client';
 import type { Entries, Entry, KeyRange, ListOptions } from '../api/key-values';
 import type { Bytes } from '../api/options';
@@ -204,7 +204,7 @@ export class OpenTransaction implements StoreTransaction {
 
   /** Repeats a read without its batch. A shard refuses a batch with too many bytes, but batching must not decide what a caller can read. */
   private readAlone(key: Buffer, error: unknown): Promise<TransactionRow | undefined> {
-    if (!(error instanceof SynodError) || error.kind !== 'invalid-argument') throw error;
+    if (!isTooLarge(error)) throw error;
     const value = (this.singleReads ?? Promise.resolve()).then(() => this.buffered.getRow(key));
     this.singleReads = value.catch(() => undefined);
     return value;

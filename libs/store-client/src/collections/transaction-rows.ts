@@ -138,7 +138,7 @@ export class TransactionRows {
 
   private named(error: unknown): unknown {
     const isRefusal = error instanceof SynodError && error.kind === 'invalid-argument';
-    return isRefusal ? this.context.layout.error(error.kind, error.message) : error;
+    return isRefusal ? this.context.layout.error(error.kind, error.message, error.details) : error;
   }
 }
 

@@ -6,7 +6,7 @@ import {
   type ShardRouter,
   type VersionedValue,
 } from '@synod/routing';
-import { SynodError, UNLIMITED } from '@synod/runtime';
+import { isTooLarge, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 
 /** Reads keys from all shards at one timestamp. The result includes every transaction that committed at or below this timestamp. */
@@ -60,10 +60,11 @@ export async function readInParts<T>(
   keys: readonly Buffer[],
   read: (keys: readonly Buffer[]) => Promise<T[]>,
 ): Promise<T[]> {
+  if (keys.length === 0) return [];
   try {
     if (keys.length <= BATCH_OPERATIONS_MAX) return await read(keys);
   } catch (error) {
-    if (!(error instanceof SynodError) || error.kind !== 'invalid-argument' || keys.length < 2) throw error;
+    if (!isTooLarge(error) || keys.length < 2) throw error;
   }
   const half = keys.length >> 1;
   return [...(await readInParts(keys.slice(0, half), read)), ...(await readInParts(keys.slice(half), read))];

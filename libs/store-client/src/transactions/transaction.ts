@@ -31,7 +31,7 @@ import {
   valueBytes,
   type VersionedValue,
 } from '@synod/routing';
-import { type Call, compareBytes, successor, SynodError, UNLIMITED } from '@synod/runtime';
+import { type Call, compareBytes, successor, SynodError, tooLarge, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TransactionClaims } from './transaction-claims';
@@ -323,10 +323,7 @@ export class BufferedTransaction implements Transaction {
     const before = this.buffered.get(text);
     const bytes = this.bytes - sizeOf(before) + sizeOf(write);
     if (bytes > TRANSACTION_BYTES_MAX) {
-      throw new SynodError(
-        'invalid-argument',
-        `the transaction writes ${bytes} bytes: at most ${TRANSACTION_BYTES_MAX}`,
-      );
+      throw tooLarge(`the transaction writes ${bytes} bytes: at most ${TRANSACTION_BYTES_MAX}`);
     }
     this.countKey(text);
     this.bytes = bytes;
@@ -351,7 +348,7 @@ export class BufferedTransaction implements Transaction {
     if (this.seen.has(text) || this.buffered.has(text)) return;
     const count = this.keyCount + 1;
     if (count > TRANSACTION_KEYS_MAX)
-      throw new SynodError('invalid-argument', `the transaction uses ${count} keys: at most ${TRANSACTION_KEYS_MAX}`);
+      throw tooLarge(`the transaction uses ${count} keys: at most ${TRANSACTION_KEYS_MAX}`);
     this.keyCount = count;
   }
 }

@@ -7,7 +7,7 @@ import {
   TRANSACTION_BYTES_MAX,
   type NewestValue,
 } from '@synod/messages';
-import { KEY_COST_BYTES, type Probes, SynodError, type Work, successor } from '@synod/runtime';
+import { KEY_COST_BYTES, type Probes, successor, SynodError, tooLarge, type Work } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
 import type { Key, Timestamp, ShardId } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
@@ -127,7 +127,7 @@ export class ShardReads {
         sliceBytes += KEY_COST_BYTES + (found.value?.length ?? 0);
         bytes += found.value?.length ?? 0;
         if (bytes > TRANSACTION_BYTES_MAX)
-          throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
+          throw tooLarge(`keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
         this.checkRetained(readTs);
         values.push(this.gate.claims.isClaimed(names[values.length] as Key) ? { ...found, claimed: true } : found);
       }

@@ -5,7 +5,7 @@ import {
   type AnswerTo,
   TRANSACTION_KEYS_MAX,
 } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { SynodError, tooLarge } from '@synod/runtime';
 import type { NodeRequest, RequestOf, ShardRequest } from '../declaration';
 import { checkKeys } from './checks';
 import type { RequestHost } from '../../leader/shard-host';
@@ -39,8 +39,7 @@ export const read: ShardRequest<'read'> = {
   cost: 'read',
   countsAs: 'read',
   validate({ keys, readTs }) {
-    if (keys.length > TRANSACTION_KEYS_MAX)
-      throw new SynodError('invalid-argument', `keys are ${keys.length}: at most ${TRANSACTION_KEYS_MAX}`);
+    if (keys.length > TRANSACTION_KEYS_MAX) throw tooLarge(`keys are ${keys.length}: at most ${TRANSACTION_KEYS_MAX}`);
     checkKeys(keys);
     checkTimestamp(readTs, 'readTs');
   },

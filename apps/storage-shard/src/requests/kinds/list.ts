@@ -10,7 +10,7 @@ import {
   type AnswerTo,
 } from '@synod/messages';
 import { linkedKey } from '@synod/records';
-import { prefixEnd, SynodError, type Work } from '@synod/runtime';
+import { isTooLarge, prefixEnd, type Work } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { type RangeRead, readPage } from '../../leader/reads/reads';
 import type { RequestHost } from '../../leader/shard-host';
@@ -93,8 +93,7 @@ async function readLinked(
       .map(({ value, version, deadline }, at) => value && { key: keys[at] as Buffer, value, version, deadline })
       .filter((row) => row !== undefined);
   } catch (error) {
-    // The records are too large for one answer.
-    if (error instanceof SynodError && error.kind === 'invalid-argument') return undefined;
+    if (isTooLarge(error)) return undefined;
     throw error;
   }
 }

@@ -8,7 +8,7 @@ import {
 } from '@synod/messages';
 import type { RowView, ViewPage, ViewRange } from '@synod/records';
 import { isOverdue } from '@synod/routing';
-import { type Call, callWithin, successor, SynodError, type Work } from '@synod/runtime';
+import { type Call, callWithin, isTooLarge, successor, SynodError, type Work } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { RequestHost } from '../../leader/shard-host';
 import type { RequestNode } from '../declaration';
@@ -51,8 +51,7 @@ export class NodeView implements RowView {
 
   readSome(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
     return this.read(keys).catch((error: unknown) => {
-      // A shard refuses a read whose answer is too large.
-      if (!hasKind(error, 'invalid-argument') || keys.length < 2) throw error;
+      if (!isTooLarge(error) || keys.length < 2) throw error;
       return this.readSome(keys.slice(0, Math.ceil(keys.length / 4)));
     });
   }

@@ -1,7 +1,7 @@
 import { BATCH_OPERATIONS_MAX, type Change } from '@synod/messages';
 import { type Fields, type Layout, type Place, recordOf } from '@synod/records';
-import type { Call } from '@synod/runtime';
-import { type Context, hasKind } from '../context';
+import { type Call, isTooLarge } from '@synod/runtime';
+import type { Context } from '../context';
 
 /** Parsed change of one record. All live queries see the same objects, so no application may get them. */
 export interface Transition {
@@ -51,8 +51,7 @@ export async function addOldRecords(
     const rows = await store.reader
       .read(keys, beforeTs, { call, timeoutUs: READ_TIMEOUT_US })
       .catch((error: unknown) => {
-        // A shard refuses a read whose answer is too large.
-        if (!hasKind(error, 'invalid-argument')) throw error;
+        if (!isTooLarge(error)) throw error;
       });
     if (rows === undefined) return false;
     for (const [at, transition] of part.entries()) {
