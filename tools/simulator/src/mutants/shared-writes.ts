@@ -150,4 +150,21 @@ export const SHARED_WRITE_MUTANTS: readonly Mutant[] = [
       title: 'a read that leads to no write serves only the calls that began before it',
     },
   },
+  {
+    name: 'successor-joins-a-group',
+    area: 'increments',
+    breaks: 'A successor has no check of its record, so it commits only behind its predecessor.',
+    file: 'libs/store-client/src/writes.ts',
+    find: ' || isSuccessor(plan)',
+    replace: '',
+    test: { file: 'libs/store-client/src/writes.spec.ts', title: 'a successor never commits in a group' },
+  },
+  {
+    name: 'refused-plan-counts-as-stored',
+    area: 'increments',
+    breaks: 'A write that falls back to a transaction has not stored the record that its successors have seen.',
+    file: 'libs/sdk/src/collections/writes/single-write.ts',
+    find: 'link?.settle(false);\n    await tx',
+    replace: 'link?.settle(true);\n    await tx',
+  },
 ];
