@@ -129,7 +129,7 @@ export class TransactionClaims {
       const call = this.call();
       const claims = [...this.wanted.values()];
       await this.takeLocalTurn(call);
-      await this.take(this.place(claims), call);
+      await this.takeAhead(claims, call);
     }
     this.waitedUs = 0;
   }
@@ -144,17 +144,19 @@ export class TransactionClaims {
     this.endTurn?.();
     this.endTurn = undefined;
     if (asked.size === 0) return;
-    const { routing, router } = this.parts;
+    const { routing } = this.parts;
     // A definition may have been checked at a copy, away from its claim.
     const reads = committed?.reads.filter(({ key }) => !isDefinitionKey(key)) ?? [];
     for (const { key } of [...reads, ...(committed?.writes ?? [])]) asked.delete(routing.shardOf(key));
-    for (const shard of asked) {
-      const request = { kind: 'release', shard, priority: this.priority, attempt } as const;
-      router.send(request, { timeoutUs: RELEASE_TIMEOUT_US }).catch(() => undefined);
-    }
+    for (const shard of asked) this.releaseAt(shard, attempt);
     asked.clear();
     this.held.clear();
     this.last = undefined;
+  }
+
+  private releaseAt(shard: ShardId, attempt: number): void {
+    const request = { kind: 'release', shard, priority: this.priority, attempt } as const;
+    this.parts.router.send(request, { timeoutUs: RELEASE_TIMEOUT_US }).catch(() => undefined);
   }
 
   /** Waits for the client's other transactions. With one key, the shard's queue is quicker, and the transaction holds nothing in it. */
@@ -168,6 +170,37 @@ export class TransactionClaims {
     const name = nameOf(claim);
     const known = this.wanted.get(name);
     if (known === undefined ? this.wanted.size < BATCH_OPERATIONS_MAX : known.shared) this.wanted.set(name, claim);
+  }
+
+  /**
+   * Waits for the claims at the first shard, and then tries all others at once. Asking them one by one would add a round trip for each
+   * shard to a turn for which others wait. If a shard refuses, gives the later ones back, and begins again at that shard.
+   */
+  private async takeAhead(claims: readonly Claim[], call: Call): Promise<void> {
+    let left = this.place(claims);
+    for (let shards = shardsIn(left); shards.length > 2; shards = shardsIn(left)) {
+      const first = left.filter(({ shard }) => shard === shards[0]);
+      if (!(await this.take(first, call))) return;
+      left = await this.tryAll(left.slice(first.length), call);
+      if (left.length === 0) return;
+      // A shard refuses an attempt that it has released. The claims that stay end with the next number too.
+      for (const shard of shardsIn(left)) this.releaseAt(shard, this.attempt);
+      this.attempt++;
+      this.last = undefined;
+    }
+    await this.take(left, call);
+  }
+
+  /** Asks all shards at once, without waiting for a turn. Returns the claims from the first shard that has refused. */
+  private async tryAll(claims: readonly Placed[], call: Call): Promise<Placed[]> {
+    const claimsAt = (shard: ShardId): Placed[] => claims.filter((claim) => claim.shard === shard);
+    const shards = shardsIn(claims);
+    const grants = await Promise.all(
+      shards.map((shard) => this.ask(shard, claimsAt(shard), false, this.attempt, call)),
+    );
+    const refuser = shards[grants.indexOf(false)] ?? Infinity;
+    for (const claim of claims) if (claim.shard < refuser && !claim.shared) this.held.add(nameOf(claim));
+    return claims.filter(({ shard }) => shard >= refuser);
   }
 
   private place(claims: readonly Claim[]): Placed[] {
@@ -227,6 +260,10 @@ export class TransactionClaims {
 /** Ignores a failure, because an attempt can do without turns and claims. If the failure lasts, its next request reports it. */
 function unlessBug(error: unknown): undefined {
   if (!(error instanceof SynodError)) throw error;
+}
+
+function shardsIn(claims: readonly Placed[]): ShardId[] {
+  return [...new Set(claims.map(({ shard }) => shard))];
 }
 
 const NO_END = Buffer.alloc(0);

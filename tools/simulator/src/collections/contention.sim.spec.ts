@@ -88,3 +88,25 @@ it(
     expect(Number(await synod.kv.get(key))).toBe(11);
   }, FAR),
 );
+
+it(
+  'at a round trip of 300 ms, a transaction that scans 16 shards gets its turn among writers that never pause',
+  onCluster(
+    async ({ synod, other, sleep }) => {
+      let isBusy = true;
+      const writers = range(16).map(async (index) => {
+        while (isBusy) await other.kv.put(`item/${index}`, 'x');
+      });
+      await sleep(5_000);
+      let runs = 0;
+      await synod.transaction(async (tx) => {
+        runs++;
+        tx.put('count', String((await tx.entries('item/').toArray()).length));
+      });
+      isBusy = false;
+      await Promise.all(writers);
+      expect(runs).toBe(2);
+    },
+    { roundTripUs: 300_000, shards: 16, storage: 3 },
+  ),
+);
