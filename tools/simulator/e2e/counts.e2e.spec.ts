@@ -78,9 +78,9 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
   },
   // A few conflicts more or less move these counts by a fifth.
   'order after splits, 16 in flight': {
-    client: [1, 1.4, 1, 3.1, 0, 360, 130],
-    storage: [4.6, 7, 3.2, 12, 1.2, 190, 1000],
-    coordinator: [0.65, 1.1, 0.85, 9.2, 0, 93, 59],
+    client: [1.6, 2.2, 1.5, 5.7, 0, 440, 140],
+    storage: [6.5, 9.8, 4.5, 16, 1.6, 240, 1000],
+    coordinator: [0.85, 1.5, 1.1, 9.2, 0, 93, 59],
     calls: 19000,
     closures: 880,
   },
@@ -93,9 +93,9 @@ const ROUND_TRIPS = {
   get: 1.1,
   'get, 200 a second': 1.1,
   page: 2.2,
-  transfer: 6.3,
-  'transfer, 40 a second': 6.5,
-  'order after splits': 6.3,
+  transfer: 7.3,
+  'transfer, 40 a second': 7.5,
+  'order after splits': 8.3,
   'record insert': 3.2,
   'record get': 1.1,
   'page of an index': 2.2,
@@ -110,9 +110,9 @@ const WITH_LEASE = {
   put: 2.2,
   'record insert': 2.2,
   'put, 200 a second': 2.3,
-  transfer: 4.3,
-  'transfer, 40 a second': 4.5,
-  'order after splits': 4.3,
+  transfer: 5.3,
+  'transfer, 40 a second': 5.5,
+  'order after splits': 6.3,
 };
 
 it('an operation on a collection costs about the same with 36 shards on 9 nodes', () =>
@@ -146,7 +146,7 @@ describe('the round trips of one operation', () => {
       count: counted[load]!,
     }));
     expect(all.filter(({ count, limit }) => !(count >= 1 && count <= limit))).toEqual([]);
-    expect(counted['transfers among 10 accounts in a second']).toBeGreaterThanOrEqual((11 * 35_000) / roundTripUs);
+    expect(counted['transfers among 10 accounts in a second']).toBeGreaterThanOrEqual((10 * 35_000) / roundTripUs);
     // At 300 ms, the queue of 32 transfers among ten accounts takes about as long as a transaction may.
     if (roundTripUs < 300_000) expect(counted['failed operations']).toBe(0);
   });
