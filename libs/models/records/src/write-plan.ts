@@ -4,6 +4,7 @@ import type { OpenCollection } from './collection-reader';
 import type { RowView } from './row-view';
 import type { Definition, Index } from './definition';
 import type { Draft } from './draft';
+import { checkIndexPaths } from './index-paths';
 import { decodeEntry, type IndexEntry, jsonOf, type Layout, type Place, recordOf } from './layout';
 import type { Fields } from './record-json';
 import { unpacked } from './tuple';
@@ -49,6 +50,7 @@ export function planWrite(
   for (const index of indexes)
     for (const entry of before ? storedEntries(layout, index, place, before) : []) stale.set(entry.place, entry);
   const entries = draft ? indexes.flatMap((index) => layout.entriesOf(index, place, draft.record)) : [];
+  if (draft) for (const index of indexes) checkIndexPaths(layout, index, draft.record, before);
   const dependents = expires(expiry) ? entries.map((entry) => entry.place) : [];
   const writes: Write[] = [
     { key: layout.keyAt(place), value: draft && layout.recordValue(draft.json, dependents), ...expiry },
@@ -143,7 +145,9 @@ export async function planEntries(
     try {
       const { key, deadline } = row;
       const place = layout.placeOf(key);
-      const entries = layout.entriesOf(index, place, recordOf(row));
+      const record = recordOf(row);
+      const entries = layout.entriesOf(index, place, record);
+      checkIndexPaths(layout, index, record);
       for (const entry of entries) {
         writes.push({ key: layout.keyAt(entry.place), value: unpacked(entry.value) });
         if (entry.isUnique) unique.push([entry, place]);

@@ -67,3 +67,24 @@ it(
     expect(found).toEqual([0, 1, 2].map(() => records.toReversed()));
   }),
 );
+
+it(
+  'a bulk change with scan meets an unclear record before its first write',
+  inMemory(async (client) => {
+    const carts = await client.things({}, [...numbered(20), { id: 20, lines: ['pen'] }]);
+    await expect(carts.find({ 'lines.0': null }, { scan: true }).deleteMany()).rejects.toMatchObject(POSITION);
+    expect(await carts.find({}).count()).toBe(21);
+  }, 5),
+);
+
+it(
+  'an index refuses a record that it would hide from a query, in a write and in its build',
+  inMemory(async (client) => {
+    const declaration = { indexes: { filled: { fields: ['id'], where: { 'lines.0': not(null) } } } };
+    const carts = await client.things(declaration, CARTS.slice(0, 1));
+    await expect(carts.insertMany(CARTS.slice(1))).rejects.toMatchObject(POSITION);
+    await carts.dropIndex('filled');
+    await carts.insertMany(CARTS.slice(1));
+    await expect(client.things(declaration)).rejects.toThrow(/can mean a position.*the index filled was not created/);
+  }),
+);

@@ -1,6 +1,7 @@
 // Checks that a whole file gives valid records for a collection.
 import type { FileRecord } from '@synod/engine';
 import {
+  checkIndexPaths,
   type Definition,
   type Fields,
   type Layout,
@@ -144,7 +145,10 @@ function isExportLine(text: string, destination: Destination): boolean {
 /** Returns the encoded key of a record. Throws if the key or an index cannot hold the record's values. */
 function checkedKey(record: Fields, { layout, definition }: Destination): Place {
   const key = layout.recordPlace(definition.key, record);
-  for (const index of definition.indexes) layout.entriesOf(index, key, record);
+  for (const index of definition.indexes) {
+    layout.entriesOf(index, key, record);
+    checkIndexPaths(layout, index, record);
+  }
   return key;
 }
 

@@ -3,11 +3,9 @@ import {
   type Choice,
   chosenPlan,
   conditionText,
-  countMatches,
   type Definition,
   EVERYTHING,
   Execution,
-  hasFilter,
   keepsPositions,
   type Match,
   matches,
@@ -17,6 +15,7 @@ import {
   type Position,
   type Query,
   recordOf,
+  rehearse,
 } from '@synod/records';
 import { type Call, crc32, pause } from '@synod/runtime';
 import { SnapshotView, TransactionRows } from '@synod/store-client';
@@ -133,12 +132,11 @@ export class Sweep {
     }
   }
 
-  /** Runs the filter of a query once in advance, so that a missing index fails the work before its first change. */
+  /** Runs a query once in advance, so that a missing index or an unclear path fails the work before its first change. */
   private async checkCost(view: SnapshotView, plan: Plan): Promise<void> {
     const { context } = this;
-    if (plan.query.scan || !plan.sources.some(hasFilter)) return;
     const scope = { view, layout: context.layout, warn: (problem: string) => warnOnce(context, problem) };
-    await context.store.holds.during(view.readTs, () => countMatches(scope, plan));
+    await context.store.holds.during(view.readTs, () => rehearse(scope, plan));
   }
 
   /** Reports whether the store has the snapshot at which the work began. A restored store has the progress, but nothing of its past. */
