@@ -19,6 +19,7 @@ import {
   TRANSACTION_KEYS_MAX,
   TTL_MS_MAX,
   type Write,
+  TRANSACTION_RANGES_MAX,
 } from '@synod/messages';
 import { deadlineAt, LOGICAL_BITS } from '@synod/metadata';
 import {
@@ -225,7 +226,9 @@ export class BufferedTransaction implements Transaction {
 
   /** Records a page that was read. The pages of one iteration become one range, so their number has no limit. */
   private addRange(page: ReadRange): void {
-    const index = this.ranges.findLastIndex(({ start, end }) => end.equals(page.start) || start.equals(page.end));
+    // With more ranges the transaction can only read. A search among thousands, as for a large feed, would take quadratic time.
+    const searched = this.ranges.length > TRANSACTION_RANGES_MAX ? [] : this.ranges;
+    const index = searched.findLastIndex(({ start, end }) => end.equals(page.start) || start.equals(page.end));
     const known = this.ranges[index];
     const joined = known && joinedRange(known, page);
     if (joined === undefined) this.ranges.push(page);
