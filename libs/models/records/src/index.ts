@@ -30,6 +30,8 @@ export {
   whereOf,
   withDeclaration,
   withReadyIndex,
+  INDEX_FIELDS_MAX,
+  namesDirection,
 } from './definition';
 export { withIndexOptions } from './index-options';
 export { checkIndexPaths } from './index-paths';

@@ -1,9 +1,14 @@
-import { checkName, type DeclaredIndex, type Layout, withIndexOptions } from '@synod/records';
+import {
+  checkName,
+  type DeclaredIndex,
+  INDEX_FIELDS_MAX,
+  type Layout,
+  namesDirection,
+  withIndexOptions,
+} from '@synod/records';
 import type { RecordSchema } from '../api/collections';
 import { checkFields, checkFunction, checkObject, invalid, wrong } from '../arguments';
 import { type Context, type Derive, hasKind } from './context';
-
-const FIELDS_MAX = 16;
 
 /** Checks the second argument of `Synod.collection`, and returns a copy. */
 export function declarationOf(layout: Layout, given: unknown): Pick<Context, 'declared' | 'schema' | 'derive'> {
@@ -44,13 +49,13 @@ function fieldsOf(given: unknown, name: string): string[] {
   const isName = (field: unknown): field is string => typeof field === 'string' && field !== '';
   if (
     fields.length === 0 ||
-    fields.length > FIELDS_MAX ||
+    fields.length > INDEX_FIELDS_MAX ||
     !fields.every(isName) ||
     new Set(fields).size < fields.length
   )
-    throw invalid(`${name} must be an array of 1 to ${FIELDS_MAX} different field names`);
+    throw invalid(`${name} must be an array of 1 to ${INDEX_FIELDS_MAX} different field names`);
   // Other libraries mean a descending order by this. Here it would index a field that no record has.
-  const descending = fields.find((field) => /^-| (asc|desc)$/i.test(field));
+  const descending = fields.find(namesDirection);
   if (descending === undefined) return fields;
   throw invalid(`${name} names ${JSON.stringify(descending)}: fields have no direction, and a query takes reverse`);
 }

@@ -17,9 +17,9 @@ import {
   type ScanRange,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
+  TRANSACTION_RANGES_MAX,
   TTL_MS_MAX,
   type Write,
-  TRANSACTION_RANGES_MAX,
 } from '@synod/messages';
 import { deadlineAt, LOGICAL_BITS } from '@synod/metadata';
 import {

@@ -176,7 +176,10 @@ export class Sweep {
     return this.progressKey === undefined ? progress : this.commit(plan, [], progress);
   }
 
-  /** Commits the first matches. Halves a batch that exceeds the limits of a transaction, or that keeps losing to other writers. */
+  /**
+   * Commits the first matches. Halves a batch that is refused, whatever the reason: a half may fit into a transaction, win against other
+   * writers, or end before a bad record.
+   */
   private async commitSome(plan: Plan, listed: readonly Match[], progress: Progress): Promise<Progress | undefined> {
     for (let isFirstTry = true; ; isFirstTry = false) {
       const batch = listed.slice(0, this.batchRecords);
