@@ -4,6 +4,7 @@ import { ManualTime } from '@synod/metadata/testing';
 import type { SynodError } from '@synod/runtime';
 import type { Locks } from '../api/locks';
 import { Calls } from '../calls';
+import { PLACES_MAX } from './bid-admission';
 import { openCoordination } from './index';
 
 const SECOND_US = 1_000_000;
@@ -94,6 +95,24 @@ it('bids behind a lasting holder fail as busy, and few of them write', async () 
   expect(cluster.history.length).toBeLessThan(40);
 });
 
+it('bids stop timing out after a long hold, if the lock can serve them all', async () => {
+  const { time } = cluster;
+  const held = await time.until(cluster.connect().acquire('door'));
+  const clients = Array.from({ length: 4 }, () => cluster.connect());
+  const outcomes: string[] = [];
+  const work = async (locks: Locks): Promise<void> => {
+    while (time.monotonicUs() < 15 * SECOND_US)
+      outcomes.push(await locks.with('door', { timeoutMs: 2_000 }, async () => 'won').catch(() => 'failed'));
+  };
+  // One turn for each of the 35 workers takes 1.4 s.
+  const workers = Array.from({ length: 35 }, (_, worker) => work(clients[worker % clients.length]!));
+  await time.advance(3 * SECOND_US);
+  void held.release();
+  await time.until(Promise.all(workers));
+  expect(outcomes).toContain('failed');
+  expect(outcomes.slice(-200)).toEqual(new Array(200).fill('won'));
+});
+
 it('bids that wait in the process get the lock in order, one at a time, if the holder leaves in time', async () => {
   const held = await cluster.time.until(cluster.connect().acquire('door'));
   const locks = cluster.connect();
@@ -114,14 +133,15 @@ it('bids that wait in the process get the lock in order, one at a time, if the h
 it('an aborted bid leaves the process without a write', async () => {
   await cluster.time.until(cluster.connect().acquire('door'));
   const locks = cluster.connect();
-  void locks.acquire('door', { timeoutMs: 60_000 });
+  for (let bid = 0; bid < PLACES_MAX; bid++) void locks.acquire('door', { timeoutMs: 60_000 });
   await cluster.time.advance(SECOND_US);
   const caller = new AbortController();
   const bid = locks.acquire('door', { timeoutMs: 1_000, signal: caller.signal });
+  await cluster.time.advance(SECOND_US / 2);
   caller.abort(new Error('enough'));
   await expect(bid).rejects.toThrow('enough');
   await cluster.time.advance(SECOND_US);
-  expect(cluster.history).toHaveLength(2);
+  expect(cluster.history).toHaveLength(1 + PLACES_MAX);
 });
 
 it('tryAcquire of a held lock writes nothing', async () => {

@@ -72,21 +72,19 @@ export class Bidder {
     const entered = admission.enter(bid.call);
     if (entered !== undefined) await entered.catch(notEntered);
     try {
-      return await this.awaitTurn(bid);
-    } finally {
-      admission.leave(bid.call);
+      const lock = await this.awaitTurn(bid);
+      admission.leave(bid.call, 'won');
+      return lock;
+    } catch (error) {
+      admission.leave(bid.call, 'failed');
+      throw error;
     }
   }
 
   private admissionOf(id: string): BidAdmission {
     const { clock, timers, closed } = this.ports;
     const admission =
-      this.admissions.get(id) ??
-      new BidAdmission(
-        { clock, timers, closed },
-        (unseenCount) => this.queues.get(id)?.expectedWaitUs(unseenCount) ?? 0,
-        () => this.admissions.delete(id),
-      );
+      this.admissions.get(id) ?? new BidAdmission({ clock, timers, closed }, () => this.admissions.delete(id));
     this.admissions.set(id, admission);
     return admission;
   }
@@ -151,7 +149,6 @@ export class Bidder {
         reject(place.signal.reason as Error);
       };
       place.moved = (holder, revision) => {
-        this.admissions.get(id)?.recordPlace(call);
         if (holder !== undefined) return waits ? void (hasWaited = true) : place.end(busy(bid, holder));
         stop();
         // The tokens are those of the services `Lock` and `Election`, so that they also grow between different kinds of client.

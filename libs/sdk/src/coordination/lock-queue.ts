@@ -9,7 +9,6 @@ import {
 import { type Call, type Cancel, onAbort, SynodError } from '@synod/runtime';
 import { checkedController, type HeldLease, type LeasePorts, type Leases } from './leases';
 import { ENDLESS, follow, readAll, type Reading } from './ranges';
-import { Turnover } from './turnover';
 
 /** Place of one caller in a lock queue. It is one key, attached to a shared lease. */
 export class Place {
@@ -70,25 +69,17 @@ export class LockQueue {
   private revision = 0n;
   private isCurrent = false;
   private stopFollowing: Cancel | undefined;
-  private readonly turnover: Turnover;
 
   /** @param emptied called when the client has no place left */
   constructor(
     private readonly ports: LeasePorts & { readonly leases: Leases },
     private readonly name: Buffer,
     private readonly emptied: () => void,
-  ) {
-    this.turnover = new Turnover(ports.clock);
-  }
+  ) {}
 
   /** Key of the holder; undefined if there is none, or if the client has lost contact with the cluster. */
   get holder(): CoordinationEntry | undefined {
     return this.isCurrent ? this.line.values().next().value : undefined;
-  }
-
-  /** Returns the probable wait of a new place. @param unseenCount number of earlier places that the queue does not show yet */
-  expectedWaitUs(unseenCount: number): number {
-    return this.turnover.expectedWaitUs(this.line.size + unseenCount);
   }
 
   /**
@@ -214,7 +205,6 @@ export class LockQueue {
         known.revision,
         true,
       ];
-      this.turnover.see(known.entries[0]?.createRevision);
       stopWatching = follow(etcd, { ...range, startRevision: known.revision + 1n }, known, {
         events: (events, revision) => this.apply(events, revision),
         compacted: () => void read().catch(fail),
@@ -237,7 +227,6 @@ export class LockQueue {
       else this.line.delete(idOf(entry));
     }
     this.revision = revision;
-    this.turnover.see(this.line.values().next().value?.createRevision);
     for (const id of [...events.map(({ entry }) => idOf(entry)), this.line.keys().next().value]) {
       const place = id === undefined ? undefined : this.places.get(id);
       if (place !== undefined) this.review(place);

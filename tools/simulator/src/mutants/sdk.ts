@@ -56,6 +56,30 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     },
   },
   {
+    name: 'flood-serves-the-oldest-bid',
+    area: 'sdk',
+    breaks: 'After the oldest bid has timed out, a place goes to the bid with the most time left.',
+    file: `${COORDINATION}/bid-admission.ts`,
+    find: "this.next = 'latest';",
+    replace: "this.next = 'oldest';",
+    test: {
+      file: `${COORDINATION}/bid-admission.spec.ts`,
+      title: 'after the oldest bid has timed out, one place goes to the bid with the most time left',
+    },
+  },
+  {
+    name: 'every-bid-takes-a-place',
+    area: 'sdk',
+    breaks: "Only a fixed number of a client's bids with a time limit have a place.",
+    file: `${COORDINATION}/bid-admission.ts`,
+    find: 'this.admittedCount >= PLACES_MAX',
+    replace: 'false',
+    test: {
+      file: `${COORDINATION}/bidder.spec.ts`,
+      title: 'bids behind a lasting holder fail as busy, and few of them write',
+    },
+  },
+  {
     name: 'ended-write-stays-queued',
     area: 'sdk',
     breaks: 'A write that ends before it has left the client is never sent.',
