@@ -37,7 +37,7 @@ const NODES = [
     /storage-shard.src.node.dispatch-service\.ts$/,
     'export class DispatchService { tick() {} stop() {} checkWatch() {} }',
   ],
-  [/storage-shard.src.leader.writes.increment-plans\.ts$/, 'module.exports = { IncrementPlanner: class {} };'],
+  [/storage-shard.src.leader.writes.increment-planner\.ts$/, 'module.exports = { IncrementPlanner: class {} };'],
   [/storage-shard.src.requests.kinds.query\.ts$/, 'export const query = {};'],
 ];
 

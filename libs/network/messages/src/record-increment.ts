@@ -21,10 +21,15 @@ export interface IncrementBatch extends Omit<MutationBatch, 'mutations'> {
   readonly increments: readonly RecordIncrement[];
 }
 
-const OUTCOMES = ['written', 'locked', 'declined'] as const;
+const OUTCOMES = ['written', 'retry', 'declined'] as const;
+/** Name of each outcome on the wire. Released programs know `retry` as `locked`. */
+const WIRE_NAMES = { written: 'written', retry: 'locked', declined: 'declined' } as const;
 
 export interface IncrementResult {
-  /** After `locked` the sender repeats the increment, and after `declined` it runs an update. Neither has had an effect. */
+  /**
+   * After `retry`, the sender repeats the increment: a key was locked, or another write came first. After `declined`, it runs an update.
+   * Neither has had an effect.
+   */
   readonly outcome: (typeof OUTCOMES)[number];
   /** Row of the record at the increment's timestamp, if the leader knows it. */
   readonly value: Buffer | undefined;
@@ -55,10 +60,14 @@ export function checkIncrements(increments: readonly RecordIncrement[]): number 
   throw new SynodError('invalid-argument', `increments have ${bytes} bytes: a batch has at most ${BATCH_BYTES_MAX}`);
 }
 
+export function incrementResultToWire({ outcome, value }: IncrementResult): storageV1.RecordIncrementResult {
+  return value === undefined ? { outcome: WIRE_NAMES[outcome] } : { outcome: WIRE_NAMES[outcome], value };
+}
+
 export function incrementResultFromWire({ outcome, value }: storageV1.RecordIncrementResult__Output): IncrementResult {
   return {
     outcome: required(
-      OUTCOMES.find((known) => known === outcome),
+      OUTCOMES.find((known) => WIRE_NAMES[known] === outcome),
       'outcome',
     ),
     value,

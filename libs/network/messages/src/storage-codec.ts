@@ -13,7 +13,7 @@ import { withFastPath } from './fast-path';
 import * as fastRequests from './gen/fast/storage-requests';
 import * as fastResponses from './gen/fast/storage-responses';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
-import { incrementResultFromWire } from './record-increment';
+import { incrementResultFromWire, incrementResultToWire } from './record-increment';
 import { leadFromWire, leadToWire, withRound } from './attestation';
 import { wireInt64 } from './wire-int64';
 import type { Row } from './row';
@@ -272,7 +272,7 @@ const responseToWire = toWireByKind<StorageResponse, storageV1.Response>({
   incremented: ({ firstTs, results }) => ({
     incremented: {
       firstTs: wireInt64(firstTs),
-      results: results.map(({ outcome, value }) => (value === undefined ? { outcome } : { outcome, value })),
+      results: results.map(incrementResultToWire),
     },
   }),
   mutated: ({ firstTs, results }) => ({ mutated: { firstTs: wireInt64(firstTs), results: results.map(resultToWire) } }),

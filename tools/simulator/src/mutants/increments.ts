@@ -1,7 +1,8 @@
 import type { Mutant } from './mutant';
 
 const LEADER = 'apps/storage-shard/src/leader/writes/increments.ts';
-const PLANS = 'apps/storage-shard/src/leader/writes/increment-plans.ts';
+const PLANNER = 'apps/storage-shard/src/leader/writes/increment-planner.ts';
+const PLANNED = 'apps/storage-shard/src/leader/writes/planned-increment.ts';
 const SPEC = 'apps/storage-shard/src/leader/writes/increments.spec.ts';
 
 export const INCREMENT_MUTANTS: readonly Mutant[] = [
@@ -9,7 +10,7 @@ export const INCREMENT_MUTANTS: readonly Mutant[] = [
     name: 'increment-trusts-its-guess',
     area: 'increments',
     breaks: 'An increment commits only over the record on which it was planned.',
-    file: PLANS,
+    file: PLANNED,
     find: '{ key: write.key, version: before.version }',
     replace: 'write.checks[0]',
   },
@@ -26,16 +27,15 @@ export const INCREMENT_MUTANTS: readonly Mutant[] = [
     name: 'increment-is-refused-on-a-guess',
     area: 'increments',
     breaks: 'A refusal counts only if apply has confirmed the record.',
-    file: PLANS,
-    find: "if (outcome === 'locked' || number === RECORD_CHECK)",
-    replace:
-      "if (plan?.before && !plan.after) return { outcome: 'declined', value: plan.before.value };\nif (outcome === 'locked' || number === RECORD_CHECK)",
+    file: PLANNED,
+    find: 'appliedOf(stored)',
+    replace: "planned?.kind === 'refusal' && planned.before ? 'refused' : appliedOf(stored)",
   },
   {
     name: 'leader-ignores-the-condition',
     area: 'increments',
     breaks: 'The leader adds only to a record that matches the condition.',
-    file: PLANS,
+    file: PLANNER,
     find: '!matches(condition, record)',
     replace: 'false',
   },
@@ -43,7 +43,7 @@ export const INCREMENT_MUTANTS: readonly Mutant[] = [
     name: 'record-increment-drops-the-deadline',
     area: 'increments',
     breaks: 'An increment keeps the deadline of its record.',
-    file: PLANS,
+    file: PLANNER,
     find: 'expiry: { deadline: row.deadline }',
     replace: 'expiry: {}',
   },

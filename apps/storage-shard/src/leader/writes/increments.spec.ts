@@ -86,7 +86,7 @@ it('the increments of several clients share one batch of the pipeline, and each 
 it('a write in flight spoils the sums and the refusals after it, and their repeats see that write', async () => {
   void bench.send(putRecord({ n: 10 }));
   const changes = [{ condition: '{"n":10}' }, {}, {}];
-  expect(await run(batchOf(...changes))).toEqual(['locked', 'locked', 'locked']);
+  expect(await run(batchOf(...changes))).toEqual(['retry', 'retry', 'retry']);
   expect(await run(batchOf(...changes))).toEqual(['written 11', 'written 12', 'written 13']);
 });
 
@@ -139,7 +139,7 @@ it('no increment builds on a timestamp that the oracle has issued twice', async 
   await bench.ask(putRecord({ n: 10 }));
   bench.clock--;
   const answers = [bench.send(first), bench.send(second)] as const;
-  expect([await outcomes(answers[0]), await outcomes(answers[1])]).toEqual([['written 11'], ['locked']]);
+  expect([await outcomes(answers[0]), await outcomes(answers[1])]).toEqual([['written 11'], ['retry']]);
 });
 
 it('a batch of large records ends early', async () => {

@@ -1,7 +1,7 @@
 // The leader computes the increment of a record, and logs an ordinary conditional write. So apply never decodes a record.
 //
-//   1. plan    adds to the record as the increments in flight will leave it, and so waits for none of them    increment-plans.ts
-//   2. stamp   makes each write check the timestamp of the increment before it
+//   1. plan    adds to the record as the increments in flight will leave it, and so waits for none of them    increment-planner.ts
+//   2. stamp   makes each write check the timestamp of the increment before it                                  planned-increment.ts
 //   3. apply   refuses a write whose guess was wrong, and stores all results in the client's session
 //   4. answer  has the record. The answer to a repeat has only the stored result, and the client reads the record at its timestamp.
 //
@@ -27,17 +27,9 @@ import type { GuardedRows } from '../gate/guarded-rows';
 import type { WriteFlow } from '../pipeline/write-flow';
 import type { WritePipeline } from '../pipeline/write-pipeline';
 import type { DueKeys } from './due-keys';
-import {
-  declined,
-  IncrementPlanner,
-  NO_VERSION,
-  type ParsedIncrement,
-  parseIncrement,
-  type Plan,
-  resultOf,
-  stamped,
-} from './increment-plans';
+import { IncrementPlanner, type ParsedIncrement, parseIncrement } from './increment-planner';
 import { sessionError, type ShardMutations } from './mutations';
+import { handBack, NO_VERSION, type PlannedIncrement, resultOf, stamped } from './planned-increment';
 
 type Request = RequestOf<'increment'>;
 type Answer = AnswerTo<'increment'>;
@@ -87,13 +79,13 @@ export class ShardIncrements {
     const isNew = (this.sessionOf(request)?.sequence ?? -1) < request.sequence;
     const planned = isNew ? await this.log(request, this.planner.plan(increments)) : undefined;
     // After a split, the plan of a late copy may name fewer keys, and so still run here. The session must store this refusal too.
-    const answer = planned ?? (await this.log(request, increments.map(declined)));
+    const answer = planned ?? (await this.log(request, increments.map(handBack)));
     if (answer === undefined) throw hasSplit(request.shard);
     return answer;
   }
 
   /** Returns undefined if nothing has run, because a split has taken a key of the first plan. */
-  private async log(request: Request, plans: readonly Plan[]): Promise<Answer | undefined> {
+  private async log(request: Request, plans: readonly PlannedIncrement[]): Promise<Answer | undefined> {
     const { flow, pipeline, mutations } = this.parts;
     const keys = keysOf(plans).written;
     const bytes = plans.reduce(
@@ -140,7 +132,10 @@ export class ShardIncrements {
   }
 }
 
-function answerOf({ firstTs, results }: Pick<Session, 'firstTs' | 'results'>, plans: readonly Plan[]): Answer {
+function answerOf(
+  { firstTs, results }: Pick<Session, 'firstTs' | 'results'>,
+  plans: readonly PlannedIncrement[],
+): Answer {
   return {
     kind: 'incremented',
     firstTs,
@@ -148,7 +143,7 @@ function answerOf({ firstTs, results }: Pick<Session, 'firstTs' | 'results'>, pl
   };
 }
 
-function keysOf(plans: readonly Plan[]): { readonly written: Key[]; readonly checked: Key[] } {
+function keysOf(plans: readonly PlannedIncrement[]): { readonly written: Key[]; readonly checked: Key[] } {
   const writes = plans.map(({ write }) => write);
   return { written: writesOf(writes).map(({ key }) => keyText(key)), checked: checkedKeysOf(writes).map(keyText) };
 }

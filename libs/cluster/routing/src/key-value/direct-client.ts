@@ -136,7 +136,8 @@ export class DirectClient {
     return this.inSession(
       batch,
       (session, sequence) => this.router.send({ kind: 'increment', shard, session, sequence, increments, wait }, batch),
-      ({ outcome, value }, ts) => (outcome === 'locked' ? outcome : { outcome, value, ts }),
+      // The repeat goes with the batches that wait at the shard, so that it runs after the write that came between.
+      ({ outcome, value }, ts) => (outcome === 'retry' ? 'locked' : { outcome, value, ts }),
     );
   }
 
