@@ -339,18 +339,21 @@ describe('one client', () => {
     expect(locks.some(({ signal }) => signal.aborted)).toBe(false);
   });
 
-  it('has very many waiters and watches, while the holder releases and others work', async () => {
+  it.each([
+    { limit: 'no time limit', options: { ttlMs: LASTING.ttlMs }, placeCount: COUNT },
+    { limit: 'a time limit', options: LASTING, placeCount: 3 },
+  ])('has very many watches and waiters with $limit, while the holder releases and others work', async (waiting) => {
     await using synod = await connectAgain();
     const lock = await bea.locks.acquire('crowd', LASTING);
     const order: number[] = [];
     const waiters = times(COUNT, (index) =>
-      synod.locks.acquire('crowd', LASTING).then(async (held) => order.push(index) < 50 && held.release()),
+      synod.locks.acquire('crowd', waiting.options).then(async (held) => order.push(index) < 50 && held.release()),
     );
     const ended = Promise.allSettled(waiters);
     const watches = await Promise.all(
       times(COUNT, (index) => synod.coordination.watch(`watched/${index}/`, { timeoutMs: LASTING.timeoutMs })),
     );
-    await queued('crowd', COUNT + 1);
+    await queued('crowd', waiting.placeCount + 1);
     await lock.release();
     await bea.coordination.put(`watched/${COUNT - 1}/key`, '');
     expect(await take(watches[COUNT - 1]!, 1)).toEqual([`watched/${COUNT - 1}/key`]);
