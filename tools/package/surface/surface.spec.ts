@@ -3,11 +3,17 @@ import { commandsInHelp, commandsOf, presentProgram, presentServiceFlags } from 
 import { CHECKOUT_TO_FREEZE, freeze, frozen, RELEASES } from './frozen';
 import { TypeSurface } from './type-surface';
 
-/** Former methods of `client.router`, which docs/reference/compatibility.md excludes. The sample of 0.3.0 reaches them through a parameter. */
-const FORMER_INTERNALS = /^@synod\/client disputedRows \(0\) \.(request|followSplit) /;
+/** Former members of the client's parts, which docs/reference/compatibility.md excludes. The samples reach them through public names. */
+const FORMER_INTERNALS = [
+  /^@synod\/client disputedRows \(0\) \.(request|followSplit) /,
+  /^@synod\/client type:SynodClient \.reader \.read \(3\) /,
+  /^@synod\/client type:SynodClient \.transactions \.run \(0\) \(0\) \.(expect|nowTs|shortcuts) /,
+];
 
 const brokenTypes = (surface: TypeSurface, release: string): string[] =>
-  frozen(release, 'types').filter((fact) => !FORMER_INTERNALS.test(fact) && !surface.holds(fact));
+  frozen(release, 'types').filter(
+    (fact) => !FORMER_INTERNALS.some((pattern) => pattern.test(fact)) && !surface.holds(fact),
+  );
 
 function brokenCommands(release: string, program = presentProgram()): string[] {
   const present = new Set([...commandsOf(program), ...presentServiceFlags()]);

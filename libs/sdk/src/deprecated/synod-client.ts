@@ -6,7 +6,7 @@ import {
   type Committed,
   StoreClient,
   type Transaction,
-  type TransactionOptions,
+  type TransactionOptions as StoreTransactionOptions,
 } from '@synod/store-client';
 import type { Timestamp, TxnHandle } from '@synod/two-phase-commit';
 import { checkInteger } from '../arguments';
@@ -16,6 +16,12 @@ import { KeyValueClient } from './key-value-client';
 export interface ConnectOptions extends DialOptions {
   readonly timeoutMs?: number;
   readonly cacheBytes?: number | undefined;
+}
+
+/** @deprecated Use `TransactionOptions` of `synod`. */
+export interface TransactionOptions extends StoreTransactionOptions {
+  /** Source text of the function. It has no effect. */
+  readonly source?: string | undefined;
 }
 
 /** @deprecated Use `connect` of `synod`. */

@@ -1,4 +1,4 @@
-import { SynodError } from '@synod/runtime';
+import { tooLarge } from '@synod/runtime';
 import type { Transaction } from '../sdk';
 import { collect, MemoryClient } from '../testing/memory-client';
 
@@ -75,7 +75,7 @@ it('reads that a shard refuses together succeed one at a time', async () => {
   for (const shard of cluster.shards) {
     const handle = shard.handle.bind(shard);
     jest.spyOn(shard, 'handle').mockImplementation((request) => {
-      if (request.kind === 'read' && request.keys.length > 1) throw new SynodError('invalid-argument', 'read fewer');
+      if (request.kind === 'read' && request.keys.length > 1) throw tooLarge('read fewer');
       return handle(request);
     });
   }

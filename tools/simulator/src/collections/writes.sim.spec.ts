@@ -147,7 +147,8 @@ it(
     const cases: [unknown, string, string][] = [
       [{ n: 1, text: 1 }, 'failed-precondition', '"text" is a string'],
       [{ nil: 1 }, 'failed-precondition', '"nil" is null'],
-      [{ 'list.0': 1 }, 'failed-precondition', 'no object'],
+      [{ 'list.0': 1 }, 'failed-precondition', 'lies in an array'],
+      [{ 'text.n': 1 }, 'failed-precondition', 'no object'],
       [{ n: 1n }, 'failed-precondition', 'is a number, and its amount is a bigint'],
       [{ top: 1 }, 'failed-precondition', '"top" would exceed'],
       [{ id: 1 }, 'invalid-argument', 'cannot change the key'],
