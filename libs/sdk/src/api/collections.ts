@@ -98,7 +98,8 @@ export interface CollectionDeclaration<T = AnyRecord, K = readonly string[], I =
   /**
    * Returns the computed fields of a record, which replace those that the caller has passed. Runs before the schema at every write of this
    * handle, and again after a concurrent write. It must be synchronous.
-   * @param record copy of the new record. No schema has checked it or filled in its defaults, and its derived fields are missing or outdated.
+   * @param record copy of the new record. No schema has checked it yet, and its derived fields are missing or outdated. If the schema then
+   * fills in a default or trims a text, `derive` runs again with that record.
    * @param before copy of the stored record; undefined if there is none
    */
   derive?(record: Input, before: T | undefined): DerivedFields<Input>;

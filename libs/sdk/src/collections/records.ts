@@ -187,7 +187,7 @@ export class ScopedRecords
       const decideAsUpdate = async (row: Row | undefined): Promise<Replacement> => {
         const { draft, expiry } = decide(row);
         const checked = await updatedDraft(context, row as Row, draft.record, { assigned: undefined });
-        checkKeepsSums(context, amounts, checked.record);
+        checkKeepsSums(context, amounts, draft.record, checked.record);
         return { draft: checked, expiry };
       };
       // A leader can compute the sum, but it cannot run `derive`.

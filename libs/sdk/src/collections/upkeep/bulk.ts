@@ -51,7 +51,9 @@ export async function updateMany(
     const draft = await updatedDraft(context, row, record, change);
     // A schema may change only the order of the fields.
     const isUnchanged = context.schema ? isSame(draft.record, recordOf(row)) : draft.json === jsonOf(row);
-    if (!isUnchanged) return { draft, expiry: { deadline: row.deadline } };
+    // A field such as `updatedAt` changes at every write, and must not hide that the function has had no effect.
+    const isInVain = context.derive !== undefined && areChangesLost(recordOf(row), record, draft.record);
+    if (!isUnchanged && !isInVain) return { draft, expiry: { deadline: row.deadline } };
     mistake ??= context.derive ? undoneField(record, draft.record) : strippedField(record, draft.record);
     return undefined;
   };
@@ -75,6 +77,12 @@ export async function updateMany(
 export function deleteMany(context: Context, query: Query, options: BulkOptions = {}): Promise<BulkProgress> {
   const task: BulkTask = { query, decide: () => ({ draft: undefined }) };
   return editMany(context, task, beginSteps(context, options, OPTIONS), options);
+}
+
+/** Reports whether a function has changed a record, and the result has the stored value in each of these places. */
+function areChangesLost(stored: Fields, given: unknown, result: Fields): boolean {
+  const changes = [...alterationsOf(given, stored), ...alterationsOf(stored, given)];
+  return changes.length > 0 && changes.every(({ path }) => isSame(valueAt(result, path), valueAt(stored, path)));
 }
 
 function strippedField(given: unknown, stored: Fields): string | undefined {

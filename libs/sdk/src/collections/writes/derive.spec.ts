@@ -94,12 +94,8 @@ describe.each([
     'replaces a value that the caller passes for a derived field',
     inMemory(async (client) => {
       const carts = await open(client, postageOf, declaration);
-      const results = [
-        await carts.insert({ ...KEY, total: 20, postage: 1 }),
-        await carts.update(KEY, { postage: 2 }),
-        await carts.increment(KEY, { postage: 3 }),
-      ];
-      expect(results.map(({ postage }) => postage)).toEqual([5, 5, 5]);
+      const results = [await carts.insert({ ...KEY, total: 20, postage: 1 }), await carts.update(KEY, { postage: 2 })];
+      expect(results.map(({ postage }) => postage)).toEqual([5, 5]);
     }),
   );
 
@@ -196,12 +192,38 @@ describe('the arguments of derive', () => {
   );
 
   it(
-    'have no default until it is stored',
+    'get the defaults of the schema in a second run',
     inMemory(async (client) => {
-      const schema = z.object({ id: z.number(), level: z.number().default(1), saw: z.string() });
-      const things = await open(client, ({ level }) => ({ saw: String(level) }), { schema });
-      expect(await things.insert(KEY)).toEqual({ ...KEY, level: 1, saw: 'undefined' });
-      expect(await things.update(KEY, {})).toEqual({ ...KEY, level: 1, saw: '1' });
+      const schema = z.object({ id: z.number(), level: z.number().default(1), saw: z.string().optional() });
+      const things = await open(client, ({ level }) => (level === 1 ? {} : { saw: String(level) }), { schema });
+      expect(await things.insert(KEY)).toEqual({ ...KEY, level: 1 });
+      expect(await things.update(KEY, { level: 2 })).toEqual({ ...KEY, level: 2, saw: '2' });
+      expect(await things.upsert(KEY, () => ({}))).toEqual({ ...KEY, level: 1 });
+    }),
+  );
+
+  it(
+    'get the texts as the schema trims them, so a unique derived field stays unique',
+    inMemory(async (client) => {
+      const schema = z.object({ id: z.number(), mail: z.string().trim().toLowerCase(), login: z.string() });
+      const indexes = { byLogin: { fields: ['login'], unique: true } };
+      const users = await open(client, ({ mail }) => ({ login: `mail:${String(mail)}` }), { schema, indexes });
+      expect(await users.insert({ id: 1, mail: ' Ada@x ' })).toEqual({ id: 1, mail: 'ada@x', login: 'mail:ada@x' });
+      await users.insert({ id: 2, mail: 'bob@x' });
+      const duplicate = { kind: 'already-exists' };
+      await expect(users.put({ id: 3, mail: 'ADA@x' })).rejects.toMatchObject(duplicate);
+      await expect(users.update({ id: 2 }, { mail: 'ADA@x' })).rejects.toMatchObject(duplicate);
+    }),
+  );
+
+  it(
+    'come once if the schema leaves the record as it is',
+    inMemory(async (client) => {
+      const derive = jest.fn(postageOf);
+      const carts = await open(client, derive, { schema: Cart });
+      await carts.insert({ ...KEY, total: 20 });
+      await carts.update(KEY, { total: 60 });
+      expect(derive).toHaveBeenCalledTimes(2);
     }),
   );
 
@@ -288,6 +310,7 @@ describe('a collection with derive', () => {
       const stored = await carts.insert({ ...KEY, total: 20 });
       await expect(carts.increment(KEY, { total: 81 })).rejects.toMatchObject(refusal(/fails its schema: total/));
       await expect(carts.increment(KEY, { totl: 1 })).rejects.toMatchObject(refusal(/removes the field "totl"/));
+      await expect(carts.increment(KEY, { postage: 1 })).rejects.toMatchObject(refusal(/replaces the field "postage"/));
       await expect(carts.increment(KEY, { total: 1 }, { if: { postage: 0 } })).rejects.toMatchObject({
         kind: 'failed-precondition',
       });
@@ -308,6 +331,21 @@ describe('a collection with derive', () => {
       await expect(things.update(KEY, {})).rejects.toMatchObject(refusal(/field/));
       expect([await things.get(KEY), client.warnings]).toEqual([{ ...KEY, field: output }, []]);
     })(),
+  );
+
+  it(
+    'keeps the id of a migration free if the schema strips its field, although each write is counted',
+    inMemory(async (client) => {
+      const counted: Derive = (_record, before) => ({ writes: Number(before?.['writes'] ?? 0) + 1 });
+      const schema = z.object({ id: z.number(), writes: z.number() });
+      const migrate = (things: Collection) => things.migrate((thing) => ({ ...thing, rank: 1 }), { id: 'rank' });
+      const old = await open(client, counted, { schema });
+      await old.insert(KEY);
+      expect(await migrate(old)).toMatchObject({ changed: 0 });
+      expect(client.warnings).toEqual([expect.stringMatching(/"rank".*is not used up/)]);
+      await migrate(await open(client, counted, { schema: schema.extend({ rank: z.number() }) }));
+      expect(await old.get(KEY)).toEqual({ ...KEY, rank: 1, writes: 2 });
+    }),
   );
 
   it(

@@ -1,16 +1,16 @@
 import { isPromise } from 'node:util/types';
 import type { Row } from '@synod/messages';
-import { type Amounts, describe, type Fields, isPlain, naming, recordOf } from '@synod/records';
+import { type Amounts, describe, type Draft, type Fields, isPlain, naming, recordOf } from '@synod/records';
 import type { SynodError } from '@synod/runtime';
-import { childOf, fieldText, type Path, valueAt, withValues } from '../../schema/paths';
+import { type Assignment, childOf, fieldText, isSame, type Path, valueAt, withValues } from '../../schema/paths';
 import { checkNoCycle } from '../../schema/update';
 import type { Context, Derive } from '../context';
 
 /** Record with its derived fields, before the schema has run. */
-export interface Derivation {
+interface Derivation {
   readonly record: Fields;
-  /** Names of the fields to which `derive` has given a value. */
-  readonly names: readonly string[];
+  /** Result of `derive`. */
+  readonly fields: Fields;
 }
 
 /** Remedy for a schema that does not describe the stored record. */
@@ -18,10 +18,41 @@ export const CONVERSION_ADVICE =
   'convert input before the call, and compute fields in derive; see "Schemas and derived fields" in docs/develop/collections.md';
 
 /**
+ * Runs `derive`, and then the schema. If the schema fills in a default or tidies a value, both run once more on its output. Invariant
+ * `derived-fields-follow-the-stored-record`: otherwise a unique field could be derived from a text that is not the stored one.
+ * @param row row that the record replaces
+ * @param check runs the schema on a record, and encodes the result
+ */
+export async function derivedDraft(
+  context: Context,
+  derive: Derive,
+  { given, row }: { readonly given: unknown; readonly row: Row | undefined },
+  check: (record: Fields) => Promise<Draft>,
+): Promise<Draft> {
+  let derivation = derivationOf(context, derive, given, row);
+  let draft = await check(derivation.record);
+  const tidied = withoutDerived(draft.record, derivation, given as Fields);
+  if (context.schema !== undefined && !isSame(tidied, given)) {
+    derivation = derivationOf(context, derive, tidied, row);
+    draft = await check(derivation.record);
+  }
+  checkKeepsDerived(context, derivation, draft.record);
+  return draft;
+}
+
+/** Returns a record whose derived fields are again as the caller has given them. */
+function withoutDerived(record: Fields, { fields }: Derivation, given: Fields): Fields {
+  return withValues(
+    record,
+    Object.keys(fields).map((name): Assignment => [[name], childOf(given, name)]),
+  ) as Fields;
+}
+
+/**
  * Runs `derive` on copies, so that it can change neither the caller's record nor the stored one. Passes on the errors of `derive`.
  * @param row row that the record replaces
  */
-export function derivationOf(context: Context, derive: Derive, given: unknown, row: Row | undefined): Derivation {
+function derivationOf(context: Context, derive: Derive, given: unknown, row: Row | undefined): Derivation {
   const fields = derive(copyOfRecord(context, given), row && recordOf(row));
   if (isPromise(fields)) {
     // Nobody awaits this promise, so its rejection would end the process.
@@ -39,7 +70,7 @@ export function derivationOf(context: Context, derive: Derive, given: unknown, r
   const record = { ...(given as Fields), ...fields };
   for (const name of Object.keys(fields)) if (fields[name] === undefined) Reflect.deleteProperty(record, name);
   naming(context.layout.name, () => checkNoCycle(fields));
-  return { record, names: Object.keys(fields).filter((name) => fields[name] !== undefined) };
+  return { record, fields };
 }
 
 /** Checks that the argument of a write is a record, and returns a deep copy. */
@@ -50,19 +81,22 @@ export function copyOfRecord({ layout }: Context, given: unknown): Fields {
 }
 
 /** @throws {SynodError} `invalid-argument` if the schema has left a derived field out of the record */
-export function checkKeepsDerived({ layout }: Context, { names }: Derivation, record: Fields): void {
-  const lost = names.find((name) => childOf(record, name) === undefined);
+function checkKeepsDerived({ layout }: Context, { fields }: Derivation, record: Fields): void {
+  const lost = Object.keys(fields).find((name) => fields[name] !== undefined && childOf(record, name) === undefined);
   if (lost !== undefined)
     throw layout.error('invalid-argument', `derive returns ${fieldText([lost])}: add it to the schema`);
 }
 
-/** @throws {SynodError} `invalid-argument` if the record lacks a field of an increment, so that the amount would be lost */
-export function checkKeepsSums({ layout }: Context, amounts: Amounts, record: Fields): void {
-  const isLost = (field: string): boolean =>
-    (childOf(record, field) ?? valueAt(record, field.split('.'))) === undefined;
-  const lost = Object.keys(amounts).find(isLost);
-  if (lost !== undefined)
-    throw layout.error('invalid-argument', `the schema or derive removes ${fieldText([lost])} of the increment`);
+/**
+ * @param summed record with the amounts added, before `derive` and the schema have run
+ * @throws {SynodError} `invalid-argument` if the record lacks a sum, so that an amount would be lost
+ */
+export function checkKeepsSums({ layout }: Context, amounts: Amounts, summed: Fields, record: Fields): void {
+  const sumIn = (fields: Fields, field: string): unknown => childOf(fields, field) ?? valueAt(fields, field.split('.'));
+  const lost = Object.keys(amounts).find((field) => sumIn(record, field) !== sumIn(summed, field));
+  if (lost === undefined) return;
+  const effect = sumIn(record, lost) === undefined ? 'removes' : 'replaces';
+  throw layout.error('invalid-argument', `the schema or derive ${effect} ${fieldText([lost])} of the increment`);
 }
 
 /** Returns the error for a schema that converts a field. Only a handle without `derive` may search for the input of such a schema. */

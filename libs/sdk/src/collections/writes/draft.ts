@@ -8,7 +8,7 @@ import { fieldText, isSame, type Path } from '../../schema/paths';
 import { checkUpdate, convertedField, erasure } from '../../schema/update';
 import { issuesText, type Trial, trial } from '../../schema/validation';
 import { type Context, hasKind, warnOnce } from '../context';
-import { checkKeepsDerived, CONVERSION_ADVICE, conversionError, derivationOf } from './derive';
+import { CONVERSION_ADVICE, conversionError, derivedDraft } from './derive';
 
 // A record becomes a draft in three steps: `derive`, the schema, and the encoding.
 
@@ -22,15 +22,14 @@ export async function draftOf(context: Context, given: unknown, row?: Row): Prom
     const answer = schema?.['~standard'].validate(given) ?? { value: given };
     return encoded(context, 'then' in answer ? await answer : answer);
   }
-  const derivation = derivationOf(context, derive, given, row);
-  const { record } = derivation;
-  const draft = encoded(context, schema === undefined ? { value: record } : await trial(schema, record));
-  checkKeepsDerived(context, derivation, draft.record);
-  if (schema === undefined || isSame(draft.record, record)) return draft;
-  // Without this check, a converting schema would fail only at the first update.
-  const converted = await convertedField(schema, draft.record);
-  if (converted !== undefined) throw conversionError(context, converted);
-  return draft;
+  return derivedDraft(context, derive, { given, row }, async (record) => {
+    const draft = encoded(context, schema === undefined ? { value: record } : await trial(schema, record));
+    if (schema === undefined || isSame(draft.record, record)) return draft;
+    // Without this check, a converting schema would fail only at the first update.
+    const converted = await convertedField(schema, draft.record);
+    if (converted !== undefined) throw conversionError(context, converted);
+    return draft;
+  });
 }
 
 /** Returns the drafts of new records. An error names the position of the first bad one. */
@@ -52,16 +51,16 @@ export async function updatedDraft(
   change: Pick<Change, 'assigned'>,
 ): Promise<Draft> {
   const { layout, schema, derive, declared } = context;
-  const derivation = derive && derivationOf(context, derive, given, row);
-  const record = derivation?.record ?? given;
-  let result: Trial = { value: record };
-  try {
-    if (schema !== undefined) result = await checkedUpdate(context, schema, row, record, change);
-  } catch (error) {
-    throw error instanceof FieldError ? layout.error(error.kind, error.message) : error;
-  }
-  const draft = encoded(context, result);
-  if (derivation !== undefined) checkKeepsDerived(context, derivation, draft.record);
+  const check = async (record: unknown): Promise<Draft> => {
+    let result: Trial = { value: record };
+    try {
+      if (schema !== undefined) result = await checkedUpdate(context, schema, row, record, change);
+    } catch (error) {
+      throw error instanceof FieldError ? layout.error(error.kind, error.message) : error;
+    }
+    return encoded(context, result);
+  };
+  const draft = await (derive === undefined ? check(given) : derivedDraft(context, derive, { given, row }, check));
   if (draft.place === layout.placeOf(row.key)) return draft;
   const advice = 'delete the record and insert a new one, in a transaction';
   throw layout.error('invalid-argument', `an update cannot change the key (${declared.key.join(', ')}); ${advice}`);
