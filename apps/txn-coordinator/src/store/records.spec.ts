@@ -143,6 +143,7 @@ it(
       expect(await refusal(write({ key: given, upsert: '{"stats.views":2}' }))).toMatch(
         /^invalid-argument.*"stats.views" looks like a path/,
       );
+    expect(await refusal(write({ key, upsert: '{"$set":{"n":2}}' }))).toMatch(/^invalid-argument.*an operator/);
     expect((await write({ key, upsert: '{"address.city":"Rome"}' })).written?.json).toBe(
       JSON.stringify({ ...record, 'address.city': 'Rome' }),
     );

@@ -19,6 +19,7 @@ export interface Change {
   readonly assigned: readonly string[] | undefined;
 }
 
+const OPERATOR_OR_PATH = /^\$|\./;
 const PRISMA_OPERATORS: ReadonlySet<string> = new Set(['set', 'increment', 'decrement', 'multiply', 'divide', 'push']);
 
 export function encodeDraft(layout: Layout, declared: Declaration, value: unknown): Draft {
@@ -31,7 +32,7 @@ export function changeOf({ layout, declared }: OpenCollection, change: unknown):
   if (typeof change === 'function') return { apply: change as Change['apply'], assigned: undefined };
   if (!isPlain(change))
     throw layout.error('invalid-argument', 'an update takes a function, or an object with the fields to replace');
-  const operator = Object.keys(change).find((field) => /^\$|\./.test(field));
+  const operator = Object.keys(change).find((field) => OPERATOR_OR_PATH.test(field));
   if (operator !== undefined)
     throw layout.error(
       'invalid-argument',
@@ -50,16 +51,16 @@ export function changeOf({ layout, declared }: OpenCollection, change: unknown):
 /**
  * Returns a record with some of its fields replaced, for an upsert that takes fields.
  * @param stored undefined if the record is missing
- * @throws {FieldError} for a name with a dot, unless it can only mean a field that the record has
+ * @throws {FieldError} for a name with a dot or a leading dollar sign, unless it can only mean a field that the record has
  */
 export function withFields(stored: Fields | undefined, fields: Fields): Fields {
   const isStored = (name: string): boolean =>
     stored !== undefined && Object.hasOwn(stored, name) && !hasNested(stored, name);
-  const path = Object.keys(fields).find((name) => name.includes('.') && !isStored(name));
+  const path = Object.keys(fields).find((name) => OPERATOR_OR_PATH.test(name) && !isStored(name));
   if (path === undefined) return { ...stored, ...fields };
   throw new FieldError(
     path,
-    'looks like a path, which an upsert does not take: pass the whole nested object, or use put',
+    'looks like a path or an operator, which an upsert does not take: pass whole fields, or use put',
   );
 }
 

@@ -88,3 +88,13 @@ it(
     await expect(client.things(declaration)).rejects.toThrow(/can mean a position.*the index filled was not created/);
   }),
 );
+
+it(
+  'the advice for a count keeps the sort of its query, so that the new index serves the pages too',
+  inMemory(async (client) => {
+    const records = numbered(1_100).map((record) => ({ ...record, state: 'draft', at: 1 }));
+    const posts = await client.things({ indexes: { byTime: ['at'] } }, records);
+    await posts.find({ state: 'public' }, { sort: { at: 'desc' } }).count();
+    expect(client.warnings).toEqual([expect.stringContaining('byStateAt: ["state", "at"]')]);
+  }),
+);

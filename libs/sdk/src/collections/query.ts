@@ -132,7 +132,7 @@ export class ScopedQuery implements RecordQuery<Fields> {
 
   /** Query for the calls whose result has no order. */
   protected get unsorted(): Query {
-    return { ...this.query, sort: [] };
+    return { ...this.query, sort: [], unusedSort: this.query.sort };
   }
 
   /** Refuses the condition `{}`, which mostly comes from the body of a request. */

@@ -34,6 +34,7 @@ describe.each<[string, Fields, keyof typeof DOUBTS]>([
   ['lines.1.product', { lines: [{}, { product: 'pen' }] }, 'element'],
   ['boxes.lines.0', { boxes: [{}, { lines: [null] }] }, 'element'],
   ['lines.length', { lines: ['pen'] }, 'element'],
+  ['lines.length', { lines: [{ product: 'pen' }] }, 'element'],
   ['lines.$.product', { lines: [{ product: 'pen' }] }, 'element'],
   ['lines.*', { lines: ['pen'] }, 'element'],
   ['lines[0]', { lines: ['pen'] }, 'element'],

@@ -107,8 +107,10 @@ function reachesBy(object: Fields, name: string, path: string, at: number): bool
 function namesElement(array: readonly unknown[], step: string): boolean {
   if (array.length === 0) return false;
   if (POSITION.test(step)) return array.at(Number(step)) !== undefined;
-  if (step === 'length') return !array.some(isPlain);
-  return WILDCARD.test(step) && !array.some((element) => isPlain(element) && Object.hasOwn(element, step));
+  return (
+    (step === 'length' || WILDCARD.test(step)) &&
+    !array.some((element) => isPlain(element) && Object.hasOwn(element, step))
+  );
 }
 
 /** Returns `lines` for the step `lines[0]`; undefined for a step without brackets. */

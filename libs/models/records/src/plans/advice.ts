@@ -31,9 +31,20 @@ const STEM_LENGTH_MAX = 60;
 
 /** Returns all ways out for the error or the warning about a query's cost. */
 export function remedyFor(layout: Layout, plan: Plan, cost: Cost, sample: Sample): string {
+  const plans = [...new Set([withSort(layout, plan), plan])];
   const advice =
-    adviceFor(layout, plan, cost, sample) ?? ['narrow the condition', ...generalAdvice(plan, cost)].join(', ');
+    plans.map((each) => adviceFor(layout, each, cost, sample)).find((text) => text !== undefined) ??
+    ['narrow the condition', ...generalAdvice(plan, cost)].join(', ');
   return `${advice}, or pass { scan: true } to find`;
+}
+
+/**
+ * Returns the plan of the pages that belong to a count or a total. An index without their sort would help the count, but the planner would
+ * then choose it for the pages too, and sort them in memory.
+ */
+function withSort(layout: Layout, plan: Plan): Plan {
+  const { unusedSort: sort = [] } = plan.query;
+  return sort.length === 0 ? plan : planOf(layout, plan.definition, { ...plan.query, sort });
 }
 
 /** Names the indexes that would lower a cost; undefined if none would. */

@@ -9,6 +9,8 @@ export interface Query {
   readonly condition: Condition;
   /** Empty if any order will do. */
   readonly sort: readonly SortField[];
+  /** Sort that the caller has given, if this call needs no order. Only advice uses it. */
+  readonly unusedSort?: readonly SortField[] | undefined;
   /** Fields to return; undefined for all. */
   readonly select?: readonly string[] | undefined;
   /** Whether the query may examine and sort any number of records. */

@@ -53,7 +53,7 @@ export function liveCounts(
   found: Query,
   options: CallOptions & { readonly limit?: number | undefined } = {},
 ): AsyncIterable<number> {
-  const query = { ...found, sort: [], select: undefined };
+  const query = { ...found, sort: [], unusedSort: found.sort, select: undefined };
   const ask = (): Question<number> => {
     const limit = options.limit ?? Infinity;
     if (limit !== Infinity) checkInteger(limit, 'limit', 1);
