@@ -54,7 +54,7 @@ export async function updateMany(
     // A field such as `updatedAt` changes at every write, and must not hide that the function has had no effect.
     const isInVain = context.derive !== undefined && areChangesLost(recordOf(row), record, draft.record);
     if (!isUnchanged && !isInVain) return { draft, expiry: { deadline: row.deadline } };
-    mistake ??= context.derive ? undoneField(record, draft.record) : strippedField(record, draft.record);
+    mistake ??= context.derive ? undoneField(recordOf(row), record, draft.record) : strippedField(record, draft.record);
     return undefined;
   };
   const decisions = new Decisions(context, decide, concurrency);
@@ -94,8 +94,10 @@ function strippedField(given: unknown, stored: Fields): string | undefined {
   return path && `the schema has no field ${JSON.stringify(path.join('.'))}`;
 }
 
-function undoneField(given: unknown, stored: Fields): string | undefined {
-  const undone = alterationsOf(given, stored).find((alteration) => !isTidying(alteration));
+function undoneField(stored: Fields, given: unknown, result: Fields): string | undefined {
+  const undone = alterationsOf(given, result).find(
+    (alteration) => !isTidying(alteration) && !isSame(alteration.given, valueAt(stored, alteration.path)),
+  );
   return undone && `derive or the schema undoes the change of ${fieldText(undone.field)}`;
 }
 

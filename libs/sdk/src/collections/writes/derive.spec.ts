@@ -342,7 +342,7 @@ describe('a collection with derive', () => {
       const old = await open(client, counted, { schema });
       await old.insert(KEY);
       expect(await migrate(old)).toMatchObject({ changed: 0 });
-      expect(client.warnings).toEqual([expect.stringMatching(/"rank".*is not used up/)]);
+      expect(client.warnings).toEqual([expect.stringMatching(/field "rank";.*is not used up/)]);
       await migrate(await open(client, counted, { schema: schema.extend({ rank: z.number() }) }));
       expect(await old.get(KEY)).toEqual({ ...KEY, rank: 1, writes: 2 });
     }),
