@@ -68,15 +68,6 @@ export class SynodError extends Error {
   }
 }
 
-/** Returns the error for a read or a transaction with too many keys or bytes. */
-export function tooLarge(message: string): SynodError {
-  return new SynodError('invalid-argument', message, { reason: 'too-large' });
-}
-
-export function isTooLarge(error: unknown): error is SynodError {
-  return error instanceof SynodError && error.details.reason === 'too-large';
-}
-
 /** Error that stops a node after its removal from the cluster. Counts as a normal exit, because the operator asked for the removal. */
 export class NodeRemoved extends SynodError {
   /** @param where name of the group or cluster from which the node was removed */

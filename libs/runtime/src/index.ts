@@ -36,7 +36,8 @@ export {
   type Traced,
   type Tracer,
 } from './tracer';
-export { isTooLarge, NodeRemoved, SynodError, tooLarge, type ErrorKind, type ErrorReason } from './errors';
+export { NodeRemoved, SynodError, type ErrorKind, type ErrorReason } from './errors';
+export { isTooLarge, tooLarge } from './too-large';
 export { failureOfRead, mayResend } from './retry';
 export { Ticker, untilNextTick } from './ticker';
 
