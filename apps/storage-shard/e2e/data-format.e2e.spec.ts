@@ -5,6 +5,7 @@ import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess, synod } from '@synod/harness';
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts } from '@synod/launcher';
 import { collectionPrefix, Namespace, ORDERED_PREFIX } from '@synod/messages';
+import { LOGICAL_BITS } from '@synod/metadata';
 import { STORE_VERSION } from '@synod/runtime';
 import { rangeOf } from '@synod/routing';
 import { type KeptSample, keptSamples, sha256, unpack } from '../src/testing/kept-samples';
@@ -18,6 +19,7 @@ const NODES = [
 ] as const;
 /** Samples that the releases wrote. The campaign opens the others too. */
 const RELEASED = ['storage-1', 'storage-4', 'storage-6-split', 'storage-7-namespace'];
+const HOUR_MS = 3_600_000;
 const SHOP = Namespace.of('shop');
 
 let root = '';
@@ -70,7 +72,20 @@ async function rowsOf({ store }: Client, readTs?: string): Promise<string[]> {
   return lines;
 }
 
-async function expectRows(opened: Client, { rows, inDoubt: { committed, undecided } }: KeptSample): Promise<void> {
+/**
+ * Leaves out the keys that the sample gives a deadline before the end of the test. The store rightly deletes them at some moment: a queue
+ * remembers the id of a message for only a day.
+ */
+function unexpired(sample: KeptSample, lines: readonly string[]): string[] {
+  const endTs = BigInt(Date.now() + HOUR_MS) << LOGICAL_BITS;
+  const expired = new Set<string | undefined>();
+  for (const [key, , , , deadline = '-'] of sample.rows.map((line) => line.split(' ')))
+    if (deadline !== '-' && BigInt(deadline) <= endTs) expired.add(key);
+  return lines.filter((line) => !expired.has(line.split(' ')[0]));
+}
+
+async function expectRows(opened: Client, sample: KeptSample): Promise<void> {
+  const { committed, undecided } = sample.inDoubt;
   // A read waits until the shard has given up the undecided transaction.
   const values = await eventually('the transactions in doubt to end', () =>
     opened
@@ -78,7 +93,7 @@ async function expectRows(opened: Client, { rows, inDoubt: { committed, undecide
       .catch(() => undefined),
   );
   expect(values).toEqual(['committed', 'committed', undefined, undefined]);
-  expect(await rowsOf(opened)).toEqual(rows);
+  expect(unexpired(sample, await rowsOf(opened))).toEqual(unexpired(sample, sample.rows));
 }
 
 /** Reads the namespace through the SDK. Afterwards its queue is empty. */
@@ -157,6 +172,6 @@ it.each([
     const [key, size, hash, , deadline] = line.split(' ');
     return [key, size, hash, deadline !== '-'];
   };
-  expect((await rowsOf(opened)).map(restored)).toEqual(sample.rows.map(restored));
+  expect(unexpired(sample, await rowsOf(opened)).map(restored)).toEqual(unexpired(sample, sample.rows).map(restored));
   await expectShop(sample);
 });
