@@ -6,6 +6,7 @@ import {
   DEFAULT_LIMITS,
   type Effects,
   type Envelope,
+  formatBallot,
   initialConfiguration,
   leaseTerms,
   Replica,
@@ -529,7 +530,9 @@ export class ReplicaHost {
     if (leads === undefined) return;
     this.peers.ledGroupsChanged();
     const { group: id } = group.bootstrap;
-    this.options.ports.log.info(leads ? 'leads group' : 'no longer leads group', { group: id });
+    const { log } = this.options.ports;
+    if (leads) log.info('leads group', { event: 'elected', group: id, ballot: formatBallot(group.replica.promised) });
+    else log.info('no longer leads group', { event: 'deposed', group: id });
     group.options.leadershipChanged?.(leads);
   }
 
