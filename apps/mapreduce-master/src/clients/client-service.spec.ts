@@ -1,7 +1,7 @@
 import { DEFAULT_SETTINGS } from '@synod/engine';
-import { KEY_BYTES_MAX } from '@synod/messages';
+import { KEY_BYTES_MAX, type mapreduceV1, serviceDefinition } from '@synod/messages';
 import { isLoopbackPeer } from './client-service';
-import { jobSpecOf } from './job-spec';
+import { checkNamespace, jobSpecOf } from './job-spec';
 
 describe('who may submit', () => {
   it.each([
@@ -69,5 +69,58 @@ describe('a job as it was asked for', () => {
     ],
   ])('is refused naming the field', (wrong, message) => {
     expect(() => jobSpecOf(wrong)).toThrow(expect.objectContaining({ kind: 'invalid-argument', message }) as Error);
+  });
+});
+
+describe('prefixes as text', () => {
+  const { SubmitJob } = serviceDefinition('synod.mapreduce.v1.MapReduce');
+  const received = (spec: mapreduceV1.JobSpec): mapreduceV1.JobSpec__Output | null =>
+    SubmitJob.requestDeserialize(SubmitJob.requestSerialize({ spec })).spec;
+  const builtIn = 'BUILT_IN_PROGRAM_WORDCOUNT';
+  const texts = { builtIn, inputPrefix: '城市/', outputPrefix: 'counts/' } as const;
+  const bytes = (text: string): { prefix: Buffer } => ({ prefix: Buffer.from(text) });
+  const user = { name: 'join', bundle: Buffer.from('code') };
+  const staging = '{"namespace":"staging"}';
+
+  it.each<[string, mapreduceV1.JobSpec, mapreduceV1.JobSpec]>([
+    ['a prefix', texts, { builtIn, store: bytes('城市/'), storeOutput: bytes('counts/') }],
+    ['the empty input', { ...texts, inputPrefix: '' }, { builtIn, store: bytes(''), storeOutput: bytes('counts/') }],
+    [
+      'a prefix in a namespace',
+      { ...texts, settings: staging },
+      {
+        builtIn,
+        store: bytes('\0synod/n/staging/城市/'),
+        storeOutput: bytes('\0synod/n/staging/counts/'),
+        settings: staging,
+      },
+    ],
+    [
+      'a named input',
+      { user, inputs: [{ name: 'a', inputPrefix: 'a/' }], output: '/out' },
+      { user, inputs: [{ name: 'a', store: bytes('a/') }], output: '/out' },
+    ],
+  ])('%s gives the same job as its bytes', (_, asText, asBytes) => {
+    expect(jobSpecOf(received(asText))).toEqual(jobSpecOf(received(asBytes)));
+  });
+
+  it.each<[string, mapreduceV1.JobSpec]>([
+    ['input_prefix and store are both set', { ...texts, store: bytes('') }],
+    ['input_prefix and files are both set', { ...texts, files: { glob: '/in' } }],
+    ['inputs and input_prefix are both set', { ...texts, inputs: [{ name: 'a', inputPrefix: 'a/' }] }],
+    ['output_prefix and another output are both set', { ...texts, storeOutput: bytes('') }],
+    ['output_prefix and another output are both set', { ...texts, output: '/out' }],
+    ['output_prefix is empty', { ...texts, outputPrefix: '' }],
+    [`input_prefix is longer than ${KEY_BYTES_MAX} bytes`, { ...texts, inputPrefix: '城'.repeat(KEY_BYTES_MAX / 2) }],
+    ['input is missing: input_prefix', { builtIn, outputPrefix: 'counts/' }],
+    ['output is missing: output_prefix', { builtIn, inputPrefix: 'texts/' }],
+  ])('the master refuses a job with "%s"', (message, spec) => {
+    expect(() => jobSpecOf(received(spec))).toThrow(message);
+  });
+
+  it("the master refuses a header that names another namespace than the job's", () => {
+    expect(() => checkNamespace(received(texts), 'staging')).toThrow(`set settings to ${staging}`);
+    expect(() => checkNamespace(received({ ...texts, settings: staging }), 'staging')).not.toThrow();
+    expect(() => checkNamespace(received({ builtIn, store: bytes('a/'), output: '/out' }), 'staging')).not.toThrow();
   });
 });

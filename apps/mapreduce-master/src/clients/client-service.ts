@@ -1,11 +1,12 @@
 import { type Guard, guardedService, type Permit } from '@synod/access';
-import { serviceDefinition } from '@synod/messages';
+import { type mapreduceV1, serviceDefinition } from '@synod/messages';
 import type { CallContext, GrpcChannels, ServiceHandlers } from '@synod/rpc';
 import { type CalledMethod, callWithin, SynodError, Turnstile, type WaitPorts } from '@synod/runtime';
 import { Leader } from '../leader/leader';
 import type { Master, RemoteLeader } from '../master';
 import { either } from '../waiting';
 import { JobRequests, type RequestParts } from './job-requests';
+import { checkNamespace } from './job-spec';
 
 const SERVICE = 'synod.mapreduce.v1.MapReduce';
 /** Callers that may see and cancel jobs. `JobRequests` decides which jobs each caller may access. */
@@ -68,16 +69,20 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
     };
   }
 
+  const submit = unary(
+    methods.SubmitJob,
+    (to: JobRequests, request: mapreduceV1.SubmitJobRequest__Output) => to.submit(request),
+    (response, leader) => ({ ...response, leader }),
+  );
+
   return guardedService(guard, SERVICE, {
     SubmitJob: {
       admits: ['submitter'],
-      handle: trusted(
-        unary(
-          methods.SubmitJob,
-          (to, request) => to.submit(request),
-          (response, leader) => ({ ...response, leader }),
-        ),
-      ),
+      handle: trusted((request, context, permit) => {
+        // A standby does not forward the header, so the master that was called checks it.
+        checkNamespace(request.spec, context.metadata('synod-namespace'));
+        return submit(request, context, permit);
+      }),
     },
     RetryJob: { admits: ['submitter'], handle: trusted(unary(methods.RetryJob, (to, request) => to.retry(request))) },
     CancelJob: { admits: VIEWERS, handle: trusted(unary(methods.CancelJob, (to, request) => to.cancel(request))) },

@@ -9,7 +9,7 @@ import {
   withSideFiles,
 } from '@synod/engine';
 import { isS3, resolvePlace } from '@synod/files';
-import { collectionOf, KEY_BYTES_MAX, type mapreduceV1 } from '@synod/messages';
+import { collectionOf, KEY_BYTES_MAX, type mapreduceV1, Namespace } from '@synod/messages';
 import { recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import {
@@ -43,8 +43,9 @@ export function jobSpecOf(spec: mapreduceV1.JobSpec__Output | null, bundle = bun
   if (splitBytes > 2 ** 40) throw invalid(`the split size of ${splitBytes} bytes is above 1 TiB`);
   if (spec.reducers > PARTITIONS_MAX) throw invalid(`reducers ${spec.reducers} is above ${PARTITIONS_MAX}`);
   const program = programOf(spec, bundle);
-  const input = inputsOf(spec);
-  const settings = settingsOf(spec, program, input);
+  const given = givenSettings(spec);
+  const input = inputsOf(spec, Namespace.of(given.namespace));
+  const settings = settingsOf(spec, given, program, input);
   const job: JobSpec = {
     program,
     input,
@@ -55,6 +56,22 @@ export function jobSpecOf(spec: mapreduceV1.JobSpec__Output | null, bundle = bun
   };
   for (const source of sourcesOf(job)) checkCondition(source);
   return job;
+}
+
+/**
+ * Refuses text prefixes that the caller expects in another namespace than the job's. The service `Store` takes its namespace from a header,
+ * and a job from its settings, so the job would read and overwrite other keys than its caller means.
+ * @param header value of the call's header `synod-namespace`
+ */
+export function checkNamespace(spec: mapreduceV1.JobSpec__Output | null, header: string | undefined): void {
+  if (spec === null || header === undefined) return;
+  const texts = [spec.outputPrefix, ...[spec, ...spec.inputs].map(({ inputPrefix }) => inputPrefix)];
+  if (texts.every((text) => text === undefined)) return;
+  const { name } = Namespace.of(header, 'synod-namespace');
+  if (name !== givenSettings(spec).namespace)
+    throw invalid(
+      `a job takes its namespace from settings, not from the header; set settings to {"namespace":"${name}"}`,
+    );
 }
 
 function checkCondition({ name, input, settings }: Source): void {
@@ -82,12 +99,20 @@ export function bundleOf(user: mapreduceV1.UserProgram__Output | null | undefine
   return withSideFiles(bundle, sideFiles);
 }
 
-function settingsOf(spec: mapreduceV1.JobSpec__Output, program: Program, input: JobSpec['input']): JobSettings {
+function givenSettings(spec: mapreduceV1.JobSpec__Output): JobSettings {
   if (spec.settings.length > SETTINGS_LENGTH_MAX)
     throw invalid(
       `settings is longer than ${SETTINGS_LENGTH_MAX} characters; put a large parameter into a side file, or shorten the condition`,
     );
-  const settings = parseSettings(spec.settings);
+  return parseSettings(spec.settings);
+}
+
+function settingsOf(
+  spec: mapreduceV1.JobSpec__Output,
+  settings: JobSettings,
+  program: Program,
+  input: JobSpec['input'],
+): JobSettings {
   const names = input.kind === 'named' ? Object.keys(input.places) : [];
   const unknown = Object.keys(settings.inputs ?? {}).find((name) => !names.includes(name));
   if (unknown !== undefined) throw unknownSource(unknown, names);
@@ -120,19 +145,25 @@ function programOf(spec: mapreduceV1.JobSpec__Output, bundle: Buffer | undefined
   throw invalid('program is missing: built_in or user');
 }
 
-function inputsOf(spec: mapreduceV1.JobSpec__Output): JobSpec['input'] {
+function inputsOf(spec: mapreduceV1.JobSpec__Output, namespace: Namespace): JobSpec['input'] {
   const { inputs } = spec;
-  if (inputs.length === 0) return inputOf(spec);
+  if (inputs.length === 0) return inputOf(spec, namespace);
+  if (spec.inputPrefix !== undefined) throw invalid('inputs and input_prefix are both set; choose one');
   if (spec.input !== undefined) throw invalid(`inputs and ${spec.input} are both set; choose one`);
   if (inputs.length > INPUTS_MAX) throw invalid(`a job may have at most ${INPUTS_MAX} inputs`);
-  const places = Object.fromEntries(inputs.map((input) => [input.name, inputOf(input)]));
+  const places = Object.fromEntries(inputs.map((input) => [input.name, inputOf(input, namespace)]));
   if (Object.keys(places).length < inputs.length) throw invalid('two inputs have the same name');
   return { kind: 'named', places };
 }
 
-function inputOf(spec: Omit<mapreduceV1.NamedInput__Output, 'name'>): Place {
-  if (spec.input === 'store' && spec.store) return { kind: 'store', prefix: prefixOf('store', spec.store) };
-  if (spec.input !== 'files' || !spec.files) throw invalid('input is missing: files or store');
+function inputOf(spec: Omit<mapreduceV1.NamedInput__Output, 'name'>, namespace: Namespace): Place {
+  if (spec.inputPrefix !== undefined) {
+    if (spec.input !== undefined) throw invalid(`input_prefix and ${spec.input} are both set; choose one`);
+    return { kind: 'store', prefix: prefixOf('input_prefix', namespace.keys.add(Buffer.from(spec.inputPrefix))) };
+  }
+  if (spec.input === 'store' && spec.store)
+    return { kind: 'store', prefix: prefixOf('store.prefix', spec.store.prefix) };
+  if (spec.input !== 'files' || !spec.files) throw invalid('input is missing: input_prefix, files or store');
   return { kind: 'files', glob: globOf(spec.files) };
 }
 
@@ -146,9 +177,17 @@ function globOf({ glob, globs }: mapreduceV1.FileInput__Output): string | string
 }
 
 function outputOf(
-  { output, storeOutput }: mapreduceV1.JobSpec__Output,
-  { outputCollection }: JobSettings,
+  { output, storeOutput, outputPrefix }: mapreduceV1.JobSpec__Output,
+  { outputCollection, namespace }: JobSettings,
 ): JobSpec['output'] {
+  if (outputPrefix !== undefined) {
+    if (output !== '' || storeOutput || outputCollection !== undefined)
+      throw invalid('output_prefix and another output are both set; choose one');
+    // An empty text is usually an unset variable.
+    if (outputPrefix === '') throw invalid('output_prefix is empty, so the job could overwrite any key; name a prefix');
+    const prefix = Namespace.of(namespace).keys.add(Buffer.from(outputPrefix));
+    return { kind: 'store', prefix: prefixOf('output_prefix', prefix) };
+  }
   if (outputCollection !== undefined) {
     const prefix = Buffer.from(recordsPrefix(outputCollection.collection));
     if (output !== '' || storeOutput?.prefix.equals(prefix) === false)
@@ -156,13 +195,14 @@ function outputOf(
     return { kind: 'store', prefix: prefix.toString('base64') };
   }
   if (storeOutput && output !== '') throw invalid('output and store_output are both set; choose one');
-  if (storeOutput) return { kind: 'store', prefix: prefixOf('store_output', storeOutput) };
+  if (storeOutput) return { kind: 'store', prefix: prefixOf('store_output.prefix', storeOutput.prefix) };
+  if (output === '') throw invalid('output is missing: output_prefix, output or store_output');
   checkPath('output', output);
   return { kind: 'folder', path: resolveOutput(output) };
 }
 
-function prefixOf(field: string, { prefix }: { prefix: Buffer }): Base64 {
-  if (prefix.length > KEY_BYTES_MAX) throw invalid(`${field}.prefix is longer than ${KEY_BYTES_MAX} bytes`);
+function prefixOf(field: string, prefix: Buffer): Base64 {
+  if (prefix.length > KEY_BYTES_MAX) throw invalid(`${field} is longer than ${KEY_BYTES_MAX} bytes`);
   return prefix.toString('base64');
 }
 
