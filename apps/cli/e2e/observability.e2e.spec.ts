@@ -94,7 +94,7 @@ describe('traces', () => {
   });
 
   it('a transaction leads through the coordinator to the sync of each phase', async () => {
-    const commit = `transaction > ${call('txn-coordinator', 'TransactionCoordinator/commit')}`;
+    const commit = `transaction > ${call('txn-coordinator', 'TransactionCoordinator/commit')} > 2pc.commit`;
     await application.trace(
       () => transfer(synod),
       `transaction > ${TIMESTAMPS}`,
@@ -123,8 +123,8 @@ describe('traces', () => {
     const job = `jobs.run > ${call('mapreduce-master', 'synod.mapreduce.v1.MapReduce/SubmitJob')} > job`;
     const root = await application.trace(
       () => countWords(synod, place.folder),
-      `${job} > [mapreduce-worker] job.map`,
-      `${job} > [mapreduce-worker] job.reduce > [storage-shard] Storage/commit-one-phase > ${LOGGED}`,
+      `${job} > job.attempt > [mapreduce-worker] job.map`,
+      `${job} > job.attempt > [mapreduce-worker] job.reduce > [storage-shard] Storage/commit-one-phase > ${LOGGED}`,
       `${job} > job.commit`,
     );
     const lines = () =>

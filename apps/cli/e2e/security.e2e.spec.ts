@@ -44,7 +44,7 @@ const HEALTH = serviceDefinition('grpc.health.v1.Health').Check as Method;
 let place: Place;
 let cluster: SecureCluster;
 let fixtures: Fixtures;
-let table: Partial<Record<string, { at: Service | 'every node'; methods: Partial<Record<string, readonly Probe[]>> }>>;
+let table: Partial<Record<string, { at: string; methods: Partial<Record<string, readonly Probe[]>> }>>;
 
 beforeAll(async () => {
   place = await Place.find();
@@ -78,7 +78,7 @@ async function violations(node: Service, method: Method, probe: Probe): Promise<
   return found;
 }
 
-const serves = (node: Service, name: ServiceName): boolean => [node, 'every node'].includes(table[name]?.at ?? '');
+const serves = (node: Service, name: ServiceName): boolean => [node, 'every node', ...(node === 'consensus' ? [] : ['every node but consensus'])].includes(table[name]?.at ?? '');
 
 describe('every method of a secure cluster', () => {
   it.each(CLIENT_SERVICES)('%s admits only its own callers', async (name) => {

@@ -20,6 +20,7 @@ import { playCommand } from './commands/play';
 import { queueCommand } from './commands/queue';
 import { serveCommand } from './commands/serve';
 import { snapshotCommand } from './commands/snapshot';
+import { traceCommand } from './commands/trace';
 import { txnCommand } from './commands/txn';
 import { upCommand } from './commands/up';
 import { watchCommand } from './commands/watch';
@@ -45,7 +46,7 @@ const KV_SYNONYMS = new Map(
 /** Commands, grouped and ordered as in the help text. */
 export const COMMANDS = {
   'Run a cluster': () => [upCommand(), hostCommand(), serveCommand()],
-  'Look at a cluster': () => [statusCommand(), shardsCommand(), consoleCommand(), doctorCommand()],
+  'Look at a cluster': () => [statusCommand(), shardsCommand(), traceCommand(), consoleCommand(), doctorCommand()],
   'Operate the sharded store': () => [
     nodeCommand(),
     movesCommand(),

@@ -1,7 +1,7 @@
 import { isatty } from 'node:tty';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
-import { type Client, openClient } from '@synod/client';
+import { type Client, clientTracer, openClient } from '@synod/client';
 import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { Namespace, serviceDefinition } from '@synod/messages';
 import {
@@ -19,6 +19,7 @@ import { DEFAULT_FOLDER } from './foreground';
 import { localPlan } from './local-nodes';
 import { type Identity, identityOf, type IdentityOptions } from './identity/identity';
 import { askPassword } from './identity/password';
+import { printingStory } from './story-text';
 import { SYNOD } from './terminal';
 
 /** Addresses of the consensus members in a local cluster with the default ports. */
@@ -35,6 +36,8 @@ export interface EndpointOptions extends IdentityOptions {
   /** Only the commands of `withNamespace` have this option. */
   readonly namespace?: string | undefined;
   readonly tunnel?: boolean;
+  /** Only the commands of `withTrace` have this option. */
+  readonly trace?: boolean;
 }
 
 /** Cluster that a command connects to: the addresses of its running consensus members, and the credentials to use. */
@@ -168,9 +171,10 @@ export async function withClient<T>(
   warnings?: { readonly warn: (text: string) => void },
 ): Promise<T> {
   const target = await targetOf(options);
-  const client = await openClient({ ...target, ...warnings, namespace: options.namespace });
+  const tracer = options.trace === true ? clientTracer() : undefined;
+  const client = await openClient({ ...target, ...warnings, namespace: options.namespace, tracer });
   try {
-    return await work(client, target);
+    return await (tracer === undefined ? work(client, target) : printingStory(client, () => work(client, target)));
   } catch (error) {
     if (options.cacert === undefined || !(error instanceof SynodError) || error.kind !== 'unavailable') throw error;
     const hint = '--cacert covers only the consensus members, so use --certs-dir for a secure cluster';

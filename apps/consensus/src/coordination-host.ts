@@ -200,7 +200,7 @@ export class CoordinationHost {
     );
     const tokens = options.tokens ?? new SimpleTokens(ports);
     const identification = security ? 'secure' : options.certificatesName ? 'certificates' : 'tokens';
-    this.gatekeeper = new Gatekeeper(authorities, store, tokens, readBarrier, identification);
+    this.gatekeeper = new Gatekeeper(authorities, store, tokens, readBarrier, identification, ports.tracer);
     const { storage, retention } = maintenance;
     const live = new LiveBytes(keySpaces, store, ports.timers);
     this.quota = storage && new Quota(ports, storage.gauge, live, storage.limits, alarms, self);

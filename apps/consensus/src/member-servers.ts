@@ -86,6 +86,7 @@ export class MemberServers {
     // Use explicit tracing: handlers get trace ids only through their context. Ambient tracing would slow down every promise of the
     // process.
     this.peers = node.peerServer({ tracing: 'explicit' });
+    node.serveSteps(this.peers, config.certsDir === undefined ? 'anybody' : 'members');
     this.clients = node.clientServer({
       tracing: 'explicit',
       observer: withVitals(node.metrics.rpc, node.vitals),
@@ -128,6 +129,7 @@ export class MemberServers {
       inside: this.node.nodeService(() => (member.host.isLeader ? this.takeover : undefined)),
       served: (us) => this.node.vitals.record('coordination', us),
       openFilesMax: openFilesLimit(),
+      trace: { book: this.node.ports.tracer.book, peers: this.channels, nodes: this.node.channels() },
     });
     if (this.config.jsonGateway) addJsonRoutes(this.clients);
     await this.node.listenForClients(this.clients);

@@ -112,7 +112,7 @@ export class ConsensusNode {
       isLeased: options.oracleLease === true,
       clientTransport,
       peerTransport,
-      guard: security && new TimestampGuard(ports.clock, this.host, security),
+      guard: security && new TimestampGuard(ports, this.host, security),
       confirm: (key) => this.host.digests.confirm(machine.keySpaces.rowsOf(options.store, key)),
       otherLeader: () => this.otherLeader,
       clientAddress: (member) => this.clientAddress(member),

@@ -47,7 +47,7 @@ export interface AcceptedJob extends JobSpec {
   readonly readTs: string | undefined;
   /** Number of input files; 0 if the search had not ended. The job's plan has the final number. */
   readonly documents: number;
-  /** W3C trace context of the submit call, if it was sampled. A later leader continues the same trace. */
+  /** Trace context of the submit call, if it was traced. A later leader continues the same trace. */
   readonly traceparent?: string | undefined;
 }
 

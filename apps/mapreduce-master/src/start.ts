@@ -55,6 +55,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     server.addService('synod.mapreduce.v1.MapReduce', clientService({ ...parts, master, nodeId, channels }), guarded);
     server.addService('synod.mapreduce.v1.Master', masterService(master, guard, ports.timers), guarded);
     server.addService('synod.node.v1.Node', guardedNode(guard, relaying), guarded);
+    node.serveSteps(server, certsDir === undefined ? 'anybody' : 'members');
     transport.serve(workerSessionProtocol(), (connection) =>
       certsDir === undefined ? sessions.accept(connection) : acceptCertifiedWorker(sessions, node.refusals, connection),
     );

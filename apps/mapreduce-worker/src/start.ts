@@ -45,6 +45,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     const shuffle = shuffleService(outputs, (bytes) => (shuffledBytes += bytes), refusals);
     server.addService('synod.mapreduce.v1.Shuffle', shuffle);
     server.addService('synod.node.v1.Node', refusals ? mastersOnly(node.nodeService(), refusals) : node.nodeService());
+    node.serveSteps(server, refusals ? 'members' : 'anybody');
     await node.listenForClients(server);
 
     const pool = startPool(node, config, scratch, context);

@@ -130,7 +130,20 @@ export class Worker {
       const inline = end.run.inline === undefined ? undefined : Buffer.from(end.run.inline, 'base64');
       outputs.add(attempt, { path: output.runFile, inline, offsets: end.run.offsets, token });
     }
+    if ('sources' in task && end.kind === 'finished') this.traceShuffle(task, end.counters['shuffle-bytes']);
     this.report(attempt, end);
+  }
+
+  /** Records what a reduce attempt has fetched. Its executor records no spans, so the span has no duration. */
+  private traceShuffle(task: mapreduceV1.RunReduce__Output, bytes: number | undefined): void {
+    const { attempt, sources, partition, partitionEnd } = task;
+    const span = this.spans.get(attempt)?.child('job.shuffle', {
+      'synod.bytes': bytes ?? 0,
+      'synod.partitions': partitionEnd - partition,
+      'synod.outputs': sources.reduce((sum, { attempts }) => sum + attempts.length, 0),
+      'synod.workers': sources.length,
+    });
+    span?.end();
   }
 
   /** Reports the outcome of an attempt. Ignores any further outcome of the same attempt. */
@@ -149,7 +162,12 @@ export class Worker {
    * Ends an attempt's trace span. A stopped attempt is not marked as an error, because it usually just lost the race to another attempt.
    */
   private endSpan(attempt: AttemptId, end: AttemptEnd): void {
-    this.spans.get(attempt)?.end(end.kind === 'failed' ? end.failure.kind : undefined, { 'synod.outcome': end.kind });
+    const span = this.spans.get(attempt);
+    if (span === undefined) return;
+    const counters = end.kind === 'finished' ? end.counters : undefined;
+    const records = counters && (counters['map-input-records'] ?? 0) + (counters['reduce-input-pairs'] ?? 0);
+    const failure = end.kind === 'failed' ? end.failure.kind : end.kind === 'fetch-failed' ? end.kind : undefined;
+    span.end(failure, { 'synod.outcome': end.kind, 'synod.records': records });
     this.spans.delete(attempt);
   }
 

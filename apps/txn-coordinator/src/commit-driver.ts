@@ -1,7 +1,15 @@
 import { unreachable } from '@synod/invariant';
 import type { AnswerTo, Footprint, RequestOf } from '@synod/messages';
 import type { ShardRouter } from '@synod/routing';
-import { type Cancel, type Clock, type Patience, type Probes, SynodError, type Timers } from '@synod/runtime';
+import {
+  type Cancel,
+  type Clock,
+  type Patience,
+  type Probes,
+  SynodError,
+  type Timers,
+  type Tracer,
+} from '@synod/runtime';
 import {
   Coordinator,
   type CoordinatorEffect,
@@ -11,6 +19,7 @@ import {
   type TxnAttempt,
   type Vote,
 } from '@synod/two-phase-commit';
+import { CommitSpan } from './commit-span';
 import type { Lockstep } from './lockstep';
 import type { CoordinatorOptions } from './options';
 
@@ -27,6 +36,7 @@ export interface DriverPorts {
   readonly probes: Probes;
   readonly shards: Shards;
   readonly lockstep: Lockstep;
+  readonly tracer?: Tracer | undefined;
 }
 
 /**
@@ -44,6 +54,7 @@ export class CommitDriver {
   /** Key that caused the first no vote. */
   conflictKey: Buffer | undefined;
   private readonly core: Coordinator;
+  private readonly span: CommitSpan | undefined;
   private resolveAnswer: (reply: Reply) => void = () => undefined;
   private cancels: Cancel[] = [];
   private isTickDue = false;
@@ -73,6 +84,7 @@ export class CommitDriver {
     this.startUs = ports.clock.monotonicUs();
     const participants = [...work.keys()];
     this.core = new Coordinator({ txn: attempt.txn, attempt: attempt.attempt, participants }, options.retriesMax);
+    this.span = CommitSpan.begin(ports.tracer, attempt, participants);
     this.answer = new Promise((resolve) => (this.resolveAnswer = resolve));
   }
 
@@ -91,6 +103,7 @@ export class CommitDriver {
   /** Stops the commit immediately, as a crash would. */
   abandon(): void {
     this.abandoned = true;
+    this.span?.end('unavailable');
     for (const cancel of this.cancels.splice(0)) cancel();
     this.resolveAnswer({ kind: 'unknown', reason: 'the coordinator stopped' });
   }
@@ -99,6 +112,11 @@ export class CommitDriver {
     if (this.abandoned) return;
     // Ticks only repeat failed requests, so most commits need none.
     if (input.kind === 'decide-failed' || input.kind === 'resolve-failed') this.tickLater();
+    if (this.span === undefined) this.step(input);
+    else this.span.feed(input, this.core.phase === 'preparing', this.step.bind(this, input));
+  }
+
+  private step(input: CoordinatorInput): void {
     for (const effect of this.core.step(input)) this.perform(effect);
   }
 
@@ -112,6 +130,7 @@ export class CommitDriver {
         void this.decide(effect);
         return;
       case 'reply':
+        this.span?.decided(effect.reply);
         this.resolveAnswer(effect.reply);
         return;
       case 'resolve':
@@ -119,6 +138,7 @@ export class CommitDriver {
         return;
       case 'finished':
         for (const cancel of this.cancels.splice(0)) cancel();
+        this.span?.end();
         this.finished();
         return;
       default:
@@ -145,8 +165,10 @@ export class CommitDriver {
       if (response.kind === 'conflict') this.conflictKey ??= response.key;
       return voteOf(shard, response);
     } catch (error) {
-      if (error instanceof SynodError && (error.kind === 'disputed' || error.kind === 'failed-precondition'))
+      if (error instanceof SynodError && (error.kind === 'disputed' || error.kind === 'failed-precondition')) {
         this.rejection = error;
+        this.span?.rejectedBy(shard);
+      }
       return { kind: 'unreachable', reason: reasonOf(error) };
     }
   }

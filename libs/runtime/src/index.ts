@@ -29,11 +29,14 @@ export { NODE_ROLES, type CertifiedNode, type NodeRole } from './certified-node'
 export { noProbes, type Probes } from './probes';
 export {
   failureName,
+  partsOfContext,
   serverAttributes,
   type Span,
   type SpanAttributes,
   type SpanKind,
+  traceContext,
   type Traced,
+  traceIdOf,
   type Tracer,
 } from './tracer';
 export { NodeRemoved, SynodError, type ErrorKind, type ErrorReason } from './errors';

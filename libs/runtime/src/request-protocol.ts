@@ -1,5 +1,5 @@
 import type { ErrorKind, ErrorReason } from './errors';
-import type { SpanAttributes } from './tracer';
+import type { Span, SpanAttributes } from './tracer';
 import type { Protocol } from './transport';
 
 /** Request or response tagged with a correlation id. Ids are unique per connection. */
@@ -8,7 +8,7 @@ export interface Numbered<T> {
   readonly body: T;
   /** Id of the cluster that must handle the request. If the id is absent, any cluster accepts the request. */
   readonly clusterId?: string | undefined;
-  /** W3C trace context of a request. Absent unless the request belongs to a sampled trace. */
+  /** Trace context of a request. Absent unless the request is traced. */
   readonly traceparent?: string | undefined;
   /** Time for which the caller waits for the answer. Absent if the client or the protocol is too old to say. */
   readonly timeoutMs?: number | undefined;
@@ -24,6 +24,8 @@ export interface RequestProtocol<Req, Res> extends Protocol<Numbered<Req>, Numbe
   readonly longPollUs?: number;
   /** Returns the size of a request's values if a full node may keep the request waiting, and otherwise 0. See `WriteCredit`. */
   readonly deferrableBytes?: (request: Req) => number;
+  /** Returns the facts of a request or a response that its span shows. */
+  readonly spanAttributes?: (message: Req | Res) => SpanAttributes;
 }
 
 /** `SynodError` in the form in which the server sends it to a client. */
@@ -54,6 +56,18 @@ export function kindOf(request: unknown): string {
   return (request as { kind?: string }).kind ?? 'request';
 }
 
-export function spanAttributes(request: unknown): SpanAttributes {
-  return { 'synod.shard': (request as { shard?: number }).shard };
+/** Calls `exchange` in the span of a request, and adds the facts of the request and its response to the span. */
+export function duringRequest<Req, Res, Answer extends Res | ErrorResponse>(
+  span: Span,
+  { spanAttributes }: Pick<RequestProtocol<Req, Res>, 'spanAttributes'>,
+  request: Req,
+  exchange: () => Promise<Answer>,
+): Promise<Answer> {
+  span.set({ 'synod.shard': (request as { shard?: number }).shard, ...spanAttributes?.(request) });
+  return span.during(async () => {
+    const answer = await exchange();
+    if (kindOf(answer) === 'error') span.end((answer as ErrorResponse).error.kind);
+    else span.set(spanAttributes?.(answer as Res) ?? {});
+    return answer;
+  });
 }

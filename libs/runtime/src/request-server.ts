@@ -11,7 +11,7 @@ import {
   type RemoteError,
   requestName,
   type RequestProtocol,
-  spanAttributes,
+  duringRequest,
 } from './request-protocol';
 import type { Tracer } from './tracer';
 import type { Connection, ConnectionHandler, Transport } from './transport';
@@ -68,6 +68,7 @@ type Handler<Req, Res> = (request: Req, caller: Caller | undefined, work: Work) 
 interface Server<Req, Res> extends ServerOptions<Req> {
   readonly ports: ServerPorts;
   readonly name: string;
+  readonly protocol: RequestProtocol<Req, Res>;
   readonly handle: Handler<Req, Res>;
   readonly sendsHeartbeats: boolean;
   inflight: number;
@@ -87,6 +88,7 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
     ...options,
     ports,
     name: protocol.name,
+    protocol,
     handle,
     sendsHeartbeats,
     inflight: 0,
@@ -181,8 +183,9 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     const { ports, name, handle } = this.server;
     const { caller } = this.connection;
     if (traceparent === undefined) return handle(body, caller, work);
-    const span = ports.tracer?.resume(traceparent, requestName(name, kindOf(body)), spanAttributes(body), 'server');
-    return span === undefined ? handle(body, caller, work) : span.during(() => handle(body, caller, work));
+    const span = ports.tracer?.resume(traceparent, requestName(name, kindOf(body)), {}, 'server');
+    if (span === undefined) return handle(body, caller, work);
+    return duringRequest(span, this.server.protocol, body, () => handle(body, caller, work));
   }
 
   private answer(request: Numbered<Req>, arrivedUs: number, body: Res | ErrorResponse): void {

@@ -13,7 +13,7 @@ import {
   type RemoteError,
   requestName,
   type RequestProtocol,
-  spanAttributes,
+  duringRequest,
 } from './request-protocol';
 import { serverAttributes, type Span, type Tracer } from './tracer';
 import type { Connection, Transport } from './transport';
@@ -148,9 +148,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   }
 
   private sendTraced(body: Req, options: RequestOptions, parent: Span): Promise<Exclude<Res, ErrorResponse>> {
-    const attributes = { ...spanAttributes(body), ...serverAttributes(this.address) };
-    const span = parent.child(requestName(this.protocol.name, kindOf(body)), attributes, 'client');
-    return span.during(() => this.send(body, options, span.traceparent));
+    const span = parent.child(requestName(this.protocol.name, kindOf(body)), serverAttributes(this.address), 'client');
+    return duringRequest(span, this.protocol, body, () => this.send(body, options, span.traceparent || undefined));
   }
 
   private send(body: Req, options: RequestOptions, traceparent?: string): Promise<Exclude<Res, ErrorResponse>> {

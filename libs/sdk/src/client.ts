@@ -15,6 +15,7 @@ import type { Shared } from './queues/shared';
 import { Suspects } from './queues/suspects';
 import { guard } from './signatures/guard';
 import { COLLECTION, COORDINATION, JOBS, KV, LOCKS, QUEUES, SYNOD } from './signatures/signatures';
+import { openStories } from './stories';
 import { JsonLosses } from './store/json-losses';
 import { StoredKeyValues } from './store/key-values';
 import { type CallContext, OutsideWrites } from './store/outside-writes';
@@ -150,6 +151,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
 
   return guard<Client>(calls, SYNOD, {
     ...collections,
+    ...openStories(ports, etcd, calls),
     collection: collection as Synod['collection'],
     kv: guard(calls, KV, kv),
     queues: guard(calls, QUEUES, queuing.queues),

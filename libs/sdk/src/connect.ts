@@ -12,7 +12,8 @@ import { identityOf } from './identity';
 import { Suspects } from './queues/suspects';
 import { checkArguments } from './signatures/guard';
 import { CONNECT } from './signatures/signatures';
-import { clientTracing, traced } from './traced';
+import { clientTracer } from './stories';
+import { clientCollector, traced } from './traced';
 
 /** Ports of the consensus members that `synod up` starts on this machine. */
 const LOCAL_PORTS = [2379, 2389, 2399];
@@ -38,14 +39,14 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
   const namespace = namespaceOf(options, process.env);
   const tunnel = tunnelWanted(options.tunnel, process.env);
   const endpoints = options.endpoints ?? (await endpointsIn(process.env));
-  const tracer = options.tracing === false ? undefined : clientTracing();
+  const tracer = clientTracer(options.tracing === false ? undefined : clientCollector());
   const link = await dialCluster({ ...identity, endpoints, tunnel, tracer }, call).catch(async (error: unknown) => {
-    await tracer?.close();
+    await tracer.close();
     throw error;
   });
   const release = async (): Promise<void> => {
     link.release();
-    await tracer?.close();
+    await tracer.close();
   };
   const client = createClient(
     { ...link.ports, zone, callContext: new AsyncLocalStorage() },
@@ -54,7 +55,7 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
   // The parts are no public interface.
   // oxlint-disable-next-line no-unused-vars
   const { namespace: _, store, masters, etcd, queueParts, ...synod } = client;
-  return tracer === undefined ? synod : traced(synod, tracer);
+  return tracer.collector === undefined ? synod : traced(synod, tracer);
 }
 
 /** Refuses options that would be ignored, because the client would then connect to another cluster or as another user. */

@@ -2,6 +2,7 @@
 export { type Client, type ClientOptions, createClient, openClient, type Ports } from './client';
 export { follow, readFirst } from './coordination/ranges';
 export { NodeClient, type LogLine, type NodeAddress } from './node-client';
+export { clientTracer } from './stories';
 export { disputedRows, readDispute, settleDispute } from './disputes';
 export { keysOf as queueKeys } from './queues/names';
 export { dropNamespaceKeys, listNamespaces } from './namespaces';

@@ -1,6 +1,6 @@
 import { getEventListeners, once } from 'node:events';
 import { Readable } from 'node:stream';
-import type { Tracing } from '@synod/tracing';
+import type { SpanTracer } from '@synod/tracing';
 import type { CallOptions, Collection, Synod } from './sdk';
 import { MemoryClient } from './testing/memory-client';
 import { traced } from './traced';
@@ -8,7 +8,10 @@ import { traced } from './traced';
 type Open = (synod: Synod, things: Collection, options: CallOptions) => AsyncIterable<unknown>;
 
 const DONE = { done: true, value: undefined };
-const TRACING = { begin: () => undefined, within: (_: unknown, work: () => unknown) => work() } as unknown as Tracing;
+const TRACING = {
+  begin: () => undefined,
+  within: (_: unknown, work: () => unknown) => work(),
+} as unknown as SpanTracer;
 const ITERATIONS: Record<string, Open> = {
   'kv.entries': ({ kv }, _, options) => kv.entries('k', options),
   'traced kv.entries': (synod, _, options) => traced(synod, TRACING).kv.entries('k', options),

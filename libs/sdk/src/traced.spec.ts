@@ -1,4 +1,4 @@
-import type { Tracing } from '@synod/tracing';
+import type { SpanTracer } from '@synod/tracing';
 import { MemoryClient } from './testing/memory-client';
 import { traced } from './traced';
 
@@ -10,7 +10,7 @@ it('a traced collection records its short calls, and keeps all others', async ()
   };
   const client = new MemoryClient();
   client.cluster.finalizeUpgrade();
-  const synod = traced(client.synod, tracing as unknown as Tracing);
+  const synod = traced(client.synod, tracing as unknown as SpanTracer);
   const use = async (): Promise<unknown> => {
     const things = await synod.collection('things', { key: ['id'] });
     await things.insert({ id: 1 });

@@ -1,5 +1,5 @@
 import { failureName, type Span } from '@synod/runtime';
-import { hasApplicationProvider, openTracing, type Tracing } from '@synod/tracing';
+import { type Collector, hasApplicationProvider, openCollector, type SpanTracer } from '@synod/tracing';
 import type { Collection } from './api/collections';
 import type { Entries, Entry } from './api/key-values';
 import type { Synod } from './api/synod';
@@ -23,18 +23,18 @@ const RECORD_CALLS = [
 const QUERY_CALLS = ['page', 'first', 'count', 'aggregate', 'explain', 'toArray'];
 
 /**
- * Returns the tracer for a connection. Returns undefined if tracing is off. Tracing needs either the application's tracer provider or an
- * exporter configured by `OTEL_*` environment variables.
+ * Returns the collector for a connection: the application's tracer provider, or an exporter configured by `OTEL_*` environment variables.
+ * Returns undefined if there is neither.
  */
-export function clientTracing(): Tracing | undefined {
-  return openTracing({
+export function clientCollector(): Collector | undefined {
+  return openCollector({
     usesApplicationProvider: hasApplicationProvider(),
     log: { info: () => undefined, warn: (message) => process.emitWarning(`synod: ${message}`) },
   });
 }
 
-/** Returns a connection that records a span for each call. Without tracing, the application gets the plain connection instead. */
-export function traced(synod: Synod, tracing: Tracing): Synod {
+/** Returns a connection that records a span for each call. Without a collector, the application gets the plain connection instead. */
+export function traced(synod: Synod, tracing: Pick<SpanTracer, 'begin' | 'within'>): Synod {
   const begin = (name: string): Span | undefined =>
     tracing.begin(name, { 'db.system.name': 'synod', 'db.operation.name': name });
 

@@ -5,7 +5,7 @@ import { type LogLimits } from '@synod/groups';
 import { stateDigest } from '@synod/groups/testing';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import { TableStore } from '@synod/store';
-import { type StoreReader, STORE_VERSION, storeSupports } from '@synod/runtime';
+import { type StoreReader, STORE_VERSION, storeSupports, type Tracer } from '@synod/runtime';
 import { Passwords } from '../../../apps/consensus/src/auth/passwords';
 import { ClusterPlanner } from '../../../apps/consensus/src/leader/cluster-planner';
 import { ConsensusNode } from '../../../apps/consensus/src/node';
@@ -86,6 +86,8 @@ export class SimulatedCluster {
   turbulent = false;
   /** Whether to simulate a lagging follower. If so, one storage node that leads no shard receives messages from its peers late. */
   lagging = false;
+  /** Returns the tracer for a starting process. By default there is none, because the playground runs this class in a browser. */
+  tracerOf: (name: string, ports: NodePorts) => Tracer | undefined = () => undefined;
   /** Hook that runs before each start of a storage node. It returns the options that the node starts with. */
   prepareStorage = (options: StorageNodeOptions): Promise<StorageNodeOptions> => Promise.resolve(options);
   /** Opens the store of a storage node, and starts the node. */
@@ -113,14 +115,16 @@ export class SimulatedCluster {
     this.users = shape.secure === true ? new SimulatedUsers(world) : undefined;
     const members = named('consensus', shape.consensus);
     this.consensusAddresses = members.map(addressOf);
-    this.consensus = members.map((name) => world.addNode(name, (ports) => this.startConsensus(name, ports)));
+    this.consensus = members.map((name) =>
+      world.addNode(name, (ports) => this.startConsensus(name, this.traced(name, ports))),
+    );
     while (this.storage.length < shape.storage) this.addStorage();
     while (this.absent.size < (shape.spares ?? 0)) this.absent.add(this.addStorage().name);
     this.coordinators = named('coordinator', shape.coordinators).map((name) =>
-      world.addNode(name, (ports) => this.startCoordinator(name, ports)),
+      world.addNode(name, (ports) => this.startCoordinator(name, this.traced(name, ports))),
     );
     this.clients = named('client', shape.clients).map((name) =>
-      world.addNode(name, (ports) => this.startClient(name, ports), { role: 'client' }),
+      world.addNode(name, (ports) => this.startClient(name, this.traced(name, ports)), { role: 'client' }),
     );
   }
 
@@ -136,7 +140,7 @@ export class SimulatedCluster {
   /** Adds a storage machine with an empty disk. The machine joins the cluster when the caller starts the machine. */
   addStorage(): SimNode<StorageNode> {
     const name = `storage-${this.storage.length + 1}`;
-    const node = this.world.addNode(name, (ports) => this.startStorage(name, ports));
+    const node = this.world.addNode(name, (ports) => this.startStorage(name, this.traced(name, ports)));
     this.storage.push(node);
     return node;
   }
@@ -158,6 +162,11 @@ export class SimulatedCluster {
   /** Returns the id of a storage machine's present data folder. */
   incarnationOf(name: string): string {
     return `${name}-disk${this.disksLost.get(name) ?? ''}`;
+  }
+
+  private traced(name: string, ports: NodePorts): NodePorts & { readonly tracer?: Tracer } {
+    const tracer = this.tracerOf(name, ports);
+    return tracer === undefined ? ports : { ...ports, tracer };
   }
 
   private zoneOf(machine: string): string | undefined {

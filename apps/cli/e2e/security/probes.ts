@@ -27,7 +27,7 @@ export const PEER_SERVICES = ['synod.peer.v1.Peer', 'synod.consensus.v1.Forward'
 
 type ProbeTable = {
   readonly [Name in Exclude<ServiceName, (typeof PEER_SERVICES)[number]>]: {
-    readonly at: Service | 'every node';
+    readonly at: Service | 'every node' | 'every node but consensus';
     readonly methods: { readonly [Method in keyof ServiceTypes[Name]]: ProbesOf<ServiceTypes[Name][Method]> };
   };
 };
@@ -67,6 +67,8 @@ export function probeTable(fixtures: Fixtures): ProbeTable {
       at: 'every node',
       methods: { GetVitals: inside(['operator', 'root']), GetLog: inside(['root']), GetSettings: inside(['root']) },
     },
+    'synod.trace.v1.Trace': { at: 'consensus', methods: { GetStory: only(USERS, { traceId: absent }) } },
+    'synod.trace.v1.TraceSteps': { at: 'every node but consensus', methods: { GetSteps: only([], { traceId: absent }) } },
     ...coordinationProbes(),
     ...administrationProbes(),
     ...storeProbes(fixtures),

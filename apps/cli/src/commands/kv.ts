@@ -8,6 +8,7 @@ import { ConditionError } from '../failure';
 import { escapeBytes } from '../format';
 import { addRangeCommands } from '../keys/range-commands';
 import { withClient, withNamespace, type EndpointOptions } from '../session';
+import { withTrace } from '../story-text';
 import { SYNOD } from '../terminal';
 import { parseDuration } from '../units';
 import { addWatchCommand } from './kv-watch';
@@ -77,6 +78,8 @@ export function kvCommand(): Command {
     .action(scan);
   addWatchCommand(kv);
   addRangeCommands(kv);
+  // A watch has no end after which its story could follow.
+  for (const command of kv.commands) if (command.name() !== 'watch') withTrace(command);
   return kv;
 }
 

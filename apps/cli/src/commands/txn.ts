@@ -5,10 +5,11 @@ import type { Client } from '@synod/client';
 import { decodeText, SynodError } from '@synod/runtime';
 import { escapeBytes } from '../format';
 import { withClient, withNamespace, type EndpointOptions } from '../session';
+import { withTrace } from '../story-text';
 import { parseScript, type Step } from '../txn-script';
 
 export function txnCommand(): Command {
-  return withNamespace(new Command('txn'))
+  return withTrace(withNamespace(new Command('txn')))
     .summary('Run a script as one transaction.')
     .description(
       'Run a script as one transaction, and print the values that it gets. Each line has one of the forms get "k", put "k" "v", del "k" and incr "k" [amount]. Keys and values are JSON strings.',

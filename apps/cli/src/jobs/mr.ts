@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import { lastOf, type Masters, resultsOf } from '@synod/client';
 import { SynodError, UNLIMITED } from '@synod/runtime';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
+import { withTrace } from '../story-text';
 import { colorsOf, progressBar, SYNOD } from '../terminal';
 import { sizeText } from '../units';
 import { type JobFlags, requestOf, withJobArguments } from './job-arguments';
@@ -18,7 +19,7 @@ const JOB_AS_JSON = ['--json', 'print the job as one JSON object'] as const;
 
 export function mrCommand(): Command {
   const commands = [
-    withJobArguments(command('run', 'Run a job and wait for its end. Ctrl-C cancels the job.'))
+    withTrace(withJobArguments(command('run', 'Run a job and wait for its end. Ctrl-C cancels the job.')))
       .option(...JOB_AS_JSON)
       .action(run),
     withJobArguments(command('submit', 'Start a job and print its id.')).action(submit),

@@ -1,6 +1,6 @@
 import type { Credential } from '@synod/access';
 import { isJobToken } from '@synod/metadata';
-import type { StoreReader } from '@synod/runtime';
+import type { StoreReader, Tracer } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { AuthMeta } from '../state/auth/auth-space';
 import { MEMBER, NOBODY, type Authorities, type Authority } from '../state/auth/authority';
@@ -49,6 +49,8 @@ export class Gatekeeper implements BackgroundTask {
     /** Waits until this member has applied every change that the cluster acknowledged before the call. */
     private readonly barrier: () => Promise<void>,
     private readonly identification: Identification = 'tokens',
+    /** Tracer whose active span learns its user. */
+    private readonly tracer?: Tracer,
   ) {}
 
   get secure(): boolean {
@@ -71,7 +73,16 @@ export class Gatekeeper implements BackgroundTask {
    * Identifies a caller by its token or certificate.
    * @throws {EtcdError} if the token is invalid or cannot be checked
    */
-  async authorityOf(caller: Caller): Promise<Authority> {
+  authorityOf(caller: Caller): Promise<Authority> {
+    const span = this.tracer?.active();
+    if (span === undefined) return this.identify(caller);
+    return this.identify(caller).then((authority) => {
+      if (authority.kind === 'user' || authority.kind === 'job') span.identify(authority.name);
+      return authority;
+    });
+  }
+
+  private async identify(caller: Caller): Promise<Authority> {
     if (this.secure && caller !== 'service') {
       if (caller === 'client') throw new EtcdError('no-credential');
       return this.identifySecurely(caller);

@@ -1,5 +1,5 @@
 import { type Audience, type Credential, identifyWith, Rights, SecureGuard, type User } from '@synod/access';
-import { type Caller, type Clock, type Identify, SynodError } from '@synod/runtime';
+import { type Caller, type Clock, type Identify, SynodError, type Tracer } from '@synod/runtime';
 import type { CoordinationHost } from '../coordination-host';
 import { EtcdError } from '../state/errors';
 import { RateLimit } from '../auth/rate-limit';
@@ -30,13 +30,14 @@ export class TimestampGuard {
   private readonly rate: RateLimit;
 
   constructor(
-    clock: Clock,
+    { clock, tracer }: { readonly clock: Clock; readonly tracer?: Tracer | undefined },
     private readonly host: CoordinationHost,
     { refusals }: Security,
   ) {
     this.rate = new RateLimit(clock, USER_TIMESTAMPS_MAX);
     this.guard = new SecureGuard({
       clock,
+      tracer,
       resolve: (credential) => this.resolve(credential),
       refused: ({ kind, message }, request) => refusals.note(kind, { ...request, reason: message }),
     });

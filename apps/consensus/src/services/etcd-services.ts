@@ -18,6 +18,7 @@ import { ServedMember } from './member';
 import { identifying, secured } from './guards/secure-calls';
 import { storeAdminService } from './store-admin';
 import { timestampOracleService } from './timestamp-oracle';
+import { type TraceParts, traceService } from './trace';
 import { tunnelPortsOf } from './tunnel/member-ports';
 import { relaysMaxFor, tunnelService } from './tunnel/tunnel';
 import { undecodable } from './wire/undecodable';
@@ -38,6 +39,7 @@ interface ProcessParts {
   /** Function that records the requests on `KvStream`, which the server does not see as calls. */
   readonly served?: KvStreamPorts['served'];
   readonly openFilesMax?: number;
+  readonly trace?: TraceParts;
 }
 
 /** Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately. */
@@ -45,7 +47,7 @@ export function addEtcdServices(
   server: Pick<GrpcServer, 'addService'>,
   node: ConsensusNode,
   passwords: Passwords,
-  { inside, served, openFilesMax = Infinity }: ProcessParts = {},
+  { inside, served, openFilesMax = Infinity, trace }: ProcessParts = {},
 ): void {
   const member = new ServedMember(node);
   const bids = new BidAdmission(node.ports.clock);
@@ -89,5 +91,7 @@ export function addEtcdServices(
   add('synod.consensus.v1.Watchers', watchersService(member), SMALL);
   add('synod.consensus.v1.Tunnel', tunnelService(tunnelPortsOf(member), relaysMaxFor(openFilesMax)), SMALL);
   if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside), SMALL);
+  if (trace !== undefined)
+    server.addService('synod.trace.v1.Trace', checked('synod.trace.v1.Trace', traceService(member, trace)), etcds);
   if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), SMALL);
 }

@@ -11,7 +11,7 @@ import {
   type SchedulerEvent,
   TICK_MS,
 } from '@synod/mapreduce';
-import { type Call, type Span, SynodError, Ticker } from '@synod/runtime';
+import { type Call, SynodError, Ticker } from '@synod/runtime';
 import { type AcceptedJob, inputPrefixes, type JobPayloads, type Program } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Term } from '../leadership/term';
@@ -22,6 +22,7 @@ import type { WorkerSessions } from '../workers/worker-sessions';
 import { Admission, jobIdOf, type Submission } from './admission';
 import { Bundles } from './bundles';
 import { JobResources, type ResourcePorts } from './job-resources';
+import { JobSpan } from './job-span';
 import { JobTokens } from './job-tokens';
 import { StoreTurns } from './store-turns';
 import { Timelines } from './timelines';
@@ -44,14 +45,16 @@ interface RunningJob {
   readonly accepted: Deferred;
   /** Controller that aborts at the end of the job or the term. */
   readonly over: AbortController;
-  /** Trace span that covers the job during this master's leadership term; undefined if the job is not traced. */
-  readonly span: Span | undefined;
+  /** Spans of the job during this master's leadership term; undefined if the job is not traced. */
+  readonly trace: JobSpan | undefined;
 }
 
 /** Host of the scheduler for one term. Passes events to the scheduler and carries out its effects. */
 export class Leader {
   readonly bundles: Bundles;
-  readonly timelines = new Timelines();
+  readonly timelines = new Timelines(({ attempt, outcome }) =>
+    this.running.get(parseAttemptId(attempt)?.job ?? '')?.trace?.attemptEnded(attempt, outcome),
+  );
   /** Start time of this master's leadership term, in milliseconds since 1970. */
   readonly sinceMs: number;
   private readonly scheduler: Scheduler<JobPayloads>;
@@ -200,7 +203,8 @@ export class Leader {
     const { program, owner } = job;
     if (program.kind === 'user' && submission.bundle !== undefined) this.bundles.add(program.sha256, submission.bundle);
     this.tokens.grant(id, job);
-    const { accepted } = this.track(id, job);
+    const { accepted, trace } = this.track(id, job);
+    if (plan !== undefined) trace?.planned(plan);
     this.step({ kind: 'submit', job: id, owner, spec: job, plan });
     await accepted.promise;
     this.tokens.watch(id, job);
@@ -211,7 +215,13 @@ export class Leader {
     const resources = new JobResources(this.parts, id, job, this.term, this.storeTurns);
     const attributes = { 'synod.job': id, 'synod.program': job.program.name, 'synod.epoch': this.term.epoch };
     const span = this.parts.tracer?.resume(job.traceparent, 'job', attributes);
-    const running = { job, resources, accepted: new Deferred(), over: sharedController(), span };
+    const running = {
+      job,
+      resources,
+      accepted: new Deferred(),
+      over: sharedController(),
+      trace: span && new JobSpan(span),
+    };
     this.running.set(id, running);
     return running;
   }
@@ -240,6 +250,7 @@ export class Leader {
   private step(event: SchedulerEvent<JobPayloads>): void {
     if (this.term.ended.aborted) return;
     if (event.kind !== 'tick') this.ticker.wake();
+    if (event.kind === 'planned') this.running.get(event.job)?.trace?.planned(event.plan);
     if (event.kind === 'report') this.timelines.reported(event.report, this.nowMs);
     if (event.kind === 'register') for (const report of event.reports) this.timelines.reported(report, this.nowMs);
     for (const effect of this.scheduler.step(event, this.nowMs)) this.obey(effect);
@@ -249,11 +260,10 @@ export class Leader {
     if (effect.kind === 'assign-map' || effect.kind === 'assign-reduce') {
       const node = this.scheduler.workers().find(({ worker }) => worker === effect.worker)?.node ?? '';
       this.timelines.assigned(effect.job, effect.attempt, node, this.nowMs);
+      const context = this.running.get(effect.job)?.trace?.assigned(effect.attempt, node);
+      return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler, context));
     }
-    if ('worker' in effect) {
-      const span = 'job' in effect ? this.running.get(effect.job)?.span : undefined;
-      return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler, span?.traceparent));
-    }
+    if ('worker' in effect) return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler));
     if (effect.kind === 'journal') return this.write(effect.write, effect.position);
     const id = effect.job;
     switch (effect.kind) {
@@ -283,8 +293,8 @@ export class Leader {
     { kind, job }: { readonly kind: string; readonly job: JobId },
     work: (resources: JobResources) => Promise<SchedulerEvent<JobPayloads>>,
   ): void {
-    const { resources, span } = this.job(job);
-    this.answer(span?.child(`job.${kind}`).during(() => work(resources)) ?? work(resources));
+    const { resources, trace } = this.job(job);
+    this.answer(trace?.span.child(`job.${kind}`).during(() => work(resources)) ?? work(resources));
   }
 
   /** Passes the result of slow work to the scheduler. */
@@ -328,10 +338,10 @@ export class Leader {
   }
 
   private end(id: JobId): void {
-    const { job, over, span } = this.job(id);
+    const { job, over, trace } = this.job(id);
     const outcome = this.scheduler.view(id)?.outcome?.kind;
-    this.parts.log.info('a job ended', { job: id, outcome, traceId: span?.traceId });
-    span?.end(outcome === 'succeeded' ? undefined : outcome);
+    this.parts.log.info('a job ended', { job: id, outcome, traceId: trace?.span.traceId });
+    trace?.end(outcome === 'succeeded' ? undefined : outcome);
     this.running.delete(id);
     this.admission.release(id);
     if (outcome !== 'succeeded') this.retryable.set(id, job.program);
@@ -351,8 +361,8 @@ export class Leader {
     this.parts.sessions.close();
     const cause = this.term.writer?.obstacle ?? 'this master stopped leading';
     const unknown = new SynodError('outcome-unknown', `${cause}; send the same request again`);
-    for (const { resources, accepted, over, span } of this.running.values()) {
-      span?.end('not-leader');
+    for (const { resources, accepted, over, trace } of this.running.values()) {
+      trace?.end('not-leader');
       resources.abandon();
       accepted.reject(unknown);
       over.abort();

@@ -20,6 +20,9 @@ export class Timelines {
   private readonly open = new Set<AttemptSpan>();
   private count = 0;
 
+  /** @param ended called with each attempt that has ended or is lost */
+  constructor(private readonly ended: (span: AttemptSpan) => void = () => undefined) {}
+
   /** Returns the attempts of a job, oldest first. */
   of(job: JobId): AttemptSpan[] {
     return [...(this.jobs.get(job)?.values() ?? [])];
@@ -69,5 +72,6 @@ export class Timelines {
     span.outcome = outcome;
     span.endedMs = nowMs;
     this.open.delete(span);
+    this.ended(span);
   }
 }

@@ -9,7 +9,7 @@ type Jobs = Pick<Scheduler<JobPayloads>, 'spec' | 'plan'>;
 
 /**
  * Converts a scheduler effect into a message for a worker.
- * @param traceparent trace context of the job, if the job is traced
+ * @param traceparent trace context of the attempt, if the job is traced
  */
 export function messageOf(effect: WorkerEffect<JobPayloads>, jobs: Jobs, traceparent?: string): MasterMessage {
   switch (effect.kind) {

@@ -10,7 +10,11 @@ export class TraceRelay implements Tracer {
 
   /** Sets the trace context of the running attempt; undefined if the attempt is not traced. */
   follow(traceparent: string | undefined): void {
-    this.attempt = traceparent === undefined ? undefined : unrecorded(traceparent);
+    this.attempt = traceparent ? unrecorded(traceparent) : undefined;
+  }
+
+  get isTracing(): boolean {
+    return this.attempt !== undefined;
   }
 
   active(): Span | undefined {
@@ -31,7 +35,15 @@ export class TraceRelay implements Tracer {
 }
 
 function unrecorded(traceparent: string): Span {
-  const [, traceId = ''] = traceparent.split('-');
-  const span: Span = { traceId, traceparent, child: () => span, during: (work) => work(), end: () => undefined };
+  const ignore = (): void => undefined;
+  const span: Span = {
+    traceId: '',
+    traceparent,
+    child: () => span,
+    during: (work) => work(),
+    set: ignore,
+    identify: ignore,
+    end: ignore,
+  };
   return span;
 }

@@ -4,7 +4,7 @@ import type { JobId } from '@synod/mapreduce';
 type ExecutorPaths = 'scratchPrefix' | 'placeFile';
 
 export interface TracedOrder {
-  /** W3C trace context of the attempt's span; absent if the job is not traced. */
+  /** Trace context of the attempt's span; absent if the job is not traced. */
   readonly traceparent?: string | undefined;
 }
 

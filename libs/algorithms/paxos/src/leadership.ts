@@ -185,6 +185,12 @@ export class Leadership {
     return this.progress.get(member) ?? 0;
   }
 
+  /** Returns the instance in which a client's request is proposed; undefined before that, and after its delivery. */
+  instanceOf(token: number): Instance | undefined {
+    for (const [instance, proposal] of this.proposals) if (proposal.token === token) return instance;
+    return undefined;
+  }
+
   confirmed(from: ReplicaId, { round, leaseGranted }: Extract<Message, { kind: 'confirmed' }>): void {
     if (round === PROBE_ROUND) this.probeAnswered(from);
     else if (this.reads.confirmed(from, round, leaseGranted)) this.retryTimer.recordProgress();

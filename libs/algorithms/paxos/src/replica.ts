@@ -218,6 +218,13 @@ export class Replica {
     return this.current.kind === 'leading' ? this.current.progressOf(member) : undefined;
   }
 
+  /** Returns the ballot and the instance of a `propose` input; undefined unless this replica leads and waits for that proposal's quorum. */
+  slotOf(token: number): { readonly ballot: Ballot; readonly instance: Instance } | undefined {
+    if (this.current.kind !== 'leading') return undefined;
+    const instance = this.current.instanceOf(token);
+    return instance === undefined ? undefined : { ballot: this.current.ballot, instance };
+  }
+
   /** Returns the last instance that the input `truncate` would remove from memory now. */
   truncationPoint(flushedThrough: Instance): Instance {
     return this.learner.truncationPoint(flushedThrough);

@@ -1,18 +1,20 @@
 import { serviceDefinition } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
-import type { Clock, LogFields } from '@synod/runtime';
+import type { Clock, LogFields, Tracer } from '@synod/runtime';
 import { type Guard, SecureGuard } from './guard';
 import { Rights } from './rights';
 
 /** Creates the guard of a node in a secure cluster. The guard asks the coordination service about users. */
 export function clusterGuard(ports: {
   readonly clock: Clock;
+  readonly tracer?: Tracer | undefined;
   readonly coordination: Pick<EtcdCoordination, 'read'>;
   readonly refusals: { note(kind: string, fields: LogFields): void };
 }): Guard {
   const { Resolve } = serviceDefinition('synod.consensus.v1.Access');
   return new SecureGuard({
     clock: ports.clock,
+    tracer: ports.tracer,
     refused: ({ kind, message }, request) => ports.refusals.note(kind, { ...request, reason: message }),
     resolve: async (credential) => {
       const { user, root, permissions, job } = await ports.coordination.read(Resolve, credential);

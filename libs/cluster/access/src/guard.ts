@@ -1,4 +1,4 @@
-import { type Caller, type Clock, type Identify, NODE_ROLES, SynodError } from '@synod/runtime';
+import { type Caller, type Clock, type Identify, NODE_ROLES, SynodError, type Tracer } from '@synod/runtime';
 import { grantHint, Permit } from './permit';
 import { type Audience, belongsTo, type Principal } from './principal';
 import { type Credential, type ResolveUser, UserCache } from './user-cache';
@@ -26,6 +26,8 @@ export function identifyWith(guard: Guard, service: string): Identify {
 export interface GuardPorts {
   readonly clock: Clock;
   readonly resolve: ResolveUser;
+  /** Tracer whose active span learns its user. */
+  readonly tracer?: Tracer | undefined;
   /** Called for each refusal. The error's message contains no secrets and no keys. */
   readonly refused: (error: SynodError, request: { readonly method: string; readonly peer: string }) => void;
 }
@@ -53,6 +55,7 @@ export class SecureGuard implements Guard {
     };
     const permitFor = (principal: Principal): Permit => {
       const permit = new Permit(principal, refused);
+      if (principal.kind === 'user') this.ports.tracer?.active()?.identify(principal.name);
       if (audiences.some((audience) => belongsTo(principal, audience))) return permit;
       return permit.deny(`call ${method}`, remedyFor(audiences));
     };

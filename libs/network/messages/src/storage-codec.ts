@@ -3,7 +3,8 @@ import { messageCodec } from './message-codec';
 import type { DeclaredProtocol } from './requests/declaration';
 import { STORAGE_REQUESTS, valueBytesOf } from './requests/tables';
 import type { storageV1 } from './gen/types';
-import type { Numbered } from '@synod/runtime';
+import type { Numbered, SpanAttributes } from '@synod/runtime';
+import type { DecisionRecord } from '@synod/two-phase-commit';
 import { claimFromWire, claimToWire } from './claim';
 import { disputeFromWire, disputeToWire, listingFromWire, listingToWire } from './dispute';
 import { listedFromWire, listedToWire, listFromWire, listToWire } from './list';
@@ -47,9 +48,30 @@ export function generalStorageProtocol(): StorageProtocol {
     requests: STORAGE_REQUESTS,
     cancellation,
     deferrableBytes,
+    spanAttributes,
     up: requestCodec(messageCodec('synod.storage.v1.ExchangeRequest'), epochsToWire, epochsFromWire, cancellation),
     down: responseCodec(messageCodec('synod.storage.v1.ExchangeResponse'), responseToWire, responseFromWire),
   };
+}
+
+/** Returns the part that a message plays in two-phase commit. The reason of a no vote stays out, because it names a key. */
+function spanAttributes(message: StorageRequest | StorageResponse): SpanAttributes {
+  const decided = ({ state }: DecisionRecord): SpanAttributes =>
+    state === 'none' ? {} : { 'synod.decision': state === 'committed' ? 'commit' : 'abort' };
+  switch (message.kind) {
+    case 'commit-one-phase':
+      return { 'synod.role': message.alone ? 'alone' : 'anchor' };
+    case 'prepared':
+      return { 'synod.vote': 'yes' };
+    case 'conflict':
+      return { 'synod.vote': 'no' };
+    case 'record':
+      return decided(message.record);
+    case 'resolve':
+      return decided(message.outcome);
+    default:
+      return {};
+  }
 }
 
 /** Leaves out the votes of a transaction over several shards, because its other shards hold their locks meanwhile. */

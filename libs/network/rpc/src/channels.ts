@@ -33,7 +33,7 @@ import type { GrpcEngine } from './server/server-engine';
 import { RenewedChannelCredentials } from './tls/tls-credentials';
 import type { ChannelTls } from './tls/channel-tls';
 import type { TlsMaterial } from './tls/tls-material';
-import { currentTraceId, TRACE_ID_KEY, TRACEPARENT_KEY } from './trace';
+import { contextMetadata, currentTraceId, LOG_ID_KEY } from './trace';
 import { Tunnel, type TunnelOptions } from './tunnel/tunnel';
 
 const untouched = (bytes: Buffer): Buffer => bytes;
@@ -90,7 +90,7 @@ export class GrpcChannels implements Channels {
     parent: Span,
   ): Promise<Response> {
     const span = parent.child(method.path.slice(1), { 'rpc.system': 'grpc', ...serverAttributes(address) }, 'client');
-    const metadata = { ...options.metadata, [TRACEPARENT_KEY]: span.traceparent };
+    const metadata = { ...options.metadata, ...contextMetadata(span.traceparent) };
     return span.during(() => this.sendUnary(address, method, request, { ...options, metadata }));
   }
 
@@ -345,7 +345,7 @@ function decoded<Response>(method: CalledMethod<never, Response>, bytes: Buffer,
 function requestMetadata({ metadata = {} }: CallOptions): Metadata {
   const all = new Metadata();
   const traceId = currentTraceId();
-  if (traceId !== undefined) all.set(TRACE_ID_KEY, traceId);
+  if (traceId !== undefined) all.set(LOG_ID_KEY, traceId);
   for (const [key, value] of Object.entries(metadata)) all.set(key, value);
   return all;
 }

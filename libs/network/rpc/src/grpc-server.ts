@@ -44,7 +44,7 @@ export interface GrpcServerOptions extends CallSchedule {
    * - `explicit`: the call context.
    */
   readonly tracing?: Tracing;
-  /** Tracer that records a span for each unary call with a sampled `traceparent`. */
+  /** Tracer that records a span for each unary call with `x-trace-id` or a sampled `traceparent`. */
   readonly tracer?: Tracer | undefined;
   /** Answers HTTP requests that are not gRPC calls, on the same ports. If this function is missing, the server rejects such requests. */
   readonly pages?: PageHandler;

@@ -1,14 +1,20 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
+import { partsOfContext, traceContext, traceIdOf } from '@synod/runtime';
 
-/** gRPC metadata key for the trace id, in both requests and responses. */
+/** gRPC metadata key for the trace id. In a request, it asks for the story of the call. Every response has it. */
 export const TRACE_ID_KEY = 'x-trace-id';
 
-/** gRPC metadata key for the W3C trace context. */
-export const TRACEPARENT_KEY = 'traceparent';
+/** gRPC metadata key with which a node passes on the trace id of the call that it serves. The id only marks log lines. */
+export const LOG_ID_KEY = 'synod-log-id';
 
-/** Pattern for a valid trace id. Ids sent by clients are validated because they are written to logs. */
-const TRACE_ID = /^[A-Za-z0-9_-]{1,64}$/;
+/** gRPC metadata keys for the two parts of a trace context. */
+const TRACEPARENT_KEY = 'traceparent';
+const STORIES_KEY = 'synod-stories';
+
+interface Headers {
+  metadata(key: string): string | undefined;
+}
 
 /** Number of trace ids that are generated with one random prefix before a new prefix is chosen. */
 const FRESH_MAX = 2 ** 32;
@@ -27,9 +33,22 @@ export function withTraceId<T>(traceId: string, work: () => T): T {
   return current.run(traceId, work);
 }
 
-/** Returns the client's trace id if it is valid, otherwise a new one. */
-export function traceIdFrom(received: string | undefined): string {
-  return received !== undefined && TRACE_ID.test(received) ? received : freshTraceId();
+/** Returns the trace id that a call carries, or else a new one. */
+export function traceIdFrom(call: Headers): string {
+  const received = call.metadata(TRACE_ID_KEY) || call.metadata(LOG_ID_KEY);
+  return received ? traceIdOf(received) : freshTraceId();
+}
+
+/** Returns the trace context that a call carries; undefined if the call is not traced. */
+export function contextFrom(call: Headers): string | undefined {
+  const id = call.metadata(TRACE_ID_KEY);
+  return traceContext(call.metadata(TRACEPARENT_KEY)?.split(';')[0], id ? traceIdOf(id) : call.metadata(STORIES_KEY));
+}
+
+/** Returns the metadata that carries a trace context. The header `traceparent` keeps its standard form, for proxies. */
+export function contextMetadata(context: string): Record<string, string> {
+  const { traceparent, stories } = partsOfContext(context);
+  return { ...(traceparent && { [TRACEPARENT_KEY]: traceparent }), ...(stories && { [STORIES_KEY]: stories }) };
 }
 
 /** Returns a new trace id, made of a random prefix and a counter. This is faster than generating random bytes for every id. */

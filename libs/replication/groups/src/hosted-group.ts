@@ -10,7 +10,7 @@ import {
   type ReplicaId,
 } from '@synod/paxos';
 import { invariant } from '@synod/invariant';
-import type { Clock, PointStore, PointTransaction, Traced } from '@synod/runtime';
+import type { Clock, PointStore, PointTransaction, Timers, Traced, Tracer } from '@synod/runtime';
 import { VALUE_BYTES_MAX } from './api';
 import type {
   BarrierResult,
@@ -29,7 +29,7 @@ import { ConfigurationDurability } from './configuration-durability';
 import { HostedGroupStatus } from './group-status';
 import { otherSlot, slotPrefix, stateKey, type GroupState } from './disk/group-states';
 import type { ReplicationObserver } from './options';
-import type { ReplicationSpans } from './replication-spans';
+import { ProposalSpans } from './proposal-spans';
 import { SuspendDetector } from './links/suspend-detector';
 
 /** Size limit for the proposal queue, in bytes. Further proposals fail with `overloaded`, so that a slow leader does not run out of memory. */
@@ -81,6 +81,8 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   readonly stateKey: Buffer;
   readonly durability: ConfigurationDurability;
   private readonly suspendDetector: SuspendDetector;
+  private readonly clock: Clock;
+  private readonly spans: ProposalSpans | undefined;
   private led = false;
   private reportedLeader: Ballot | undefined;
   private reportedConfiguration: GroupConfiguration;
@@ -93,9 +95,10 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     /** Applied position in the group's log. Invariant `applied-in-order`: it advances one instance at a time. */
     private state_: GroupState,
     private readonly wake: () => void,
-    private readonly clock: Clock,
-    private readonly spans: ReplicationSpans | undefined,
+    { clock, timers, tracer }: { readonly clock: Clock; readonly timers: Timers; readonly tracer?: Tracer | undefined },
   ) {
+    this.clock = clock;
+    this.spans = tracer && new ProposalSpans(this, tracer, timers);
     this.stateKey = stateKey(options.bootstrap.group);
     this.durability = new ConfigurationDurability(self.replicaId, replica);
     this.suspendDetector = new SuspendDetector(clock);
@@ -200,7 +203,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
         ),
       );
     });
-    this.spans?.proposed(this.bootstrap.group, [command], result);
+    this.spans?.proposed(result);
     return result;
   }
 
@@ -216,7 +219,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
         resolve({ ...outcome, result: outcome.result.slice(first, first + commands.length) });
       });
     });
-    this.spans?.proposed(this.bootstrap.group, commands, result, callers);
+    this.spans?.proposed(result, callers);
     return result;
   }
 
@@ -225,7 +228,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     if (scope !== 'local') this.readsAreLocal = false;
     this.wake();
     const result = new Promise<BarrierResult>((resolve) => this.readers.push(resolve));
-    this.spans?.awaitsBarrier(this.bootstrap.group, result);
+    this.spans?.awaitsBarrier(result);
     return result;
   }
 
@@ -305,6 +308,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     for (const input of inputs) {
       const effects = replica.step(input);
       observer?.stepped?.(this.bootstrap.group, this.self, { input, effects, replica });
+      if (this.spans?.isWatching === true) this.spans.stepped(input, effects);
       if (effects !== NO_EFFECTS) all.push(effects);
     }
     this.durability.stepped(before);
@@ -400,6 +404,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
 
   stop(): void {
     this.stopped = true;
+    this.spans?.stop();
     for (const { proposers } of this.proposals.values()) for (const resolve of proposers) resolve({ kind: 'unknown' });
     for (const resolve of this.batch.proposers) resolve(this.notLeader());
     for (const readers of this.reads.values()) for (const resolve of readers) resolve(this.notLeader());
@@ -450,6 +455,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
       () => `${batch.bytes}`,
     );
     this.proposals.set(this.nextToken, batch);
+    if (this.spans?.isWatching === true) this.spans.batchClosed(this.nextToken, batch.commands.length, batch.bytes);
     // Earlier inputs of this turn may depose the leader and start its next campaign. The commands must not carry over into that term.
     const ballot = this.replica.role === 'leader' ? this.replica.leaderBallot : undefined;
     this.inputs.push({ kind: 'propose', token: this.nextToken++, value: batch.commands, ballot });

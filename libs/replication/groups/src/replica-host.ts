@@ -42,7 +42,6 @@ import {
 } from './options';
 import { Peers } from './peers/peers';
 import { RecoveredGroups } from './disk/recovered-groups';
-import { ReplicationSpans } from './replication-spans';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';
 import { type SnapshotInstallEvents, SnapshotInstalls } from './snapshots/snapshot-installs';
 import { SnapshotServer } from './snapshots/snapshot-server';
@@ -74,7 +73,6 @@ export class ReplicaHost {
   private readonly archives: LogArchives;
   private readonly load: WriteLoad;
   private readonly erasures: Erasures;
-  private readonly spans: ReplicationSpans | undefined;
   private readonly syncTime: SyncTime;
   private log!: NodeLog;
   private backlog_!: Backlog;
@@ -90,7 +88,6 @@ export class ReplicaHost {
     this.times = options.times ?? DEFAULT_TIMES;
     this.logLimits = options.logLimits ?? DEFAULT_LOG_LIMITS;
     const { identity, store, ports } = options;
-    this.spans = ports.tracer && new ReplicationSpans(ports.tracer);
     this.archives = new LogArchives({
       store,
       ports,
@@ -250,7 +247,7 @@ export class ReplicaHost {
     if (truncatedThrough > appliedThrough) throw lostStoreError(group, rebuilt);
     replica.restored(appliedThrough, snapshotThrough, term);
     const wake = (): void => this.wake(hosted as HostedGroup<unknown>);
-    const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports.clock, this.spans);
+    const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports);
     this.groups_.set(group, hosted as HostedGroup<unknown>);
     options.stateMachine.load(slotPrefix(options.prefix, state.slot), this.options.store);
     void this.snapshotInstalls.clearIdleSlot(hosted as HostedGroup<unknown>);
@@ -462,7 +459,6 @@ export class ReplicaHost {
   private persist(records: readonly LoggedRecord[]): Promise<void> {
     const durable = this.log.append(records);
     if (records.length > 0) this.syncTime.observe(durable);
-    this.spans?.appended(records, durable);
     // A vote also waits for the rows that its entry will read. Applying the entry would otherwise block the event loop on a cold disk.
     const hasVotes = records.some(({ record }) => record.kind === 'voted');
     const fetched = hasVotes ? this.options.store.prefetch?.(() => this.keysRead(records)) : undefined;

@@ -5,6 +5,7 @@ import type { KeyValues } from './key-values';
 import type { Locks } from './locks';
 import type { CallOptions } from './options';
 import type { QueueMetrics, Queues } from './queues';
+import type { Stories } from './stories';
 import type {
   OneShot,
   OneShotResult,
@@ -62,7 +63,7 @@ export interface ConnectOptions extends CallOptions {
   /** Memory for the cache that serves gets with `maxAgeMs`, in bytes; 16 MiB by default. 0 turns the cache off. */
   readonly cacheBytes?: number;
   /**
-   * Set to false to disable tracing. By default, the client records a span for each call if the application has registered an OpenTelemetry
+   * Set to false to keep this connection out of OpenTelemetry. By default, the client records a span for each call if the application has registered an OpenTelemetry
    * tracer provider, or if OTEL_EXPORTER_OTLP_ENDPOINT is set.
    */
   readonly tracing?: false;
@@ -104,7 +105,7 @@ export interface ClusterStatus {
 }
 
 /** Connection to a cluster. While it is open, the Node process keeps running. */
-export interface Synod extends Collections, AsyncDisposable {
+export interface Synod extends Collections, Stories, AsyncDisposable {
   readonly kv: KeyValues;
   readonly queues: Queues;
   readonly locks: Locks;

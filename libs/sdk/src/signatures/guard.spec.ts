@@ -1,4 +1,4 @@
-import type { Tracing } from '@synod/tracing';
+import type { SpanTracer } from '@synod/tracing';
 import type { JobProgress } from '../jobs/job-progress';
 import { type Collection, connect, type Message } from '../sdk';
 import { collect } from '../testing/memory-client';
@@ -8,7 +8,10 @@ import * as all from './signatures';
 
 type Methods = Record<string, (...args: unknown[]) => unknown>;
 
-const TRACING = { begin: () => undefined, within: (_: unknown, work: () => unknown) => work() } as unknown as Tracing;
+const TRACING = {
+  begin: () => undefined,
+  within: (_: unknown, work: () => unknown) => work(),
+} as unknown as SpanTracer;
 const resultOf = (surface: all.Surface, name: string): all.Surface =>
   surface.find(({ method }) => method === name)!.returns!;
 

@@ -110,6 +110,8 @@ export const SYNOD = surface<Synod>('synod', {
   collection: strict('name declaration options'),
   collections: lenient('options'),
   status: lenient('options', timed()),
+  trace: strict('traceId work'),
+  story: lenient('traceId options', timed()),
   metrics: sync(lenient()),
   close: lenient(),
 });

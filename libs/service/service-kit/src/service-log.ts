@@ -8,6 +8,8 @@ import { LogTail } from './log-tail';
 export class ServiceLog implements Log {
   /** Newest lines, which the gRPC service `Node` returns. */
   readonly tail = new LogTail();
+  /** Log for the steps of traced calls. They stay out of `tail`, where they would displace the node's own events. */
+  readonly steps: Pick<Log, 'info'> = { info: (message, fields) => void this.logger.log('info', message, fields) };
   private readonly logger: winston.Logger;
   private tracer: Tracer | undefined;
 

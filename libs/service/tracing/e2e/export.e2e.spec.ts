@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { builtProgram, eventually } from '@synod/harness';
 import type * as OpenTelemetry from '../src/opentelemetry';
 import { OtlpReceiver } from '../src/testing';
-import type { Tracing } from '../src/tracing';
+import type { Collector } from '../src/collector';
 
 const QUEUE_SPANS = 100;
 const BATCH_SPANS = 10;
@@ -10,11 +10,11 @@ const BATCH_SPANS = 10;
 const NEVER_MS = '3600000';
 
 let receiver: OtlpReceiver;
-let tracing: Tracing;
+let collector: Collector;
 let lines: string[];
 
 function record(count: number): void {
-  for (let n = 0; n < count; n++) tracing.begin('call', {})?.end();
+  for (let n = 0; n < count; n++) collector.begin('call', {}, undefined)?.end();
 }
 
 beforeEach(async () => {
@@ -29,11 +29,11 @@ beforeEach(async () => {
   lines = [];
   const log = { info: (line: string) => lines.push(line), warn: (line: string) => lines.push(line) };
   const bundle = jest.requireActual<typeof OpenTelemetry>(builtProgram('consensus', 'opentelemetry.js'));
-  tracing = bundle.exportingTracing({ service: 'synod-consensus', instance: 'n1', log });
+  collector = bundle.exportingCollector({ service: 'synod-consensus', instance: 'n1', log });
 });
 
 afterEach(async () => {
-  await tracing.close();
+  await collector.close();
   await receiver.close();
   jest.restoreAllMocks();
 });
@@ -49,9 +49,9 @@ it('while the collector is frozen, a process keeps only a bounded queue of spans
   await eventually('an export', () => receiver.unanswered > 0);
   record(50 * QUEUE_SPANS);
   receiver.thaw();
-  await eventually('the queue to drain', () => tracing.counts.exported >= QUEUE_SPANS + BATCH_SPANS);
+  await eventually('the queue to drain', () => collector.counts.exported >= QUEUE_SPANS + BATCH_SPANS);
   // The queue is in order, so this span arrives last.
-  tracing.begin('last', {})?.end();
+  collector.begin('last', {}, undefined)?.end();
   await eventually('the last span', () => receiver.spans.at(-1)?.name === 'last');
   expect(receiver.spans).toHaveLength(BATCH_SPANS + QUEUE_SPANS + 1);
 });
@@ -59,11 +59,11 @@ it('while the collector is frozen, a process keeps only a bounded queue of spans
 it('close does not wait for a frozen collector', async () => {
   receiver.behaviour = 'hang';
   record(1);
-  await tracing.close();
+  await collector.close();
   await eventually('the export', () => receiver.unanswered > 0);
-  expect(tracing.counts).toEqual({ ended: 1, exported: 0 });
+  expect(collector.counts).toEqual({ ended: 1, exported: 0 });
   receiver.thaw();
-  await eventually('the answer', () => tracing.counts.exported === 1);
+  await eventually('the answer', () => collector.counts.exported === 1);
 });
 
 it('an outage of the collector is logged once, and so is its end', async () => {
@@ -72,7 +72,7 @@ it('an outage of the collector is logged once, and so is its end', async () => {
   await eventually('three exports', () => receiver.exports === 3);
   receiver.behaviour = 'accept';
   record(1);
-  await eventually('the span', () => tracing.counts.exported === 1);
+  await eventually('the span', () => collector.counts.exported === 1);
   expect(lines).toEqual([expect.stringContaining('takes no spans'), 'the collector takes spans again']);
-  expect(tracing.counts.ended).toBe(3 * BATCH_SPANS + 1);
+  expect(collector.counts.ended).toBe(3 * BATCH_SPANS + 1);
 });

@@ -5,24 +5,24 @@ import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
 import { defaultResource, detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
 import { BasicTracerProvider, BatchSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-base';
 import { RELEASE } from '@synod/runtime';
-import { OtelTracer } from './otel-tracer';
-import type { SpanCounts, Tracing, TracingOptions } from './tracing';
+import { OtelCollector } from './otel-collector';
+import type { SpanCounts, Collector, CollectorOptions } from './collector';
 
 /** Name of the instrumentation scope. */
 const SCOPE = 'synod';
 /** Maximum time for the last export. A node must stop within 4 s, also if the collector is dead. */
 const CLOSE_MS = 500;
 
-/** Returns a tracer whose spans go to the application's own provider. The application exports them. */
-export function applicationTracing(): Tracing {
-  return new OtelTracer(trace.getTracer(SCOPE, RELEASE), { ended: 0, exported: 0 }, () => Promise.resolve());
+/** Returns a collector whose spans go to the application's own provider. The application exports them. */
+export function applicationCollector(): Collector {
+  return new OtelCollector(trace.getTracer(SCOPE, RELEASE), { ended: 0, exported: 0 }, () => Promise.resolve());
 }
 
 /**
- * Returns a tracer that exports its spans over OTLP. The standard variables set the address, the sampler and the size of the queue. The
+ * Returns a collector that exports its spans over OTLP. The standard variables set the address, the sampler and the size of the queue. The
  * provider is not registered globally, because one process may run several services, each under its own name.
  */
-export function exportingTracing({ service, instance, log }: TracingOptions): Tracing {
+export function exportingCollector({ service, instance, log }: CollectorOptions): Collector {
   const counts = { ended: 0, exported: 0 };
   const own = service === undefined ? {} : { 'service.name': service, 'service.version': RELEASE };
   const provider = new BasicTracerProvider({
@@ -31,11 +31,11 @@ export function exportingTracing({ service, instance, log }: TracingOptions): Tr
       .merge(detectResources({ detectors: [envDetector] })),
     spanProcessors: [new BatchSpanProcessor(reporting(new OTLPTraceExporter(), counts, log))],
   });
-  return new OtelTracer(provider.getTracer(SCOPE, RELEASE), counts, () => within(CLOSE_MS, provider.shutdown()));
+  return new OtelCollector(provider.getTracer(SCOPE, RELEASE), counts, () => within(CLOSE_MS, provider.shutdown()));
 }
 
 /** Wraps an exporter so that it counts the exported spans, and logs the start and the end of an outage once. */
-function reporting(exporter: SpanExporter, counts: SpanCounts, log: TracingOptions['log']): SpanExporter {
+function reporting(exporter: SpanExporter, counts: SpanCounts, log: CollectorOptions['log']): SpanExporter {
   let failing = false;
   return {
     export: (spans, done) =>

@@ -2,6 +2,7 @@ import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import type { Collection } from '@synod/sdk';
 import type { World } from '@synod/simulation';
 import { TableStore } from '@synod/store';
+import { SpanTracer, StepBook } from '@synod/tracing';
 import { StorageNode } from '../../../../apps/storage-shard/src/node/storage-node';
 import { type ClusterShape, SimulatedCluster } from '../simulated-cluster';
 import { TABLES_FOLDER } from '../storage-engine';
@@ -78,6 +79,8 @@ export async function startCluster(
 ): Promise<SimulatedCluster> {
   const shape = { consensus: 3, storage: 3, shards: 16, ...own };
   const cluster = new SimulatedCluster(world, { ...shape, sessionRetentionMs: 600_000, logLimits: DEFAULT_LOG_LIMITS });
+  // Every real process has a tracer, so the counts include what it costs a call without a trace id.
+  cluster.tracerOf = (_, ports) => new SpanTracer(new StepBook(ports));
   // Other simulations choose tiny tables.
   cluster.createStorage = async (options) => {
     const node = new StorageNode({

@@ -32,7 +32,8 @@ export type ServedService =
   | 'synod.consensus.v1.KvStream'
   | 'synod.consensus.v1.Tunnel'
   | 'synod.consensus.v1.Watchers'
-  | 'synod.node.v1.Node';
+  | 'synod.node.v1.Node'
+  | 'synod.trace.v1.Trace';
 
 type Rules = { readonly [Service in ServedService]: { readonly [Method in keyof ServiceTypes[Service]]: AccessRule } };
 
@@ -123,6 +124,8 @@ export const ACCESS_RULES = {
   'synod.consensus.v1.Tunnel': { ListNodes: 'user', Relay: 'user' },
   'synod.consensus.v1.Watchers': { ListWatches: 'administrator' },
   'synod.node.v1.Node': { GetVitals: 'administrator', GetLog: 'administrator', GetSettings: 'administrator' },
+  // A user sees only the steps of their own calls.
+  'synod.trace.v1.Trace': { GetStory: 'user' },
 } as const satisfies Rules;
 
 /**

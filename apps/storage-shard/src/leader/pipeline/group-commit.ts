@@ -137,7 +137,7 @@ export class GroupCommit {
     let count = 0;
     for (const batch of batches) count += batch.timestampCount;
     const { tracer } = this.ports;
-    if (tracer === undefined) return this.timestamps.next(count);
+    if (tracer?.isTracing !== true) return this.timestamps.next(count);
     const writes = batches.flatMap((batch) => batch.writes);
     return tracer.shared(writes, () => this.timestamps.next(count));
   }

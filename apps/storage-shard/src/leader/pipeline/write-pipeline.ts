@@ -13,7 +13,7 @@
 //   `latch-until-applied`   A latch ends only with its batch or with the leadership, never at a time limit.
 //   `proposed-in-its-term`  A timestamp is used only under the leadership that asked for it.
 //   `backlog-is-bounded`    Stage 1 bounds the bytes in all later queues.
-import { type Probes, SynodError, type Traced, type Tracer } from '@synod/runtime';
+import { type Probes, type Span, SynodError, type Traced, type Tracer } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { ShardCommand } from '../../state/commands';
 import type { ShardResult } from '../../state/shard-state-machine';
@@ -175,21 +175,26 @@ export class WritePipeline implements ReadyShard {
 
   private propose({ write, span }: Queued, ts: Timestamp, term: Term): Promise<ShardResult> {
     const { leadership } = this;
-    const { tracer } = this.ports;
     try {
       // Invariant `proposed-in-its-term`: if another replica has led meanwhile, it may have served reads above this timestamp.
       leadership.assertStill(term);
       const command = write.stamp(ts);
       const before = write.stampBefore?.(ts);
-      const first = before && leadership.propose(before);
-      const result =
-        tracer === undefined ? leadership.propose(command) : tracer.within(span, () => leadership.propose(command));
+      const first = before && this.proposeFor(span, before);
+      const result = this.proposeFor(span, command);
       // Invariant `latch-until-applied`: the first command needs the latch even if the second is refused at once.
       return first === undefined ? result : Promise.allSettled([first, result]).then(() => result);
     } catch (error) {
       // An `async` method would wrap the promise of its result in two more.
       return Promise.reject(error); // oxlint-disable-line typescript/prefer-promise-reject-errors
     }
+  }
+
+  private proposeFor(span: Span | undefined, command: ShardCommand): Promise<ShardResult> {
+    const { leadership } = this;
+    const { tracer } = this.ports;
+    if (tracer?.isTracing !== true) return leadership.propose(command);
+    return tracer.within(span, () => leadership.propose(command));
   }
 
   private applied(queued: Queued, result: ShardResult): void {

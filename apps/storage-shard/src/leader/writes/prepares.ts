@@ -7,7 +7,7 @@ import {
   type RequestOf,
   type AnswerTo,
 } from '@synod/messages';
-import { type Probes, SynodError } from '@synod/runtime';
+import { type Probes, SynodError, type Tracer } from '@synod/runtime';
 import { isFinal, type Key, type Refusal, type ShardId, type Timestamp, type Work } from '@synod/two-phase-commit';
 import type { Gate, Yielded } from '../gate/gate';
 import type { GuardedRows, VoteOutcome } from '../gate/guarded-rows';
@@ -31,7 +31,7 @@ export class ShardPrepares {
     private readonly pipeline: WritePipeline,
     private readonly gate: Gate,
     private readonly expiry: KeyExpiry,
-    private readonly ports: { readonly probes: Probes },
+    private readonly ports: { readonly probes: Probes; readonly tracer?: Tracer | undefined },
   ) {}
 
   /**
@@ -50,13 +50,13 @@ export class ShardPrepares {
     const outcome = await this.gate.vote(request, work, () =>
       inOneEntry ? this.commit(work, request.afterTs, otherShards) : this.lock(work),
     );
-    const vote = responseTo(outcome);
+    const vote = this.voteFor(outcome);
     if (vote.kind !== 'prepared') return vote;
     if (request.kind === 'prepare') return (await this.rangeConflict(request, term)) ?? vote;
     let response: AnswerTo<Prepare> | undefined;
     try {
       response = await this.rangeConflict(request, term);
-      response ??= responseTo(
+      response ??= this.voteFor(
         await this.commit({ attempt: work.attempt, reads: [], writes: [] }, request.afterTs, otherShards),
       );
       return response;
@@ -91,6 +91,7 @@ export class ShardPrepares {
     if (expired[0] === undefined) return undefined;
     this.expiry.startDeletion(expired);
     const key = keyText(expired[0]);
+    this.traceNo('expired');
     return conflict(`${keyName(key)} has expired`, key);
   }
 
@@ -110,6 +111,7 @@ export class ShardPrepares {
       if (await this.rows.read({}, ({ rows }) => isUnchanged(rows, range))) continue;
       this.ports.probes.sometimes('phantom-detected');
       const start = keyText(range.start);
+      this.traceNo('phantom');
       return conflict(`${rangeName(start)} has changed since it was read`, start);
     }
     this.leadership.assertStill(term);
@@ -136,9 +138,9 @@ export class ShardPrepares {
   private async lock(work: Work<Update>): Promise<VoteOutcome> {
     const command = { kind: 'prepare', work } as const;
     const counters = this.expiringCounters(work);
-    if (counters.length === 0) return outcomeIn(await this.pipeline.append(command, bytesOf(work)));
+    if (counters.length === 0) return this.outcomeIn(await this.pipeline.append(command, bytesOf(work)));
     const write = { keys: [], timestampCount: 0, bytes: bytesOf(work), stamp: () => command };
-    return outcomeIn(await this.expiry.submitAfterDeletion(counters, write));
+    return this.outcomeIn(await this.expiry.submitAfterDeletion(counters, write));
   }
 
   private async commit(work: Work<Update>, afterTs: Timestamp, otherShards?: readonly ShardId[]): Promise<VoteOutcome> {
@@ -154,15 +156,27 @@ export class ShardPrepares {
         return { kind: 'commit-one-phase', work, commitTs, ...(otherShards && { otherShards }) };
       },
     });
-    return outcomeIn(result);
+    return this.outcomeIn(result);
   }
-}
 
-function outcomeIn(result: ShardResult): VoteOutcome {
-  if (result.kind === 'prepared' || result.kind === 'decided' || result.kind === 'refused') return result;
-  if (result.kind === 'moved') return result;
-  if (result.kind === 'bad-increment') throw counterError(keyBytes(result.key), result.fault);
-  throw new Error(`a request for a vote was answered as ${result.kind}`);
+  private outcomeIn(result: ShardResult): VoteOutcome {
+    if (result.kind === 'prepared' || result.kind === 'decided' || result.kind === 'refused') return result;
+    if (result.kind === 'moved') return result;
+    if (result.kind !== 'bad-increment') throw new Error(`a request for a vote was answered as ${result.kind}`);
+    this.traceNo(result.kind);
+    throw counterError(keyBytes(result.key), result.fault);
+  }
+
+  private voteFor(outcome: VoteOutcome | Yielded): AnswerTo<Prepare> {
+    const vote = responseTo(outcome);
+    if (vote.kind === 'conflict') this.traceNo(outcome.kind === 'refused' ? outcome.refusal.kind : outcome.kind);
+    return vote;
+  }
+
+  /** Adds the cause of a no vote to the request's span. The vote's own reason must stay out of logs, because it names a key. */
+  private traceNo(cause: string): void {
+    this.ports.tracer?.active()?.set({ 'synod.cause': cause });
+  }
 }
 
 function conflict(reason: string, key: Key): AnswerTo<Prepare> {

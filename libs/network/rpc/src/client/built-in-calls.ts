@@ -2,7 +2,7 @@ import { Metadata, status } from '@grpc/grpc-js';
 import { type CallOptions, type NodeRole, onAbort, SynodError } from '@synod/runtime';
 import { callError, HINT_KEY, KIND_KEY } from '../error-table';
 import type { TlsMaterial } from '../tls/tls-material';
-import { currentTraceId, TRACE_ID_KEY } from '../trace';
+import { currentTraceId, LOG_ID_KEY } from '../trace';
 import type { Http2Dialler } from './http2-dialler';
 import type { CallEnd, CallEvents, Http2OutgoingCall } from './outgoing-call';
 
@@ -84,7 +84,7 @@ export class BuiltInCalls {
     const traceId = currentTraceId();
     const headers = {
       ...(isTimed && { 'grpc-timeout': timeoutHeader(deadlineMs) }),
-      ...(traceId !== undefined && { [TRACE_ID_KEY]: traceId }),
+      ...(traceId !== undefined && { [LOG_ID_KEY]: traceId }),
       ...metadata,
     };
     const call = this.dialler.open(address, path, tls, events, headers, '', serverRole);

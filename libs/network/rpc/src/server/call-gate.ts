@@ -17,7 +17,7 @@ import type { IncomingCall } from './incoming-call';
 import { RefusedUnread, type UnreadRules } from './refused-unread';
 import type { RpcLimits } from '../limits';
 import type { RpcObserver } from '../observer';
-import { TRACE_ID_KEY, traceIdFrom, TRACEPARENT_KEY, withTraceId } from '../trace';
+import { contextFrom, TRACE_ID_KEY, traceIdFrom, withTraceId } from '../trace';
 
 /** Admission policy for calls to one gRPC method. */
 export interface CallPolicy {
@@ -133,7 +133,7 @@ export class CallGate {
   ): Promise<Outcome<T>> {
     const startedMs = performance.now();
     const span = this.startSpan(call, policy);
-    const traceId = span?.traceId ?? traceIdFrom(call.metadata(TRACE_ID_KEY));
+    const traceId = span?.traceId ?? traceIdFrom(call);
     if (span !== undefined) work = this.inSpan(span, work);
     const context = new CallContext(call, policy.method, traceId, policy.deadlineMsMax);
     const outcome = await (this.tracing === 'ambient'
@@ -161,12 +161,12 @@ export class CallGate {
     for (const context of [...this.streams]) context.abort(stopping());
   }
 
-  /** Starts the span of a call that continues a sampled trace. Streams have no span, because they may stay open for days. */
+  /** Starts the span of a traced call. Streams have no span, because they may stay open for days. */
   private startSpan(call: IncomingCall, { method, stream, exempt }: CallPolicy): Span | undefined {
     if (this.tracer === undefined || stream || exempt) return undefined;
-    const traceparent = call.metadata(TRACEPARENT_KEY);
-    if (traceparent === undefined) return undefined;
-    return this.tracer.resume(traceparent, method.slice(1), { 'rpc.system': 'grpc' }, 'server');
+    const context = contextFrom(call);
+    if (context === undefined) return undefined;
+    return this.tracer.resume(context, method.slice(1), { 'rpc.system': 'grpc' }, 'server');
   }
 
   private inSpan<T>(span: Span, work: (context: CallContext) => T): typeof work {

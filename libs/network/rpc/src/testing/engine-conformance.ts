@@ -84,7 +84,9 @@ export function describeEngine(engine: GrpcEngine): void {
           return trailers.get('x-trace-id')[0];
         };
         expect(await asked('checkout-17')).toBe('checkout-17');
-        expect(await asked('not fit for a log: {"level":"error"}')).toMatch(/^[0-9a-f]{16}$/);
+        expect(await asked('unfit: {"level":"error"}')).toBe('unfit____level___error__');
+        expect(await asked('x'.repeat(5_000))).toBe('x'.repeat(64));
+        expect(await asked('')).toMatch(/^[0-9a-f]{16}$/);
         expect(seen[0]).toBe('checkout-17');
       });
     });

@@ -28,7 +28,7 @@ export class ClusterLink {
     const coordination = new EtcdCoordination({ ...ports, channels }, { endpoints, identity: 'service', credentials });
     node.onStop('connections', () => coordination.close());
     this.coordination = coordination;
-    this.guard = certsDir === undefined ? openGuard : clusterGuard({ clock: ports.clock, coordination, refusals });
+    this.guard = certsDir === undefined ? openGuard : clusterGuard({ ...ports, coordination, refusals });
   }
 
   /** Entry of this node in the registry. A port that the system chooses is known only after the node listens. */
@@ -42,8 +42,9 @@ export class ClusterLink {
     };
   }
 
-  /** Serves the gRPC service `Node` behind the guard. */
+  /** Serves the gRPC services `Node` and `TraceSteps` behind the guard. */
   serveNode(server: GrpcServer): void {
+    this.node.serveSteps(server, this.settings.certsDir === undefined ? 'anybody' : 'members');
     server.addService('synod.node.v1.Node', guardedNode(this.guard, this.node.nodeService()), {
       identify: identifyWith(this.guard, 'synod.node.v1.Node'),
     });

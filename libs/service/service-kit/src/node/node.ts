@@ -25,14 +25,15 @@ import {
   systemRandom,
   systemTimers,
   type Timers,
-  type Tracer,
   type Transport,
 } from '@synod/runtime';
+import type { SpanTracer } from '@synod/tracing';
 import type { DataFolder } from '../data-folder';
 import { exposeSpace } from '../disk-metrics';
 import type { Metrics } from '../metrics';
 import { type NodeParts, nodeService } from '../node-service';
 import type { NodeTls } from '../node-tls';
+import { stepsService } from '../node-tracing';
 import type { ServiceContext } from '../run-service';
 import { exposeScheduler } from '../scheduler-metrics';
 import type { ServiceLog } from '../service-log';
@@ -61,7 +62,7 @@ export interface NodePorts {
   readonly log: ServiceLog;
   readonly probes: Probes;
   readonly scheduler: Scheduler;
-  readonly tracer: Tracer | undefined;
+  readonly tracer: SpanTracer;
   readonly requests: RequestObserver;
 }
 
@@ -69,7 +70,7 @@ export interface NodePorts {
 export interface Telemetry {
   readonly log: ServiceLog;
   readonly metrics: Metrics;
-  readonly tracer: Tracer | undefined;
+  readonly tracer: SpanTracer;
   readonly refusals: RefusalLog;
 }
 
@@ -185,6 +186,12 @@ export class OpenNode {
     const obstacle = (): string | undefined => this.readiness.check();
     const metrics = (): Promise<string> => this.metrics.text();
     return nodeService({ log, vitals, config: options.config, obstacle, metrics, ...(leadership && { leadership }) });
+  }
+
+  /** Serves the steps of traced calls. @param callers `members` in a secure cluster */
+  serveSteps(server: GrpcServer, callers: 'members' | 'anybody'): void {
+    const handlers = stepsService(this.ports.tracer.book, callers === 'members' ? this.refusals : undefined);
+    server.addService('synod.trace.v1.TraceSteps', handlers, { messageBytesMax: 1_024 });
   }
 
   /** Opens the HTTP ports. `openNode` does so before the service opens its data, which may take long. */

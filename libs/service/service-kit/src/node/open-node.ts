@@ -3,7 +3,7 @@ import { DataFolder } from '../data-folder';
 import { checkPlatform } from '../machine/platform';
 import { Metrics } from '../metrics';
 import { countedRefusals, type NodeTls, openTls } from '../node-tls';
-import { nodeTracing } from '../node-tracing';
+import { nodeTracer } from '../node-tracing';
 import type { Running, ServiceContext } from '../run-service';
 import { ServiceLog } from '../service-log';
 import { notifySystemd } from '../systemd';
@@ -53,8 +53,8 @@ function startTelemetry(context: ServiceContext, options: NodeOptions, shutdown:
   for (const warning of options.config.warnings) log.warn(warning);
   shutdown.add('process', hostNames.logTo(log));
   const metrics = new Metrics(identity);
-  const tracer = nodeTracing(identity, log, metrics);
-  shutdown.add('process', () => tracer?.close());
+  const tracer = nodeTracer(identity, log, metrics);
+  shutdown.add('process', () => tracer.close());
   return { log, metrics, tracer, refusals: countedRefusals(log, metrics) };
 }
 

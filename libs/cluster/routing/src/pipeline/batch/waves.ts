@@ -40,7 +40,7 @@ export class Waves {
 
   /** Calls `send` when its wave (batch of requests) starts, and returns the result of `send`. */
   join<T>(send: () => Promise<T>, cost: Cost = 'normal'): Promise<T> {
-    if (this.tracer !== undefined) send = inCallersTrace(this.tracer, send);
+    if (this.tracer?.isTracing === true) send = inCallersTrace(this.tracer, send);
     return new Promise((resolve, reject) => {
       this.waiting[cost].push(() => send().then(resolve, reject));
       if (!this.running) void this.run();

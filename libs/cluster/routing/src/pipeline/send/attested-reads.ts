@@ -176,7 +176,7 @@ export class AttestedReads {
 
   private send({ send, span }: Read, request: ReadRequest): Promise<Answer> {
     const { tracer } = this.ports;
-    return tracer === undefined ? send(request) : tracer.within(span, () => send(request));
+    return tracer?.isTracing === true ? tracer.within(span, () => send(request)) : send(request);
   }
 }
 

@@ -1,12 +1,12 @@
 import { trace } from '@opentelemetry/api';
 import { BasicTracerProvider } from '@opentelemetry/sdk-trace-base';
-import { hasApplicationProvider, openTracing } from './open-tracing';
+import { hasApplicationProvider, openCollector } from './open-collector';
 
 const mockExporting = jest.fn(() => 'tracer');
 let mockLoads = 0;
 jest.mock('./opentelemetry', () => {
   mockLoads++;
-  return { exportingTracing: mockExporting };
+  return { exportingCollector: mockExporting };
 });
 
 const ENDPOINT = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:4318' };
@@ -16,12 +16,12 @@ function open(env: Record<string, string>): { on: boolean; loaded: boolean; warn
   mockLoads = 0;
   const replaced = jest.replaceProperty(process, 'env', env);
   const warnings: string[] = [];
-  const tracing = openTracing({ log: { info: () => undefined, warn: (message) => warnings.push(message) } });
+  const tracing = openCollector({ log: { info: () => undefined, warn: (message) => warnings.push(message) } });
   replaced.restore();
   return { on: tracing !== undefined, loaded: mockLoads > 0, warnings };
 }
 
-describe('openTracing', () => {
+describe('openCollector', () => {
   it.each<Record<string, string>>([
     {},
     { OTEL_SERVICE_NAME: 'shop', OTEL_EXPORTER_OTLP_ENDPOINT: '' },

@@ -1,5 +1,5 @@
 import type * as OpenTelemetry from './opentelemetry';
-import type { Tracing, TracingOptions } from './tracing';
+import type { Collector, CollectorOptions } from './collector';
 
 const PROTOCOL = 'http/protobuf';
 
@@ -11,18 +11,18 @@ export function hasApplicationProvider(): boolean {
   return (globalThis as { [REGISTERED]?: { trace?: unknown } })[REGISTERED]?.trace !== undefined;
 }
 
-/** Returns a tracer, or undefined if tracing is off. Loads the OpenTelemetry SDK only if tracing is on. */
-export function openTracing(options: TracingOptions): Tracing | undefined {
+/** Returns a collector, or undefined if OpenTelemetry is off. Only a collector loads the OpenTelemetry SDK. */
+export function openCollector(options: CollectorOptions): Collector | undefined {
   if (variable('OTEL_SDK_DISABLED')?.toLowerCase() === 'true') return undefined;
-  if (options.usesApplicationProvider === true) return load().applicationTracing();
-  return wantsExport(options.log) ? load().exportingTracing(options) : undefined;
+  if (options.usesApplicationProvider === true) return load().applicationCollector();
+  return wantsExport(options.log) ? load().exportingCollector(options) : undefined;
 }
 
 /**
  * Reports whether the standard OTEL_* environment variables turn on span export. An unsupported value only logs a warning: hosting
  * platforms set these variables for all their programs, and the node must still start.
  */
-function wantsExport(log: TracingOptions['log']): boolean {
+function wantsExport(log: CollectorOptions['log']): boolean {
   const endpoint = variable('OTEL_EXPORTER_OTLP_TRACES_ENDPOINT') ?? variable('OTEL_EXPORTER_OTLP_ENDPOINT');
   const exporter = variable('OTEL_TRACES_EXPORTER') ?? (endpoint === undefined ? 'none' : 'otlp');
   if (exporter === 'none') return false;

@@ -1,13 +1,15 @@
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
-import { type Span, SynodError } from '@synod/runtime';
-import { OtelTracer } from './otel-tracer';
+import { silentLog, type Span, SynodError, systemClock, systemRandom } from '@synod/runtime';
+import { OtelCollector } from './otel-collector';
+import { SpanTracer } from './span-tracer';
+import { StepBook } from './story/step-book';
 
 // Example of W3C Trace Context, §3.2.3.
 const TRACE_ID = '4bf92f3577b34da6a3ce929d0e0e4736';
 const TRACEPARENT = `00-${TRACE_ID}-00f067aa0ba902b7-01`;
 
 let exporter: InMemorySpanExporter;
-let tracer: OtelTracer;
+let tracer: SpanTracer;
 
 const begin = (name: string): Span => tracer.begin(name, {}) as Span;
 const finished = (name: string) => exporter.getFinishedSpans().find((span) => span.name === name);
@@ -15,12 +17,13 @@ const finished = (name: string) => exporter.getFinishedSpans().find((span) => sp
 beforeEach(() => {
   exporter = new InMemorySpanExporter();
   const provider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
-  tracer = new OtelTracer(provider.getTracer('test'), { ended: 0, exported: 0 }, () => provider.shutdown());
+  const collector = new OtelCollector(provider.getTracer('test'), { ended: 0, exported: 0 }, () => provider.shutdown());
+  tracer = new SpanTracer(new StepBook({ clock: systemClock, random: systemRandom, log: silentLog }), collector);
 });
 
 afterEach(() => tracer.close());
 
-describe('OtelTracer', () => {
+describe('a tracer with a collector', () => {
   it('a span continues the trace of a sampled traceparent', () => {
     const span = tracer.resume(TRACEPARENT, 'served');
     span?.end();
@@ -44,19 +47,19 @@ describe('OtelTracer', () => {
     expect(await later).toBeUndefined();
   });
 
-  it('shared work belongs to the first caller that still waits, and the other callers link to it', () => {
+  it('shared work belongs to the first caller that still waits, and the other callers link to it', async () => {
     const [gone, first, second] = [begin('gone'), begin('first'), begin('second')];
     gone.end();
     const callers = [undefined, gone, first, second].map((span) => ({ span }));
-    expect(tracer.shared(callers, () => tracer.active())).toBe(first);
+    expect(await tracer.shared(callers, async () => tracer.active())).toBe(first);
     for (const span of [first, second]) span.end();
     expect(finished('first')?.links).toEqual([]);
     expect(finished('second')?.links).toEqual([{ context: finished('first')?.spanContext() }]);
   });
 
-  it('a batch of untraced callers stays out of the trace that happened to start it', () => {
-    const active = tracer.within(begin('other'), () => tracer.shared([{ span: undefined }], () => tracer.active()));
-    expect(active).toBeUndefined();
+  it('a batch of untraced callers stays out of the trace that happened to start it', async () => {
+    const active = tracer.within(begin('other'), () => tracer.shared([{ span: undefined }], async () => tracer.active()));
+    expect(await active).toBeUndefined();
   });
 
   it('a failure records the kind of the error, but not its message', async () => {
@@ -67,6 +70,16 @@ describe('OtelTracer', () => {
       status: { message: 'conflict' },
       events: [],
     });
-    expect(tracer.counts.ended).toBe(1);
+    expect(tracer.collector?.counts.ended).toBe(1);
+  });
+
+  it('a sampled call with a trace id reaches both destinations, and a batch adds only to the story', async () => {
+    const span = tracer.resume(`${TRACEPARENT};checkout`, 'served', {}, 'server') as Span;
+    await tracer.shared([{ span }, { span: undefined }], async () => tracer.active()?.child('inner').end());
+    expect(finished('served')).toBeUndefined();
+    span.end();
+    expect(finished('inner')?.parentSpanContext?.spanId).toBe(finished('served')?.spanContext().spanId);
+    expect(exporter.getFinishedSpans()).toHaveLength(2);
+    expect(tracer.book.stepsOf('checkout').steps.map(({ name }) => name)).toEqual(['served', 'batch', 'inner']);
   });
 });
