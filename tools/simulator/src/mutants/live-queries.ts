@@ -58,6 +58,7 @@ export const LIVE_QUERY_MUTANTS: readonly Mutant[] = [
     file: `${LIVE}/results.ts`,
     find: 'beyond ? [...rows, beyond.row] : rows',
     replace: 'rows',
+    test: { file: `${LIVE}/live.spec.ts`, title: 'a page loses its cursor when the only match beyond it is deleted' },
   },
   {
     name: 'lookup-files-one-branch',

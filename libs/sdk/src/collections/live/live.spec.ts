@@ -191,6 +191,16 @@ describe('equal live queries', () => {
 });
 
 describe('changes', () => {
+  it(
+    'a page loses its cursor when the only match beyond it is deleted',
+    inMemory(async (client) => {
+      const things = await client.things({}, numbered(3));
+      const pages = seen(things.find({}).live({ limit: 2 }), ids);
+      await readsOf(client, () => things.delete({ id: 2 }));
+      expect(pages).toEqual(['0,1…', '0,1']);
+    }),
+  );
+
   it.each(['live', 'liveCount'] as const)(
     'an unrelated write is parsed once, and reaches none of 1,000 calls of %s',
     (call) =>
