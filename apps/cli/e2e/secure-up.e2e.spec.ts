@@ -1,7 +1,7 @@
 import { copyFileSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { builtProgram, eventually, whereInstalled, WORKSPACE } from '@synod/harness';
-import { connect } from '@synod/sdk';
+import { connect, type Synod } from '@synod/sdk';
 import { runProgram } from '../src/program';
 import { blocks, runCommands } from './guide-commands';
 import { Place, type Up } from './test-cluster';
@@ -84,6 +84,22 @@ describe('synod up --secure', () => {
     expect(await synod('kv scan shop/')).toBe('shop/cart\t3\n');
     expect(await synod('user list')).toMatch(/^alice +shop$/m);
     await shell(otherClients(/^(etcdctl|grpcurl)/));
+  });
+
+  it('a story is for its caller and for operators', async () => {
+    const where = { endpoints: [place.endpoint], certsDir };
+    await using root = await connect(where);
+    await using alice = await connect({ ...where, user: 'alice', password: 'correct horse' });
+    const servers = async (reader: Pick<Synod, 'story'>): Promise<string[]> => {
+      const { steps, notes } = await reader.story('shared');
+      expect(notes).toEqual([]);
+      return steps.filter(({ node }) => node !== 'client').map(({ name }) => name);
+    };
+    await root.trace('shared', () => root.coordination.put('only-root', '1'));
+    await alice.trace('shared', () => alice.kv.put('shop/cart', '3'));
+    expect(await servers(alice)).toEqual(expect.arrayContaining(['Storage/mutate', 'paxos.chosen']));
+    expect(await servers(alice)).not.toContain('etcdserverpb.KV/Put');
+    expect(await servers(root)).toEqual(expect.arrayContaining(['Storage/mutate', 'etcdserverpb.KV/Put']));
   });
 
   whereInstalled('etcdctl', 'etcdctl on a secure cluster', () => {

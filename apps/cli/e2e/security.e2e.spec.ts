@@ -78,7 +78,8 @@ async function violations(node: Service, method: Method, probe: Probe): Promise<
   return found;
 }
 
-const serves = (node: Service, name: ServiceName): boolean => [node, 'every node', ...(node === 'consensus' ? [] : ['every node but consensus'])].includes(table[name]?.at ?? '');
+const serves = (node: Service, name: ServiceName): boolean =>
+  [node, 'every node', ...(node === 'consensus' ? [] : ['every node but consensus'])].includes(table[name]?.at ?? '');
 
 describe('every method of a secure cluster', () => {
   it.each(CLIENT_SERVICES)('%s admits only its own callers', async (name) => {

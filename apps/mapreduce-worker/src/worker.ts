@@ -118,6 +118,7 @@ export class Worker {
     files.open(job);
     const bundle = bundleSha256 && (await files.bundle(job, () => fetchBundle(master, bundleSha256)));
     if (!this.ledger.isRunning(attempt)) return this.endSpan(attempt, STOPPED);
+    if ('sources' in task) this.traceShuffle(task);
     const traceparent = this.spans.get(attempt)?.traceparent;
     const order = { ...orderOf(task, { bundle, outputs, runFile: files.runFile(job, attempt) }), traceparent };
     const end = await pool.run({ job, order, careful, print: (text) => this.logs.append(job, attempt, text) });
@@ -130,15 +131,13 @@ export class Worker {
       const inline = end.run.inline === undefined ? undefined : Buffer.from(end.run.inline, 'base64');
       outputs.add(attempt, { path: output.runFile, inline, offsets: end.run.offsets, token });
     }
-    if ('sources' in task && end.kind === 'finished') this.traceShuffle(task, end.counters['shuffle-bytes']);
     this.report(attempt, end);
   }
 
-  /** Records what a reduce attempt has fetched. Its executor records no spans, so the span has no duration. */
-  private traceShuffle(task: mapreduceV1.RunReduce__Output, bytes: number | undefined): void {
+  /** Records what a reduce attempt fetches. Its executor records no spans, so the span has no duration. */
+  private traceShuffle(task: mapreduceV1.RunReduce__Output): void {
     const { attempt, sources, partition, partitionEnd } = task;
     const span = this.spans.get(attempt)?.child('job.shuffle', {
-      'synod.bytes': bytes ?? 0,
       'synod.partitions': partitionEnd - partition,
       'synod.outputs': sources.reduce((sum, { attempts }) => sum + attempts.length, 0),
       'synod.workers': sources.length,
@@ -167,7 +166,11 @@ export class Worker {
     const counters = end.kind === 'finished' ? end.counters : undefined;
     const records = counters && (counters['map-input-records'] ?? 0) + (counters['reduce-input-pairs'] ?? 0);
     const failure = end.kind === 'failed' ? end.failure.kind : end.kind === 'fetch-failed' ? end.kind : undefined;
-    span.end(failure, { 'synod.outcome': end.kind, 'synod.records': records });
+    span.end(failure, {
+      'synod.outcome': end.kind,
+      'synod.records': records,
+      'synod.shuffled': counters?.['shuffle-bytes'],
+    });
     this.spans.delete(attempt);
   }
 

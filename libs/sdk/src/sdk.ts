@@ -3,7 +3,7 @@ export { connect } from './connect';
 export { SynodError, type ErrorKind } from '@synod/runtime';
 export type { Bytes, CallOptions, MessageOptions, StartOptions } from './api/options';
 export type { ClientMetrics, ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
-export type { Stories, Story, StoryStep } from './api/stories';
+export type { Stories, Story, StoryOptions, StoryStep } from './api/stories';
 export type {
   CounterEntry,
   DeleteRangeOptions,

@@ -1,4 +1,4 @@
-import { serviceDefinition } from '@synod/messages';
+import { serviceDefinition, type traceV1 } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
 import {
   type Clock,
@@ -45,11 +45,14 @@ export function openStories(ports: StoryPorts, etcd: Pick<EtcdCoordination, 'rea
     story: async (traceId, options) => {
       const id = checkedId(traceId);
       const call = calls.begin(options);
+      const inFull = options?.inFull ?? false;
+      if (typeof inFull !== 'boolean') throw wrong(inFull, 'inFull', 'true or false');
       const { GetStory } = serviceDefinition('synod.trace.v1.Trace');
       const settledUs = clock.monotonicUs() + SETTLE_US;
       for (;;) {
         const own = tracer?.book?.stepsOf(id);
-        const ask = () => etcd.read(GetStory, { traceId: id, withSteps: true, callerSteps: own?.steps ?? [] }, call);
+        const request = { traceId: id, withSteps: true, inFull, callerSteps: own?.steps ?? [] };
+        const ask = (): Promise<traceV1.GetStoryResponse__Output> => etcd.read(GetStory, request, call);
         // The question is no part of a story.
         const story = await (tracer?.within(undefined, ask) ?? ask());
         const mayWait = clock.monotonicUs() + 2 * ASK_AGAIN_US < Math.min(settledUs, call.deadlineUs);

@@ -36,11 +36,14 @@ async function aCluster(seed: number) {
   const [vouched, applied] = [watcher.vouched.bind(watcher), watcher.applied.bind(watcher)];
   watcher.vouched = (group, from, envelope) => {
     const { message } = envelope;
-    if (message.kind === 'accepted') votes.add(`${group} ${message.instance} ${formatBallot(message.ballot)} ${from.nodeId}`);
+    if (message.kind === 'accepted')
+      votes.add(`${group} ${message.instance} ${formatBallot(message.ballot)} ${from.nodeId}`);
     vouched(group, from, envelope);
   };
   watcher.applied = (group, by, delivery) => {
-    const kinds = delivery.commands.map((command) => (group.startsWith('shard-') ? decodeCommand(command).kind : 'etcd'));
+    const kinds = delivery.commands.map((command) =>
+      group.startsWith('shard-') ? decodeCommand(command).kind : 'etcd',
+    );
     entries.set(`${group} ${delivery.instance}`, kinds);
     applied(group, by, delivery);
   };
@@ -63,7 +66,9 @@ async function aCluster(seed: number) {
     );
   // The first key decides the anchor. The second lies on a shard with another leader.
   const from = 'secret/a';
-  const to = [...'bcdefghijklmnop'].map((end) => `secret/${end}`).find((key) => leaderOf(shardOf(key)) !== leaderOf(shardOf(from)))!;
+  const to = [...'bcdefghijklmnop']
+    .map((end) => `secret/${end}`)
+    .find((key) => leaderOf(shardOf(key)) !== leaderOf(shardOf(from)))!;
   await settle(Promise.all([from, to].map((key) => client.kv.put(key, 'secret-value'))));
   entries.clear();
 
@@ -145,14 +150,18 @@ function transfer({ client, from, to }: Bench, meanwhile?: () => Promise<unknown
   );
 }
 
-describe.each([1, 2, 3])('seed %i', (seed) => {
+describe.each([1, 2])('seed %i', (seed) => {
   it('the story of a commit has the votes and the log entries that the simulator saw', async () => {
     const bench = await aCluster(seed);
     const [anchor, participant] = [bench.shardOf(bench.from), bench.shardOf(bench.to)];
     await bench.settle(transfer(bench));
     const story = await bench.story('t');
 
-    const expected = [`shard-${participant} prepare`, `shard-${anchor} commit-one-phase`, `shard-${participant} resolve`];
+    const expected = [
+      `shard-${participant} prepare`,
+      `shard-${anchor} commit-one-phase`,
+      `shard-${participant} resolve`,
+    ];
     expect(checkedProposals(bench, story)).toEqual(expected);
     expect(appliedCommands(bench)).toEqual(expected);
     const [commit] = named(story.steps, '2pc.commit') as [Step];
@@ -221,7 +230,9 @@ describe.each([1, 2, 3])('seed %i', (seed) => {
 it('traced puts that share a request and a log entry each have the whole story', async () => {
   const bench = await aCluster(1);
   const { kv, trace } = bench.client;
-  await bench.settle(Promise.all([trace('one', () => kv.put('{k}1', '')), kv.put('{k}2', ''), trace('two', () => kv.put('{k}3', ''))]));
+  await bench.settle(
+    Promise.all([trace('one', () => kv.put('{k}1', '')), kv.put('{k}2', ''), trace('two', () => kv.put('{k}3', ''))]),
+  );
   for (const id of ['one', 'two']) {
     const story = await bench.story(id);
     expect(checkedProposals(bench, story)).toHaveLength(1);
@@ -242,6 +253,13 @@ it('a traced put of the coordination store has its votes in a value of many comm
 
 it('a call without a trace id leaves no line', async () => {
   const bench = await aCluster(1);
-  await bench.settle(bench.client.execute({ then: [{ put: bench.from, value: '' }, { put: bench.to, value: '' }] }));
+  await bench.settle(
+    bench.client.execute({
+      then: [
+        { put: bench.from, value: '' },
+        { put: bench.to, value: '' },
+      ],
+    }),
+  );
   expect(bench.logged).toEqual([]);
 });

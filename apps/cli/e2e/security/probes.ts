@@ -68,7 +68,10 @@ export function probeTable(fixtures: Fixtures): ProbeTable {
       methods: { GetVitals: inside(['operator', 'root']), GetLog: inside(['root']), GetSettings: inside(['root']) },
     },
     'synod.trace.v1.Trace': { at: 'consensus', methods: { GetStory: only(USERS, { traceId: absent }) } },
-    'synod.trace.v1.TraceSteps': { at: 'every node but consensus', methods: { GetSteps: only([], { traceId: absent }) } },
+    'synod.trace.v1.TraceSteps': {
+      at: 'every node but consensus',
+      methods: { GetSteps: only([], { traceId: absent }) },
+    },
     ...coordinationProbes(),
     ...administrationProbes(),
     ...storeProbes(fixtures),

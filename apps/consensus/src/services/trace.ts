@@ -26,7 +26,7 @@ export interface TraceParts {
 export function traceService(member: ServedMember, parts: TraceParts): ServiceHandlers<'synod.trace.v1.Trace'> {
   let gatheringCount = 0;
   return {
-    GetStory: async ({ traceId: given, withSteps, callerSteps }, context) => {
+    GetStory: async ({ traceId: given, withSteps, callerSteps, inFull }, context) => {
       if (given === '') throw new SynodError('invalid-argument', 'trace_id is empty; give the x-trace-id of a call');
       if (gatheringCount >= GATHERING_MAX)
         throw new SynodError('overloaded', `${GATHERING_MAX} stories are being gathered; back off`);
@@ -34,7 +34,7 @@ export function traceService(member: ServedMember, parts: TraceParts): ServiceHa
       try {
         const traceId = traceIdOf(given);
         const user = await restrictedUser(member, context);
-        const story = tellStory(await gather(member, parts, traceId), { user, callerSteps });
+        const story = tellStory(await gather(member, parts, traceId), { user, callerSteps, inFull });
         return { ...story, traceId, steps: withSteps ? story.steps : [] };
       } finally {
         gatheringCount--;

@@ -35,6 +35,11 @@ export interface Story {
   readonly droppedSteps: number;
 }
 
+export interface StoryOptions extends CallOptions {
+  /** Whether to show the calls that the steps of a job make to other services. By default they are only counted. */
+  readonly inFull?: boolean;
+}
+
 export interface Stories {
   /**
    * Runs `work`, and passes a trace id with every call that it makes on this connection. The nodes log their steps under this id.
@@ -48,5 +53,5 @@ export interface Stories {
    */
   trace<T>(traceId: string, work: () => Promise<T>): Promise<T>;
   /** Gathers the steps of a trace id from all nodes. Waits up to 1.5 s for steps that still run, such as a late vote. */
-  story(traceId: string, options?: CallOptions): Promise<Story>;
+  story(traceId: string, options?: StoryOptions): Promise<Story>;
 }

@@ -111,7 +111,7 @@ export const SYNOD = surface<Synod>('synod', {
   collections: lenient('options'),
   status: lenient('options', timed()),
   trace: strict('traceId work'),
-  story: lenient('traceId options', timed()),
+  story: lenient('traceId options', timed('inFull')),
   metrics: sync(lenient()),
   close: lenient(),
 });

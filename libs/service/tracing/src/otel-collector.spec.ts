@@ -58,7 +58,9 @@ describe('a tracer with a collector', () => {
   });
 
   it('a batch of untraced callers stays out of the trace that happened to start it', async () => {
-    const active = tracer.within(begin('other'), () => tracer.shared([{ span: undefined }], async () => tracer.active()));
+    const active = tracer.within(begin('other'), () =>
+      tracer.shared([{ span: undefined }], async () => tracer.active()),
+    );
     expect(await active).toBeUndefined();
   });
 

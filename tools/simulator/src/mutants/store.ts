@@ -114,8 +114,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'A batch requests its timestamps after it has latched its keys.',
     file: 'apps/storage-shard/src/leader/pipeline/group-commit.ts',
-    find: 'if (tracer === undefined) return this.timestamps.next(count);',
-    replace: `if (tracer === undefined) return this.timestamps.next(4096).then((fresh) => {
+    find: 'if (tracer?.isTracing !== true) return this.timestamps.next(count);',
+    replace: `if (tracer?.isTracing !== true) return this.timestamps.next(4096).then((fresh) => {
         const first = this.spare ?? fresh;
         this.spare = fresh + 2048n;
         return first;

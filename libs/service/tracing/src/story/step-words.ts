@@ -48,8 +48,8 @@ const INNER: Readonly<Record<string, (facts: Facts, step: Told) => string>> = {
     `assigns ${task} task ${index} to ${worker}${outcome === undefined || outcome === 'finished' ? '' : `, where the attempt is ${outcome === 'failed' ? 'a failure' : outcome}`}`,
   'job.map': attemptWords,
   'job.reduce': attemptWords,
-  'job.shuffle': ({ bytes, partitions, outputs, workers }) =>
-    `shuffle: has fetched ${count(bytes, 'byte')}, which is ${count(partitions, 'partition')} of ${count(outputs, 'map output')} on ${count(workers, 'worker')}`,
+  'job.shuffle': ({ partitions, outputs, workers }) =>
+    `shuffle: fetches ${count(partitions, 'partition')} of ${count(outputs, 'map output')} from ${count(workers, 'worker')}`,
   'job.commit': (_, step) => withFailure('commits the output', step),
   'job.release': (_, step) => withFailure('releases the input and the output', step),
   batch: ({ batch }) => `shares the following work with ${count(Number(batch) - 1, 'other call')}`,
@@ -72,6 +72,7 @@ const REQUESTS: Readonly<Record<string, (facts: Facts) => string>> = {
   'Storage/list': readWords,
   'Storage/scan': readWords,
   'Storage/query': readWords,
+  'Storage/survey': ({ shard }) => `measures the input on shard ${shard}`,
   'Storage/attest': () => 'attests its highest promise, to confirm the leader of a read',
   'TimestampOracle/timestamps': () => 'issues timestamps, as the oracle',
   'TimestampOracle/attest': () => 'attests its highest promise, to confirm the oracle',
@@ -93,6 +94,7 @@ function requestWords(facts: Facts, step: Told): string {
   const known = Object.hasOwn(REQUESTS, name) ? REQUESTS[name]?.(facts) : undefined;
   const shard = facts['shard'] === undefined ? '' : ` for shard ${facts['shard']}`;
   if (kind !== 'client') {
+    if (step.failure === 'not-leader') return `is not the leader, and turns away ${name}${shard}`;
     if (known === undefined) return withFailure(`serves ${name}${shard}`, step);
     // A no vote is an answer, even if it travels as an error.
     return step.failure === undefined || facts['cause'] !== undefined
@@ -134,9 +136,7 @@ function shardVote({ vote, decision, cause }: Facts): string {
   if (vote === 'yes') return 'votes yes, and holds its locks';
   if (vote === 'no') return 'votes no';
   if (decision === undefined) return 'is asked to vote';
-  return decision === 'commit'
-    ? 'votes yes, and records the decision to commit'
-    : 'finds an abort on record';
+  return decision === 'commit' ? 'votes yes, and records the decision to commit' : 'finds an abort on record';
 }
 
 function decisionWords({ decision, timestamp, cause, shard }: Facts): string {
@@ -147,10 +147,11 @@ function decisionWords({ decision, timestamp, cause, shard }: Facts): string {
   return `decision: abort, because ${CAUSES[cause ?? 'recovery']}`;
 }
 
-function attemptWords({ attempt, outcome, records }: Facts, step: Told): string {
-  const result =
-    outcome === 'stopped' ? ', which is stopped' : records === undefined ? '' : ` on ${count(records, 'record')}`;
-  return withFailure(`runs attempt ${attempt}${result}`, step);
+function attemptWords({ attempt, outcome, records, shuffled }: Facts, step: Told): string {
+  if (outcome === 'stopped') return `runs attempt ${attempt}, which is stopped`;
+  if (records === undefined) return withFailure(`runs attempt ${attempt}`, step);
+  if (step.name === 'job.map') return `maps ${count(records, 'record')}, in attempt ${attempt}`;
+  return `reduces ${count(records, 'pair')} from ${count(shuffled, 'byte')}, in attempt ${attempt}`;
 }
 
 function readWords({ shard }: Facts): string {

@@ -11,7 +11,10 @@ function aNode(node: string, { wallMs = 1_000_000, limits = {} } = {}) {
   const lines: (LogFields & { message: string })[] = [];
   const clock = { monotonicUs: () => time.us, wallMs: () => wallMs + time.us / 1_000 };
   const log = { info: (message: string, fields?: LogFields) => void lines.push({ ...fields, message }) };
-  const book = new StepBook({ clock, log, random: { below: () => 0, bytes: randomBytes } }, { ...STEP_LIMITS, ...limits });
+  const book = new StepBook(
+    { clock, log, random: { below: () => 0, bytes: randomBytes } },
+    { ...STEP_LIMITS, ...limits },
+  );
   const tracer = new SpanTracer(book);
   return {
     node,
@@ -77,6 +80,16 @@ describe('order', () => {
       'node-1   1.3 ms    makes sure that it still leads g, and fails: not-leader',
     ]);
   });
+});
+
+it("a job's calls to other services are counted, unless the story is asked for in full", () => {
+  const [worker, store] = [aNode('w'), aNode('s')];
+  const attempt = worker.enter('t', 'job.reduce');
+  attempt.child('job.shuffle').end();
+  call(attempt, store, 'commit', (span) => span.child('paxos.propose').end());
+  expect(outline('t', [worker, store])).toEqual(['w job.reduce', ' w job.shuffle']);
+  expect(storyOf('t', [worker, store]).steps[0]?.text).toMatch(/ \(2 steps in other services\)$/);
+  expect(outline('t', [worker, store], { inFull: true })).toHaveLength(4);
 });
 
 describe('batches', () => {
@@ -189,13 +202,18 @@ describe('users', () => {
 });
 
 describe('a tracer', () => {
-  it.each(['a b', 'x'.repeat(65), 't@nonsense', 't,', `${'t,'.repeat(40)}t`, 't\n'])('ignores the context %j', (context) => {
-    expect(aNode('a').tracer.resume(`;${context}`, 'served')).toBeUndefined();
-  });
+  it.each(['a b', 'x'.repeat(65), 't@nonsense', 't,', `${'t,'.repeat(40)}t`, 't\n'])(
+    'ignores the context %j',
+    (context) => {
+      expect(aNode('a').tracer.resume(`;${context}`, 'served')).toBeUndefined();
+    },
+  );
 
   it("keeps a user's text short and harmless", () => {
     const a = aNode('a');
-    a.enter('t').child('job', { 'synod.job': 'j', 'synod.program': `\u001b[2J\n\u202e${'x'.repeat(1e4)}` }).end();
+    a.enter('t')
+      .child('job', { 'synod.job': 'j', 'synod.program': `\u001b[2J\n\u202e${'x'.repeat(1e4)}` })
+      .end();
     expect(a.lines[0]?.message).toMatch(/^runs job j \(\uFFFD\[2J\uFFFD\uFFFDx{194}…\)$/);
   });
 

@@ -1,8 +1,9 @@
-// A story is told in four stages.
+// A story is told in five stages.
 //   1. order   each step goes below its cause
 //   2. hide    a user keeps only the steps of their own calls
 //   3. fold    the two ends of a call become one step
-//   4. cut     the deepest steps of a very long story go
+//   4. sum up  the calls that a job makes are only counted
+//   5. cut     the deepest steps of a very long story go
 import type { traceV1 } from '@synod/messages';
 import { type Branch, causalOrder } from './causal-order';
 import { addressIn, count } from './step-words';
@@ -23,17 +24,23 @@ export interface Listener {
   /** User who may see only the steps of their own calls; undefined for all steps. */
   readonly user?: string | undefined;
   readonly callerSteps?: readonly traceV1.RecordedStep__Output[];
+  /** Whether to show the calls that a job makes to other services. */
+  readonly inFull?: boolean;
 }
 
 /** Joins the steps of all nodes to one story. */
-export function tellStory(nodes: readonly NodeSteps[], { user, callerSteps = [] }: Listener = {}): Story {
+export function tellStory(
+  nodes: readonly NodeSteps[],
+  { user, callerSteps = [], inFull = false }: Listener = {},
+): Story {
   const answers = nodes.filter((node) => 'steps' in node);
   const silent = nodes.filter((node) => 'error' in node);
   const own = callerSteps.map((step) => ({ node: CALLER, step, children: [] }));
   const recorded = answers.flatMap(({ node, steps }) => steps.map((step) => ({ node, step, children: [] })));
   const visible = visibleTo(user, causalOrder([...own, ...recorded]), new Set(own));
   const unanswered = new Set<string>();
-  const all = flatten(visible.map((root) => folded(root, unanswered)));
+  const roots = visible.map((root) => folded(root, unanswered));
+  const all = flatten(inFull ? roots : roots.map(summedUp));
   const steps = shallowest(all);
   const dropped = answers.filter(({ droppedSteps }) => droppedSteps > 0);
   const startMs = Math.min(...visible.map(({ step }) => step.startMs));
@@ -103,6 +110,18 @@ function delayOf({ node, step }: Branch, cause: Branch): number {
   const delayMs =
     node === cause.node ? step.startMs - cause.step.startMs : (cause.step.durationMs - step.durationMs) / 2;
   return Math.max(0, delayMs);
+}
+
+/** Leaves out the calls below the steps of a job. They are many, and would hide its splits, attempts and commit. */
+function summedUp(placed: Placed): Placed {
+  const ofJob = ({ step }: Placed): boolean => step.name.startsWith('job.');
+  const sizeOf = (trees: readonly Placed[]): number =>
+    trees.reduce((sum, { children }) => sum + 1 + sizeOf(children), 0);
+  const { step, children } = placed;
+  const calls = ofJob(placed) ? children.filter((child) => !ofJob(child)) : [];
+  if (calls.length === 0) return { ...placed, children: children.map(summedUp) };
+  const text = `${step.text} (${count(sizeOf(calls), 'step')} in other services)`;
+  return { ...placed, step: { ...step, text }, children: children.filter(ofJob).map(summedUp) };
 }
 
 /** Lists the steps in reading order. Each root follows the end of the root before it. */
