@@ -24,6 +24,9 @@ export class NotEnoughNodesError extends Error {
 /** Number of positions on the ring for a node of weight 1. More positions distribute the shards more evenly. */
 export const VNODES_PER_WEIGHT = 256;
 
+/** Number of positions on the ring. */
+export const TOKEN_COUNT = 2 ** 32;
+
 /** Hash seed for computing positions on the consistent-hash ring. The hash that maps keys to slots uses a different seed. */
 const TOKEN_SEED = 0x53796e6f;
 const UTF8 = new TextEncoder();
@@ -55,15 +58,20 @@ export class Ring {
     this.vnodes = nodes.flatMap(vnodesOf).sort(compareVnodes);
   }
 
-  /** Yields every node once, clockwise from the position `token` (DeCandia et al., "Dynamo", SOSP 2007, §4.3). */
+  /** Yields every node once, clockwise from the position `token`. */
   *walk(token: number): Generator<RingNode, void> {
+    for (const { node } of this.walkVnodes(token)) yield node;
+  }
+
+  /** Yields the first virtual node of every node, clockwise from the position `token` (DeCandia et al., "Dynamo", SOSP 2007, §4.3). */
+  *walkVnodes(token: number): Generator<Vnode, void> {
     const start = this.firstAtOrAfter(token);
     const seen = new Set<RingNode>();
     for (let step = 0; step < this.vnodes.length && seen.size < this.nodes.length; step++) {
       const vnode = this.vnodes[(start + step) % this.vnodes.length];
       if (vnode === undefined || seen.has(vnode.node)) continue;
       seen.add(vnode.node);
-      yield vnode.node;
+      yield vnode;
     }
   }
 

@@ -22,6 +22,11 @@ export function slotOf(key: Uint8Array): number {
   return murmur3(hashTag(key), SLOT_SEED) % SLOT_COUNT;
 }
 
+/** Returns the 32-bit hash from which `slotOf` takes a key's slot. */
+export function hashOf(key: Uint8Array): number {
+  return murmur3(hashTag(key), SLOT_SEED);
+}
+
 /**
  * Returns a key's hash tag, which determines its slot. As in Redis Cluster, the tag is the text between the first `{` and the next `}`. If
  * the tag is missing or empty, the whole key is used. Keys with the same tag always share a shard.

@@ -80,7 +80,7 @@ export {
 } from './store-records';
 export { isSameFolder, nextStep, type MoveStep } from './store/move';
 export { readStoreState, storeStateOf, wantedReplicas, type ShardState, type StoreState } from './store/store-state';
-export { planTargets, remainingMoves, type RemainingMove } from './store/plan-targets';
+export { planTargets, remainingMoves, type RemainingMove, ringNodes } from './store/plan-targets';
 export { StoreAdmin, type SettingsChange } from './store/store-admin';
 export { bySpan, outlineShards, type ShardOutline, type SpannedState } from './store/shard-outlines';
 export { Roster, votersOf } from './store/roster';

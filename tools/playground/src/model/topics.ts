@@ -74,8 +74,8 @@ export const TOPICS = {
   'plain-ask': [`${STAGES}/textbook-commit.ts`, 'answer'],
   'plain-waits': [`${STAGES}/textbook-commit.ts`, 'askWhileInDoubt'],
 
-  'ring-join': [`${HASHING}/ring.ts`, 'walk'],
-  'ring-leave': [`${HASHING}/ring.ts`, 'walk'],
+  'ring-join': [`${HASHING}/ring.ts`, 'walkVnodes'],
+  'ring-leave': [`${HASHING}/ring.ts`, 'walkVnodes'],
   'ring-points': [`${HASHING}/ring.ts`, 'vnodesOf'],
   join: [`${HASHING}/plan.ts`, 'planPlacement'],
   leave: [`${HASHING}/plan.ts`, 'planPlacement'],

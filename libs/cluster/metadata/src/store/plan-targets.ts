@@ -1,4 +1,4 @@
-import { planPlacement, planSwaps, relieveLeaders, spreadLeaders } from '@synod/consistent-hashing';
+import { planPlacement, planSwaps, relieveLeaders, type RingNode, spreadLeaders } from '@synod/consistent-hashing';
 import { invariant } from '@synod/invariant';
 import { storeSupports } from '@synod/runtime';
 import { isSameFolder, nextStep } from './move';
@@ -71,6 +71,18 @@ export function remainingMoves(state: StoreState): RemainingMove[] {
   });
 }
 
+/** Returns the nodes on the ring by which the planner places replicas. */
+export function ringNodes(state: StoreState): RingNode[] {
+  return placeableNodes(state, new Roster(state)).map(({ nodeId, weight, zone }) => ({ id: nodeId, weight, zone }));
+}
+
+function placeableNodes(state: StoreState, roster: Roster): StoreNode[] {
+  const active = state.nodes.filter((node) => roster.isActive(node));
+  const expected = active.filter((node) => !roster.isLost(node));
+  // A lost node keeps its replicas while no other node can take them.
+  return expected.length >= wantedReplicas(state) ? expected : active;
+}
+
 function findGaps(state: StoreState, roster: Roster): Gap[] {
   const shards = state.shards.map(({ report, target }) => {
     const voters = votersOf(report);
@@ -138,12 +150,9 @@ function wantedPlacement(
   holders: readonly (readonly NodeFolder[])[],
 ): readonly (readonly string[])[] {
   const replicas = wantedReplicas(state);
-  const active = state.nodes.filter((node) => roster.isActive(node));
-  const expected = active.filter((node) => !roster.isLost(node));
   // A repair cannot wait for a node that is down. Other moves wait, because a detour would copy a replica twice.
   const repairing = holders.some((folders) => folders.filter((folder) => !roster.isLost(folder)).length < replicas);
-  // A lost node keeps its replicas while no other node can take them.
-  const nodes = (expected.length >= replicas ? expected : active).map((node) => ({
+  const nodes = placeableNodes(state, roster).map((node) => ({
     id: node.nodeId,
     weight: node.weight,
     zone: node.zone,
