@@ -4,7 +4,8 @@ export { follow, readFirst } from './coordination/ranges';
 export { NodeClient, type LogLine, type NodeAddress } from './node-client';
 export { clientTracer } from './stories';
 export { disputedRows, readDispute, settleDispute } from './disputes';
-export { keysOf as queueKeys } from './queues/names';
+export { groupKeyOf as storedGroupKey, keysOf as queueKeys } from './queues/names';
+export { locate, type LocatedNode, type Location } from './locate';
 export { dropNamespaceKeys, listNamespaces } from './namespaces';
 export { resultsOf } from './jobs/job-results';
 export { lastOf, Masters } from './jobs/masters';
@@ -23,5 +24,6 @@ export { JsonText } from './queues/json-text';
 export type { TakenMessage } from './queues/remote/poll';
 export { RemoteQueues } from './queues/remote/remote-queues';
 export type { StoreTransaction } from './store/transactions';
+export { keyOf as storedKey } from './store/values';
 
 export * from './deprecated';

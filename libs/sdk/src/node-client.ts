@@ -57,13 +57,14 @@ export class NodeClient {
     node: NodeAddress,
     method: MethodDefinition<Request, Response>,
     request: Request['input'],
+    headers: Readonly<Record<string, string>> = {},
   ): Promise<Response['output']> {
     const { secure, nodes } = this.options;
-    if (!secure || node.service !== 'mapreduce-worker') return this.callAt(node, method, request);
+    if (!secure || node.service !== 'mapreduce-worker') return this.callAt(node, method, request, headers);
     let failure: unknown = new SynodError('unavailable', `no master runs, and only a master can ask ${node.nodeId}`);
     for (const master of nodes().filter(({ service }) => service === 'mapreduce-master')) {
       try {
-        return await this.callAt(master, method, { ...request, worker: node.nodeId });
+        return await this.callAt(master, method, { ...request, worker: node.nodeId }, headers);
       } catch (error) {
         if (error instanceof SynodError && error.kind === 'permission-denied') throw error;
         failure = error;
@@ -76,10 +77,11 @@ export class NodeClient {
     { service, address }: NodeAddress,
     method: MethodDefinition<Request, Response>,
     request: Request['input'],
+    headers: Readonly<Record<string, string>>,
   ): Promise<Response['output']> {
     const { channels, secure, deadlineMs = DEADLINE_MS } = this.options;
     const token = secure || service === 'consensus' ? this.options.token?.() : undefined;
-    const metadata = token === undefined ? {} : { token };
+    const metadata = token === undefined ? headers : { ...headers, token };
     return channels.callUnary(address, method, request, {
       deadlineMs,
       idempotent: true,

@@ -4,7 +4,9 @@ import {
   type Coordination,
   type NodeRegistration,
   readStoreState,
+  type ShardState,
   type SpannedState,
+  type StoreState,
   votersOf,
 } from '@synod/metadata';
 import {
@@ -162,26 +164,21 @@ export class StoreClient<C extends Coordination = Coordination> {
 
   /** Returns the running nodes, and the replicas and leader of each shard. Sends a request to every shard. */
   async status(call = UNLIMITED): Promise<ClusterStatus> {
-    const { clock } = this.ports;
     const cluster = await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
     const map = await this.router.readMap({ call, timeoutUs: SCAN_TIMEOUT_US });
-    // A shard without a leader is a result, so the search must leave time for the rest of the call.
-    const searchUs = Math.min(STATUS_TIMEOUT_US, Math.floor((call.deadlineUs - clock.monotonicUs()) / 2));
-    const search = callWithin(clock, searchUs, call.signal);
+    const search = this.halfOf(call, STATUS_TIMEOUT_US);
     const leaders = await Promise.all(map.shards.map((shard) => this.leaderOf(shard, search)));
     const store = await readStoreState(this.coordination, call);
-    const pollUs = Math.min(POLL_TIMEOUT_US, Math.floor((call.deadlineUs - clock.monotonicUs()) / 2));
-    const shards = await Promise.all(
-      store.shards.map(async ({ report }, shard): Promise<ShardStatus> => {
-        const replicas = votersOf(report).map(({ nodeId }) => nodeId);
-        const found = { shard, replicas, leader: leaders[shard] };
-        if (found.leader !== undefined) return found;
-        const addresses = replicas.map((id) => store.running.find(({ nodeId }) => nodeId === id)?.address);
-        const poll = callWithin(clock, pollUs, call.signal);
-        return (await this.router.isLeaderless(shard, addresses, poll)) ? found : { ...found, unanswered: true };
-      }),
-    );
+    const poll = this.halfOf(call, POLL_TIMEOUT_US);
+    const shards = await Promise.all(store.shards.map((_, shard) => this.statusIn(store, shard, leaders[shard], poll)));
     return { cluster, shards, nodes: store.registrations, store };
+  }
+
+  /** Returns the replicas and the leader of one shard of the map, and the state of the store that names these replicas. */
+  async shardStatus(shard: ShardId, call: Call): Promise<ShardStatus & { readonly store: SpannedState }> {
+    const leader = await this.leaderOf(shard, this.halfOf(call, STATUS_TIMEOUT_US));
+    const store = await readStoreState(this.coordination, call);
+    return { ...(await this.statusIn(store, shard, leader, this.halfOf(call, POLL_TIMEOUT_US))), store };
   }
 
   /** Closes the client. Requests in progress fail. While a client is open, it keeps the Node process running. */
@@ -192,6 +189,25 @@ export class StoreClient<C extends Coordination = Coordination> {
     this.router.close();
     this.routing.close();
     this.options.release?.();
+  }
+
+  /** Returns the limits of one step. A shard without a leader is a result, so a search must leave time for the rest of the call. */
+  private halfOf(call: Call, atMostUs: number): Call {
+    const { clock } = this.ports;
+    return callWithin(clock, Math.min(atMostUs, Math.floor((call.deadlineUs - clock.monotonicUs()) / 2)), call.signal);
+  }
+
+  private async statusIn(
+    store: StoreState,
+    shard: ShardId,
+    leader: string | undefined,
+    poll: Call,
+  ): Promise<ShardStatus> {
+    const replicas = votersOf((store.shards[shard] as ShardState).report).map(({ nodeId }) => nodeId);
+    const found = { shard, replicas, leader };
+    if (leader !== undefined) return found;
+    const addresses = replicas.map((id) => store.running.find(({ nodeId }) => nodeId === id)?.address);
+    return (await this.router.isLeaderless(shard, addresses, poll)) ? found : { ...found, unanswered: true };
   }
 
   /** Returns the node id of a shard's leader; undefined if the leader was not found. */

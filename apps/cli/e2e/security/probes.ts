@@ -396,6 +396,10 @@ function plainProbes() {
         GetResult: root({ queue, id: absent }),
         ConfigureQueue: root({ queue }),
         GetQueue: root({ queue }),
+        Locate: [
+          ...root({ key: SECRET_KEY }, { keyBytes: Buffer.from(SECRET_KEY) }, { record }, { queue }),
+          ...only(STORE_USERS, { key: 'ann/absent' }),
+        ],
       },
     },
   } satisfies Partial<ProbeTable>;

@@ -54,6 +54,10 @@ async function allowed({ call }: StoreBench, caller: { user: string; namespace?:
     unusedBranch: () => call('Execute', { conditions: never, then: [{ delete: 'k' }] }, caller),
     list: () => call('ListKeys', { prefix: 'k' }, caller),
     listAll: () => call('ListKeys', {}, caller),
+    locateKey: () => call('Locate', { key: 'k' }, caller),
+    locateBytes: () => call('Locate', { keyBytes: Buffer.from('other') }, caller),
+    locateRecord: () => call('Locate', { record: { collection, key } }, caller),
+    locateQueue: () => call('Locate', { queue }, caller),
   };
   const names = [];
   for (const [name, request] of Object.entries(requests))
@@ -62,9 +66,15 @@ async function allowed({ call }: StoreBench, caller: { user: string; namespace?:
 }
 
 it.each([
-  [{ user: 'librarian' }, 'declare write writeAlone get query count aggregate matches'],
-  [{ user: 'reader' }, 'get query count aggregate matches result inspect getKey list'],
-  [{ user: 'mailer' }, 'enqueue enqueueWithId take extend acknowledge fail cancel configure result inspect'],
+  [{ user: 'librarian' }, 'declare write writeAlone get query count aggregate matches locateRecord'],
+  [
+    { user: 'reader' },
+    'get query count aggregate matches result inspect getKey list locateKey locateRecord locateQueue',
+  ],
+  [
+    { user: 'mailer' },
+    'enqueue enqueueWithId take extend acknowledge fail cancel configure result inspect locateQueue',
+  ],
   [{ user: 'sender' }, 'enqueue putKey'],
   [{ user: 'tester', namespace: 'staging' }, 'all'],
   [{ user: 'tester' }, ''],

@@ -70,15 +70,15 @@ export class StoreHost {
     this.stopping.signal.throwIfAborted();
     const leave = waits ? this.waiting.enter(user, WAIT_BYTES + bytes) : this.inflight.enter(user, CALL_BYTES + bytes);
     const { clock } = this.parts.ports;
-    const { deadlineUs } = callWithin(clock, Math.min(remainingMs, waits ? Infinity : CALL_MS_MAX) * 1_000);
+    const whole = callWithin(clock, Math.min(remainingMs, waits ? Infinity : CALL_MS_MAX) * 1_000, signal);
     const limits: StoreCall['limits'] = () => ({
       signal,
-      timeoutMs: Math.max(0, deadlineUs - clock.monotonicUs()) / 1_000,
+      timeoutMs: Math.max(0, whole.deadlineUs - clock.monotonicUs()) / 1_000,
     });
     this.callCount++;
     try {
       return await this.clients.use(namespace, (synod, queues) =>
-        plan({ synod, queues, limits, collection: opener(synod, limits) }),
+        plan({ synod, queues, limits, whole, collection: opener(synod, limits) }),
       );
     } finally {
       leave();

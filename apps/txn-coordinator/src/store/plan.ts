@@ -1,6 +1,6 @@
 import type { CallOptions, Client, RemoteQueues, StoredCollection, StoreTransaction } from '@synod/client';
 import type { storeV1 } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { type Call, SynodError } from '@synod/runtime';
 
 /** Size that gRPC clients accept by default. A larger answer would reach its caller as RESOURCE_EXHAUSTED, although it has taken effect. */
 export const ANSWER_BYTES_MAX = 4 << 20;
@@ -18,6 +18,8 @@ export interface StoreCall {
   readonly queues: RemoteQueues;
   /** Returns the signal and the remaining time, for the next step. */
   readonly limits: () => Required<CallOptions>;
+  /** Signal and deadline of the whole call, for the parts below the public client. */
+  readonly whole: Call;
   /** Opens a collection, once for each call. */
   collection(name: string): Promise<StoredCollection>;
 }

@@ -68,7 +68,7 @@ export function getRecord(
 ): Plan<storeV1.GetRecordResponse> {
   rights.checkCollection('read', name);
   const key = parseRecord(text, 'key');
-  return async (call) => recordToWire(await (await open(call, name, key)).getEntry(key, call.limits()));
+  return async (call) => recordToWire(await (await openForKey(call, name, key)).getEntry(key, call.limits()));
 }
 
 export function getRecordStep(record: storeV1.RecordKey__Output, rights: CallRights): Step {
@@ -110,7 +110,7 @@ export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: Call
     ...(ttlMs !== undefined && { ttlMs: numberOf(ttlMs) }),
   };
   const collection = (call: StoreCall): Promise<StoredCollection> =>
-    kind === 'insert' || kind === 'put' ? call.collection(name) : open(call, name, key);
+    kind === 'insert' || kind === 'put' ? call.collection(name) : openForKey(call, name, key);
   const apply = async (records: ScopedRecords, limits?: CallOptions): Promise<storeV1.Written> => {
     const all = { ...options, ...limits };
     switch (kind) {
@@ -205,7 +205,7 @@ function readStep<Result>(
   rights.checkCollection('read', name);
   const key = parseRecord(text, 'key');
   const read: Step<RecordEntry<Fields> | undefined>['run'] = async (tx, call) =>
-    (await open(call, name, key)).in(tx).getEntry(key);
+    (await openForKey(call, name, key)).in(tx).getEntry(key);
   return {
     writes: false,
     prefetch: async (tx, call) => sizeOf(await read(tx, call)),
@@ -214,7 +214,7 @@ function readStep<Result>(
 }
 
 /** Opens the collection of a key. Refuses other fields in the key: the SDK ignores them with a warning, which this caller would not see. */
-async function open(call: StoreCall, name: string, key: Fields): Promise<StoredCollection> {
+export async function openForKey(call: StoreCall, name: string, key: Fields): Promise<StoredCollection> {
   const collection = await call.collection(name);
   const { keyFields } = collection;
   const other = Object.keys(key).find((field) => !keyFields.includes(field));

@@ -19,7 +19,7 @@ export class CallRights {
     this.user = permit.user?.name;
   }
 
-  checkKey(use: KeyUse, key: string): void {
+  checkKey(use: KeyUse, key: Uint8Array | string): void {
     this.permit.checkKey(use, this.namespace.keys.add(Buffer.from(key)));
   }
 

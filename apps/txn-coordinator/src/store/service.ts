@@ -4,6 +4,7 @@ import type { ServiceHandlers } from '@synod/rpc';
 import { execute } from './execute';
 import type { StoreHost } from './host';
 import { listKeys } from './keys';
+import { locate } from './locate';
 import { acknowledgeStep, configureQueue, enqueueStep, extend, failStep, getQueue, getResult, take } from './messages';
 import { type Plan, required, type Step } from './plan';
 import { aggregateRecords, countRecords, declareCollection, getRecord, queryRecords, writeRecordStep } from './records';
@@ -39,6 +40,7 @@ const PLANNERS: {
   GetResult: getResult,
   ConfigureQueue: configureQueue,
   GetQueue: getQueue,
+  Locate: locate,
 };
 
 /** Returns the handlers of the service `Store`. */

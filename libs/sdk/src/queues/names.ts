@@ -15,3 +15,9 @@ export function keysOf(queue: unknown, namespace: Namespace = Namespace.DEFAULT)
   checkName(queue, 'the name of the queue', QUEUE_BYTES_MAX);
   return new QueueKeys(queue, namespace);
 }
+
+/** Returns a key that shares its hash tag with all messages of a group. */
+export function groupKeyOf(keys: QueueKeys, group: unknown): string {
+  checkName(group, 'group', ID_BYTES_MAX);
+  return keys.group(group);
+}
