@@ -1,6 +1,6 @@
 import { renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { type Client, openClient } from '@synod/client';
+import { type Client, type Location, openClient } from '@synod/client';
 import { eventually, processesNaming } from '@synod/harness';
 import { fixedPorts } from '@synod/launcher';
 import { readStoreState } from '@synod/metadata';
@@ -49,7 +49,13 @@ it('a cluster under load grows from three storage nodes to four, and shrinks aga
   expect(refused.code).toBe(1);
   expect(refused.output).toMatch(/^error: cannot drain storage-shard-1: .*synod node add/);
 
-  expect(await printed('node', 'add', '--data', place.data)).toContain('storage-shard-4 holds 3 replicas');
+  const added = await printed('node', 'add', '--data', place.data);
+  expect(added).toContain('storage-shard-4 holds 3 replicas');
+  const { shards } = await readStoreState(client.etcd);
+  const moved = shards.flatMap(({ report: { shard, members } }) =>
+    members.some(({ nodeId }) => nodeId === 'storage-shard-4') ? shard : [],
+  );
+  expect(added).toContain(`\n3 of 4 shards will move a replica to storage-shard-4: ${moved.join(', ')}\n`);
   await load.progress();
 
   expect(await printed('node', 'drain', 'storage-shard-1')).toContain('storage-shard-1 is drained');
@@ -59,6 +65,19 @@ it('a cluster under load grows from three storage nodes to four, and shrinks aga
     nodes: [2, 3, 4].map((number) => ({ node: `storage-shard-${number}`, state: 'active', replicas: 4 })),
   });
   await load.progress();
+});
+
+it('a located key lies in the shard that the command names, and its replicas are on the nodes that remain', async () => {
+  await using staging = await openClient({ endpoints: [place.endpoint], namespace: 'staging' });
+  await staging.kv.put('城市', 'here');
+  const { shard, nodes } = JSON.parse(await printed('locate', '城市', '--namespace', 'staging', '--json')) as Location;
+  // A storage node refuses a key of another shard.
+  const keys = [staging.namespace.keys.add(Buffer.from('城市'))];
+  const { values } = await client.store.router.send({ kind: 'get', shard, keys, wait: true });
+  expect(values).toMatchObject([{ value: Buffer.from('here') }]);
+  expect(nodes.map(({ node }) => node).sort()).toEqual([2, 3, 4].map((number) => `storage-shard-${number}`));
+  expect(nodes.map(({ role }) => String(role)).sort()).toEqual(['follower', 'follower', 'leader']);
+  expect(await printed('locate', '--queue', 'mail')).toContain('murmur3("synod/queues/mail/settings")');
 });
 
 it('a data folder that is deleted under load shows as under-replication, and is rebuilt', async () => {

@@ -29,6 +29,7 @@ import { roleCommand } from './security/role';
 import { tokenCommand } from './security/token';
 import { userCommand } from './security/user';
 import { disputesCommand } from './store/disputes';
+import { locateCommand } from './store/locate';
 import { movesCommand } from './store/moves';
 import { nodeCommand } from './store/node';
 import { settingsCommand } from './store/settings';
@@ -46,7 +47,14 @@ const KV_SYNONYMS = new Map(
 /** Commands, grouped and ordered as in the help text. */
 export const COMMANDS = {
   'Run a cluster': () => [upCommand(), hostCommand(), serveCommand()],
-  'Look at a cluster': () => [statusCommand(), shardsCommand(), traceCommand(), consoleCommand(), doctorCommand()],
+  'Look at a cluster': () => [
+    statusCommand(),
+    shardsCommand(),
+    refusingRepeats(locateCommand()),
+    traceCommand(),
+    consoleCommand(),
+    doctorCommand(),
+  ],
   'Operate the sharded store': () => [
     nodeCommand(),
     movesCommand(),

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { addressOf } from '@synod/launcher';
-import { type Coordination, readStoreState, splitsForNodes, type StoreState } from '@synod/metadata';
+import { type Coordination, readStoreState, type SpannedState, splitsForNodes, type StoreState } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { DEFAULT_FOLDER } from '../foreground';
 import { table } from '../format';
@@ -11,6 +11,7 @@ import { SYNOD } from '../terminal';
 import { countText, durationText, sizeText } from '../units';
 import { ADMIN, fetchStore, order, show, viewCommand, type ViewOptions } from './admin-api';
 import { addLocalNode, dropLocalNode, localPlan } from '../local-nodes';
+import { Forecast } from './forecast';
 import { followMoves } from './moves';
 import { type NodeSummary, summarizeNodes } from './node-summary';
 
@@ -36,7 +37,7 @@ export function nodeCommand(): Command {
     .description('List, add, drain and remove storage nodes.')
     .addCommand(viewCommand('list', 'Show the storage nodes and their replicas.').action(list))
     .addCommand(
-      moving('add', 'Start one more storage node in a running "synod up".')
+      moving('add', 'Start one more storage node in a running "synod up", and say which shards will move.')
         .option(...data)
         .action(add),
     )
@@ -70,10 +71,12 @@ function add(options: LocalOptions): Promise<void> {
         `${folder} is not the folder of this cluster; correct --data, or start a storage-shard program with a new --node-id and --consensus ${endpoints.join(',')}`,
       );
     }
-    const usedIds = (await readStoreState(coordination)).nodes.map(({ nodeId }) => nodeId);
+    let before = await readStoreState(coordination);
+    const usedIds = before.nodes.map(({ nodeId }) => nodeId);
     const node = await addLocalNode(folder, usedIds);
     const deadline = performance.now() + START_MS;
-    while (summaryOf(await readStoreState(coordination), node.id) === undefined) {
+    let joined = before;
+    while (summaryOf(joined, node.id) === undefined) {
       if (performance.now() > deadline) {
         throw new SynodError(
           'unavailable',
@@ -81,9 +84,15 @@ function add(options: LocalOptions): Promise<void> {
         );
       }
       await pause(POLL_MS);
+      [before, joined] = [joined, await readStoreState(coordination)];
     }
     say(`${node.id} has joined at ${addressOf(node)}`);
-    if (options.wait) await followFilling(coordination, node.id);
+    const forecast = new Forecast(before, joined);
+    for (const line of forecast.announcement()) say(line);
+    if (!options.wait) return say(`the planner may revise this plan after each move; see "${SYNOD} moves"`);
+    const after = await followMoves(coordination);
+    for (const line of forecast.outcome(after)) say(line);
+    sayFilled(after, node.id);
   });
 }
 
@@ -100,7 +109,7 @@ function undrain(nodeId: string, options: MovingOptions): Promise<void> {
   return withClient(options, async ({ etcd: coordination }) => {
     await order(coordination, ADMIN.UndrainNode, { nodeId });
     say(`${nodeId} is active`);
-    if (options.wait) await followFilling(coordination, nodeId);
+    if (options.wait) sayFilled(await followMoves(coordination), nodeId);
   });
 }
 
@@ -117,8 +126,7 @@ function remove(nodeId: string, options: LocalOptions): Promise<void> {
   });
 }
 
-async function followFilling(coordination: Coordination, nodeId: string): Promise<void> {
-  const store = await followMoves(coordination);
+function sayFilled(store: SpannedState, nodeId: string): void {
   const { replicas = 0, bytes = 0 } = summaryOf(store, nodeId) ?? {};
   say(`${nodeId} holds ${countText(replicas, 'replica')} with ${sizeText(bytes)}`);
   if (splitsForNodes(store).length === 0) return;
