@@ -54,7 +54,7 @@ whereInstalled('chromium', 'the console', () => {
           queues: 'queues?queue=mail&state=dead',
           jobs: 'jobs',
           job: `jobs?job=${job}`,
-          shards: 'shards',
+          shards: `shards?name=${encodeURIComponent(ODD_KEY.text)}`,
           nodes: 'nodes',
         };
         const flaws: unknown[] = [];

@@ -1,4 +1,5 @@
 import { permissionOf, type Right } from '@synod/access';
+import { slotOf } from '@synod/consistent-hashing';
 import { eventually, installedChromium, processesNaming, succeeds, whereInstalled } from '@synod/harness';
 import { collectionPrefix, serviceDefinition } from '@synod/messages';
 import { connect } from '@synod/sdk';
@@ -459,6 +460,34 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     expect(await visitor.inaccessible()).toEqual([]);
   });
 
+  it('draws the ring, and locates a key, a record and a queue on it', async () => {
+    const { page } = visitor;
+    const shard = cluster.client.store.routing.shardOf(ODD_KEY.bytes);
+    await visitor.open('overview');
+    await page.getByLabel('Key to locate').fill(ODD_KEY.text);
+    await visitor.button('Locate').click();
+    await visitor.sees('.way dl', `murmur3("${ODD_KEY.text}")`);
+    await visitor.sees('.way dl', `mod 16384 = ${slotOf(ODD_KEY.bytes)}Shard${shard} (`);
+    await visitor.sees('.way tbody', /^storage-shard-1\d+leader$/);
+    // The dot stands at the position that the coordinator names.
+    const position = Number(await visitor.text('.way dl div:last-child dd'));
+    const dot = await page.locator(`.ring [data-shard="${shard}"]`).getAttribute('transform');
+    const [x = 0, y = 0] = (dot?.match(/-?[\d.]+/g) ?? []).map(Number);
+    expect((Math.atan2(x, -y) / (2 * Math.PI) + 1) % 1).toBeCloseTo(position / 2 ** 32, 3);
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+
+    await persistently(() => cluster.client.collection('places', { key: ['id'] }));
+    await page.getByRole('link', { name: 'Record', exact: true }).click();
+    await page.getByLabel('Collection', { exact: true }).fill('places');
+    await page.getByLabel('Key as JSON').fill('{"id":1}');
+    await visitor.button('Locate').click();
+    await visitor.sees('.way', /Shard16 \(collections\).*Records are not hashed/);
+    await visitor.open('shards?kind=queue&name=mail');
+    await visitor.button('中文').click();
+    await visitor.sees('.way', /synod\/queues\/mail\/settings.*负责分发消息/);
+    await visitor.button('English').click();
+  });
+
   it('shows the spans of the shards, and a split until it has ended', async () => {
     const { etcd } = cluster.client;
     await persistently(() => etcd.write(ADMIN.ChangeSettings, { paused: true }));
@@ -491,6 +520,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
       nodeLog: { node },
       rates: { rangeMs: 60_000 },
       watches: {},
+      locate: { kind: 'key', name: 'vault/gold', scope: '' },
       records: { collection: 'issues', index: 'key', where: [], reverse: false, from: '' },
       recordPlan: { collection: 'issues', index: '', condition: '', sort: '', scan: false },
       queues: {},

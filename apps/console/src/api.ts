@@ -36,6 +36,7 @@ export interface Calls {
   /** Replaces a record and keeps its deadline. `done` is false if the record no longer has this version. */
   saveRecord: [{ collection: string; key: string; version: string; text: string }, { done: boolean }];
   shards: [{ order: ShardOrder; skip: number }, { count: number; shards: ListedShard[] }];
+  locate: [Sought, Location];
   activity: [object, { hotKeys: HotKey[]; inDoubt: InDoubt[]; inDoubtCount: number } & Partly];
   queues: [object, QueueCounts[]];
   schedules: [object, Schedule[]];
@@ -88,6 +89,8 @@ export interface ClusterView {
   restricted: boolean;
   nodes: NodeView[];
   shards: ShardView[];
+  /** Storage nodes on the ring. Their ids and weights decide their positions. */
+  ring: { id: string; weight?: number | undefined }[];
   moves: Move[];
   movesPaused: boolean;
   backups: BackupView[];
@@ -151,6 +154,39 @@ export interface ListedShard {
   load?: number | undefined;
   /** Parent of the shard, while their split is unfinished. `bytes` is then the size copied so far. */
   splitsFrom?: number | undefined;
+}
+
+export const SOUGHT_KINDS = ['key', 'record', 'queue'] as const;
+
+/** Subject of the call `locate`. */
+export interface Sought {
+  kind: (typeof SOUGHT_KINDS)[number];
+  /** Key, key of a record as JSON, or name of a queue. */
+  name: string;
+  /** Collection of a record, or group within a queue; empty for none. */
+  scope: string;
+}
+
+/** Way from a key to its nodes; `Location` of @synod/client explains the fields. */
+export interface Location {
+  hashed: string | null;
+  tagged: boolean;
+  hash: number | null;
+  slot: number | null;
+  shard: number;
+  span: string;
+  position: number;
+  leader: string | null;
+  leaderless: boolean;
+  nodes: readonly {
+    node: string;
+    position: number | null;
+    role: 'leader' | 'follower' | 'voter' | 'learner' | null;
+    down: boolean;
+  }[];
+  followsRing: boolean;
+  moves: readonly { from: string | null; to: string | null }[];
+  nextShard: number | null;
 }
 
 export interface Move {

@@ -11,6 +11,7 @@ import {
   type RequestOf,
   type ResultOf,
   SHARD_ORDERS,
+  SOUGHT_KINDS,
 } from './api';
 import { HOUR_MS, SLOT_MS } from './cluster/history';
 import { Observer } from './cluster/observer';
@@ -35,7 +36,7 @@ import {
   readMessage,
   readQueueSettings,
 } from './views/queues';
-import { listShards } from './views/shards';
+import { listShards, locateSought } from './views/shards';
 import { addRow, deleteRow, keysOf, listRows, readActivity, readRow, saveRow } from './views/store';
 
 const SWEEP_MS = 10_000;
@@ -82,6 +83,7 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   record: z.object({ collection: text, key: text }),
   saveRecord: versioned.extend({ collection: text, text }),
   shards: z.object({ order: z.enum(SHARD_ORDERS), skip: z.number().int().min(0) }),
+  locate: z.object({ kind: z.enum(SOUGHT_KINDS), name: text, scope: text }),
   activity: nothing,
   queues: nothing,
   schedules: nothing,
@@ -210,6 +212,8 @@ export class Calls {
       locks: async ({ prefix }, visitor) => listLocks(await client(visitor), prefix),
       watches: (_, { token }) => listWatches(this.observer(token)),
       shards: async (request, visitor) => listShards(await client(visitor), request),
+      locate: async (request, visitor) =>
+        locateSought(await client(visitor), this.observer(visitor.token).connection.nodes, request),
       rows: async (request, visitor) => listRows(await client(visitor), request),
       prefixes: async (request, visitor) => listPrefixes(keysOf(await client(visitor)), request),
       addRow: async (request, visitor) => addRow(await client(visitor), request),

@@ -4,6 +4,7 @@ import { type PageProps, useWords } from '../context';
 import { durationText, numberText, timeText } from '../format';
 import { Backups } from '../parts/backups';
 import { Axis, Plot, RangeChoice, rangeMsOf, usePointer } from '../parts/chart';
+import { LocateField } from '../parts/locator';
 import { NodeName, useNodeActions } from '../parts/node';
 import { Loaded, Notice, Panel } from '../parts/panel';
 import { Ring } from '../parts/ring';
@@ -53,6 +54,7 @@ export function Overview({ cluster, query, refresh }: PageProps) {
         ))}
       </Panel>
       <Panel name="shards" title={words.ring.title}>
+        <LocateField />
         <Ring cluster={cluster} />
       </Panel>
       <Panel name="events" title={words.events.title}>

@@ -2,18 +2,20 @@ import { type ListedShard, PAGE_ROWS, SHARD_ORDERS } from '../../src/api';
 import { type PageProps, useWords } from '../context';
 import { bytesText, numberText } from '../format';
 import { Choices, Pager } from '../parts/browse';
+import { Locator } from '../parts/locator';
 import { Loaded, Panel } from '../parts/panel';
 import { Table } from '../parts/table';
 import { useLive } from '../server';
 
-export function Shards({ query }: PageProps) {
+export function Shards({ cluster, query }: PageProps) {
   const all = useWords();
   const words = all.shards;
   const order = SHARD_ORDERS.find((each) => each === query['order']) ?? 'span';
   const skip = Math.max(0, Number(query['from']) | 0);
   const live = useLive('shards', { order, skip }, { everyMs: 2_000 });
   return (
-    <div class="grid">
+    <div class="grid halves">
+      <Locator cluster={cluster} query={query} />
       <Panel
         name="shard-list"
         title={words.title}

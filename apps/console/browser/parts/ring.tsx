@@ -1,68 +1,79 @@
+import { useMemo } from 'preact/hooks';
+import { Ring as HashRing, TOKEN_COUNT, tokenOfShard } from '@synod/consistent-hashing';
 import type { ClusterView, ShardView } from '../../src/api';
 import { useWords } from '../context';
 import { bytesText } from '../format';
 import { Table } from './table';
 import { silentStorage } from './verdict';
 
-/** Radii between which the tracks lie. The picture reaches from -100 to 100. */
-const RADIUS = { outer: 88, inner: 38 };
-const TRACK_WIDTH_MAX = 15;
-/** Gap between two cells. It shrinks with the cells, which it would otherwise cover. */
-const GAP_MAX = 1.2;
-/** Share of the circle that stays open at the top, for the numbers of the tracks. */
-const OPENING = 0.05;
-/** Number of shards up to which each shard has its number on the rim. */
-const NUMBERED_MAX = 32;
+/** Radius of the nodes' arcs. The picture reaches from -100 to 100. */
+const ARC_RADIUS = 92;
+/** Radii of the shards' dots. Neighbours alternate between them, so that close dots stay apart. */
+const SHARD_RADII = [78, 64, 50];
+/** Number of points at which the picture asks the ring for its next node. A screen cannot show shorter arcs. */
+const STEPS = 1_440;
+/** Number of shards up to which each dot is large enough for its number. */
+const NUMBERED_MAX = 40;
+/** Hues of the nodes. Red is left out, because it marks a failure. */
+const HUES = [258, 70, 158, 315, 210, 115];
 
-const KINDS = ['leader', 'follower', 'learner'] as const;
-
-/** Draws the hash ring. Each shard is a sector, each storage node is a track, and each replica is a cell. */
-export function Ring({ cluster }: { cluster: ClusterView }) {
+/**
+ * Draws the ring by which the planner places shards, computed by the planner's own code. Each arc ends at a virtual node, and has the colour of
+ * its node. Each dot is a shard at its position, in the colour of its leader.
+ */
+export function Ring({ cluster, chosen }: { cluster: ClusterView; chosen?: number | undefined }) {
   const words = useWords().ring;
-  const { shards } = cluster;
+  const { shards, moves, ring } = cluster;
+  const arcs = useMemo(() => arcsOf(ring), [JSON.stringify(ring)]);
+  const dots = useMemo(() => dotsOf(shards.length), [shards.length]);
   if (shards.length === 0) return <p class="empty">{words.empty}</p>;
   const silent = silentStorage(cluster);
-  const ids = cluster.nodes.filter(({ role }) => role === 'storage-shard').map(({ id }) => id);
-  const width = Math.min(TRACK_WIDTH_MAX, (RADIUS.outer - RADIUS.inner) / ids.length);
-  const gap = Math.min(GAP_MAX, width / 5, (GAP_MAX * NUMBERED_MAX) / shards.length);
-  const turnOf = (shard: number): number => OPENING / 2 + ((1 - OPENING) * shard) / shards.length;
-  const cells = (id: string, track: number, kind: string | undefined): string => {
-    const outer = RADIUS.outer - track * width;
-    const cell = (shard: number): string => sector(turnOf(shard), turnOf(shard + 1), outer - width, outer);
-    return shards.map((shard, index) => (kindOf(shard, id) === kind ? cell(index) : '')).join('');
-  };
-  const held = (id: string): ShardView[] => shards.filter((shard) => kindOf(shard, id) !== undefined);
+  const moving = new Set(moves.map(({ shard }) => shard));
+  const isNumbered = shards.length <= NUMBERED_MAX;
+  const size = isNumbered ? 5.5 : Math.max(1, 30 / Math.sqrt(shards.length));
+  const ids = storageIds(cluster);
+  const held = (id: string): ShardView[] =>
+    shards.filter(({ voters, learners }) => voters.includes(id) || learners.includes(id));
+  const found = dots.find(({ shard }) => shard === chosen);
   return (
     <>
-      <svg class="ring" stroke-width={gap} viewBox="-100 -100 200 200" role="img" aria-label={words.picture}>
-        {ids.map((id, track) => (
-          <g key={id} class={silent.has(id) ? 'silent' : undefined}>
+      <svg class="ring" viewBox="-100 -100 200 200" role="img" aria-label={words.picture}>
+        {[...arcs].map(([id, path]) => (
+          <path key={id} class={silent.has(id) ? 'arcs silent' : 'arcs'} style={{ color: colourOf(ids, id) }} d={path}>
             <title>{id}</title>
-            {[undefined, ...KINDS].map((kind) => (
-              <path class={kind ?? 'none'} d={cells(id, track, kind)} />
-            ))}
-            {width > 5 && <text y={width * (track + 0.5) - RADIUS.outer}>{track + 1}</text>}
-          </g>
+          </path>
         ))}
-        {shards.length <= NUMBERED_MAX &&
-          shards.map((_, shard) => {
-            const [x, y] = point(turnOf(shard + 0.5), RADIUS.outer + 6);
-            return (
-              <text x={x} y={y}>
-                {shard}
-              </text>
-            );
-          })}
+        {found && <path class="pointer" d={`M${point(found.turn, 28).join()}L${point(found.turn, 100).join()}`} />}
+        {dots.map(({ shard, turn, radius }) => {
+          const { leader, voters } = shards[shard] as ShardView;
+          const [x, y] = point(turn, radius);
+          const mark = silent.has(leader) ? 'silent' : moving.has(shard) ? 'moving' : undefined;
+          return (
+            <g
+              key={shard}
+              class="shard"
+              data-shard={shard}
+              style={{ color: colourOf(ids, leader) }}
+              transform={`translate(${x} ${y})`}
+            >
+              <title>{words.shard(shard, voters.join(', '), leader)}</title>
+              {mark && <circle class={`halo ${mark}`} r={1.3 * size} />}
+              <circle r={size} />
+              {isNumbered && <text>{shard}</text>}
+            </g>
+          );
+        })}
         <text class="count" y="-4">
-          {shards.length}
+          {found?.shard ?? shards.length}
         </text>
-        <text y="12">{words.shards}</text>
+        <text y="12">{found ? words.found : words.shards}</text>
       </svg>
       <p class="legend">
-        {[...KINDS, 'silent' as const].map((kind) => (
+        <span>{words.legend}</span>
+        {(['moving', 'silent'] as const).map((mark) => (
           <span>
-            <i class={`swatch ${kind}`} />
-            {words.kinds[kind]}
+            <i class={`swatch halo ${mark}`} />
+            {words.marks[mark]}
           </span>
         ))}
       </p>
@@ -71,7 +82,7 @@ export function Ring({ cluster }: { cluster: ClusterView }) {
         nameOf={(id) => id}
         empty=""
         columns={[
-          [words.track, (id) => `${ids.indexOf(id) + 1} · ${id}`],
+          [words.node, (id) => <RingNode cluster={cluster} id={id} />],
           [words.leads, (id) => (silent.has(id) ? 0 : shards.filter(({ leader }) => leader === id).length), 'number'],
           [words.replicas, (id) => held(id).length, 'number'],
           [words.data, (id) => bytesText(held(id).reduce((sum, { bytes }) => sum + bytes, 0)), 'number wide'],
@@ -81,19 +92,48 @@ export function Ring({ cluster }: { cluster: ClusterView }) {
   );
 }
 
-function kindOf({ leader, voters, learners }: ShardView, id: string): (typeof KINDS)[number] | undefined {
-  if (voters.includes(id)) return leader === id ? 'leader' : 'follower';
-  return learners.includes(id) ? 'learner' : undefined;
+/** Shows the id of a storage node, with its colour on the ring. */
+export function RingNode({ cluster, id }: { cluster: ClusterView; id: string }) {
+  return (
+    <>
+      <i class="dot" style={{ color: colourOf(storageIds(cluster), id) }} />
+      {id}
+    </>
+  );
+}
+
+function storageIds({ nodes }: ClusterView): string[] {
+  return nodes.filter(({ role }) => role === 'storage-shard').map(({ id }) => id);
+}
+
+function colourOf(ids: readonly string[], id: string): string {
+  const hue = HUES[ids.indexOf(id) % HUES.length];
+  return hue === undefined ? 'gray' : `oklch(0.55 0.13 ${hue})`;
+}
+
+/** Returns the path of each node: the parts of the ring from which that node comes next. */
+function arcsOf(nodes: ClusterView['ring']): Map<string, string> {
+  const ring = new HashRing(nodes);
+  const paths = new Map<string, string>();
+  let previous: string | undefined;
+  for (let step = 0; step < STEPS; step++) {
+    const [next] = ring.walk(((step + 0.5) / STEPS) * TOKEN_COUNT);
+    if (next === undefined) break;
+    const start = next.id === previous ? '' : `M${point(step / STEPS, ARC_RADIUS).join()}`;
+    paths.set(next.id, `${paths.get(next.id) ?? ''}${start}L${point((step + 1) / STEPS, ARC_RADIUS).join()}`);
+    previous = next.id;
+  }
+  return paths;
+}
+
+function dotsOf(count: number): { shard: number; turn: number; radius: number }[] {
+  return Array.from({ length: count }, (_, shard) => ({ shard, turn: tokenOfShard(shard) / TOKEN_COUNT }))
+    .sort((a, b) => a.turn - b.turn)
+    .map((dot, rank) => ({ ...dot, radius: SHARD_RADII[rank % SHARD_RADII.length] as number }));
 }
 
 /** Returns the coordinates of a point on a circle. `turn` is the angle as a fraction of a full circle, clockwise from the top. */
 function point(turn: number, radius: number): [x: string, y: string] {
   const angle = 2 * Math.PI * turn;
   return [(radius * Math.sin(angle)).toFixed(2), (-radius * Math.cos(angle)).toFixed(2)];
-}
-
-function sector(from: number, to: number, inner: number, outer: number): string {
-  const large = Number(to - from > 0.5);
-  const at = (turn: number, radius: number): string => point(turn, radius).join();
-  return `M${at(from, outer)}A${outer},${outer} 0 ${large} 1 ${at(to, outer)}L${at(to, inner)}A${inner},${inner} 0 ${large} 0 ${at(from, inner)}Z`;
 }

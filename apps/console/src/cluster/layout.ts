@@ -9,9 +9,10 @@ import {
   readBackups,
   readStoreState,
   remainingMoves,
+  ringNodes,
   type StoreState,
 } from '@synod/metadata';
-import type { Move, ShardView } from '../api';
+import type { ClusterView, Move, ShardView } from '../api';
 
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
 
@@ -23,6 +24,7 @@ export interface Layout {
   /** Consensus members and storage nodes, which belong to the cluster even while they are down. The address may be empty. */
   readonly members: readonly NodeAddress[];
   readonly shards: ShardView[];
+  readonly ring: ClusterView['ring'];
   readonly moves: Move[];
   readonly movesPaused: boolean;
   readonly backups: readonly KnownBackup[];
@@ -56,6 +58,7 @@ export async function readLayout(coordination: EtcdCoordination): Promise<Layout
       learners: replicas.filter(({ learner }) => learner).map(({ nodeId }) => nodeId),
       bytes,
     })),
+    ring: ringNodes(store).map(({ id, weight }) => ({ id, weight })),
     moves: movesOf(store),
     movesPaused: store.settings.paused,
     backups,

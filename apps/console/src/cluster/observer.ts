@@ -69,9 +69,9 @@ export class Observer {
    */
   async look(): Promise<ClusterView> {
     await this.refresh();
-    const { clusterId, shards = [], moves = [], movesPaused = false } = this.layout ?? {};
+    const { clusterId, shards = [], ring = [], moves = [], movesPaused = false } = this.layout ?? {};
     return {
-      ...{ user: this.credentials?.user, clusterId, shards, moves, movesPaused },
+      ...{ user: this.credentials?.user, clusterId, shards, ring, moves, movesPaused },
       backups: (this.layout?.backups ?? []).map((backup) => withAge(backup, Date.now())),
       lacksBackup: this.layout?.lacksBackup ?? false,
       failure: this.failure === undefined ? undefined : failureOf(this.failure),

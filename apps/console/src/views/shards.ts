@@ -1,10 +1,10 @@
-import type { Client } from '@synod/client';
+import { type Client, locate, type NodeClient } from '@synod/client';
 import { bySpan, outlineShards, readStoreState, type ShardOutline } from '@synod/metadata';
 import { spanText } from '@synod/records';
 import { systemClock } from '@synod/runtime';
 import { definitionsAt } from '@synod/store-client';
-import { PAGE_ROWS, type RequestOf, type ResultOf, type ShardOrder } from '../api';
-import { shownValue } from '../byte-text';
+import { PAGE_ROWS, type RequestOf, type ResultOf, type ShardOrder, type Sought } from '../api';
+import { bytesOf, shownValue } from '../byte-text';
 
 const RANKS: Record<ShardOrder, (shard: ShardOutline) => number> = {
   // Among a thousand shards, nobody would find a split at its place.
@@ -24,4 +24,19 @@ export async function listShards(synod: Client, { order, skip }: RequestOf<'shar
     return { shard, span: text, hashed: slots !== undefined, leader, bytes, load, splitsFrom };
   });
   return { count: all.length, shards };
+}
+
+export function locateSought(
+  synod: Client,
+  nodes: NodeClient,
+  { kind, name, scope }: Sought,
+): Promise<ResultOf<'locate'>> {
+  switch (kind) {
+    case 'key':
+      return locate(synod, nodes, { keyBytes: bytesOf(name) });
+    case 'record':
+      return locate(synod, nodes, { record: { collection: scope, key: name } });
+    case 'queue':
+      return locate(synod, nodes, { queue: name, ...(scope !== '' && { group: scope }) });
+  }
 }
