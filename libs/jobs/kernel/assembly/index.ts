@@ -3,6 +3,7 @@ export { allocatedBytes, outputSize, outputStart, reserveInput, resetMemory } fr
 export { addBlock, addedDigest, addedPairs, startTable, useValue } from './fold';
 export { addLines, addUnicodeWords, addWhitespaceWords } from './words';
 export { listMarks } from './marks';
+export { countNewlines } from './newlines';
 export { hashStripes } from './checksum';
 export { drainBlock, orderByKey, orderByPartition } from './drain';
 export { mergeBlock, startMerge } from './merge';

@@ -4,6 +4,7 @@ export { mergeRuns } from './merge';
 export { Groups } from './groups';
 export { formatLines, type Layout, type Lines } from './lines';
 export { csvMarks } from './marks';
+export { countNewlines } from './newlines';
 export { Xxh64 } from './checksum';
 export { MemoryLimitError } from './instance';
 export { isoDays, isoTimes } from './times';

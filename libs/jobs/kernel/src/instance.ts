@@ -22,6 +22,7 @@ interface Exports {
   drainBlock(partition: number): number;
 
   listMarks(delimiter: number, base: number): void;
+  countNewlines(): number;
   hashStripes(): void;
   formatDays(): void;
   formatTimes(digits: number, width: number): void;

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { Xxh64 } from './checksum';
 import { csvMarks } from './marks';
+import { countNewlines } from './newlines';
 import {
   BlockWriter,
   type Fold,
@@ -275,6 +276,10 @@ describe('a block writer', () => {
       expect(() => writer.addSlice(bytesOf('ab'), start, 1, '')).toThrow('not a range');
     expect(writer.size).toBe(0);
   });
+});
+
+it.each([0, 1, 15, 16, 17, 600_001])('the kernel counts the line feeds in %i bytes', (size) => {
+  expect(countNewlines(Buffer.alloc(size, '\nab'))).toBe(Math.ceil(size / 3));
 });
 
 it('the marks of CSV are all its delimiters, quotes and line ends', () => {

@@ -15,6 +15,8 @@ export class FileInput {
   bytesRead = 0;
   /** Size of the text that was read so far, with its header, or of the Parquet columns. */
   inputBytes = 0;
+  /** Whether the text that was read so far ends the file. In a file that cannot be divided, it holds once all blocks are read. */
+  endsFile = false;
 
   constructor(
     private readonly fileSystem: FileSystem,
@@ -42,6 +44,7 @@ export class FileInput {
         for await (const { offset, bytes } of file.chunks(layout, range, this.separators)) {
           this.bytesRead = Math.min(file.position, range.end) - range.start;
           this.inputBytes += bytes.length;
+          this.endsFile = !file.isDivisible(layout) || offset + bytes.length >= file.source.size;
           yield { document: layout.document, offset, bytes: Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length) };
         }
       }

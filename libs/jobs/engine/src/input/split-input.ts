@@ -1,4 +1,5 @@
 import type { FileSystem } from '@synod/files';
+import { countNewlines } from '@synod/kernel';
 import type { Separators } from '@synod/mapreduce';
 import { Namespace, isNamespacedKey } from '@synod/messages';
 import type { Attempt } from '../attempt/attempt';
@@ -12,11 +13,14 @@ import type { Table } from './table';
 
 /** Maximum number of remarks on its input that one attempt writes to the job's log. */
 const REMARKS_MAX = 20;
+const NEWLINE = 0x0a;
 
 export interface InputContext {
   readonly attempt: Attempt;
   readonly separators: Separators;
   readonly demand?: Demand | undefined;
+  /** Whether to count the records for the program: the lines of a text, or whole values of the store. */
+  readonly takesBlocks?: boolean | undefined;
   readonly store: StorePort;
   readonly fileSystem: FileSystem;
   /** Position of the first record to yield. An earlier attempt has saved the results of all records before the position. */
@@ -56,32 +60,39 @@ export async function* readSplit(split: SplitOrder, context: InputContext): Inpu
 
 async function* fileBlocks(
   { folder, ranges }: SplitOrder & { kind: 'files' },
-  { attempt, separators, demand, fileSystem }: InputContext,
+  { attempt, separators, demand, takesBlocks = false, fileSystem }: InputContext,
 ): AsyncGenerator<Read> {
   const totalBytes = ranges.reduce((sum, { start, end }) => sum + end - start, 0);
   let finishedBytes = 0;
   let inputBytes = 0;
+  let lineCount = 0;
   const reading = { ...attempt.settings, ...demand };
   const detected = guessReporter(attempt);
   for (const range of ranges) {
     const file = new FileInput(fileSystem, folder, range, separators, reading, detected);
+    let isLineOpen = false;
     for await (const block of file.blocks()) {
+      if (takesBlocks) lineCount += countNewlines(block.bytes);
+      isLineOpen = endsInLine(block);
       yield { group: [block], shareRead: (finishedBytes + file.bytesRead) / totalBytes };
     }
+    // A split may end between two words. The split with the end of their line counts that line.
+    if (isLineOpen && file.endsFile) lineCount++;
     finishedBytes += range.end - range.start;
     inputBytes += file.inputBytes;
   }
   attempt.counters['map-input-bytes'] = inputBytes;
+  if (takesBlocks) attempt.counters['map-input-records'] = lineCount;
 }
 
 async function* storeBlocks(
   split: SplitOrder & { kind: 'store' },
-  { attempt, store }: InputContext,
+  { attempt, store, takesBlocks = false }: InputContext,
 ): AsyncGenerator<Read> {
   const pages = store.pages(split)[Symbol.asyncIterator]();
   const detected = guessReporter(attempt);
   const { keys: prefix } = Namespace.of(attempt.settings.namespace);
-  let [keyBytes, valueBytes] = [0, 0];
+  let [keyBytes, valueBytes, recordCount] = [0, 0, 0];
   for (let next; (next = await attempt.progress.during(pages.next())).done !== true;) {
     const { bytes, bounds } = next.value;
     const group: Block[] = [];
@@ -92,11 +103,21 @@ async function* storeBlocks(
       valueBytes += value.length;
       const block = valueBlock(isNamespacedKey(key) ? prefix.remove(key) : key, value, attempt.settings);
       if (block.document.table !== undefined) detected(block.document.table);
+      if (takesBlocks) recordCount += recordsInValue(block);
       group.push(block);
     }
     yield { group, shareRead: split.bytes > 0 ? Math.min(1, (keyBytes + valueBytes) / split.bytes) : 0 };
   }
   attempt.counters['map-input-bytes'] = valueBytes;
+  if (takesBlocks) attempt.counters['map-input-records'] = recordCount;
+}
+
+function recordsInValue(block: Block): number {
+  return block.document.format === 'value' ? 1 : countNewlines(block.bytes) + Number(endsInLine(block));
+}
+
+function endsInLine({ bytes }: Block): boolean {
+  return bytes.length > 0 && bytes.at(-1) !== NEWLINE;
 }
 
 /** Returns a function that counts and logs what detection has decided about a table. */

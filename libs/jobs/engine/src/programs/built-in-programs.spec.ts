@@ -1,3 +1,4 @@
+import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { builtInProgram } from './built-in-programs';
 import type { BuiltInName } from '../attempt/orders';
@@ -97,6 +98,29 @@ async function run(name: BuiltInName, given: object, job: Omit<LocalJob, 'progra
   const { parts } = await runLocally({ ...job, program: builtInProgram(name, chosen), settings: chosen });
   return Buffer.concat(parts).toString();
 }
+
+describe.each(['wordcount', 'index', 'sort', 'grep'] as const)('the input of %s', (name) => {
+  const chosen = parseSettings(JSON.stringify({ pattern: 'a', mapOnly: name === 'grep' }));
+  const job = { program: builtInProgram(name, chosen), settings: chosen };
+  const documents = { ended: 'a b c\n\nd e\r\n', open: 'a\nb c', spaced: 'a b ', empty: '' };
+
+  it.each([1, 2, 3, 99])('is counted in lines when files are split every %i bytes', async (splitBytes) => {
+    const { counters } = await runLocally({
+      ...job,
+      documents: { ...documents, 'packed.gz': gzipSync('a\nb ') },
+      splitBytes,
+    });
+    expect(counters).toMatchObject({ 'map-input-records': 8, 'map-input-bytes': 25 });
+  });
+
+  it.each([
+    ['text', 6],
+    ['auto', 4],
+  ] as const)('is counted in the store with the format %s', async (format, count) => {
+    const { counters } = await runLocally({ ...job, settings: { ...chosen, format }, documents, from: 'store' });
+    expect(counters).toMatchObject({ 'map-input-records': count, 'map-input-bytes': 21 });
+  });
+});
 
 describe('words', () => {
   it('follow the rules of Unicode by default', async () => {

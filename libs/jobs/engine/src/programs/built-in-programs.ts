@@ -13,7 +13,11 @@ import { reduceKeys } from './reduce-keys';
 const NEWLINE = 0x0a;
 
 /** Returns one of the examples from Dean & Ghemawat, OSDI 2004, §2.1 and §2.3. */
-export function builtInProgram(name: BuiltInName, { words, pattern = '', invalidUtf8 }: JobSettings): Program {
+export function builtInProgram(name: BuiltInName, settings: JobSettings): Program {
+  return { ...programNamed(name, settings), takesBlocks: true };
+}
+
+function programNamed(name: BuiltInName, { words, pattern = '', invalidUtf8 }: JobSettings): Program {
   // Words between white space are bytes, and need no decoding.
   const checked = invalidUtf8 === 'fail' && words === 'unicode' ? checkedText : (blocks: readonly Block[]) => blocks;
   switch (name) {

@@ -14,6 +14,8 @@ import type { Attempt } from '../attempt/attempt';
 export type Program = (MapOnlyProgram | MapReduceProgram) & {
   /** Returns the parameters and side files for an attempt. */
   context?(order: Order, ports: ExecutorPorts): Promise<JobContext>;
+  /** Whether the program works on whole blocks and never sees single records. The reader of its input then counts them. */
+  readonly takesBlocks?: boolean;
 };
 
 /** Program without a reducer. Its map tasks write the job's results directly. */

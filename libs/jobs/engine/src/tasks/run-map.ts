@@ -1,6 +1,6 @@
 import { readSplit } from '../input/split-input';
 import { writeResults } from '../output/results';
-import type { MapReduceProgram } from '../programs/program';
+import type { MapReduceProgram, Program } from '../programs/program';
 import { Collector } from '../shuffle/collector';
 import type { TaskContext } from './context';
 import { badInput } from '../attempt/failure';
@@ -19,8 +19,8 @@ export async function runMap(order: MapOrder, context: TaskContext): Promise<Fin
   }
   await writeResults(order, output, context, (results) => {
     const resumeAt = Number(results.resumeAfter ?? 0);
-    const { separators, demand } = program;
-    const input = readSplit(order.split, { attempt, store, fileSystem, separators, demand, resumeAt });
+    const { separators, demand, takesBlocks } = program;
+    const input = readSplit(order.split, { attempt, store, fileSystem, separators, demand, takesBlocks, resumeAt });
     return program.map(input, results, attempt);
   });
   return attempt.finished();
@@ -29,16 +29,16 @@ export async function runMap(order: MapOrder, context: TaskContext): Promise<Fin
 async function collect(
   { split, scratchPrefix }: MapOrder,
   { partitions, runFile, inlineBytes }: ShuffleOrder,
-  program: MapReduceProgram,
+  program: Program & MapReduceProgram,
   { attempt, store, fileSystem, memoryBytes }: TaskContext,
 ): Promise<Finished> {
-  const { fold, separators, demand } = program;
+  const { fold, separators, demand, takesBlocks } = program;
   const combine = program.combiner?.(attempt);
   const progress = (): void => attempt.progress.report();
   const collector = new Collector({ fold, partitions, combine, scratchPrefix, memoryBytes, progress });
   try {
     await program.map(
-      readSplit(split, { attempt, store, fileSystem, separators, demand, resumeAt: 0 }),
+      readSplit(split, { attempt, store, fileSystem, separators, demand, takesBlocks, resumeAt: 0 }),
       collector,
       attempt,
     );
