@@ -21,9 +21,12 @@ export function isDefinition(text: Key): boolean {
   return text.endsWith('/') && definitionOf(text) === text;
 }
 
-/** Formats a key for messages: as a JSON string, shortened to 64 characters. */
+/** Formats a key for messages: as a JSON string, shortened to 64 characters. A key that is not UTF-8 has `\xNN` for bytes beyond ASCII. */
 export function printableKey(text: Key): string {
-  return JSON.stringify(text.length > 64 ? `${text.slice(0, 64)}…` : text);
+  const decoded = keyBytes(text).toString();
+  const isText = keyText(Buffer.from(decoded)) === text;
+  const quoted = JSON.stringify((isText ? decoded : text).replace(/^(.{64}).+/su, '$1…'));
+  return isText ? quoted : quoted.replaceAll(/[\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`);
 }
 
 /** Names a key for a message. Users never see the keys of a collection, so these go by their meaning. */
