@@ -73,7 +73,7 @@ describe('synod kv', () => {
     await printed(['kv', 'put', 'scan/b', '-'], { input: bytes });
     await printed(['kv', 'put', 'scan/a\\é', 'plain']);
     await printed(['kv', 'put', 'scan/c', '']);
-    const escaped = ['scan/a\\x5c\\xc3\\xa9\tplain\n', 'scan/b\t\\x00\\x09\\x0a \\x5c~\\x7f\\x80\\xff\n', 'scan/c\t\n'];
+    const escaped = ['scan/a\\x5cé\tplain\n', 'scan/b\t\\x00\\x09\\x0a \\x5c~\\x7f\\x80\\xff\n', 'scan/c\t\n'];
     expect((await printed(['kv', 'scan', 'scan/'])).toString()).toBe(escaped.join(''));
     expect((await printed(['kv', 'scan', 'scan/', '--limit', '2'])).toString()).toBe(escaped.slice(0, 2).join(''));
     expect((await printed(['kv', 'scan', 'scan/none'])).toString()).toBe('');
@@ -118,10 +118,9 @@ whereInstalled('script', 'synod on a terminal', () => {
   /** Text that sets the window's title, changes the colour, moves the cursor and reverses its own direction. */
   const STORED = '张三 café\u001b]0;title\u0007\u001b[31m\r\u009b\u202e';
   const SHOWN = String.raw`张三 café\x1b]0;title\x07\x1b[31m\x0d\xc2\x9b\xe2\x80\xae`;
-  const PIPED = SHOWN.replace('张三 café', String.raw`\xe5\xbc\xa0\xe4\xb8\x89 caf\xc3\xa9`);
 
   it.concurrent(
-    'keeps stored text and escapes its control characters, and a pipe gets the same bytes as ever',
+    'keeps stored text and escapes its control characters, also in a pipe, where only kv get is raw',
     async () => {
       const value = Buffer.concat([Buffer.from(`${STORED}\n\\`), Buffer.from([0xff])]);
       await printed(['kv', 'put', 'text/张', '-'], { input: value });
@@ -135,7 +134,7 @@ whereInstalled('script', 'synod on a terminal', () => {
         ['txn', script],
       ]) {
         expect((await terminal(args)).text).toBe(`text/张\t${SHOWN}${tail}`);
-        expect((await printed(args)).toString()).toBe(`text/\\xe5\\xbc\\xa0\t${PIPED}${tail}`);
+        expect((await printed(args)).toString()).toBe(`text/张\t${SHOWN}${tail}`);
       }
     },
   );
@@ -143,7 +142,16 @@ whereInstalled('script', 'synod on a terminal', () => {
   it.concurrent('escapes the control characters in an error', async () => {
     const key = STORED.replace('\r', '');
     expect((await terminal(['kv', 'get', key])).text).toBe(`error: there is no key ${SHOWN.replace('\\x0d', '')}\n`);
-    expect(await failure(['kv', 'get', key], 1)).toBe(`error: there is no key ${key}\n`);
+    expect(await failure(['kv', 'get', key], 1)).toBe(`error: there is no key ${SHOWN.replace('\\x0d', '')}\n`);
+  });
+
+  it.concurrent('escapes the control characters in JSON, which stays valid', async () => {
+    await printed(['kv', 'put', 'json/张', STORED]);
+    const args = ['kv', 'export', 'json/'];
+    for (const text of [(await terminal(args)).text, (await printed(args)).toString()]) {
+      expect(text).toContain(String.raw`张三 café\u001b]0;title\u0007\u001b[31m\r\u009b\u202e`);
+      expect(JSON.parse(text)).toEqual({ key: 'json/张', value: STORED });
+    }
   });
 
   it.concurrent('escapes what a job has printed or thrown, and keeps its own colours', async () => {
@@ -158,7 +166,7 @@ whereInstalled('script', 'synod on a terminal', () => {
     };
     const logs = await terminal(['mr', 'logs', jobId]);
     expect(logs.text.replace(/==> .* <==/, 'HEAD')).toBe(`\u001b[1mHEAD\u001b[22m\n${SHOWN}\n`);
-    expect((await printed(['mr', 'logs', jobId])).toString()).toContain(STORED);
+    expect((await printed(['mr', 'logs', jobId])).toString()).toContain(`${SHOWN}\n`);
     const { text } = await terminal(['mr', 'skipped', jobId]);
     expect(text).toMatch(/张三 café.*\\xe2\\x80\\xae/);
     expect(text.trimEnd()).not.toMatch(/\p{C}/u);
@@ -260,6 +268,18 @@ describe('synod mr run', () => {
     await printed(['txn'], { input: 'put "doc/1" "x y x"\nput "doc/2,\\t" "y"\nput "dog" "z"\n' });
     await printed(['mr', 'run', 'index', '--input', 'store:doc/', '--output', output('store-index')]);
     expect(partsOf('store-index')).toBe('x\tdoc/1\ny\tdoc/1,doc/2%2C%09\n');
+  });
+
+  it.concurrent("counts its input, and prints an output in the store from the job's namespace", async () => {
+    const inNamespace = ['--namespace', 'results'];
+    await printed(['txn', ...inNamespace], {
+      input: 'put "in/1" "城市 a 城市"\nput "in/2" "a\\u001b"\nput "词" "beside"\n',
+    });
+    const places = ['--input', 'store:in/', '--output', 'store:词/', '--words', 'whitespace'];
+    const out = await printed(['mr', 'run', 'wordcount', ...places, '--json', ...inNamespace]);
+    const job = JSON.parse(out.toString()) as { jobId: string };
+    expect(job).toMatchObject({ counters: { 'map-input-records': 2, 'map-input-bytes': 17 } });
+    expect((await printed(['mr', 'results', job.jobId])).toString()).toBe('a\t1\na\\x1b\t1\n城市\t2\n');
   });
 
   it.concurrent('runs a program of one TypeScript file', async () => {

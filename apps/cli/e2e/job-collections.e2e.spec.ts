@@ -129,4 +129,7 @@ it("a job outlives its worker and its master, and keeps the application's edit o
   expect((await job.done()).counters).toMatchObject({ 'map-input-records': COUNT / 2, 'output-lines': COUNT / 2 });
   expect(await out.get({ id: 0 })).toEqual({ id: 0, n: new Date(0), isEdited: true });
   expect(await out.check()).toEqual({ records: COUNT / 2, entries: COUNT / 2, problems: [] });
+  const lines = (await place.synod(['mr', 'results', job.id])).output.trimEnd().split('\n');
+  expect(lines).toHaveLength(COUNT / 2);
+  expect(JSON.parse(lines[0] ?? '')).toEqual({ id: 0, n: { $date: new Date(0).toISOString() }, isEdited: true });
 });

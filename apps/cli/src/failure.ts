@@ -1,4 +1,5 @@
 import { UsageError } from '@synod/service-kit';
+import { proseText } from './terminal';
 
 /**
  * Error for a conditional write whose condition was false. The command exits with code 3, so a script can tell that nothing was written.
@@ -8,7 +9,7 @@ export class ConditionError extends Error {}
 /** Formats an error as one line for stderr, without a stack trace. */
 export function lineOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error);
-  return `error: ${text.replaceAll(/\s*\n\s*/g, ' ').trim()}\n`;
+  return `error: ${proseText(text.replaceAll(/\s*\n\s*/g, ' ').trim())}\n`;
 }
 
 export function exitCodeOf(error: unknown): 1 | 2 | 3 {

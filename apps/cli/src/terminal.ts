@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { stripVTControlCharacters } from 'node:util';
-import { readableText } from '@synod/service-kit';
+import { inertText, readableText } from '@synod/service-kit';
 import { SingleBar } from 'cli-progress';
 import { createColors } from 'picocolors';
 
@@ -14,31 +14,39 @@ export interface TextStream {
   hasColors?(): boolean;
 }
 
-/** Characters that pass to a terminal, although a key would show them as escapes. */
+/** Characters that stay in a message or a log, although a key would show them as escapes. */
 const KEPT = '\n\t\\';
 /** Mark before each colour code of this process. Stored text cannot contain the mark, and so cannot pass for a colour. */
 const SEAL = randomUUID();
 const SEALED_CODE = new RegExp(`${SEAL}(\u001b\\[\\d+m)`);
 
-/** Original `write` method of each guarded terminal. */
+/** Original `write` method of each guarded stream. */
 const guarded = new WeakMap<TextStream, (text: string) => boolean>();
 
 /**
- * Makes a terminal show control characters and invalid UTF-8 as `\xNN`, whichever command writes them. Only `colorsOf` and `progressBar`
- * can then control the terminal. Leaves a pipe or a file alone.
+ * Keeps control characters out of a stream, whichever command writes them, because a pipe often ends at a terminal too. Only `colorsOf` and
+ * `progressBar` can then control a terminal.
+ *
+ * - A string is text or JSON. Its remaining control characters become `\uNNNN`, which suits both.
+ * - Bytes are data, such as the value of `kv get`. A pipe or a file gets them unchanged, and a terminal as `proseText`.
  */
-export function guardTerminal(stream: NodeJS.WriteStream): void {
-  if (!stream.isTTY) return;
-  const write = stream.write.bind(stream) as (text: string, ...rest: unknown[]) => boolean;
+export function guardOutput(stream: NodeJS.WriteStream): void {
+  const write = stream.write.bind(stream) as (chunk: string | Uint8Array, ...rest: unknown[]) => boolean;
   guarded.set(stream, write);
   stream.write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
-    const parts = typeof chunk === 'string' ? chunk.split(SEALED_CODE) : [chunk];
-    const text = parts.map((part, index) => (index % 2 === 1 ? part : readableText(Buffer.from(part), KEPT))).join('');
-    return write(text, ...rest.filter((each) => typeof each === 'function'));
+    const callbacks = rest.filter((each) => typeof each === 'function');
+    if (typeof chunk !== 'string') return write(stream.isTTY ? proseText(chunk) : chunk, ...callbacks);
+    const parts = chunk.split(SEALED_CODE).map((part, index) => (index % 2 === 1 ? part : inertText(part)));
+    return write(parts.join(''), ...callbacks);
   };
 }
 
-export function isGuarded(stream: TextStream): boolean {
+/** Formats a message or a log for people. It keeps its lines, tabs and backslashes. Other control characters and invalid UTF-8 become `\xNN`. */
+export function proseText(text: string | Uint8Array): string {
+  return readableText(Buffer.from(text), KEPT);
+}
+
+function isGuarded(stream: TextStream): boolean {
   return guarded.has(stream);
 }
 
@@ -96,12 +104,12 @@ export function withProgress<T>(firstText: string, work: (update: ProgressBar['u
 }
 
 /** Writes to standard output, and waits for a slow reader. */
-export async function print(text: string): Promise<void> {
+export async function print(text: string | Uint8Array): Promise<void> {
   if (!process.stdout.write(text)) await once(process.stdout, 'drain');
 }
 
 export function warn(text: string): void {
-  process.stderr.write(`warning: ${text}\n`);
+  process.stderr.write(`warning: ${proseText(text)}\n`);
 }
 
 /** Command that runs this CLI. Under npm it is `npx synod`, because `synod` may be missing from the user's PATH. */

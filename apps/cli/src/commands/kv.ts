@@ -108,7 +108,11 @@ async function renew(key: string, ttlMs: number, options: EndpointOptions): Prom
 }
 
 function missing(key: string): SynodError {
-  return new SynodError('not-found', `there is no key ${key}`);
+  return new SynodError('not-found', `there is no key ${keyText(key)}`);
+}
+
+function keyText(key: string): string {
+  return escapeBytes(Buffer.from(key));
 }
 
 function remove(key: string, options: EndpointOptions): Promise<void> {
@@ -118,13 +122,15 @@ function remove(key: string, options: EndpointOptions): Promise<void> {
 async function insert(key: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
   if (await withClient(options, ({ kv }) => kv.insert(key, bytes, lifeOf(options)))) return;
-  throw new ConditionError(`the key ${key} already exists; "${SYNOD} kv put" overwrites it`);
+  throw new ConditionError(`the key ${keyText(key)} already exists; "${SYNOD} kv put" overwrites it`);
 }
 
 async function compareAndSet(key: string, expected: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
   if (await withClient(options, ({ kv }) => kv.compareAndSet(key, expected, bytes, lifeOf(options)))) return;
-  throw new ConditionError(`the key ${key} does not have the expected value; "${SYNOD} kv get" shows its value`);
+  throw new ConditionError(
+    `the key ${keyText(key)} does not have the expected value; "${SYNOD} kv get" shows its value`,
+  );
 }
 
 async function increment(key: string, amount: number, options: WriteOptions): Promise<void> {

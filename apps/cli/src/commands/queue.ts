@@ -97,7 +97,8 @@ async function list(names: readonly string[], options: ListOptions): Promise<voi
     names.length === 0 ? queues.list(counting) : Promise.all(names.map((name) => queues.counts(name, counting))),
   );
   if (options.prometheus === true) {
-    process.stdout.write(metricsText(all));
+    // The format has no escape for control characters, so it is written as data.
+    process.stdout.write(Buffer.from(metricsText(all)));
     return;
   }
   print(all, options, 'There are no queues.', ['queue', ...STATES, 'lag'], (counts) => [

@@ -1,19 +1,19 @@
-import { once } from 'node:events';
 import { Command } from 'commander';
-import { lastOf, type Masters, resultsOf } from '@synod/client';
+import { lastOf, type Masters } from '@synod/client';
 import { SynodError, UNLIMITED } from '@synod/runtime';
-import { type EndpointOptions, withClient, withNamespace } from '../session';
+import { type EndpointOptions, type Target, withClient, withNamespace } from '../session';
 import { withTrace } from '../story-text';
-import { colorsOf, progressBar, SYNOD } from '../terminal';
+import { colorsOf, progressBar, proseText, SYNOD } from '../terminal';
 import { sizeText } from '../units';
 import { type JobFlags, requestOf, withJobArguments } from './job-arguments';
+import { printResults } from './job-results';
 import { jobDetails, jobTable, jsonLine, resultText, statusText } from './job-text';
 
 interface Options extends EndpointOptions {
   readonly json?: boolean;
 }
 
-type JobAction = (client: Masters, jobId: string, options: Options) => Promise<void>;
+type JobAction = (client: Masters, jobId: string, options: Options, target: Target) => Promise<void>;
 
 const JOB_AS_JSON = ['--json', 'print the job as one JSON object'] as const;
 
@@ -26,9 +26,11 @@ export function mrCommand(): Command {
     command('list', 'Show the running jobs and the latest finished ones, oldest first.')
       .option('--json', 'one JSON object for each job')
       .action(list),
-    jobCommand('watch', 'Wait for the end of a job. Ctrl-C leaves the job running.', watch).option(...JOB_AS_JSON),
+    jobCommand('watch', 'Wait for the end of a job. Ctrl-C leaves the job running.', (client, jobId, options) =>
+      watch(client, jobId, options),
+    ).option(...JOB_AS_JSON),
     jobCommand('show', 'Show the state, the faults and the counters of a job.', show).option(...JOB_AS_JSON),
-    jobCommand('results', 'Print the output files of a job, one after another.', results),
+    jobCommand('results', 'Print the output of a job: its files, its keys or its records.', results),
     jobCommand('logs', 'Print the console output of the tasks of a job.', logs),
     jobCommand('skipped', 'List the records that a job has skipped.', skipped).option(
       '--json',
@@ -51,13 +53,13 @@ function jobCommand(name: string, description: string, action: JobAction): Comma
   return command(name, description)
     .argument('<job>', `id of the job, from "${SYNOD} mr list"`)
     .action((jobId: string, options: Options) =>
-      withMasters(options, async (client) => {
+      withMasters(options, async (client, target) => {
         // The action's own `not-found` may mean a missing input instead.
         await client.job(jobId).catch((error: unknown) => {
           if (!(error instanceof SynodError) || error.kind !== 'not-found') throw error;
           throw new SynodError('not-found', `there is no job ${jobId}; "${SYNOD} mr list" shows all jobs`);
         });
-        await action(client, jobId, options);
+        await action(client, jobId, options, target);
       }),
     );
 }
@@ -108,18 +110,8 @@ async function show(client: Masters, jobId: string, { json }: Options): Promise<
   process.stdout.write(json === true ? jsonLine(job) : jobDetails(job));
 }
 
-async function results(client: Masters, jobId: string): Promise<void> {
-  const files = await resultsOf(await client.job(jobId));
-  const binary = files.find(({ name }) => /\.(gz|parquet)$/.test(name));
-  if (binary !== undefined && process.stdout.isTTY)
-    throw new SynodError('failed-precondition', `${binary.name} is no text; send the output to a file or a pipe`);
-  if (files.length > 1 && binary?.name.endsWith('.parquet') === true)
-    throw new SynodError(
-      'failed-precondition',
-      'several Parquet files cannot be joined; read the folder, or run the job with --reducers 1',
-    );
-  for (const file of files)
-    for await (const bytes of file.stream()) if (!process.stdout.write(bytes)) await once(process.stdout, 'drain');
+async function results(client: Masters, jobId: string, _: Options, target: Target): Promise<void> {
+  await printResults(await client.job(jobId), target);
 }
 
 async function logs(client: Masters, jobId: string): Promise<void> {
@@ -127,7 +119,7 @@ async function logs(client: Masters, jobId: string): Promise<void> {
   let found = false;
   for await (const { attempt, nodeId, text, droppedBytes } of client.logs(jobId)) {
     const dropped = droppedBytes === 0 ? '' : `, ${sizeText(droppedBytes)} dropped`;
-    process.stdout.write(`${bold(`==> ${attempt} on ${nodeId}${dropped} <==`)}\n${text.trimEnd()}\n`);
+    process.stdout.write(`${bold(`==> ${attempt} on ${nodeId}${dropped} <==`)}\n${proseText(text.trimEnd())}\n`);
     found = true;
   }
   if (!found) process.stderr.write('No running worker has console output of this job.\n');
@@ -135,7 +127,7 @@ async function logs(client: Masters, jobId: string): Promise<void> {
 
 async function skipped(client: Masters, jobId: string, { json }: Options): Promise<void> {
   for (const record of await client.skipped(jobId))
-    process.stdout.write(json === true ? jsonLine(record) : `${record.message}\n`);
+    process.stdout.write(json === true ? jsonLine(record) : `${proseText(record.message)}\n`);
 }
 
 async function cancel(client: Masters, jobId: string): Promise<void> {
@@ -151,6 +143,6 @@ async function retry(client: Masters, jobId: string): Promise<void> {
 }
 
 /** Calls `work` with a client for the cluster's masters. */
-function withMasters<T>(options: EndpointOptions, work: (client: Masters) => Promise<T>): Promise<T> {
-  return withClient(options, ({ masters }) => work(masters));
+function withMasters<T>(options: EndpointOptions, work: (client: Masters, target: Target) => Promise<T>): Promise<T> {
+  return withClient(options, ({ masters }, target) => work(masters, target));
 }

@@ -23,7 +23,7 @@ export {
 } from './settings';
 export { checkPlaintext, conflictWithCertsDir, consensusTlsSettings, readSecurity } from './security-settings';
 export { UsageError } from './usage-error';
-export { readableText } from './readable-text';
+export { inertText, readableText } from './readable-text';
 // The machine on which nodes run.
 export { checkPlatform } from './machine/platform';
 export { MEMORY_VARIABLE, readMemory } from './machine/machine-memory';

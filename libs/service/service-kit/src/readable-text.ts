@@ -1,21 +1,47 @@
 import { isUtf8 } from 'node:buffer';
 
+/** Letter, mark or emoji beyond ASCII. */
+const JOINABLE = String.raw`[[\p{L}\p{M}\p{Extended_Pictographic}\p{Emoji_Modifier}]--\p{ASCII}]`;
+/** Joiner or non-joiner within a word or an emoji. Persian, the scripts of India and emoji are spelled with them. */
+const SPELLING = String.raw`(?<=${JOINABLE})[\u200c\u200d](?=${JOINABLE})`;
 /** Characters that would be invisible, reorder the text around them, or look like an escape. */
-const UNSHOWN = /[\p{C}\p{Zl}\p{Zp}\\]/u;
+const UNSHOWN = new RegExp(String.raw`[\p{C}\p{Zl}\p{Zp}\\](?<!${SPELLING})`, 'gv');
 
 /**
- * Returns bytes as text for a page or a terminal. Readable UTF-8 stays as it is. Every other byte becomes `\xNN`.
+ * Returns bytes as text for a page, a terminal or a pipe. Readable UTF-8 stays as it is. Every other byte becomes `\xNN`.
  * @param kept control characters that stay as they are
  */
 export function readableText(bytes: Buffer, kept = ''): string {
-  let text = '';
+  const validPart = (start: number, end: number): string =>
+    replaceUnshown(bytes.toString('utf8', start, end), kept, (character) =>
+      [...Buffer.from(character)].map(byteEscape).join(''),
+    );
+  if (isUtf8(bytes)) return validPart(0, bytes.length);
+  let [text, start] = ['', 0];
   for (let at = 0; at < bytes.length;) {
     const first = bytes[at] ?? 0;
-    const encoded = bytes.subarray(at, at + (first < 0xc0 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4));
-    const character = isUtf8(encoded) ? encoded.toString() : undefined;
-    const isShown = character !== undefined && (!UNSHOWN.test(character) || kept.includes(character));
-    text += isShown ? character : `\\x${first.toString(16).padStart(2, '0')}`;
-    at += isShown ? encoded.length : 1;
+    const size = first < 0xc0 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+    if (size === 1 ? first < 0x80 : isUtf8(bytes.subarray(at, at + size))) {
+      at += size;
+    } else {
+      text += validPart(start, at) + byteEscape(first);
+      start = ++at;
+    }
   }
-  return text;
+  return text + validPart(start, bytes.length);
+}
+
+/** Writes the control characters of a text as `\uNNNN`, except tabs and line feeds. JSON stays valid, and keeps its meaning. */
+export function inertText(text: string): string {
+  return replaceUnshown(text, '\n\t\\', (character) =>
+    character.replaceAll(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
+  );
+}
+
+function replaceUnshown(text: string, kept: string, escape: (character: string) => string): string {
+  return text.replace(UNSHOWN, (character) => (kept.includes(character) ? character : escape(character)));
+}
+
+function byteEscape(byte: number): string {
+  return `\\x${byte.toString(16).padStart(2, '0')}`;
 }
