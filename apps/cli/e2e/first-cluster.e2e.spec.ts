@@ -1,8 +1,9 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { eventually, msUntilGone, descendantsOf, whereInstalled, WORKSPACE } from '@synod/harness';
-import { fixedPorts, loadOrCreatePlan, planCluster } from '@synod/launcher';
+import { eventually, finished, msUntilGone, descendantsOf, whereInstalled, WORKSPACE } from '@synod/harness';
+import { addressOf, fixedPorts, loadOrCreatePlan, loadPlan, planCluster } from '@synod/launcher';
+import { SERVICES } from '@synod/metadata';
 import { blocks, runCommands } from './guide-commands';
 import { Place } from './test-cluster';
 
@@ -61,6 +62,39 @@ afterAll(async () => {
 it('Nx prints the address of the console, which serves its page', async () => {
   const [address = ''] = /http:\S+(?= ready)/.exec(printed) ?? [];
   expect(await (await fetch(address)).text()).toContain('<title>Synod');
+});
+
+/** Returns the values of the lines with a label, below the announcements of the services. */
+function announced(label: string): string[] {
+  return [...printed.matchAll(new RegExp(`^  ${label} +(.*)$`, 'gm'))].map(([, value = '']) => value);
+}
+
+it('Nx prints the ports and the logs of each service', async () => {
+  await eventually('all announcements', () => announced('try').length === SERVICES.length);
+  const plan = await loadPlan(path.join(repository, '.synod'));
+  expect(announced('gRPC').sort()).toEqual(plan?.processes.map(addressOf).sort());
+  const files = await run(`ls ${announced('logs').join(' ')}`);
+  expect(files.trim().split('\n').sort()).toEqual(SERVICES.map((service) => `.synod/logs/${service}-1.log`).sort());
+});
+
+it('Nx prints the elections, and no lines of the logs', async () => {
+  const elections = [
+    /^consensus-1 leads consensus \(ballot \d+\.\S+\)$/m,
+    /^storage-shard-1 leads shard-\d+ \(ballot /m,
+    /^mapreduce-master-1 leads the masters \(epoch \d+\)$/m,
+  ];
+  await eventually('the elections', () => elections.every((line) => line.test(printed)));
+  expect(printed).not.toContain('"level"');
+});
+
+whereInstalled('grpcurl', 'the grpcurl lines that Nx prints', () => {
+  it('work as they stand', async () => {
+    expect(announced('try')).toHaveLength(SERVICES.length);
+    for (const line of announced('try')) {
+      const { code, output } = await finished('sh', ['-c', line]);
+      expect({ line, code, output }).toMatchObject({ code: 0, output: expect.stringMatching(/^\{/) as unknown });
+    }
+  });
 });
 
 it('the commands for a cluster of your own', async () => {

@@ -18,7 +18,7 @@ import { mrCommand } from './jobs/mr';
 import { namespaceCommand } from './commands/namespace';
 import { playCommand } from './commands/play';
 import { queueCommand } from './commands/queue';
-import { serveCommand } from './commands/serve';
+import { serveCommand } from './serve/serve';
 import { snapshotCommand } from './commands/snapshot';
 import { traceCommand } from './commands/trace';
 import { txnCommand } from './commands/txn';

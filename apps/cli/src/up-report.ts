@@ -72,10 +72,10 @@ function otherClients({ consensus: [member = ''] }: ReadyCluster): string[] {
 }
 
 /** Quotes a text for a shell, if necessary. */
-function shellWord(text: string): string {
+export function shellWord(text: string): string {
   return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-function indented(lines: string): string {
+export function indented(lines: string): string {
   return lines.replaceAll(/^(?=.)/gm, '  ');
 }

@@ -33,10 +33,10 @@ export class Master implements Candidate {
 
   lead(term: Term, entries: ReadonlyMap<string, string>): void {
     const { log } = this.parts;
-    log.info('this master leads', { epoch: term.epoch });
+    log.info('this master leads', { event: 'elected', epoch: term.epoch });
     this.change(new Leader(this.parts, term, entries));
     term.ended.addEventListener('abort', () => {
-      log.info('this master no longer leads', { epoch: term.epoch, error: term.writer?.obstacle });
+      log.info('this master no longer leads', { event: 'deposed', epoch: term.epoch, error: term.writer?.obstacle });
       this.change(undefined);
     });
   }

@@ -46,6 +46,8 @@ export interface SupervisorOptions {
   readonly restartStopped?: boolean;
   /** Receiver of each line that a process writes. If it is given, there are no log files. */
   readonly output?: (line: string) => void;
+  /** Observer of each line that a process writes. The line still goes to its log file, or to `output`. */
+  readonly observe?: (id: string, line: string) => void;
   readonly environment?: Readonly<Record<string, string>>;
   readonly report: (event: SupervisorEvent) => void;
 }
@@ -249,7 +251,10 @@ export class Supervisor {
     supervised.startedAtMs = Date.now();
     const output = options.output ?? linesTo(openLogFile(this.logOf(supervised)));
     for (const stream of [child.stdout, child.stderr]) {
-      readLines(stream, output);
+      readLines(stream, (line) => {
+        output(line);
+        options.observe?.(plan.id, line);
+      });
       stream.on('data', (chunk: string) => {
         supervised.lastOutput = (supervised.lastOutput + chunk).slice(-LAST_OUTPUT_BYTES);
       });

@@ -13,9 +13,8 @@ import {
   watchParent,
 } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
-import { lockFolder } from '@synod/runtime';
+import { lockFolder, systemTimers } from '@synod/runtime';
 import { followPlan } from '../local-nodes';
-import { rebuildOnChange } from '../rebuild';
 import {
   checkPorts,
   DEFAULT_FOLDER,
@@ -25,6 +24,10 @@ import {
   serviceLock,
   stopRequested,
 } from '../foreground';
+import { colorsOf } from '../terminal';
+import { Narrator } from './narrator';
+import { rebuildOnChange } from './rebuild';
+import { logsOf, welcomeOf } from './welcome';
 
 interface ServeOptions {
   readonly data: string;
@@ -53,15 +56,31 @@ async function serve(name: string, options: ServeOptions): Promise<void> {
     const plan = await sharedPlan(folder);
     const processes = plan.processes.filter((process) => process.service === service);
     const ids = processes.map(({ id }) => id);
-    const supervisor = new Supervisor({ plan, folder, programs: PROGRAMS, restart: true, report: reportEvent });
+    const narrator = new Narrator(systemTimers, (line) => process.stdout.write(line));
+    const supervisor = new Supervisor({
+      plan,
+      folder,
+      programs: PROGRAMS,
+      restart: true,
+      report: reportEvent,
+      observe: (id, line) => narrator.read(id, line),
+    });
     if (service === 'storage-shard') void followPlan(folder, supervisor);
     const currentIds = () => supervisor.plan.processes.filter((each) => each.service === service).map(({ id }) => id);
-    if (options.watch === true) rebuildOnChange(service, () => supervisor.restart(currentIds()));
-    await runInForeground(supervisor, taskStopped(), {
+    if (options.watch === true)
+      rebuildOnChange(
+        service,
+        () => supervisor.restart(currentIds()),
+        (text) => narrator.say(text),
+      );
+    const stop = taskStopped().then(() => narrator.silence());
+    // A service that waits for another one is not ready for a long time, and only its logs say why.
+    narrator.say(`${service}: starting; logs in ${logsOf(service, options.data)}`);
+    await runInForeground(supervisor, stop, {
       ids,
       // There is no time limit, because services start in any order and wait for one another.
       readyMs: Infinity,
-      onReady: () => process.stdout.write(`${service}: ${ids.join(', ')} ready\n`),
+      onReady: () => process.stdout.write(welcomeOf(service, supervisor.plan, options.data, process.stdout)),
     });
   } finally {
     await lock.release();
@@ -72,7 +91,10 @@ async function serveConsole(folder: string): Promise<void> {
   const stop = taskStopped();
   const plan = await sharedPlan(folder);
   const running = await startLocalConsole(PROGRAMS, { folder, plan: () => plan, control: 'signals' });
-  process.stdout.write(`console: ${running.url} ready\n`);
+  const { green } = colorsOf(process.stdout);
+  process.stdout.write(
+    `${green(`console: ${running.url} ready`)}\n  open this address in a browser to watch the cluster\n`,
+  );
   await stop;
   await running.stop();
 }

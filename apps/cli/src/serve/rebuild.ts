@@ -9,17 +9,21 @@ const WORKSPACE = path.resolve(__dirname, '../../..');
 const QUIET_MS = 200;
 
 /**
- * Rebuilds a service whenever a source file changes, and calls `rebuilt` after each successful build. If a build fails, esbuild prints the
+ * Rebuilds a service whenever a source file changes, and calls `restart` after each successful build. If a build fails, esbuild prints the
  * error and the old processes keep running.
+ * @param say prints a line about the progress
  */
-export function rebuildOnChange(service: string, rebuilt: () => Promise<void>): void {
+export function rebuildOnChange(service: string, restart: () => Promise<void>, say: (text: string) => void): void {
   let timer: NodeJS.Timeout | undefined;
   let building = false;
   const build = async (): Promise<void> => {
     if (building) return changed();
     building = true;
     try {
-      if (await bundle(service)) await rebuilt();
+      say(`${service}: a source has changed; building`);
+      if (!(await bundle(service))) return say(`${service}: the build has failed; the old processes keep running`);
+      await restart();
+      say(`${service}: reloaded`);
     } finally {
       building = false;
     }
