@@ -88,11 +88,15 @@ it('Nx prints the elections, and no lines of the logs', async () => {
 });
 
 whereInstalled('grpcurl', 'the grpcurl lines that Nx prints', () => {
-  it('work as they stand', async () => {
+  it('work as they stand, and Nx prints their traced steps', async () => {
     expect(announced('try')).toHaveLength(SERVICES.length);
     for (const line of announced('try')) {
       const { code, output } = await finished('sh', ['-c', line]);
       expect({ line, code, output }).toMatchObject({ code: 0, output: expect.stringMatching(/^\{/) as unknown });
+    }
+    for (const node of ['consensus-1', 'txn-coordinator-1', 'storage-shard-1']) {
+      const step = new RegExp(`^${node} \\[hello\\] .+ \\([\\d.]+ ms\\)$`, 'm');
+      await eventually(`a step of ${node}`, () => step.test(printed));
     }
   });
 });
