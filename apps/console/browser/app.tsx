@@ -10,6 +10,7 @@ import { Queues } from './pages/queues';
 import { Shards } from './pages/shards';
 import { SignIn } from './pages/sign-in';
 import { Store } from './pages/store';
+import { Traces } from './pages/traces';
 import { Namespaces } from './parts/namespaces';
 import { Notice } from './parts/panel';
 import { Verdict } from './parts/verdict';
@@ -28,6 +29,7 @@ const VIEWS: Readonly<Record<PageName, FunctionComponent<PageProps>>> = {
   jobs: Jobs,
   shards: Shards,
   nodes: Nodes,
+  traces: Traces,
 };
 
 export function App() {
@@ -130,7 +132,7 @@ function Guarded({ news, children }: { news: unknown; children: preact.Component
   return error ? <Notice failure={{ kind: 'internal', message: String(error) }} /> : <>{children}</>;
 }
 
-/** Handles keyboard shortcuts: `1` to `8` open a page, and `/` focuses the search field. */
+/** Handles keyboard shortcuts: `1` to `9` open a page, and `/` focuses the search field. */
 function followShortcut(event: KeyboardEvent): void {
   const isTyping = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement;
   if (isTyping || event.altKey || event.ctrlKey || event.metaKey) return;

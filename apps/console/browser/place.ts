@@ -1,6 +1,16 @@
 import { useEffect, useState } from 'preact/hooks';
 
-export const PAGES = ['overview', 'coordination', 'store', 'collections', 'queues', 'jobs', 'shards', 'nodes'] as const;
+export const PAGES = [
+  'overview',
+  'coordination',
+  'store',
+  'collections',
+  'queues',
+  'jobs',
+  'shards',
+  'nodes',
+  'traces',
+] as const;
 export type PageName = (typeof PAGES)[number];
 
 /** Current page and its parameters. Both are stored in the URL, as in `#store?prefix=user/`, so every view has a link. */

@@ -47,6 +47,7 @@ whereInstalled('chromium', 'the console', () => {
       'fits every width, theme and language',
       async () => {
         await cluster.populateQueues('mail');
+        await cluster.trace('shown', ({ kv }) => kv.put('traced', '1'));
         const views = {
           overview: 'overview',
           coordination: 'coordination?key=config/colour',
@@ -55,6 +56,7 @@ whereInstalled('chromium', 'the console', () => {
           jobs: 'jobs',
           job: `jobs?job=${job}`,
           shards: `shards?name=${encodeURIComponent(ODD_KEY.text)}`,
+          traces: 'traces?id=shown',
           nodes: 'nodes',
         };
         const flaws: unknown[] = [];

@@ -499,6 +499,30 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.shard-list tbody tr:first-child', 'slots 0–99');
   });
 
+  it("draws a request's story with its failure and a silent node, and takes an odd id as text", async () => {
+    const { page } = visitor;
+    await cluster.trace('<b>paid', async ({ coordination, etcd }) => {
+      await persistently(() => coordination.put('traced', '1'));
+      await expect(etcd.read(AUTH.UserGet, { name: 'nobody' })).rejects.toThrow('not found');
+    });
+    await visitor.open('overview');
+    await page.keyboard.press('9');
+    await page.getByLabel('Trace id').fill('<b>paid');
+    await page.keyboard.press('Enter');
+    await visitor.sees('.story .subject', '_b_paid');
+    expect(page.url()).toContain('#traces?id=%3Cb%3Epaid');
+    await visitor.sees('.story li.failed', /^consensus-\d.*failed: /);
+    await visitor.sees('.story .notice', new RegExp(`may lack steps. No answer came from [^.]*${killed}`));
+    const boxOf = async (text: RegExp, part: string) =>
+      (await page.locator('.story li', { hasText: text }).first().locator(part).boundingBox())!;
+    const [proposal, apply] = [/^consensus-\dproposes instance/, /^consensus-\dapplies instance.*ms$/];
+    expect((await boxOf(apply, '[lang]')).x).toBeGreaterThan((await boxOf(proposal, '[lang]')).x);
+    expect((await boxOf(apply, 'i')).x).toBeGreaterThan((await boxOf(proposal, 'i')).x);
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    await visitor.open('traces?id=unknown');
+    await visitor.sees('.story .notice', 'No node has a step with this id');
+  });
+
   it('shows an operator measurements and buttons, but no logs and no keys', async () => {
     await visitor.open('nodes?node=mapreduce-worker/mapreduce-worker-1');
     await switchTo('olga');
@@ -530,8 +554,11 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     };
     for (const [name, request] of Object.entries(forbidden))
       expect([name, await answerTo(name, request)]).toMatchObject([name, { failure: { kind: 'permission-denied' } }]);
+    expect(await answerTo('story', { id: '<b>paid', inFull: false })).toMatchObject({ result: { steps: [] } });
     await visitor.open('store');
     await visitor.sees('.rows .notice', 'You lack the right');
+    await visitor.open('shards?name=orders/100');
+    await visitor.sees('.way', 'murmur3("orders/100")');
     await visitor.open('store?prefix=orders/');
     await visitor.sees('.rows', 'orders/100');
     const read = { key: 'orders/100', version: String((await cluster.client.kv.getEntry('orders/100'))?.version) };

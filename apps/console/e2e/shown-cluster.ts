@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Client, loadProgram, openClient } from '@synod/client';
+import { type Client, clientTracer, loadProgram, openClient } from '@synod/client';
 import { builtProgram, eventually, freePortBase, LoggedProcess } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
@@ -148,6 +148,14 @@ export class ShownCluster {
     });
     await eventually('three dead letters', async () => (await queues.counts(name)).dead === 3);
     await worker.close();
+  }
+
+  /** Makes calls as root, with a trace id. */
+  async trace(id: string, work: (client: Client) => Promise<unknown>): Promise<void> {
+    const { consensus: endpoints, certsDir } = this.ready;
+    const tls = certsDir === undefined ? undefined : clientTlsFiles(certsDir, 'root');
+    await using client = await persistently(() => openClient({ endpoints, tls, tracer: clientTracer() }));
+    await client.trace(id, () => work(client));
   }
 
   /** Submits the test job over a prefix of the store, and returns the job's id. */

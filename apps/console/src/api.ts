@@ -57,6 +57,8 @@ export interface Calls {
   job: [{ id: string }, JobDetails];
   jobLogs: [{ id: string }, { logs: { attempt: string; node: string; text: string }[]; cut: boolean }];
   cancelJob: [{ id: string }, object];
+  /** Steps of all nodes for one trace id. `inFull` adds the calls that a job makes to other services. */
+  story: [{ id: string; inFull: boolean }, Story];
 }
 
 export type CallName = keyof Calls;
@@ -484,4 +486,25 @@ export interface JobDetails extends Job {
   badRecords: BadRecord[];
   skippedCount: number;
   timeline: Attempt[];
+}
+
+/** Steps of a request, each below its cause; trace.proto explains the fields. */
+export interface Story {
+  traceId: string;
+  steps: StoryStep[];
+  /** Sentences in English that say what the story may lack. */
+  notes: string[];
+  silentNodes: string[];
+  droppedSteps: number;
+}
+
+export interface StoryStep {
+  depth: number;
+  node: string;
+  text: string;
+  offsetMs: number;
+  durationMs: number;
+  running: boolean;
+  /** Kind of the failure; empty after a success. */
+  failure: string;
 }

@@ -38,6 +38,7 @@ import {
 } from './views/queues';
 import { listShards, locateSought } from './views/shards';
 import { addRow, deleteRow, keysOf, listRows, readActivity, readRow, saveRow } from './views/store';
+import { readStory } from './views/story';
 
 const SWEEP_MS = 10_000;
 const LOG_LINES = 200;
@@ -109,6 +110,7 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   job: z.object({ id: text }),
   jobLogs: z.object({ id: text }),
   cancelJob: z.object({ id: text }),
+  story: z.object({ id: text.min(1), inFull: z.boolean() }),
 };
 
 /** Sender of a call. */
@@ -243,6 +245,7 @@ export class Calls {
       job: async ({ id }, visitor) => readJob(await jobs(visitor), id),
       jobLogs: async ({ id }, visitor) => readJobLogs(await jobs(visitor), id),
       cancelJob: async ({ id }, visitor) => (await jobs(visitor)).cancel(id).then(() => ({})),
+      story: async (request, visitor) => readStory(await client(visitor), request),
     };
   }
 
