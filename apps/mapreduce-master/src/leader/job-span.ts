@@ -30,7 +30,7 @@ export class JobSpan {
   }
 
   end(failure?: string): void {
-    for (const span of this.attempts.values()) span.end(undefined, { 'synod.outcome': 'left running' });
+    for (const span of this.attempts.values()) span.end(undefined, { 'synod.outcome': 'unfinished' });
     this.span.end(failure);
   }
 }

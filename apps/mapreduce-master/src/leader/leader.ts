@@ -215,6 +215,8 @@ export class Leader {
     const resources = new JobResources(this.parts, id, job, this.term, this.storeTurns);
     const attributes = { 'synod.job': id, 'synod.program': job.program.name, 'synod.epoch': this.term.epoch };
     const span = this.parts.tracer?.resume(job.traceparent, 'job', attributes);
+    // After a failover, the story may lack the submit call, which names the user too.
+    if (job.owner !== '') span?.identify(job.owner);
     const running = {
       job,
       resources,

@@ -9,6 +9,7 @@ import { type Coordination, jobKeys, prefixRange } from '@synod/metadata';
 import { ManualTime, MemoryCoordination } from '@synod/metadata/testing';
 import type { CallContext } from '@synod/rpc';
 import { silentLog, SynodError, systemRandom } from '@synod/runtime';
+import { SpanTracer, StepBook } from '@synod/tracing';
 import { clientService, type ClientServiceParts } from '../clients/client-service';
 import { JobFolders } from '../files/job-folders';
 import { Election } from '../leadership/election';
@@ -123,6 +124,7 @@ export class BenchMaster {
   readonly master: Master;
   readonly sessions: WorkerSessions;
   readonly election: Election;
+  readonly tracer: SpanTracer;
   readonly service: Required<ReturnType<typeof clientService>>;
   /** Whether this master can reach the coordination store. If false, every call fails. */
   connected = true;
@@ -137,7 +139,9 @@ export class BenchMaster {
     const fault = (error: unknown): never => {
       throw error;
     };
-    const ports = { clock: time, timers: time, random: systemRandom, log: silentLog, fault };
+    const system = { clock: time, timers: time, random: systemRandom, log: silentLog };
+    this.tracer = new SpanTracer(new StepBook(system));
+    const ports = { ...system, tracer: this.tracer, fault };
     const refusesConnections = (address: string) =>
       Promise.resolve(workers.some(({ nodeId, dead }) => nodeId === address && dead));
     this.sessions = new WorkerSessions({ ...ports, sessionTimeoutMs: 5_000, refusesConnections });

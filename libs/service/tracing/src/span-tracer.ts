@@ -134,7 +134,8 @@ class TracedSpan implements Span {
   }
 
   identify(user: string): void {
-    if (this.step?.kind === 'server') this.step.user ??= user;
+    // Background work may check other users while an inner span is active.
+    if (this.step?.isEntry === true) this.step.user ??= user;
   }
 
   async during<T>(work: () => Promise<T>): Promise<T> {

@@ -53,7 +53,9 @@ export class StepBook {
   /** Starts a step below a step of another process. Ignores a malformed context. */
   resume(context: string, name: string, attributes: SpanAttributes, kind?: SpanKind): Step | undefined {
     const parents = parentsIn(context);
-    return parents && this.begin(parents, name, attributes, kind);
+    const step = parents && this.begin(parents, name, attributes, kind);
+    if (step !== undefined) step.isEntry = true;
+    return step;
   }
 
   below(parent: Step, name: string, attributes: SpanAttributes, kind?: SpanKind): Step | undefined {

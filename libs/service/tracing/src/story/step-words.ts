@@ -24,6 +24,14 @@ const CAUSES: Facts = {
   recovery: 'the anchor had recorded an abort already',
 };
 
+/** Ends of the sentence for an attempt that has not finished, by the attribute `synod.outcome`. */
+const ATTEMPT_ENDS: Facts = {
+  failed: ', where it fails',
+  lost: ', and gives the attempt up as lost',
+  stopped: ', and stops the attempt',
+  unfinished: ', and does not wait for its end',
+};
+
 /** Steps inside one process. Their sentences cover their failures too. */
 const INNER: Readonly<Record<string, (facts: Facts, step: Told) => string>> = {
   'paxos.propose': proposalWords,
@@ -44,8 +52,8 @@ const INNER: Readonly<Record<string, (facts: Facts, step: Told) => string>> = {
   'job.splits': ({ splits, bytes, partitions }) =>
     `divides ${count(bytes, 'byte')} of input into ${count(splits, 'split')}, one for each map task, ${partitions === '0' ? 'without a reduce phase' : `whose output has ${count(partitions, 'partition')}`}`,
   'job.open': (_, step) => withFailure('reserves the output', step),
-  'job.attempt': ({ task, index, worker, outcome }) =>
-    `assigns ${task} task ${index} to ${worker}${outcome === undefined || outcome === 'finished' ? '' : `, where the attempt is ${outcome === 'failed' ? 'a failure' : outcome}`}`,
+  'job.attempt': ({ task, index, worker, outcome = '' }) =>
+    `assigns ${task} task ${index} to ${worker}${ATTEMPT_ENDS[outcome] ?? ''}`,
   'job.map': attemptWords,
   'job.reduce': attemptWords,
   'job.shuffle': ({ partitions, outputs, workers }) =>

@@ -17,6 +17,8 @@ export class Step {
   durationUs: number | undefined;
   failure: string | undefined;
   user: string | undefined;
+  /** Whether the cause of the step lies outside this process. */
+  isEntry = false;
   isLogged = false;
 
   constructor(
