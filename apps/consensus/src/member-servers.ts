@@ -62,6 +62,8 @@ export class MemberServers {
   >;
   readonly clients: GrpcServer;
   private readonly channels: GrpcChannels;
+  /** Connections to the client ports of the other services. */
+  private readonly serviceChannels: GrpcChannels;
   private readonly peers: GrpcServer;
   /** Circumstances of the latest change of leader. */
   private takeover: nodeV1.Leadership | undefined;
@@ -74,6 +76,8 @@ export class MemberServers {
   ) {
     const peerTls = config.peers.advertised[0]?.scheme === 'https' ? (node.tls.calls ?? node.tls.peers) : undefined;
     this.channels = node.peerChannels(peerTls);
+    // With etcd's TLS flags, only the members have certificates.
+    this.serviceChannels = node.peerChannels(config.certsDir === undefined ? undefined : node.tls.peers);
     // Snapshots for lagging members use separate connections, so that they never delay a heartbeat.
     const bulkChannels = node.peerChannels(peerTls);
     node.status.addPages(
@@ -129,7 +133,7 @@ export class MemberServers {
       inside: this.node.nodeService(() => (member.host.isLeader ? this.takeover : undefined)),
       served: (us) => this.node.vitals.record('coordination', us),
       openFilesMax: openFilesLimit(),
-      trace: { book: this.node.ports.tracer.book, peers: this.channels, nodes: this.node.channels() },
+      trace: { book: this.node.ports.tracer.book, peers: this.channels, nodes: this.serviceChannels },
     });
     if (this.config.jsonGateway) addJsonRoutes(this.clients);
     await this.node.listenForClients(this.clients);

@@ -64,7 +64,7 @@ async function gather(member: ServedMember, { book, peers, nodes }: TraceParts, 
   const answerOf = (node: string, asked: Promise<traceV1.GetStepsResponse__Output>): Promise<NodeSteps> =>
     asked.then(
       (steps) => ({ node, ...steps }),
-      (error: unknown) => ({ node, error: failureName(error) }),
+      (error: unknown) => ({ node, error: silenceOf(error) }),
     );
   const askMember = async (nodeId: string): Promise<traceV1.GetStepsResponse__Output> => {
     if (nodeId === member.node.nodeId) return book.stepsOf(traceId);
@@ -80,4 +80,10 @@ async function gather(member: ServedMember, { book, peers, nodes }: TraceParts, 
     ...[...members].map((nodeId) => answerOf(nodeId, askMember(nodeId))),
     ...registered.filter(({ service }) => service !== 'consensus').map(askNode),
   ]);
+}
+
+/** Returns the reason why a node gave no answer. The question changes nothing, so an unknown outcome only means that time ran out. */
+function silenceOf(error: unknown): string {
+  const name = failureName(error);
+  return name === 'outcome-unknown' ? 'timeout' : name;
 }
