@@ -52,9 +52,11 @@ describe('documents', () => {
     expect(links.filter((link) => !link.startsWith('How'))).toEqual([]);
   });
 
-  describe.each(['README', 'docs/internals/how-synod-works'])('the Chinese %s', (name) => {
+  describe.each(['README', 'docs/start/four-ideas', 'docs/internals/how-synod-works'])('the Chinese %s', (name) => {
     const [english, chinese] = [read(`${name}.md`), read(`${name}.zh-CN.md`)];
-    const inEnglish = (text: string) => text.replaceAll(/\.zh-CN|\?lang=zh-CN/g, '');
+    const comment = / +(#|\/\/) (?!\[).*$/gm;
+    // A translated comment must still be there.
+    const inEnglish = (text: string) => text.replaceAll(/\.zh-CN|\?lang=zh-CN/g, '').replaceAll(comment, ' $1');
 
     it.each(
       Object.entries({

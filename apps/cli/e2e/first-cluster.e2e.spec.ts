@@ -6,6 +6,7 @@ import { addressOf, fixedPorts, loadOrCreatePlan, loadPlan, planCluster } from '
 import { SERVICES } from '@synod/metadata';
 import { blocks, runCommands } from './guide-commands';
 import { Place } from './test-cluster';
+import { steadyLines, tourSteps } from './tour';
 
 let place: Place;
 /** Path of the scratch copy of the repository, where the guide's commands run. */
@@ -23,10 +24,10 @@ beforeAll(async () => {
     cpSync(path.join(WORKSPACE, file), path.join(repository, file), { recursive: true });
   }
   symlinkSync(path.join(WORKSPACE, 'node_modules'), path.join(repository, 'node_modules'));
-  // The services continue a cluster that has ports of its own, and only one process of each service.
+  // The services continue a cluster that has ports of its own, and more than one process only where the tour needs a quorum.
   const shape = {
-    consensus: 1,
-    'storage-shard': 1,
+    consensus: 3,
+    'storage-shard': 3,
     'txn-coordinator': 1,
     'mapreduce-master': 1,
     'mapreduce-worker': 1,
@@ -72,15 +73,19 @@ function announced(label: string): string[] {
 it('Nx prints the ports and the logs of each service', async () => {
   await eventually('all announcements', () => announced('try').length === SERVICES.length);
   const plan = await loadPlan(path.join(repository, '.synod'));
-  expect(announced('gRPC').sort()).toEqual(plan?.processes.map(addressOf).sort());
+  expect(
+    announced('gRPC')
+      .flatMap((line) => line.split(' '))
+      .sort(),
+  ).toEqual(plan?.processes.map(addressOf).sort());
   const files = await run(`ls ${announced('logs').join(' ')}`);
-  expect(files.trim().split('\n').sort()).toEqual(SERVICES.map((service) => `.synod/logs/${service}-1.log`).sort());
+  expect(files.trim().split('\n').sort()).toEqual(plan?.processes.map(({ id }) => `.synod/logs/${id}.log`).sort());
 });
 
 it('Nx prints the elections, and no lines of the logs', async () => {
   const elections = [
-    /^consensus-1 leads consensus \(ballot \d+\.\S+\)$/m,
-    /^storage-shard-1 leads shard-\d+ \(ballot /m,
+    /^consensus-\d leads consensus \(ballot \d+\.\S+\)$/m,
+    /^storage-shard-\d leads shard-\d+ \(ballot /m,
     /^mapreduce-master-1 leads the masters \(epoch \d+\)$/m,
   ];
   await eventually('the elections', () => elections.every((line) => line.test(printed)));
@@ -94,10 +99,28 @@ whereInstalled('grpcurl', 'the grpcurl lines that Nx prints', () => {
       const { code, output } = await finished('sh', ['-c', line]);
       expect({ line, code, output }).toMatchObject({ code: 0, output: expect.stringMatching(/^\{/) as unknown });
     }
-    for (const node of ['consensus-1', 'txn-coordinator-1', 'storage-shard-1']) {
+    for (const node of ['consensus-1', 'txn-coordinator-1', 'storage-shard-\\d']) {
       const step = new RegExp(`^${node} \\[hello\\] .+ \\([\\d.]+ ms\\)$`, 'm');
       await eventually(`a step of ${node}`, () => step.test(printed));
     }
+  });
+});
+
+whereInstalled('grpcurl', 'the tour', () => {
+  const steps = tourSteps();
+  // A busy machine may need longer for an election than the pause that the page gives it.
+  const electionEnded = `until grpcurl -plaintext -max-time 2 -d '{"key":"AA=="}' 127.0.0.1:2379 etcdserverpb.KV/Range >/dev/null; do :; done`;
+
+  it('has seven steps with an output', () => expect(steps).toHaveLength(7));
+
+  it.each(steps)('step %# prints what the page shows', async ({ commands, shown }) => {
+    // A person goes on after the transfer that aborts.
+    const output = await run(`set +e; exec 2>&1\n${commands.replace('sleep 3', electionEnded)}`);
+    const lines = steadyLines(output);
+    expect({ missing: steadyLines(shown).filter((line) => !lines.includes(line)), output }).toEqual({
+      missing: [],
+      output,
+    });
   });
 });
 
