@@ -77,7 +77,7 @@ export class MemberServers {
     const peerTls = config.peers.advertised[0]?.scheme === 'https' ? (node.tls.calls ?? node.tls.peers) : undefined;
     this.channels = node.peerChannels(peerTls);
     // With etcd's TLS flags, only the members have certificates.
-    this.serviceChannels = node.peerChannels(config.certsDir === undefined ? undefined : node.tls.peers);
+    this.serviceChannels = node.peerChannels(config.certsDir === undefined ? undefined : node.tls.clients);
     // Snapshots for lagging members use separate connections, so that they never delay a heartbeat.
     const bulkChannels = node.peerChannels(peerTls);
     node.status.addPages(
