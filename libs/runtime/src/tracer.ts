@@ -57,9 +57,16 @@ export interface Traced {
 /** Maximum length of a trace id. */
 const TRACE_ID_LENGTH_MAX = 64;
 
-/** Returns the trace id for a caller's text. Ids reach logs, terminals and pages, so they have only letters, digits, `-` and `_`. */
+/**
+ * Returns the trace id for a caller's text. Ids reach logs, terminals and pages, so they have only letters, digits, `-` and `_`. An id that
+ * had to change ends in a hash of the text (FNV-1a), so that two Chinese or very long ids stay apart.
+ */
 export function traceIdOf(text: string): string {
-  return text.slice(0, TRACE_ID_LENGTH_MAX).replaceAll(/[^\w-]/g, '_');
+  if (text.length <= TRACE_ID_LENGTH_MAX && /^[\w-]*$/.test(text)) return text;
+  let hash = 0x81_1c_9d_c5;
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01_00_01_93);
+  const end = `-${(hash >>> 0).toString(16).padStart(8, '0')}`;
+  return text.slice(0, TRACE_ID_LENGTH_MAX - end.length).replaceAll(/[^\w-]/g, '_') + end;
 }
 
 /**

@@ -29,7 +29,10 @@ interface StoryPorts {
 
 /** Returns the tracer of a client in a real process. It keeps its steps, and logs none. */
 export function clientTracer(collector?: Collector): SpanTracer {
-  return new SpanTracer(new StepBook({ clock: systemClock, random: systemRandom, log: silentLog }), collector);
+  return new SpanTracer(
+    new StepBook({ clock: systemClock, random: systemRandom, log: silentLog, isClient: true }),
+    collector,
+  );
 }
 
 export function openStories(ports: StoryPorts, etcd: Pick<EtcdCoordination, 'read'>, calls: Calls): Stories {

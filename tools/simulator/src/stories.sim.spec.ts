@@ -25,7 +25,9 @@ async function aCluster(seed: number) {
   const logged: string[] = [];
   cluster.tracerOf = (name, ports) => {
     const log = { info: (...line: unknown[]) => void logged.push(JSON.stringify(line)) };
-    return tracers.set(name, new SpanTracer(new StepBook({ ...ports, log }))).get(name);
+    return tracers
+      .set(name, new SpanTracer(new StepBook({ ...ports, log, isClient: name.startsWith('client') })))
+      .get(name);
   };
 
   /** Durable votes, as `group instance ballot acceptor`. */
@@ -236,7 +238,7 @@ it('traced puts that share a request and a log entry each have the whole story',
   for (const id of ['one', 'two']) {
     const story = await bench.story(id);
     expect(checkedProposals(bench, story)).toHaveLength(1);
-    expect(named(story.steps, 'batch')[0]?.text).toBe('shares the following work with 2 other calls');
+    expect(named(story.steps, 'batch')[0]?.text).toBe('does the following once, for a batch of 3 requests');
   }
 });
 
@@ -249,6 +251,28 @@ it('a traced put of the coordination store has its votes in a value of many comm
   const story = await bench.story('t');
   expect(checkedProposals(bench, story)).toHaveLength(1);
   expect(Number(fact(named(story.steps, 'paxos.propose')[0], 'commands'))).toBeGreaterThan(8);
+});
+
+it('a story tells a refused write from a written one, and names every shard of a list', async () => {
+  const bench = await aCluster(1);
+  const { kv, trace } = bench.client;
+  await bench.settle(
+    trace('t', async () => {
+      await kv.increment(bench.from).catch(() => undefined);
+      await kv.compareAndSet(bench.from, 'other', 'new');
+      await kv.put(bench.from, 'new');
+      await kv.entries('secret').toArray();
+    }),
+  );
+  const { steps } = await bench.story('t');
+  const shard = bench.shardOf(bench.from);
+  expect(named(steps, 'Storage/mutate').map(({ text }) => text)).toEqual([
+    `refuses a write to shard ${shard}, because the value of a counter is no integer`,
+    `refuses a write to shard ${shard}, because a key does not have the expected version or value`,
+    `writes to shard ${shard}`,
+  ]);
+  const listed = named(steps, 'Storage/list').flatMap(({ text }) => text.match(/\d+/g) ?? []);
+  expect([...new Set(listed)].sort()).toEqual(['0', '1', '2', '3']);
 });
 
 it('a call without a trace id leaves no line', async () => {

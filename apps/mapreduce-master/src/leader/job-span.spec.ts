@@ -53,7 +53,7 @@ it('the next master goes on with the story', async () => {
   const second = await bench.addMaster('master1');
   const worker = await bench.addWorker('w1');
   await second.runToEnd(id, () => worker.finish());
-  expect(told(first)).toContainEqual(expect.stringMatching(/^runs job .*, and fails: not-leader$/));
+  expect(told(first)).toContainEqual(expect.stringMatching(/^runs job .*, until it stops leading the masters$/));
   expect(told(second)).toContain('commits the output');
   expect(first.tracer.isTracing).toBe(false);
 });

@@ -3,13 +3,13 @@ import { messageCodec } from './message-codec';
 import type { DeclaredProtocol } from './requests/declaration';
 import { STORAGE_REQUESTS, valueBytesOf } from './requests/tables';
 import type { storageV1 } from './gen/types';
-import type { Numbered, SpanAttributes } from '@synod/runtime';
-import type { DecisionRecord } from '@synod/two-phase-commit';
+import type { Numbered } from '@synod/runtime';
 import { claimFromWire, claimToWire } from './claim';
 import { disputeFromWire, disputeToWire, listingFromWire, listingToWire } from './dispute';
 import { listedFromWire, listedToWire, listFromWire, listToWire } from './list';
 import { queriedFromWire, queriedToWire, queryFromWire, queryToWire } from './query';
 import { changedFromWire, changedToWire, changesFromWire, changesToWire } from './watch';
+import { spanAttributes } from './storage-spans';
 import { withFastPath } from './fast-path';
 import * as fastRequests from './gen/fast/storage-requests';
 import * as fastResponses from './gen/fast/storage-responses';
@@ -52,26 +52,6 @@ export function generalStorageProtocol(): StorageProtocol {
     up: requestCodec(messageCodec('synod.storage.v1.ExchangeRequest'), epochsToWire, epochsFromWire, cancellation),
     down: responseCodec(messageCodec('synod.storage.v1.ExchangeResponse'), responseToWire, responseFromWire),
   };
-}
-
-/** Returns the part that a message plays in two-phase commit. The reason of a no vote stays out, because it names a key. */
-function spanAttributes(message: StorageRequest | StorageResponse): SpanAttributes {
-  const decided = ({ state }: DecisionRecord): SpanAttributes =>
-    state === 'none' ? {} : { 'synod.decision': state === 'committed' ? 'commit' : 'abort' };
-  switch (message.kind) {
-    case 'commit-one-phase':
-      return { 'synod.role': message.alone ? 'alone' : 'anchor' };
-    case 'prepared':
-      return { 'synod.vote': 'yes' };
-    case 'conflict':
-      return { 'synod.vote': 'no' };
-    case 'record':
-      return decided(message.record);
-    case 'resolve':
-      return decided(message.outcome);
-    default:
-      return {};
-  }
 }
 
 /** Leaves out the votes of a transaction over several shards, because its other shards hold their locks meanwhile. */

@@ -35,20 +35,27 @@ export function withTraceId<T>(traceId: string, work: () => T): T {
 
 /** Returns the trace id that a call carries, or else a new one. */
 export function traceIdFrom(call: Headers): string {
-  const received = call.metadata(TRACE_ID_KEY) || call.metadata(LOG_ID_KEY);
-  return received ? traceIdOf(received) : freshTraceId();
+  return idIn(call, TRACE_ID_KEY) ?? idIn(call, LOG_ID_KEY) ?? freshTraceId();
 }
 
 /** Returns the trace context that a call carries; undefined if the call is not traced. */
 export function contextFrom(call: Headers): string | undefined {
-  const id = call.metadata(TRACE_ID_KEY);
-  return traceContext(call.metadata(TRACEPARENT_KEY)?.split(';')[0], id ? traceIdOf(id) : call.metadata(STORIES_KEY));
+  return traceContext(
+    call.metadata(TRACEPARENT_KEY)?.split(';')[0],
+    idIn(call, TRACE_ID_KEY) ?? call.metadata(STORIES_KEY),
+  );
 }
 
 /** Returns the metadata that carries a trace context. The header `traceparent` keeps its standard form, for proxies. */
 export function contextMetadata(context: string): Record<string, string> {
   const { traceparent, stories } = partsOfContext(context);
   return { ...(traceparent && { [TRACEPARENT_KEY]: traceparent }), ...(stories && { [STORIES_KEY]: stories }) };
+}
+
+/** Returns the first id of a header. HTTP joins repeated headers with a comma and a space, and delivers UTF-8 byte by byte. */
+function idIn(call: Headers, key: string): string | undefined {
+  const text = call.metadata(key)?.split(', ', 1)[0];
+  return text ? traceIdOf(Buffer.from(text, 'latin1').toString()) : undefined;
 }
 
 /** Returns a new trace id, made of a random prefix and a counter. This is faster than generating random bytes for every id. */

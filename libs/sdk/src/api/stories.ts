@@ -43,7 +43,8 @@ export interface StoryOptions extends CallOptions {
 export interface Stories {
   /**
    * Runs `work`, and passes a trace id with every call that it makes on this connection. The nodes log their steps under this id.
-   * @param traceId up to 64 letters, digits, `-` and `_`. Other characters become `_`, and a longer id is cut.
+   * Calls that begin after `work` has settled have no id.
+   * @param traceId up to 64 letters, digits, `-` and `_`. Any other id is changed into such a one, always in the same way.
    * @returns the result of `work`
    * @example
    * ```ts

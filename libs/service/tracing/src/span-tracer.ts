@@ -71,7 +71,8 @@ export class SpanTracer implements Tracer {
     const first = spans.find(({ collected }) => collected !== undefined);
     for (const span of spans) if (span !== first && first?.collected) span.collected?.link(first.collected);
     const steps = spans.flatMap(({ step }) => step ?? []);
-    if (callers.length === 1 || steps.length === 0) return this.within(first ?? spans[0], work);
+    if (steps.length === 0 || callers.every(({ span }) => span === spans[0]))
+      return this.within(first ?? spans[0], work);
     const batch = this.open(first?.collected, this.book.shared(steps, callers.length), 'borrowed');
     return batch?.during(work) ?? this.within(undefined, work);
   }

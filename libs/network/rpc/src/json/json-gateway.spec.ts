@@ -84,13 +84,18 @@ describe.each([
   it('a call has the handler of the gRPC method, with the metadata in headers', async () => {
     const handlers: ServiceHandlers<'etcdserverpb.KV'> = {
       Range: ({ key }, context) => ({
-        kvs: [{ key, value: Buffer.from(`${context.metadata('authorization')} ${context.metadata('token')}`) }],
+        kvs: [
+          {
+            key,
+            value: Buffer.from(`${context.metadata('authorization')} ${context.metadata('token')} ${context.traceId}`),
+          },
+        ],
       }),
     };
     await withGateway(handlers, async (port, calls) => {
-      const headers = { authorization: 'a', 'grpc-metadata-token': 'b', token: 'c' };
+      const headers = { authorization: 'a', 'grpc-metadata-token': 'b', token: 'c', 'x-trace-id': 'd' };
       const answer = await post(port, '/Range?x', '{"key": "Zm9v"}', headers);
-      const kv = { key: 'Zm9v', value: Buffer.from('a b').toString('base64') };
+      const kv = { key: 'Zm9v', value: Buffer.from('a b d').toString('base64') };
       expect(answer).toEqual({ status: 200, body: JSON.stringify({ kvs: [kv] }) });
       expect(calls).toEqual(['/etcdserverpb.KV/Range OK']);
     });

@@ -5,6 +5,7 @@ import type { HttpExchange } from '../http/http-exchange';
 import { type FinalStatus, type IncomingCall, type MessageSink, messagesOf } from '../server/incoming-call';
 import { JsonSplitter } from './json-splitter';
 import type { CertifiedIdentity } from '../tls/certified-identity';
+import { TRACE_ID_KEY } from '../trace';
 
 /** HTTP status for each gRPC status. Source: grpc-gateway 1, `HTTPStatusFromCode`. */
 const HTTP_STATUS: Readonly<Record<status, number>> = {
@@ -83,11 +84,10 @@ export class JsonIncomingCall implements IncomingCall {
     return this.exchange.peer;
   }
 
-  /** Reads a gRPC metadata value from the HTTP header `Grpc-Metadata-<key>`. The `Authorization` header needs no prefix. */
+  /** Reads a gRPC metadata value from the HTTP header `Grpc-Metadata-<key>`. `Authorization` and `X-Trace-Id` need no prefix. */
   metadata(key: string): string | undefined {
-    return (
-      this.exchange.header(`grpc-metadata-${key}`) ?? (key === 'authorization' ? this.exchange.header(key) : undefined)
-    );
+    const isPlain = key === 'authorization' || key === TRACE_ID_KEY;
+    return this.exchange.header(`grpc-metadata-${key}`) ?? (isPlain ? this.exchange.header(key) : undefined);
   }
 
   onClosed(listener: () => void): void {

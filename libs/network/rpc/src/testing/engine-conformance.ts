@@ -84,8 +84,9 @@ export function describeEngine(engine: GrpcEngine): void {
           return trailers.get('x-trace-id')[0];
         };
         expect(await asked('checkout-17')).toBe('checkout-17');
-        expect(await asked('unfit: {"level":"error"}')).toBe('unfit____level___error__');
-        expect(await asked('x'.repeat(5_000))).toBe('x'.repeat(64));
+        expect(await asked('unfit: {"level":"error"}')).toMatch(/^unfit____level___error__-[0-9a-f]{8}$/);
+        expect(await asked('x'.repeat(5_000))).toMatch(/^x{55}-[0-9a-f]{8}$/);
+        expect(await asked('first, second')).toBe('first');
         expect(await asked('')).toMatch(/^[0-9a-f]{16}$/);
         expect(seen[0]).toBe('checkout-17');
       });

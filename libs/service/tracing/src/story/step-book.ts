@@ -1,6 +1,6 @@
 import type { traceV1 } from '@synod/messages';
 import type { Clock, Log, Random, SpanAttributes, SpanKind } from '@synod/runtime';
-import { type Parents, parentsIn, Step, STORIES_MAX } from './step';
+import { CLIENT_MARK, NODE_MARK, type Parents, parentsIn, Step, STORIES_LENGTH_MAX } from './step';
 import { wordsOf } from './step-words';
 
 /** Limits of one process. A step of several stories counts once for each. */
@@ -25,6 +25,8 @@ export interface BookPorts {
   readonly random: Random;
   /** Log that gets a line for each step. */
   readonly log: Pick<Log, 'info'>;
+  /** Whether the process is a client, which nobody else can ask for its steps. */
+  readonly isClient?: boolean;
 }
 
 /** Newest steps of one process, by story. Each method that starts a step returns undefined if a limit has dropped it. */
@@ -71,12 +73,14 @@ export class StepBook {
   shared(callers: readonly Step[], size: number): Step | undefined {
     const attributes = { 'synod.batch': size };
     const parents = new Map<string, string>();
+    let room = STORIES_LENGTH_MAX;
     for (const { id, storyIds } of callers) {
       const told = storyIds.filter((story) => parents.has(story));
       const referring = this.begin(new Map(told.map((story) => [story, id])), 'batch.joined', attributes);
       if (referring !== undefined) this.end(referring);
       for (const story of storyIds.filter((each) => !parents.has(each))) {
-        if (parents.size < STORIES_MAX) parents.set(story, id);
+        room -= story.length + 1;
+        if (room >= 0) parents.set(story, id);
         else this.countDropped(story);
       }
     }
@@ -109,13 +113,13 @@ export class StepBook {
   }
 
   private begin(wanted: Parents, name: string, attributes: SpanAttributes, kind?: SpanKind): Step | undefined {
-    const { clock, random } = this.ports;
+    const { clock, random, isClient = false } = this.ports;
     const start = { wallMs: clock.wallMs(), monotonicUs: clock.monotonicUs() };
     this.refill(start.monotonicUs);
     const reserve = kind === undefined ? 0 : this.limits.reserve;
     const parents = new Map([...wanted].filter(([story]) => this.admit(story, reserve)));
     if (parents.size === 0) return undefined;
-    this.origin ??= random.bytes(6).toString('hex');
+    this.origin ??= (isClient ? CLIENT_MARK : NODE_MARK) + random.bytes(6).toString('hex');
     const step = new Step(`${this.origin}.${this.nextNumber++}`, parents, name, kind, start);
     step.set(attributes);
     for (const story of parents.keys()) this.keep(story, step);

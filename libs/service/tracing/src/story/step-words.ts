@@ -6,11 +6,15 @@ type Facts = Readonly<Record<string, string | undefined>>;
 
 type Told = Pick<Step, 'name' | 'kind' | 'attributes' | 'failure' | 'durationUs'>;
 
-/** Reasons for a no vote or an abort, by the attribute `synod.cause`. */
+/** Reasons for a no vote, an abort or a refused write, by the attribute `synod.cause`. */
 const CAUSES: Facts = {
   changed: 'a key has changed since it was read',
   'unknown-version': 'a key does not have the version that was read',
-  mismatch: 'a key does not have the expected version',
+  mismatch: 'a key does not have the expected version or value',
+  'not-an-integer': 'the value of a counter is no integer',
+  'too-large': 'a result would be too large',
+  retry: 'another write has come first',
+  declined: 'an increment must run as an update',
   phantom: 'a range has changed since it was read',
   expired: 'a key has expired',
   locked: 'another transaction holds a lock',
@@ -32,6 +36,13 @@ const ATTEMPT_ENDS: Facts = {
   unfinished: ', and does not wait for its end',
 };
 
+/** Ends of the sentence for a job that has not succeeded, by its failure. */
+const JOB_ENDS: Facts = {
+  failed: ', which fails',
+  cancelled: ', which is cancelled',
+  'not-leader': ', until it stops leading the masters',
+};
+
 /** Steps inside one process. Their sentences cover their failures too. */
 const INNER: Readonly<Record<string, (facts: Facts, step: Told) => string>> = {
   'paxos.propose': proposalWords,
@@ -43,11 +54,11 @@ const INNER: Readonly<Record<string, (facts: Facts, step: Told) => string>> = {
   'paxos.read-barrier': ({ group }, step) => withFailure(`makes sure that it still leads ${group}`, step),
   '2pc.commit': ({ participants = '', anchor, attempt }, step) =>
     withFailure(
-      `coordinates a two-phase commit, attempt ${attempt}, of ${participants.includes(',') ? 'shards' : 'shard'} ${listOf(participants)}; shard ${anchor} is the anchor`,
+      `coordinates a two-phase commit, attempt ${attempt}, of ${shardsIn(participants)}; shard ${anchor} is the anchor`,
       step,
     ),
   '2pc.decision': decisionWords,
-  job: ({ job, program }, step) => withFailure(`runs job ${job} (${program})`, step),
+  job: ({ job, program }, { failure }) => `runs job ${job} (${program})${JOB_ENDS[failure ?? ''] ?? ''}`,
   'job.plan': (_, step) => withFailure('surveys the input', step),
   'job.splits': ({ splits, bytes, partitions }) =>
     `divides ${count(bytes, 'byte')} of input into ${count(splits, 'split')}, one for each map task, ${partitions === '0' ? 'without a reduce phase' : `whose output has ${count(partitions, 'partition')}`}`,
@@ -60,8 +71,8 @@ const INNER: Readonly<Record<string, (facts: Facts, step: Told) => string>> = {
     `shuffle: fetches ${count(partitions, 'partition')} of ${count(outputs, 'map output')} from ${count(workers, 'worker')}`,
   'job.commit': (_, step) => withFailure('commits the output', step),
   'job.release': (_, step) => withFailure('releases the input and the output', step),
-  batch: ({ batch }) => `shares the following work with ${count(Number(batch) - 1, 'other call')}`,
-  'batch.joined': ({ batch }) => `joins a batch of ${batch} calls, which an earlier step of this story shows`,
+  batch: ({ batch }) => `does the following once, for a batch of ${batch} requests`,
+  'batch.joined': ({ batch }) => `joins a batch of ${batch} requests, whose work stands elsewhere in this story`,
   client: (_, step) => withFailure('makes the traced calls', step),
 };
 
@@ -74,7 +85,8 @@ const REQUESTS: Readonly<Record<string, (facts: Facts) => string>> = {
     `the anchor, shard ${shard}, ${decision === undefined ? 'is asked to record an abort' : decision === 'abort' ? 'records the decision to abort' : 'finds a commit on record'}`,
   'Storage/resolve': ({ shard, decision }) =>
     `resolve: shard ${shard} ${decision === 'commit' ? 'commits' : 'drops'} its writes, and releases its locks`,
-  'Storage/mutate': ({ shard }) => `writes to shard ${shard}`,
+  'Storage/mutate': writeWords,
+  'Storage/increment': writeWords,
   'Storage/get': readWords,
   'Storage/read': readWords,
   'Storage/list': readWords,
@@ -100,7 +112,8 @@ export function wordsOf(step: Told): string {
 function requestWords(facts: Facts, step: Told): string {
   const { name, kind } = step;
   const known = Object.hasOwn(REQUESTS, name) ? REQUESTS[name]?.(facts) : undefined;
-  const shard = facts['shard'] === undefined ? '' : ` for shard ${facts['shard']}`;
+  const shards = facts['shards'] ?? facts['shard'];
+  const shard = facts['role'] === 'probe' ? ' as a probe' : shards === undefined ? '' : ` for ${shardsIn(shards)}`;
   if (kind !== 'client') {
     if (step.failure === 'not-leader') return `is not the leader, and turns away ${name}${shard}`;
     if (known === undefined) return withFailure(`serves ${name}${shard}`, step);
@@ -157,13 +170,27 @@ function decisionWords({ decision, timestamp, cause, shard }: Facts): string {
 
 function attemptWords({ attempt, outcome, records, shuffled }: Facts, step: Told): string {
   if (outcome === 'stopped') return `runs attempt ${attempt}, which is stopped`;
+  if (step.failure === 'user') return `runs attempt ${attempt}, in which the job's code fails`;
   if (records === undefined) return withFailure(`runs attempt ${attempt}`, step);
   if (step.name === 'job.map') return `maps ${count(records, 'record')}, in attempt ${attempt}`;
   return `reduces ${count(records, 'pair')} from ${count(shuffled, 'byte')}, in attempt ${attempt}`;
 }
 
-function readWords({ shard }: Facts): string {
-  return `reads from shard ${shard}`;
+function readWords({ shard = '', shards = shard, skipped, role }: Facts): string {
+  if (role === 'probe') return 'answers a probe';
+  const except = skipped === undefined ? '' : `, but skips ${shardsIn(skipped)}, which it does not lead`;
+  return `reads from ${shardsIn(shards)}${except}`;
+}
+
+function writeWords({ shard, writes, refused, cause }: Facts): string {
+  if (cause === undefined) return `writes to shard ${shard}`;
+  const reasons = cause.split(',').map((each) => CAUSES[each] ?? each);
+  const share = writes === '1' ? 'a write' : `${refused} of ${writes} writes`;
+  return `refuses ${share} to shard ${shard}, because ${reasons.join(', or ')}`;
+}
+
+function shardsIn(numbers: string): string {
+  return `${numbers.includes(',') ? 'shards' : 'shard'} ${listOf(numbers)}`;
 }
 
 function withFailure(sentence: string, { failure }: Told): string {

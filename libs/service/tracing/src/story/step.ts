@@ -2,10 +2,13 @@ import type { SpanAttributes, SpanKind } from '@synod/runtime';
 
 /** Length at which the text of an attribute is cut. */
 const ATTRIBUTE_LENGTH_MAX = 200;
-/** Number of stories that one step may belong to. Their ids travel with each request below the step. */
-export const STORIES_MAX = 32;
+/** Length of the ids of all stories that one step belongs to. They travel with each request below the step, also in an HTTP/2 header. */
+export const STORIES_LENGTH_MAX = 4_096;
+/** First letter of the step ids of a client. A story may lack a client's steps, but a node's only after a loss. */
+export const CLIENT_MARK = 'c';
+export const NODE_MARK = 'n';
 
-const CONTEXT = new RegExp(`^([\\w-]{1,64}(?:,[\\w-]{1,64}){0,${STORIES_MAX - 1}})(?:@([\\da-f]{1,16}\\.\\d{1,15}))?$`);
+const CONTEXT = /^([\w-]{1,64}(?:,[\w-]{1,64})*)(?:@([cn][\da-f]{1,16}\.\d{1,15}))?$/;
 
 /** Id of the step that has caused a step, by story. The id is empty for a call from outside. */
 export type Parents = ReadonlyMap<string, string>;
@@ -52,5 +55,6 @@ export class Step {
 /** Returns the parents that a context names. A trace id alone is a context too. Returns undefined for any other text. */
 export function parentsIn(context: string): Parents | undefined {
   const [, stories, parent = ''] = CONTEXT.exec(context) ?? [];
-  return stories === undefined ? undefined : new Map(stories.split(',').map((story) => [story, parent]));
+  if (stories === undefined || stories.length > STORIES_LENGTH_MAX) return undefined;
+  return new Map(stories.split(',').map((story) => [story, parent]));
 }

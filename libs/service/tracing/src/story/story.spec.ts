@@ -6,13 +6,13 @@ import { STEP_LIMITS, StepBook } from './step-book';
 import { type Listener, tellStory } from './story';
 
 /** Node with a clock that only the test moves. */
-function aNode(node: string, { wallMs = 1_000_000, limits = {} } = {}) {
+function aNode(node: string, { wallMs = 1_000_000, limits = {}, isClient = false } = {}) {
   const time = { us: 0 };
   const lines: (LogFields & { message: string })[] = [];
   const clock = { monotonicUs: () => time.us, wallMs: () => wallMs + time.us / 1_000 };
   const log = { info: (message: string, fields?: LogFields) => void lines.push({ ...fields, message }) };
   const book = new StepBook(
-    { clock, log, random: { below: () => 0, bytes: randomBytes } },
+    { clock, log, isClient, random: { below: () => 0, bytes: randomBytes } },
     { ...STEP_LIMITS, ...limits },
   );
   const tracer = new SpanTracer(book);
@@ -55,7 +55,11 @@ describe('order', () => {
   });
 
   it("the calls of one client keep its order, although the story lacks the client's steps", () => {
-    const [client, early, late] = [aNode('c'), aNode('early', { wallMs: 0 }), aNode('late', { wallMs: 9e6 })];
+    const [client, early, late] = [
+      aNode('c', { isClient: true }),
+      aNode('early', { wallMs: 0 }),
+      aNode('late', { wallMs: 9e6 }),
+    ];
     const root = client.enter('t');
     for (const server of [late, early, late]) call(root, server, 'call');
     expect(outline('t', [early, late])).toEqual(['late call', 'early call', 'late call']);
@@ -99,15 +103,23 @@ describe('batches', () => {
     await a.tracer.shared(callers, async () => call(a.tracer.active() as Span, b, 'shared'));
     expect(outline('two', [a, b])).toEqual(['a entry', ' a batch', '  b shared']);
     expect(outline('one', [a, b])).toEqual(['a entry', ' a batch', '  b shared', 'a entry', ' a batch.joined']);
-    expect(storyOf('two', [a, b]).steps[1]?.text).toBe('shares the following work with 3 other calls');
+    expect(storyOf('two', [a, b]).steps[1]?.text).toBe('does the following once, for a batch of 4 requests');
     expect(b.lines.map(({ traceId }) => traceId)).toEqual(['one', 'two']);
   });
 
-  it('a story that finds no room in a batch says so', async () => {
+  it('the requests of one call are no batch to its story', async () => {
     const a = aNode('a');
-    const callers = Array.from({ length: 33 }, (_, index) => ({ span: a.enter(`t${index}`) }));
+    const span = a.enter('t');
+    await a.tracer.shared([{ span }, { span }], async () => a.tracer.active()?.child('inner').end());
+    expect(outline('t', [a])).toEqual(['a entry', ' a inner']);
+  });
+
+  it('a story that finds no room in a batch says so', async () => {
+    const idOf = (index: number): string => String(index).padStart(63, 't');
+    const a = aNode('a');
+    const callers = Array.from({ length: 65 }, (_, index) => ({ span: a.enter(idOf(index)) }));
     await a.tracer.shared(callers, async () => undefined);
-    expect([31, 32].map((index) => storyOf(`t${index}`, [a]).droppedSteps)).toEqual([0, 1]);
+    expect([63, 64].map((index) => storyOf(idOf(index), [a]).droppedSteps)).toEqual([0, 1]);
   });
 });
 
@@ -121,6 +133,15 @@ describe('gaps', () => {
     ]);
     expect(story.silentNodes).toEqual(['c']);
     expect(story.notes).toEqual([expect.stringMatching(/^c did not answer/), 'the steps at b:1 are missing']);
+  });
+
+  it('the steps that a dead node has caused stand below a placeholder', () => {
+    const [dead, b] = [aNode('dead'), aNode('b')];
+    const entry = dead.enter('t');
+    for (const name of ['first', 'second']) call(entry, b, name);
+    b.enter('t', 'outside');
+    expect(outline('t', [b]).filter((line) => line !== 'b outside')).toEqual(['? lost', ' b first', ' b second']);
+    expect(outline('t', [b])).toContain('b outside');
   });
 
   it('above the rate, new calls go untraced, while admitted calls finish their steps', () => {
@@ -202,7 +223,7 @@ describe('users', () => {
 });
 
 describe('a tracer', () => {
-  it.each(['a b', 'x'.repeat(65), 't@nonsense', 't,', `${'t,'.repeat(40)}t`, 't\n'])(
+  it.each(['a b', 'x'.repeat(65), 't@nonsense', 't,', `${'t,'.repeat(3_000)}t`, 't\n'])(
     'ignores the context %j',
     (context) => {
       expect(aNode('a').tracer.resume(`;${context}`, 'served')).toBeUndefined();

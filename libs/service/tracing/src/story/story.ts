@@ -1,11 +1,12 @@
 // A story is told in five stages.
-//   1. order   each step goes below its cause
+//   1. order   each step goes below its cause, or below a placeholder if that is lost
 //   2. hide    a user keeps only the steps of their own calls
 //   3. fold    the two ends of a call become one step
 //   4. sum up  the calls that a job makes are only counted
 //   5. cut     the deepest steps of a very long story go
 import type { traceV1 } from '@synod/messages';
 import { type Branch, causalOrder } from './causal-order';
+import { NODE_MARK } from './step';
 import { addressIn, count } from './step-words';
 
 /** Limits of a story, which keep it within one gRPC message. */
@@ -13,6 +14,20 @@ const STEPS_MAX = 5_000;
 const DEPTH_MAX = 64;
 /** Name of the node for the steps that the caller has recorded itself. */
 const CALLER = 'client';
+
+const LOST: traceV1.RecordedStep__Output = {
+  id: '',
+  parentId: '',
+  name: 'lost',
+  kind: '',
+  text: 'a node whose steps are missing has caused the following',
+  startMs: 0,
+  durationMs: 0,
+  running: false,
+  failure: '',
+  attributes: {},
+  user: '',
+};
 
 export type Story = Omit<traceV1.GetStoryResponse__Output, 'traceId'>;
 type ToldStep = traceV1.Step__Output;
@@ -37,7 +52,8 @@ export function tellStory(
   const silent = nodes.filter((node) => 'error' in node);
   const own = callerSteps.map((step) => ({ node: CALLER, step, children: [] }));
   const recorded = answers.flatMap(({ node, steps }) => steps.map((step) => ({ node, step, children: [] })));
-  const visible = visibleTo(user, causalOrder([...own, ...recorded]), new Set(own));
+  const known = new Set([...own, ...recorded].map(({ step }) => step.id));
+  const visible = belowLostSteps(visibleTo(user, causalOrder([...own, ...recorded]), new Set(own)), known);
   const unanswered = new Set<string>();
   const roots = visible.map((root) => folded(root, unanswered));
   const all = flatten(inFull ? roots : roots.map(summedUp));
@@ -47,7 +63,8 @@ export function tellStory(
   const forgetful = answers.filter(({ completeSinceMs }) => completeSinceMs > startMs).map(({ node }) => node);
   const cutCount = all.length - steps.length;
   const notes = [
-    steps.length === 0 && 'no node has a step with this id; nodes keep only their newest steps, until they restart',
+    steps.length === 0 &&
+      'no node has a step with this id; a node keeps only its newest steps, and a client passes no id above its limits',
     ...silent.map(({ node, error }) => `${node} did not answer (${error}), so any steps of it are missing`),
     unanswered.size > 0 && `the steps at ${[...unanswered].join(', ')} are missing`,
     ...dropped.map(
@@ -78,6 +95,21 @@ function visibleTo(user: string | undefined, roots: readonly Branch[], own: Read
     return reveals || own.has(branch) ? [{ ...branch, children }] : children;
   };
   return roots.flatMap((root) => visit(root, user === undefined, 0));
+}
+
+/** Puts the roots whose cause a node has lost below one placeholder for each such node. They would else look like calls from outside. */
+function belowLostSteps(roots: readonly Branch[], known: ReadonlySet<string>): Branch[] {
+  const placeholders = new Map<string, Branch>();
+  return roots.flatMap((root) => {
+    const { parentId, startMs } = root.step;
+    if (!parentId.startsWith(NODE_MARK) || known.has(parentId)) return [root];
+    const [process = ''] = parentId.split('.');
+    if (placeholders.get(process)?.children.push(root)) return [];
+    const step = { ...LOST, startMs };
+    const placeholder = { node: '?', step, children: [root] };
+    placeholders.set(process, placeholder);
+    return [placeholder];
+  });
 }
 
 /** Step with its start, relative to the start of its cause. */
