@@ -1,3 +1,4 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { type Span, traceContext } from '@synod/runtime';
 import { tellStory } from '@synod/tracing';
 import { type BenchMaster, MasterBench, SECOND_US } from '../testing/master-bench';
@@ -45,6 +46,16 @@ it('the story of a job has the attempts that a dead worker took along', async ()
     'assigns map task 0 to w1, and gives the attempt up as lost',
     'assigns map task 0 to w2',
   ]);
+});
+
+it('the story of a job whose output is taken meanwhile has the failed commit', async () => {
+  const id = await submitTraced();
+  const worker = await bench.addWorker('w1');
+  await bench.until(() => worker.orders.length > 0);
+  mkdirSync(bench.at('out'));
+  writeFileSync(bench.at('out/other'), '');
+  await first.runToEnd(id, () => worker.finish());
+  expect(told(first)).toContainEqual(expect.stringMatching(/^commits the output, and fails: [a-z-]+$/));
 });
 
 it('the next master goes on with the story', async () => {

@@ -13,6 +13,16 @@ export class JobSpan {
     this.span.child('job.splits', attributes).end();
   }
 
+  /** Runs an operation on the job's input or output in a span. The operation reports a failure as an event with a cause. */
+  during<Event extends object>(operation: string, work: () => Promise<Event>): Promise<Event> {
+    const span = this.span.child(`job.${operation}`);
+    return span.during(async () => {
+      const event = await work();
+      if ('cause' in event) span.end(String(event.cause));
+      return event;
+    });
+  }
+
   /** Starts the span of an attempt, and returns the context for its worker. */
   assigned(attempt: AttemptId, worker: string): string {
     const { kind, index } = parseAttemptId(attempt) ?? {};

@@ -296,7 +296,7 @@ export class Leader {
     work: (resources: JobResources) => Promise<SchedulerEvent<JobPayloads>>,
   ): void {
     const { resources, trace } = this.job(job);
-    this.answer(trace?.span.child(`job.${kind}`).during(() => work(resources)) ?? work(resources));
+    this.answer(trace?.during(kind, () => work(resources)) ?? work(resources));
   }
 
   /** Passes the result of slow work to the scheduler. */

@@ -141,7 +141,7 @@ function proposalWords({ group, instance, ballot, commands }: Facts, step: Told)
   const shared = others > 0 ? `, in one value with ${count(others, 'other command')}` : '';
   const proposal = `proposes instance ${instance} of group ${group} with ballot ${ballot}${shared}`;
   if (step.failure !== 'unknown') return withFailure(proposal, step);
-  return `${proposal}, but stops leading before a quorum; the next leader may still choose the value`;
+  return `${proposal}, but stops leading before it learns of a quorum; the next leader may still choose the value`;
 }
 
 function voteWords({ acceptor, instance }: Facts, { failure, durationUs }: Told, place: string): string {
