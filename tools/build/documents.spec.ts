@@ -47,7 +47,9 @@ describe('documents', () => {
   it('a page for users links to the internals only as further reading', () => {
     const links = committed('docs/start', 'docs/develop', 'docs/operate', 'docs/reference')
       .filter((file) => file.endsWith('.md'))
-      .flatMap((file) => read(file).match(/(How\s+it\s+works:\s+|工作原理：)?\[[^\]]+\]\(\.\.\/internals\/[^)]+\)/g) ?? []);
+      .flatMap(
+        (file) => read(file).match(/(How\s+it\s+works:\s+|工作原理：)?\[[^\]]+\]\(\.\.\/internals\/[^)]+\)/g) ?? [],
+      );
     expect(links).not.toEqual([]);
     expect(links.filter((link) => !/^(How|工作原理)/.test(link))).toEqual([]);
   });

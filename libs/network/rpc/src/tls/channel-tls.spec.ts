@@ -16,5 +16,6 @@ it('every service belongs to a role, except the services that several roles offe
     'grpc.reflection.v1alpha.ServerReflection',
     'synod.node.v1.Node',
     'synod.peer.v1.Peer',
+    'synod.trace.v1.TraceSteps',
   ]);
 });

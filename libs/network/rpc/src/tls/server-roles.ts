@@ -3,6 +3,7 @@ import type { NodeRole } from '@synod/runtime';
 /** Table that maps gRPC method paths to the role of the nodes that serve them. */
 const SERVERS: readonly (readonly [RegExp, NodeRole])[] = [
   [/^\/(etcdserverpb|v3lockpb|v3electionpb|synod\.consensus)\./, 'consensus'],
+  [/^\/synod\.trace\.v1\.Trace\//, 'consensus'],
   [/^\/synod\.(storage|collections)\./, 'storage-shard'],
   [/^\/synod\.(txn|store)\./, 'txn-coordinator'],
   [/^\/synod\.mapreduce\.v1\.(MapReduce|Master)\//, 'mapreduce-master'],
