@@ -37,6 +37,7 @@ it('no page with TypeScript lacks a test', () => {
     'develop/transactions',
     'develop/watches',
     'develop/writing-jobs',
+    'operate/stories',
   ];
   const elsewhere = [
     'start/mongodb-and-prisma', // from-mongodb.e2e.spec.ts
@@ -74,6 +75,13 @@ it('the examples in "Transactions" compile strictly, and commit their writes', a
     const keys = ['{table-7}/ada', 'seat/7', 'invoices/last', 'invoices/total'];
     console.log(succeeded, ...(await Promise.all(keys.map((key) => synod.kv.get(key)))));`;
   expect(await runConnected('transactions.ts', statements)).toBe('true vegan ada 1 0\n');
+});
+
+it('the example in "The story of a request" compiles strictly, and prints the steps of its commit', async () => {
+  const output = await runConnected('stories.ts', codeIn(page('operate/stories')).join(''));
+  expect(output).toMatch(
+    /^client .* makes the traced calls\n(.*\n)*.* records the decision to commit\n(.*\n)*.* is chosen /,
+  );
 });
 
 it('the examples in "Modelling data" compile strictly, and print what their comments say', async () => {

@@ -35,11 +35,13 @@ export interface Story {
   readonly droppedSteps: number;
 }
 
+/** Options of `story`. */
 export interface StoryOptions extends CallOptions {
   /** Whether to show the calls that the steps of a job make to other services. By default they are only counted. */
   readonly inFull?: boolean;
 }
 
+/** Calls that show what each node does for a request. */
 export interface Stories {
   /**
    * Runs `work`, and passes a trace id with every call that it makes on this connection. The nodes log their steps under this id.
