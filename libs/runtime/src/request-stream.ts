@@ -137,7 +137,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
    * `outcome-unknown` if the connection broke, the timeout expired or the signal aborted after the request was sent
    */
   request(body: Req, options: RequestOptions): Promise<Exclude<Res, ErrorResponse>> {
-    const parent = this.ports.tracer?.active();
+    const { tracer } = this.ports;
+    const parent = tracer?.isTracing === true ? tracer.active() : undefined;
     return parent === undefined ? this.send(body, options) : this.sendTraced(body, options, parent);
   }
 

@@ -23,15 +23,13 @@ export class SpanTracer implements Tracer {
   /** Active span. `AsyncLocalStorage` slows down every promise of the process, from its first `run` until `disable`. */
   private readonly current = new AsyncLocalStorage<TracedSpan | undefined>();
   private openCount = 0;
+  /** A field and no getter, because untraced calls read it. */
+  isTracing = false;
 
   constructor(
     readonly book: StepBook,
     readonly collector?: Collector,
   ) {}
-
-  get isTracing(): boolean {
-    return this.openCount > 0;
-  }
 
   active(): TracedSpan | undefined {
     const span = this.openCount === 0 ? undefined : this.current.getStore();
@@ -87,12 +85,14 @@ export class SpanTracer implements Tracer {
   open(collected: CollectedSpan | undefined, step: Step | undefined, use: Use = 'own'): TracedSpan | undefined {
     if (collected === undefined && step === undefined) return undefined;
     this.openCount++;
+    this.isTracing = true;
     return new TracedSpan(this, collected, step, use);
   }
 
   /** Invariant `untraced-calls-pay-nothing`: promises are tracked only while a span is open, unless a collector samples all the time. */
   ended(): void {
-    if (--this.openCount === 0 && this.collector === undefined) this.current.disable();
+    this.isTracing = --this.openCount > 0;
+    if (!this.isTracing && this.collector === undefined) this.current.disable();
   }
 }
 

@@ -120,7 +120,8 @@ export class ShardBatcher<Op, Result> {
     return new Promise((resolve, reject) => {
       // prettier-ignore
       const entry: Entry<Op, Result> = {
-        shard: 0, key, operation, bytes: size + CALL_BYTES, call, resolve, reject, span: this.ports.tracer?.active(),
+        shard: 0, key, operation, bytes: size + CALL_BYTES, call, resolve, reject,
+        span: this.ports.tracer?.isTracing === true ? this.ports.tracer.active() : undefined,
         cancelAbort: undefined, delivery: undefined, wasLocked: false, hasEnded: false,
       };
       this.pending.admit(entry);
@@ -250,7 +251,9 @@ export class ShardBatcher<Op, Result> {
     const batch = { shard, operations: entries.map(({ operation }) => operation), wait, call, delivery };
     let failure: unknown;
     try {
-      const results = await (ports.tracer?.shared(entries, () => this.kind.send(batch)) ?? this.kind.send(batch));
+      const results = await (ports.tracer?.isTracing === true
+        ? ports.tracer.shared(entries, () => this.kind.send(batch))
+        : this.kind.send(batch));
       for (const [index, result] of results.entries()) this.settle(entries[index] as Entry<Op, Result>, result);
       if (!results.includes('again')) return entries.slice(results.length);
       return entries.filter((_, index) => (results[index] ?? 'again') === 'again');

@@ -73,7 +73,9 @@ export class AttestedReads {
    */
   read(request: ReadRequest, send: Read['send']): Promise<Answer> {
     return new Promise((resolve) => {
-      const count = this.gathered.push({ request, send, resolve, span: this.ports.tracer?.active() });
+      const { tracer } = this.ports;
+      const span = tracer?.isTracing === true ? tracer.active() : undefined;
+      const count = this.gathered.push({ request, send, resolve, span });
       if (count === 1) void Promise.resolve().then(() => this.sendGathered());
     });
   }
@@ -145,7 +147,10 @@ export class AttestedReads {
   private inquire(address: string, shards: ShardId[], reads: readonly Read[]): Promise<Attested | undefined> {
     const { attesters } = this;
     const ask = (): Promise<Attested> => this.ask(address, { kind: 'attest', shard: 0, shards }, attesters.timeoutUs);
-    return (this.ports.tracer?.shared(reads, ask) ?? ask()).catch((error: unknown) => attesters.failed(address, error));
+    const { tracer } = this.ports;
+    return (tracer?.isTracing === true ? tracer.shared(reads, ask) : ask()).catch((error: unknown) =>
+      attesters.failed(address, error),
+    );
   }
 
   private async confirmed(
