@@ -141,6 +141,7 @@ export class GrpcJsIncomingCall implements IncomingCall {
 
 function trailersOf(fields: FinalStatus['metadata']): Metadata {
   const trailers = new Metadata();
-  for (const [key, value] of Object.entries(fields)) trailers.set(key, value);
+  for (const [key, value] of Object.entries(fields))
+    trailers.set(key, key.endsWith('-bin') ? Buffer.from(value, 'base64') : value);
   return trailers;
 }

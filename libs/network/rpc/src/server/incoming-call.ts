@@ -13,7 +13,7 @@ const COPIED_BYTES_MAX = 64 * 1024;
 export interface FinalStatus {
   readonly code: status;
   readonly details: string;
-  /** Additional gRPC trailers for the client. */
+  /** Additional gRPC trailers for the client. If a name ends in `-bin`, its value is base64. */
   readonly metadata: Readonly<Record<string, string>>;
 }
 
