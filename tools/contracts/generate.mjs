@@ -25,9 +25,12 @@ const require = createRequire(import.meta.url);
 const GEN = path.join(WORKSPACE, 'libs/network/messages/src/gen');
 const STAMP = path.join(GEN, '.stamp');
 const LOADER_OPTIONS = path.join(WORKSPACE, 'libs/network/messages/src/loader-options.json');
+/** Protos that reflection serves, but that the package must not ship, because users have them already. */
+const REFLECTED = path.join(import.meta.dirname, 'reflected');
 
 const stamp = stampOf([
   ...filesBelow(PROTOS, '.proto'),
+  ...filesBelow(REFLECTED, '.proto'),
   ...filesBelow(import.meta.dirname, '.mjs'),
   LOADER_OPTIONS,
   require.resolve('@grpc/proto-loader/package.json'),
@@ -90,7 +93,9 @@ function loadSchema() {
 }
 
 function schemaModule(root) {
-  const descriptorSet = buf(['build', '--as-file-descriptor-set', '--output', '-']);
+  const descriptorSet = Buffer.concat(
+    [PROTOS, REFLECTED].map((folder) => buf(['build', '--as-file-descriptor-set', '--output', '-'], folder)),
+  );
   return [
     '// Generated from protos/ by tools/contracts/generate.mjs.',
     '/** The schema in protobufjs JSON. Text, because parsing it takes a fraction of what an object literal does. */',

@@ -204,7 +204,9 @@ export class ThinTransactions {
   private find(permit: Permit, name: string): Session {
     const session = this.ownSession(permit, name);
     if (session === undefined) {
-      throw new SynodError('not-found', `${name} is not open here: it was rolled back, or had no call for 60 s`);
+      throw new SynodError('not-found', `${name} is not open here: it was rolled back, or had no call for 60 s`, {
+        reason: 'transaction-not-found',
+      });
     }
     session.usedUs = this.parts.clock.monotonicUs();
     return session;
@@ -254,6 +256,7 @@ export class ThinTransactions {
     throw new SynodError(
       'not-found',
       `${coordinator}, which began this transaction, is not running; unless Commit was sent to it, nothing happened`,
+      { reason: 'transaction-not-found' },
     );
   }
 

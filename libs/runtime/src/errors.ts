@@ -39,13 +39,41 @@ export type ErrorKind =
   | 'corrupt'
   | 'unimplemented';
 
-/**
- * Cause of a failure, where a caller needs more than the kind.
- * - `no-leader` (`not-leader`): the replica knows of no leader.
- * - `other-cluster` (`unavailable`): the node belongs to another cluster than the client.
- * - `too-large` (`invalid-argument`): a read or a transaction has too many keys or bytes, so a part of it may succeed.
- */
-export type ErrorReason = 'no-leader' | 'other-cluster' | 'too-large';
+/** Causes of failures. Programs compare them, so a released one never changes. */
+export const ERROR_REASONS = [
+  'collection-not-found',
+  'collection-dropping',
+  'collection-restoring',
+  'declaration-differs',
+  'index-not-found',
+  'index-not-ready',
+  'record-not-found',
+  'record-exists',
+  'unique-violation',
+  'version-mismatch',
+  'condition-failed',
+  'update-operator',
+  'increment-failed',
+  'scan-needed',
+  'invalid-cursor',
+  'invalid-json',
+  'inexact-value',
+  'reserved-key',
+  'too-large',
+  'time-limit',
+  'request-id-reused',
+  'lease-lost',
+  'dead-letter',
+  'result-not-found',
+  'transaction-not-found',
+  'job-not-found',
+  'output-exists',
+  'no-leader',
+  'other-cluster',
+] as const;
+
+/** Cause of a failure, where a caller needs more than the kind. docs/reference/errors.md explains each. */
+export type ErrorReason = (typeof ERROR_REASONS)[number];
 
 /** Error that callers are expected to handle. Its message describes the failure, its location and the remedy. */
 export class SynodError extends Error {
@@ -59,7 +87,13 @@ export class SynodError extends Error {
     readonly details: {
       readonly hint?: string;
       readonly reason?: ErrorReason;
+      readonly collection?: string;
       readonly index?: string;
+      /** Field of a record. */
+      readonly field?: string;
+      readonly queue?: string;
+      /** Place in a gRPC request with several operations, such as `then[2]`. */
+      readonly operation?: string;
       readonly cause?: unknown;
     } = {},
   ) {

@@ -39,7 +39,7 @@ export {
   traceIdOf,
   type Tracer,
 } from './tracer';
-export { NodeRemoved, SynodError, type ErrorKind, type ErrorReason } from './errors';
+export { ERROR_REASONS, NodeRemoved, SynodError, type ErrorKind, type ErrorReason } from './errors';
 export { isTooLarge, tooLarge } from './too-large';
 export { failureOfRead, mayResend } from './retry';
 export { Ticker, untilNextTick } from './ticker';

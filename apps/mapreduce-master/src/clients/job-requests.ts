@@ -161,7 +161,9 @@ export class JobRequests {
     const view = this.leader.state.view(jobId);
     if (view !== undefined && this.sees(view)) return view;
     await this.leader.term.confirm(); // A later leader may know the job.
-    throw new SynodError('not-found', `there is no job ${JSON.stringify(jobId)} among the running and recent jobs`);
+    throw new SynodError('not-found', `there is no job ${JSON.stringify(jobId)} among the running and recent jobs`, {
+      reason: 'job-not-found',
+    });
   }
 
   private sees({ owner }: View): boolean {

@@ -151,7 +151,9 @@ export class Admission {
       // A staging folder below the rival's output would create that output too early.
       if (output.kind !== 'folder' || !`${folder}/`.startsWith(`${output.path}/`)) continue;
       const writer = owner === submitter ? `job ${id}` : 'another job';
-      throw new SynodError('already-exists', `${writer} is writing ${output.path}; choose another output`);
+      throw new SynodError('already-exists', `${writer} is writing ${output.path}; choose another output`, {
+        reason: 'output-exists',
+      });
     }
   }
 }

@@ -25,7 +25,9 @@ export async function checkCollection(client: StoreClient, name: string): Promis
   const layout = new Layout(name);
   const row = await transact(client, (transaction) => transaction.getRow(layout.prefix));
   if (row === undefined)
-    throw layout.error('not-found', 'it does not exist; declare it with synod.collection() before a job writes it');
+    throw layout.error('not-found', 'it does not exist; declare it with synod.collection() before a job writes it', {
+      reason: 'collection-not-found',
+    });
   new CollectionReader(layout).definitionIn(row);
 }
 

@@ -54,7 +54,7 @@ export function collectionsService(
   async function open(name: string, remainingMs: number, permit: Permit): Promise<[Layout, RowView]> {
     const layout = new Layout(name);
     const view = await snapshotOf(layout.prefix, remainingMs, permit);
-    if (view === undefined) throw layout.error('not-found', 'it does not exist');
+    if (view === undefined) throw layout.error('not-found', 'it does not exist', { reason: 'collection-not-found' });
     return [layout, view];
   }
 

@@ -9,7 +9,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import type { StoreTransaction } from '@synod/client';
 import { NAMESPACE_MARKS, VALUE_BYTES_MAX } from '@synod/messages';
-import { FORMATS, SynodError } from '@synod/runtime';
+import { FORMATS, SynodError, tooLarge } from '@synod/runtime';
 import { ANSWER_BYTES_MAX, invalid, type StoreCall } from './plan';
 import type { CallRights } from './rights';
 
@@ -82,7 +82,9 @@ export class Once<Response> {
     const [format, count = 0] = first;
     if (format !== FORMATS.requestRows) throw unreadable();
     if (!this.fingerprint.equals(first.subarray(2, HEADER_BYTES)))
-      throw invalid('request_id was used for another request; nothing was written');
+      throw new SynodError('invalid-argument', 'request_id was used for another request; nothing was written', {
+        reason: 'request-id-reused',
+      });
     const others = await buffered.getMany(Array.from({ length: count - 1 }, (_, index) => this.keyOf(index + 1)));
     if (!others.every((part) => part !== undefined)) throw unreadable();
     return this.method.responseDeserialize(Buffer.concat([first.subarray(HEADER_BYTES), ...others])) as Response;
@@ -111,7 +113,7 @@ export function encodeAnswer<Response>(method: Method<Response>, answer: Respons
 }
 
 export function answerTooLarge(): SynodError {
-  return invalid(`the answer would have over ${ANSWER_BYTES_MAX} bytes; nothing was written, so ask for less`);
+  return tooLarge(`the answer would have over ${ANSWER_BYTES_MAX} bytes; nothing was written, so ask for less`);
 }
 
 /** Hashes a decoded message. Fields at their default are left out, so a release that adds a field gets the same hash. */

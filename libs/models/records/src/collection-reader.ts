@@ -52,10 +52,14 @@ export class CollectionReader {
   }
 
   definitionIn(row: Pick<Row, 'value' | 'version'> | undefined): Definition {
-    if (row === undefined) throw this.layout.error('not-found', 'it does not exist');
+    if (row === undefined)
+      throw this.layout.error('not-found', 'it does not exist', { reason: 'collection-not-found' });
     if (row.version === this.known?.version) return this.known.definition;
     const definition = decodeDefinition(this.layout.name, row.value);
-    if (definition.dropping) throw this.layout.error('not-found', 'it is being dropped; drop() finishes that');
+    if (definition.dropping)
+      throw this.layout.error('not-found', 'it is being dropped; drop() finishes that', {
+        reason: 'collection-dropping',
+      });
     checkNotRestoring(this.layout.name, definition);
     this.accept?.(definition);
     this.known = { definition, version: row.version, value: Buffer.from(row.value) };

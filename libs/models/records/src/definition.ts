@@ -119,7 +119,9 @@ export function asDropping({ key, indexes, nextId }: Definition): Definition {
 export function checkNotRestoring(collection: string, definition: Definition | undefined): void {
   if (!definition?.restoring) return;
   const advice = `if "synod backup restore" has stopped, run it again, or run "synod collection drop ${collection}"`;
-  throw collectionError(collection, 'failed-precondition', `its restore is unfinished; ${advice}`);
+  throw collectionError(collection, 'failed-precondition', `its restore is unfinished; ${advice}`, {
+    reason: 'collection-restoring',
+  });
 }
 
 /**
@@ -152,14 +154,20 @@ export function checkSameKey(collection: string, stored: Declaration, declared: 
   const [was, is] = [JSON.stringify(stored.key), JSON.stringify(declared.key)];
   if (was === is) return;
   const advice = 'a key cannot change, so copy the records to a new collection';
-  throw collectionError(collection, 'failed-precondition', `its key is ${was}, but ${is} is declared; ${advice}`);
+  throw collectionError(collection, 'failed-precondition', `its key is ${was}, but ${is} is declared; ${advice}`, {
+    reason: 'declaration-differs',
+    index: 'key',
+  });
 }
 
 export function checkSameIndex(collection: string, stored: DeclaredIndex, declared: DeclaredIndex): void {
   if (shapeText(stored) === shapeText(declared) && hasSameRecords(stored, declared)) return;
   const [was, is] = [stored, declared].map((index) => shapeText(index) + (index.where ? ` where ${index.where}` : ''));
   const problem = `its index ${stored.name} is ${was}, but ${is} is declared; give the new index another name`;
-  throw collectionError(collection, 'failed-precondition', problem);
+  throw collectionError(collection, 'failed-precondition', problem, {
+    reason: 'declaration-differs',
+    index: stored.name,
+  });
 }
 
 function shapeText({ fields, unique, ignoreCase }: DeclaredIndex): string {

@@ -1,9 +1,12 @@
-import { type ErrorKind, SynodError } from '@synod/runtime';
+import { type ErrorKind, type ErrorReason, SynodError } from '@synod/runtime';
 
 /** Value that a field cannot have. `naming` adds the collection. */
 export class FieldError extends SynodError {
-  constructor(field: string, problem: string) {
-    super('invalid-argument', `${field === '' ? 'the record' : `the field ${JSON.stringify(field)}`} ${problem}`);
+  constructor(field: string, problem: string, reason?: ErrorReason) {
+    super('invalid-argument', `${field === '' ? 'the record' : `the field ${JSON.stringify(field)}`} ${problem}`, {
+      ...(reason && { reason }),
+      ...(field !== '' && { field }),
+    });
   }
 }
 
@@ -21,7 +24,7 @@ export function collectionError(
   problem: string,
   details?: SynodError['details'],
 ): SynodError {
-  return new SynodError(kind, `collection ${collection}: ${problem}`, details);
+  return new SynodError(kind, `collection ${collection}: ${problem}`, { ...details, collection });
 }
 
 /** Runs `work`, and adds the name of a collection to a `FieldError` or a `QueryError`. */
@@ -30,7 +33,7 @@ export function naming<T>(collection: string, work: () => T): T {
     return work();
   } catch (error) {
     throw error instanceof FieldError || error instanceof QueryError
-      ? collectionError(collection, error.kind, error.message)
+      ? collectionError(collection, error.kind, error.message, error.details)
       : error;
   }
 }

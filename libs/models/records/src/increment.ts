@@ -54,6 +54,7 @@ export function incremented(layout: Layout, { key }: Pick<Row, 'key'>, before: F
       throw layout.error(
         'failed-precondition',
         `the field ${JSON.stringify(field)} ${problem}; the record is unchanged`,
+        { reason: 'increment-failed', field },
       );
     };
     const isOwnName = Object.hasOwn(record, field);

@@ -31,7 +31,9 @@ function whereText(given: unknown, option: string): string | undefined {
     if (Buffer.byteLength(text) <= WHERE_BYTES_MAX) return text;
     throw invalid(`the condition has ${Buffer.byteLength(text)} bytes as JSON: at most ${WHERE_BYTES_MAX}`);
   } catch (error) {
-    throw error instanceof SynodError ? invalid(`in ${option}, ${error.message}`) : error;
+    throw error instanceof SynodError
+      ? new SynodError('invalid-argument', `in ${option}, ${error.message}`, error.details)
+      : error;
   }
 }
 

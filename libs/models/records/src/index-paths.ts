@@ -20,7 +20,10 @@ export function listsUnclearRecords(index: DeclaredIndex | undefined): boolean {
 export function checkIndexPaths(layout: Layout, index: DeclaredIndex, record: Fields, before?: Fields): void {
   const refusal = refusalOf(index, record);
   if (refusal === undefined || (before !== undefined && refusalOf(index, before) !== undefined)) return;
-  throw layout.error('invalid-argument', `${refusal.message}; or do without the index ${index.name}`);
+  throw layout.error('invalid-argument', `${refusal.message}; or do without the index ${index.name}`, {
+    ...refusal.details,
+    index: index.name,
+  });
 }
 
 function refusalOf(index: DeclaredIndex, record: Fields): FieldError | undefined {

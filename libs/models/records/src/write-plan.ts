@@ -182,7 +182,10 @@ async function checkUnique(
   }
   if (duplicates.length === 0) return;
   const pairs = duplicates.slice(0, DUPLICATES_NAMED).join(', ');
-  throw layout.error('already-exists', `at least these records have the same ${index.fields.join(', ')}: ${pairs}`);
+  throw layout.error('already-exists', `at least these records have the same ${index.fields.join(', ')}: ${pairs}`, {
+    reason: 'unique-violation',
+    index: index.name,
+  });
 }
 
 /** Adds the key of a record to an error about its fields. */

@@ -17,5 +17,7 @@ export function addToCounter(stored: Buffer | undefined, by: number): number | C
 export function counterError(key: Buffer, fault: CounterFault): SynodError {
   const reason = fault === 'not-an-integer' ? 'is not a decimal integer' : `would exceed ±${Number.MAX_SAFE_INTEGER}`;
   const name = JSON.stringify(key.toString());
-  return new SynodError('failed-precondition', `the value of ${name} ${reason}; the transaction wrote nothing`);
+  return new SynodError('failed-precondition', `the value of ${name} ${reason}; the transaction wrote nothing`, {
+    reason: 'increment-failed',
+  });
 }

@@ -17,7 +17,7 @@ export interface FileDescriptor {
 
 let files: readonly FileDescriptor[] | undefined;
 
-/** Returns the descriptors of all files in protos/, and of the files that they import. */
+/** Returns the descriptors of all files in protos/, of the details of errors, and of the files that they import. */
 export function fileDescriptors(): readonly FileDescriptor[] {
   files ??= [...entriesOf(Buffer.from(DESCRIPTOR_SET_BASE64, 'base64'))].map(describe);
   return files;

@@ -149,3 +149,4 @@ export { confirms, type Lead, type ShardLead, type Attestation } from './attesta
 export { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder } from './ranges/cursor';
 export { bounded, contains, rangeAfter, type ScanRange } from './ranges/scan-range';
 export { workerSessionProtocol } from './worker-session';
+export { decodeStatusDetails, encodeStatusDetails, type ErrorInfo } from './status-details';

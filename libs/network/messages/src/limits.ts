@@ -91,7 +91,11 @@ export function checkMutations(mutations: readonly Mutation[]): number {
     try {
       checkMutation(mutation);
     } catch (error) {
-      throw invalid(`mutations[${index}].${(error as SynodError).message}`);
+      throw new SynodError(
+        'invalid-argument',
+        `mutations[${index}].${(error as SynodError).message}`,
+        (error as SynodError).details,
+      );
     }
     bytes += mutationBytes(mutation);
   });
@@ -189,7 +193,11 @@ function startsWith(key: Buffer, prefix: Buffer): boolean {
 function reservedKey(key: Buffer, field: string): SynodError {
   const name = collectionOf(key);
   const owner = name === undefined ? 'collections' : `the collection ${JSON.stringify(name)}`;
-  return invalid(`${field} is reserved for ${owner}: write through synod.collection(), which keeps the indexes exact`);
+  return new SynodError(
+    'invalid-argument',
+    `${field} is reserved for ${owner}: write through synod.collection(), which keeps the indexes exact`,
+    { reason: 'reserved-key', ...(name !== undefined && { collection: name }) },
+  );
 }
 
 export function checkHandle({ id, anchor }: TxnHandle): void {

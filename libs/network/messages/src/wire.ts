@@ -1,6 +1,6 @@
 import { required } from './required';
 import type { storageV1 } from './gen/types';
-import type { ErrorKind, ErrorReason, RemoteError } from '@synod/runtime';
+import { ERROR_REASONS, type ErrorKind, type ErrorReason, type RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { Expiry, Footprint, Write } from './transaction';
 import { wireInt64 } from './wire-int64';
@@ -142,13 +142,13 @@ const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'unimplemented',
 ]);
 
-const REASONS: readonly ErrorReason[] = ['no-leader', 'other-cluster', 'too-large'];
-
 export function errorFromWire(error: WireRemoteError | null | undefined): RemoteError {
   const { kind, message, hint, reason: sent, oldestId, creditBytes } = required(error, 'error');
   // A later release may send a kind of error that this release does not know. The request may have had an effect, so use `outcome-unknown`.
   const known = KINDS.has(kind) ? (kind as ErrorKind) : 'outcome-unknown';
-  const reason = REASONS.find((each) => each === sent) ?? reasonInWording(known, message);
+  const reason = (ERROR_REASONS as readonly string[]).includes(sent)
+    ? (sent as ErrorReason)
+    : reasonInWording(known, message);
   return {
     kind: known,
     message,

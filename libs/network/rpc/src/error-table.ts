@@ -1,9 +1,10 @@
 import { InvariantViolation } from '@synod/invariant';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import { status, type Metadata, type StatusObject } from '@grpc/grpc-js';
+import { DETAILS_KEY, detailsIn, errorInfoOf, fittedMessage, withErrorInfo } from './error-trailers';
 
 /** gRPC status for each error kind. A missing kind causes a compile error. */
-const STATUS_OF = {
+export const STATUS_OF = {
   'invalid-argument': status.INVALID_ARGUMENT,
   'not-found': status.NOT_FOUND,
   'already-exists': status.ALREADY_EXISTS,
@@ -28,6 +29,8 @@ const STATUS_OF = {
 export const KIND_KEY = 'synod-error-kind';
 /** Name of the gRPC trailer that contains the field `hint` of a `SynodError`. */
 export const HINT_KEY = 'synod-hint';
+/** Length of the longest host name with a port. */
+const HINT_LENGTH_MAX = 260;
 
 /** Error with an exact gRPC status and text, for APIs that prescribe both, such as etcd's. All other code throws `SynodError`. */
 export class StatusError extends Error {
@@ -51,19 +54,36 @@ export interface FailedStatus {
   readonly bug: boolean;
 }
 
+/** Statuses of errors that were sent before. The refused calls of a flood share one error, which is encoded only once. */
+const statuses = new WeakMap<SynodError, FailedStatus>();
+
 /**
  * Returns the gRPC status for an error. If the error is a bug, the status contains the trace id, but no stack trace or internal details.
+ * @param method path of the call. A `StatusError` gets an ErrorInfo only in Synod's own services.
  */
-export function failedStatus(error: unknown, traceId: string): FailedStatus {
-  if (error instanceof StatusError) return { code: error.code, details: error.details, metadata: {}, bug: false };
-  if (!(error instanceof SynodError)) {
-    const fault = error instanceof InvariantViolation ? 'a broken invariant' : 'an internal error';
-    const details = `${fault}; the server's log has it under trace id ${traceId}`;
-    return { code: status.INTERNAL, details, metadata: {}, bug: true };
+export function failedStatus(error: unknown, traceId: string, method = ''): FailedStatus {
+  if (error instanceof SynodError) return statuses.get(error) ?? newStatusOf(error);
+  if (error instanceof StatusError) {
+    const { code, details } = error;
+    if (!method.startsWith('/synod.')) return { code, details: fittedMessage(details), metadata: {}, bug: false };
+    const info = errorInfoOf({ kind: kindOfStatus(code, details, false), details: {} });
+    return { code, ...withErrorInfo(code, details, info), bug: false };
   }
+  const fault = error instanceof InvariantViolation ? 'a broken invariant' : 'an internal error';
+  const message = `${fault}; the server's log has it under trace id ${traceId}`;
+  const code = status.INTERNAL;
+  return { code, ...withErrorInfo(code, message, { reason: 'INTERNAL', metadata: {} }), bug: true };
+}
+
+function newStatusOf(error: SynodError): FailedStatus {
+  const code = STATUS_OF[error.kind];
+  const { details, metadata } = withErrorInfo(code, error.message, errorInfoOf(error));
   const { hint } = error.details;
-  const metadata = { [KIND_KEY]: error.kind, ...(hint === undefined ? {} : { [HINT_KEY]: hint }) };
-  return { code: STATUS_OF[error.kind], details: error.message, metadata, bug: false };
+  metadata[KIND_KEY] = error.kind;
+  if (hint !== undefined && hint.length <= HINT_LENGTH_MAX) metadata[HINT_KEY] = hint;
+  const failed = { code, details, metadata, bug: false };
+  statuses.set(error, failed);
+  return failed;
 }
 
 /** Failure of one request on a stream. The stream itself stays open. */
@@ -105,6 +125,7 @@ export function callError(error: StatusObject, address: string, { idempotent }: 
   const message = details === '' ? (status[error.code] ?? 'unknown error') : details;
   return new SynodError(kindOf(error, idempotent), `${address}: ${message}`, {
     cause: error,
+    ...detailsIn(error.metadata?.get(DETAILS_KEY)[0]),
     ...(hint === undefined ? {} : { hint }),
   });
 }

@@ -30,7 +30,7 @@ export function declarationOf(layout: Layout, given: unknown): Pick<Context, 'de
       throw invalid(`key names ${JSON.stringify(nested)}: only an index may have nested fields`);
     return { declared, schema: schema as RecordSchema | undefined, derive: derive as Derive | undefined };
   } catch (error) {
-    throw hasKind(error, 'invalid-argument') ? layout.error(error.kind, error.message) : error;
+    throw hasKind(error, 'invalid-argument') ? layout.error(error.kind, error.message, error.details) : error;
   }
 }
 

@@ -62,7 +62,10 @@ function notUnique(layout: Layout, { definition: { key, indexes } }: Plan, given
     ({ state, fields }) => state === 'building' && fields.every((field) => given.includes(field)),
   );
   if (unready !== undefined)
-    return layout.error('failed-precondition', `the index ${unready.name} is being built; await ready() first`);
+    return layout.error('failed-precondition', `the index ${unready.name} is being built; await ready() first`, {
+      reason: 'index-not-ready',
+      index: unready.name,
+    });
   const known = [{ fields: key, where: undefined }, ...unique].map(
     ({ fields, where }) => `{ ${fields.join(', ')} }${where === undefined ? '' : ` with ${where}`}`,
   );

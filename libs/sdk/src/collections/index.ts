@@ -82,7 +82,7 @@ async function openDeclared(
 async function openStored(parts: ClientParts, layout: Layout, options: unknown): Promise<Collection> {
   const call = begin(parts, options);
   const row = (await parts.store.spans.exists(call)) ? await newestRow(parts, layout.prefix, call) : undefined;
-  if (row === undefined) throw layout.error('not-found', 'it does not exist');
+  if (row === undefined) throw layout.error('not-found', 'it does not exist', { reason: 'collection-not-found' });
   const declared = decodeDefinition(layout.name, row.value);
   const context = contextOf(parts, layout, { declared, schema: undefined, derive: undefined });
   // A collection that is being dropped opens too, so that `drop` can finish.

@@ -96,7 +96,10 @@ export class ScopedRecords
       const edits = new Map<Place, Insert>();
       for (const draft of drafts) {
         if (edits.has(draft.place))
-          throw context.layout.error('already-exists', `${this.nameOf(draft.place)} occurs twice`, { index: 'key' });
+          throw context.layout.error('already-exists', `${this.nameOf(draft.place)} occurs twice`, {
+            reason: 'record-exists',
+            index: 'key',
+          });
         edits.set(draft.place, this.insertOf(draft, expiry));
       }
       if (edits.size > 0) await scope.insertMany([...edits.values()], call);
@@ -229,7 +232,10 @@ export class ScopedRecords
   private insertOf(draft: Draft, expiry: Expiry): Insert {
     const decide = (row: Row | undefined): Replacement => {
       if (row === undefined) return { draft, expiry };
-      throw this.context.layout.error('already-exists', `${this.nameOf(draft.place)} exists`, { index: 'key' });
+      throw this.context.layout.error('already-exists', `${this.nameOf(draft.place)} exists`, {
+        reason: 'record-exists',
+        index: 'key',
+      });
     };
     return { place: draft.place, isInsert: true, decide };
   }
@@ -260,12 +266,17 @@ export class ScopedRecords
   }
 
   private checkExists(place: Place, row: Row | undefined): asserts row is Row {
-    if (row === undefined) throw this.context.layout.error('not-found', `${this.nameOf(place)} does not exist`);
+    if (row === undefined)
+      throw this.context.layout.error('not-found', `${this.nameOf(place)} does not exist`, {
+        reason: 'record-not-found',
+      });
   }
 
   private checkCondition(place: Place, row: Row, condition: Condition): void {
     if (condition !== EVERYTHING && !matches(condition, recordOf(row)))
-      throw this.context.layout.error('failed-precondition', `${this.nameOf(place)} does not match the condition`);
+      throw this.context.layout.error('failed-precondition', `${this.nameOf(place)} does not match the condition`, {
+        reason: 'condition-failed',
+      });
   }
 
   private checkVersion(place: Place, row: Row | undefined, { ifVersion }: VersionOptions = {}): void {
@@ -275,6 +286,7 @@ export class ScopedRecords
       throw this.context.layout.error(
         'failed-precondition',
         `${this.nameOf(place)} has changed since version ${ifVersion}`,
+        { reason: 'version-mismatch' },
       );
   }
 

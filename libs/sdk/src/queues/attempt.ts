@@ -238,7 +238,9 @@ export class Attempt {
 }
 
 export function leaseLost(): SynodError {
-  return new SynodError('failed-precondition', 'the lease of the message is lost; another attempt may run');
+  return new SynodError('failed-precondition', 'the lease of the message is lost; another attempt may run', {
+    reason: 'lease-lost',
+  });
 }
 
 export function missingData(keys: QueueKeys, name: string): Error {

@@ -70,8 +70,11 @@ async function resultAt(now: Snapshot, messages: ById, keys: QueueKeys, id: stri
     throw new SynodError(
       'not-found',
       `${name} has no result: it was deleted or not enqueued with resultTtlMs, or that time is over`,
+      { reason: 'result-not-found' },
     );
   if (found.state === 'dead')
-    throw new SynodError('failed-precondition', `${name} is a dead letter: ${found.row.error}`);
+    throw new SynodError('failed-precondition', `${name} is a dead letter: ${found.row.error}`, {
+      reason: 'dead-letter',
+    });
   return undefined;
 }

@@ -94,7 +94,7 @@ export class TransactionRows {
         // An entry has no deadline. If its record has expired, this read makes the transaction run again without the record.
         await this.read([...owners.values()].map((owner) => layout.keyAt(owner)));
         const problem = `another record has the same ${index.fields.join(', ')} in the unique index ${index.name}`;
-        throw layout.error('already-exists', problem, { index: index.name });
+        throw layout.error('already-exists', problem, { reason: 'unique-violation', index: index.name });
       }
       const freed = plans.flatMap(({ doubtful, record }) =>
         doubtful.filter(({ place }) => owners.get(place) === record),

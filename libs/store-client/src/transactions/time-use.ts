@@ -59,7 +59,7 @@ export class TimeUse {
     if (error.kind !== 'unavailable' && error.kind !== 'overloaded') return error;
     const advice = conflicts ? 'read with { lock: true }' : 'do slow work outside the transaction';
     const message = `${cause}; nothing was written; ${advice}, or raise timeoutMs`;
-    return new SynodError(conflicts ? 'conflict' : 'unavailable', message, { cause: error });
+    return new SynodError(conflicts ? 'conflict' : 'unavailable', message, { reason: 'time-limit', cause: error });
   }
 
   private account(): void {

@@ -106,6 +106,8 @@ export class BucketOutput implements FileOutput {
   }
 
   private taken(): SynodError {
-    return new SynodError('already-exists', `the output ${this.folder} exists; remove it or choose another`);
+    return new SynodError('already-exists', `the output ${this.folder} exists; remove it or choose another`, {
+      reason: 'output-exists',
+    });
   }
 }

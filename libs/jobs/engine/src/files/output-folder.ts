@@ -124,7 +124,9 @@ export class OutputFolder implements FileOutput {
 
   private async refuseExisting(): Promise<void> {
     if (await exists(this.folder))
-      throw new SynodError('already-exists', `the output ${this.folder} exists; remove it or choose another`);
+      throw new SynodError('already-exists', `the output ${this.folder} exists; remove it or choose another`, {
+        reason: 'output-exists',
+      });
   }
 }
 

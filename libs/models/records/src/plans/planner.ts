@@ -203,6 +203,7 @@ function planWithIndex(layout: Layout, definition: Definition, query: Query, nam
   throw layout.error(
     'invalid-argument',
     `the index ${name} has only the records that match ${index?.where}: add that to the condition`,
+    { index: name },
   );
 }
 
@@ -210,7 +211,13 @@ function readyIndex(layout: Layout, { indexes }: Definition, name: string): Inde
   const index = indexes.find((each) => each.name === name);
   if (index?.state === 'ready') return index;
   if (index !== undefined)
-    throw layout.error('failed-precondition', `the index ${name} is being built; await ready() first`);
+    throw layout.error('failed-precondition', `the index ${name} is being built; await ready() first`, {
+      reason: 'index-not-ready',
+      index: name,
+    });
   const names = ['key', ...indexes.map((each) => each.name)].join(', ');
-  throw layout.error('not-found', `there is no index ${JSON.stringify(name)}; its indexes are ${names}`);
+  throw layout.error('not-found', `there is no index ${JSON.stringify(name)}; its indexes are ${names}`, {
+    reason: 'index-not-found',
+    index: name,
+  });
 }

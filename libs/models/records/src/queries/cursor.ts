@@ -46,7 +46,9 @@ export function readCursor(
   if (found === undefined) {
     const same = best.namedRange ? 'index, values' : 'condition, sort';
     const advice = `pass the cursor of the previous page, with the same ${same} and direction; only bounds may change`;
-    throw layout.error('invalid-argument', `${option} is not a cursor of this query: ${advice}`);
+    throw layout.error('invalid-argument', `${option} is not a cursor of this query: ${advice}`, {
+      reason: 'invalid-cursor',
+    });
   }
   const position = found.position || undefined;
   if (best.order.length > 0 || found.choice.join() === best.choice.join()) return { plan: best, position };
@@ -57,6 +59,7 @@ export function readCursor(
   throw layout.error(
     'invalid-argument',
     `${option} is a cursor of an index that the query can no longer read; begin again, or use sort`,
+    { reason: 'invalid-cursor' },
   );
 }
 

@@ -45,6 +45,7 @@ export async function totalsOf(scope: QueryScope, plan: Plan, aggregation: Aggre
       throw layout.error(
         'failed-precondition',
         `the totals have over ${WASTE.max} groups; pass { scan: true } to find, or run a job`,
+        { reason: 'scan-needed' },
       );
   }
   return totals.result();
@@ -144,6 +145,7 @@ export class Execution {
     return this.scope.layout.error(
       'failed-precondition',
       `${this.wasteText(cost, amount)}; ${await this.remedy(cost)}`,
+      { reason: 'scan-needed' },
     );
   }
 

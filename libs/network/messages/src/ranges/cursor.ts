@@ -43,6 +43,7 @@ export function keyOfCursor(order: ListOrder, cursor: string, field: string): Bu
   throw new SynodError(
     'invalid-argument',
     `${field} is not a cursor of this list: pass the cursor of the previous page unchanged, with the same direction, and the same prefix or an overlapping range`,
+    { reason: 'invalid-cursor' },
   );
 }
 

@@ -1,6 +1,7 @@
 import { Metadata, status } from '@grpc/grpc-js';
 import { type CallOptions, type NodeRole, onAbort, SynodError } from '@synod/runtime';
 import { callError, HINT_KEY, KIND_KEY } from '../error-table';
+import { DETAILS_KEY } from '../error-trailers';
 import type { TlsMaterial } from '../tls/tls-material';
 import { currentTraceId, LOG_ID_KEY } from '../trace';
 import type { Http2Dialler } from './http2-dialler';
@@ -101,9 +102,13 @@ export class BuiltInCalls {
 
 /** Returns the error with which a call has ended; undefined after a success. */
 export function errorOf(end: CallEnd, address: string, { idempotent = false }: CallOptions): SynodError | undefined {
-  const { code, details, kind, hint, rejection } = end;
+  const { code, details, kind, hint, statusDetails, rejection } = end;
   if (code === status.OK) return undefined;
-  const trailers = { ...(kind !== undefined && { [KIND_KEY]: kind }), ...(hint !== undefined && { [HINT_KEY]: hint }) };
+  const trailers = {
+    ...(kind !== undefined && { [KIND_KEY]: kind }),
+    ...(hint !== undefined && { [HINT_KEY]: hint }),
+    ...(statusDetails !== undefined && { [DETAILS_KEY]: statusDetails }),
+  };
   return (
     rejection ?? callError({ code, details, metadata: Metadata.fromHttp2Headers(trailers) }, address, { idempotent })
   );

@@ -1,6 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { SynodError } from '@synod/runtime';
 import { HINT_KEY, KIND_KEY, StatusError } from '../error-table';
+import { DETAILS_KEY } from '../error-trailers';
 import { ErrorCode } from '../http2/frames';
 import type { Headers } from '../http2/hpack-decoder';
 import type { Http2Stream } from '../http2/stream';
@@ -16,6 +17,8 @@ export interface CallEnd {
   readonly kind?: string | undefined;
   /** See `SynodError.details`. */
   readonly hint?: string | undefined;
+  /** Trailer with the google.rpc.Status, in base64. */
+  readonly statusDetails?: string | undefined;
   /** Error of a connection through a tunnel that has never opened. The call had no effect. */
   readonly rejection?: SynodError;
 }
@@ -128,6 +131,7 @@ export class Http2OutgoingCall implements OutgoingCall {
       refused: false,
       kind: headers.get(KIND_KEY),
       hint: headers.get(HINT_KEY),
+      statusDetails: headers.get(DETAILS_KEY),
     });
     this.stream.end(NOTHING); // Nothing more is said to a server that has ended the call, or the stream would stay half open.
   }

@@ -266,7 +266,7 @@ export class CallGate {
 
   private failed<T>(error: unknown, context: CallContext): Outcome<T> {
     const { method, aborted, traceId } = context;
-    const failure = failedStatus(error, traceId);
+    const failure = failedStatus(error, traceId, method);
     if (error instanceof InvariantViolation) this.fault(error);
     if (failure.code === status.RESOURCE_EXHAUSTED && isOverload(error)) this.noteShed(method, context.peer);
     if (failure.bug && !aborted) {

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { status } from '@grpc/grpc-js';
 import { serviceDefinition, type ServiceName } from '@synod/messages';
+import { fittedMessage } from '../error-trailers';
 import { Http2Exchange, type ServeHttp } from '../http/http-exchange';
 import { headerBlock } from '../http2/frames';
 import { Http2Socket } from '../http2/socket';
@@ -63,7 +64,7 @@ export class Http2Engine implements ServerEngine {
     if (timeout === undefined) {
       call.finish({ code: status.INTERNAL, details: 'grpc-timeout is malformed', metadata: {} });
     } else if (route === undefined) {
-      call.finish({ code: status.UNIMPLEMENTED, details: this.unknown(path), metadata: {} });
+      call.finish({ code: status.UNIMPLEMENTED, details: fittedMessage(this.unknown(path)), metadata: {} });
     } else route.serve(call);
   }
 

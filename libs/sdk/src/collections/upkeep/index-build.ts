@@ -30,7 +30,10 @@ export async function buildIndexes(
       if (!hasKind(error, 'already-exists', 'invalid-argument')) throw error;
       await dropIndex(context, ({ id, state }) => id === index.id && state === 'building', nextCall);
       // The other indexes must not stay half built.
-      unfit ??= new SynodError(error.kind, `${error.message}; the index ${name} was not created`, { index: name });
+      unfit ??= new SynodError(error.kind, `${error.message}; the index ${name} was not created`, {
+        ...error.details,
+        index: name,
+      });
     }
   }
   if (unfit !== undefined) throw unfit;
@@ -70,5 +73,6 @@ function vanished({ layout }: Context, name: string): SynodError {
   return layout.error(
     'failed-precondition',
     `the index ${name} was dropped, or its build has failed; declare it again`,
+    { index: name },
   );
 }
