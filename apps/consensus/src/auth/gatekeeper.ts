@@ -204,7 +204,7 @@ export class Gatekeeper implements BackgroundTask {
   }
 
   private user(name: string): Holder {
-    return { kind: 'user', name, revision: this.meta.revision, secure: true };
+    return { kind: 'user', name, revision: this.meta.revision, secure: true, atEntry: true };
   }
 }
 

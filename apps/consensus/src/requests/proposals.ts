@@ -91,7 +91,7 @@ export class Proposals {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const authority = await gatekeeper.authorityOf(caller);
       invariant(isSecure(authority), 'secure-is-never-open');
-      // The check at apply time decides. The early check keeps callers without permission from filling the log.
+      // The early check keeps callers without permission from filling the log. It is stricter than the one at apply; see `Authority`.
       await gatekeeper.confirm(authority, (authorities, store, who) => authorities.refuseCommand(store, who, command));
       const result = await this.proposeAs(authority, command);
       // A client with a certificate cannot sign in again after a change of users, so the member repeats the refused command.

@@ -1,5 +1,5 @@
 import { type etcdserverpb, type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
-import { failureOf } from '@synod/rpc';
+import { type CallContext, failureOf } from '@synod/rpc';
 import { type Caller, type LogFields, Scheduler, silentLog, systemRandom } from '@synod/runtime';
 import type { EtcdPermission } from '@synod/access';
 import { Passwords } from '../auth/passwords';
@@ -62,13 +62,13 @@ export class SecureBench {
 
   /** Calls a method. The simulated clock stands still, so a call never times out while a password is hashed. */
   async call<Request extends MessageShape, Response extends MessageShape>(
-    { at = 'n1', metadata = {}, ...caller }: TestCaller,
+    { at = 'n1', ...caller }: TestCaller,
     method: MethodDefinition<Request, Response>,
     request: Request['input'],
   ): Promise<Response['output']> {
     const handler = this.handlers.get(at + method.path);
     if (handler === undefined) throw new Error(`${at} does not serve ${method.path}`);
-    const context = { peer: '10.0.0.1:1', method: method.path, metadata: (key: string) => metadata[key], ...caller };
+    const context = contextOf(caller, method.path);
     const answer = handler(method.requestDeserialize(method.requestSerialize(request)), context);
     const settled = Promise.allSettled([answer]).then(() => true);
     while (!(await Promise.race([settled, new Promise((resolve) => setImmediate(resolve))]))) {
@@ -95,8 +95,8 @@ export class SecureBench {
    */
   async watch(caller: TestCaller, keys: readonly Buffer[], reads = true): Promise<TestWatch> {
     const { Watch } = serviceDefinition('etcdserverpb.Watch');
-    const ending = new AbortController();
-    const watch: TestWatch = { responses: [], requestsTaken: 0, signal: ending.signal };
+    const context = contextOf(caller, Watch.path);
+    const watch: TestWatch = { responses: [], requestsTaken: 0, signal: context.signal };
     const never = new Promise(() => undefined);
     async function* requests(): AsyncGenerator<unknown> {
       for (const key of keys) {
@@ -106,7 +106,6 @@ export class SecureBench {
       await never;
     }
     const send = (response: etcdserverpb.WatchResponse): boolean => reads && watch.responses.push(response) > 0;
-    const context = { ...caller, signal: ending.signal, abort: () => ending.abort(), metadata: () => undefined };
     void this.handlers.get(`n1${Watch.path}`)?.(requests(), { send, drained: () => never }, context);
     await this.cluster.time.settle();
     await new Promise((resolve) => setImmediate(resolve));
@@ -126,4 +125,17 @@ export class SecureBench {
     const { token } = await this.call({}, AUTH.Authenticate, { name, password: `${name}-secret` });
     return { token };
   }
+}
+
+function contextOf({ metadata = {}, ...caller }: TestCaller, method: string): CallContext {
+  const ending = new AbortController();
+  return {
+    peer: '10.0.0.1:1',
+    method,
+    remainingMs: Infinity,
+    metadata: (key: string) => metadata[key],
+    signal: ending.signal,
+    abort: (reason?: Error) => ending.abort(reason),
+    ...caller,
+  } as CallContext;
 }

@@ -26,8 +26,18 @@ export type Authority =
    *
    * `secure` selects the access rules of a secure cluster. The flag is stored in the log entry, so that all members apply the same rules
    * regardless of their own settings.
+   *
+   * `atEntry` marks the check by the member that the user has called, and is not stored in the log. There, a right to the store opens no
+   * coordination keys. At apply it still does, because the logs of earlier releases contain such writes and must replay to the same state.
+   * No change of roles can come between the two checks: it would make `revision` old.
    */
-  | { readonly kind: 'user'; readonly name: string; readonly revision: AuthRevision; readonly secure?: true }
+  | {
+      readonly kind: 'user';
+      readonly name: string;
+      readonly revision: AuthRevision;
+      readonly secure?: true;
+      readonly atEntry?: true;
+    }
   /** Node of a secure cluster. Its role and id determine its permissions. */
   | ({ readonly kind: 'node' } & NodeName)
   /** Running job in a secure cluster. `name` is the user who submitted the job. The job may only read the routing metadata. */
@@ -208,7 +218,8 @@ export class Authorities {
     if (grants === undefined || !isSecure(authority)) return grants;
     if (authority.kind === 'job') return ROUTING_GRANTS;
     // A permission for all keys does not extend to the cluster's own keys.
-    return !grants.administrator && isReserved(spanOf(key, rangeEnd)) ? ROUTING_GRANTS : grants;
+    if (!grants.administrator && isReserved(spanOf(key, rangeEnd))) return ROUTING_GRANTS;
+    return authority.kind === 'user' && authority.atEntry ? grants.withoutRights() : grants;
   }
 
   /**

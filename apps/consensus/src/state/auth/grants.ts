@@ -1,5 +1,6 @@
+import { rightOf } from '@synod/access';
 import { spanIncludes, spanOf, spanWithin, type Span } from '../span';
-import type { Access, Permission } from './auth-space';
+import { type Access, encodePermission, type Permission } from './auth-space';
 
 /** Kind of access that a request needs: reading or writing. */
 export type Use = Exclude<Access, 'readwrite'>;
@@ -7,6 +8,7 @@ export type Use = Exclude<Access, 'readwrite'>;
 /** Permissions that one user has through all of its roles. */
 export class Grants {
   private readonly spans: Readonly<Record<Use, readonly Span[]>>;
+  private ofKeys: Grants | undefined;
 
   constructor(
     /** Whether the user has the root role, which permits everything. */
@@ -14,6 +16,15 @@ export class Grants {
     readonly permissions: readonly Permission[],
   ) {
     this.spans = { read: granted(permissions, 'read'), write: granted(permissions, 'write') };
+  }
+
+  /** Returns these grants without the permissions that stand for a right to the store, to jobs or to operate. */
+  withoutRights(): Grants {
+    this.ofKeys ??= new Grants(
+      this.administrator,
+      this.permissions.filter((permission) => rightOf(encodePermission(permission)) === undefined),
+    );
+    return this.ofKeys;
   }
 
   /** Reports whether the user has access to every key of a range. Several adjacent permissions can cover the range together. */
