@@ -170,6 +170,22 @@ it('a role with a namespace may use all of it, and nothing else', async () => {
     await expect(call()).rejects.toMatchObject({ kind: 'permission-denied' });
 });
 
+it('the doctor finds a role that got a whole namespace, and keys that a right to the store has written', async () => {
+  const advice = 'role revoke analyst --namespace staging';
+  const granted = await cluster.printed('role add analyst --namespace staging --read-collection orders --jobs');
+  expect(granted).toContain('read collection "orders" in the namespace staging');
+  expect(await cluster.printed('role grant analyst --namespace staging --jobs', 2)).toContain('without --namespace');
+  await cluster.printed('role grant analyst --namespace staging');
+  const root = await cluster.connect(null);
+  await root.coordination.put('synod:store/note', '');
+
+  const found = await cluster.printed('doctor');
+  expect(found).toContain(advice);
+  expect(found).toContain('has 1 key under synod:store/');
+  expect(await cluster.printed(advice)).toBe(granted);
+  await root.coordination.delete('synod:store/note');
+});
+
 it('a backup holds all namespaces, and a restore refuses a cluster in which only a namespace has keys', async () => {
   const saved = path.join(cluster.place.folder, 'saved');
   await cluster.printed(['backup', 'save', saved]);

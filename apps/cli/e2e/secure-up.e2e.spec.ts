@@ -115,7 +115,9 @@ describe('synod up --secure', () => {
   });
 
   it('a token from a changed password takes locks and runs jobs', async () => {
-    expect(await synod('role grant shop --jobs --coordination --read till --write till')).toBe('');
+    expect(await synod('role grant shop --jobs --coordination --read till --write till')).toMatch(
+      /^The role shop may now:\n {2}run jobs.*"shop\/".*coordination prefix "till"\n$/s,
+    );
     mkdirSync(path.join(place.folder, 'texts'));
     writeFileSync(path.join(place.folder, 'texts/a'), 'word');
     const output = await shell(`echo staple | synod user passwd alice

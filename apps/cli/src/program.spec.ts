@@ -61,6 +61,8 @@ describe('synod', () => {
     ],
     ['a duration without a unit', ['settings', '--grace', '10'], /expected a duration such as/],
     ['a grant without a right', ['role', 'grant', 'shop'], /^error: name a right/],
+    ['a role with two namespaces', ['role', 'revoke', 'a', '--namespace=b', '--namespace=c'], /is given twice/],
+    ['rights for the role root', ['role', 'add', 'root', '--read', 'a'], /always has all rights/],
     ['a password as an argument', ['user', 'add', 'ann', 'secret'], /^error: too many arguments(?!.*secret)/],
     ['a name with a password', ['user', 'add', 'ann:secret'], /^error: a user name has no colon(?!.*secret)/],
     ['a --user with a password', ['status', '--user', 'ann:secret'], /^error: a user name has no colon(?!.*secret)/],

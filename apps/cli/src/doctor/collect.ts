@@ -18,6 +18,7 @@ import { type Channels, SynodError } from '@synod/runtime';
 import { type Target, withChannels } from '../session';
 import { readAlarms } from '../store/alarms';
 import { DEADLINE_MS, Examiner } from './examiner';
+import { rightFactsOf } from './excess-rights';
 import type { Coordination, Facts, KnownNode } from './facts';
 import { type LocalCluster, logFileOf, plannedNodes } from './local-cluster';
 import { withOutOfReach } from './out-of-reach';
@@ -50,6 +51,10 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
           : await examiner.attempt({ nodeId: 'the cluster' }, 'backups', async () =>
               (await readBackups(client.etcd)).map((backup) => withAge(backup, Date.now())),
             );
+      const rights =
+        client === undefined || coordination.state !== 'available' || target.certsDir === undefined
+          ? undefined
+          : await examiner.attempt({ nodeId: 'the cluster' }, 'roles', () => rightFactsOf(client.etcd));
       const known = distinct([
         ...(local === undefined ? [] : plannedNodes(local)),
         ...(view ?? []),
@@ -79,6 +84,7 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
         timestampAheadMs,
         coordination,
         backups,
+        rights,
         nodes,
         queues: client && (await queueFactsOf(client, coordination, nodes, examiner)),
         certificates: certificates ?? [],

@@ -3,6 +3,7 @@ import { backupHints, backupText } from '../store/backups';
 import { colorsOf, type TextStream } from '../terminal';
 import { countText } from '../units';
 import { CLUSTER_RULES } from './cluster-rules';
+import { excessRights } from './excess-rights';
 import type { Facts, Finding } from './facts';
 import { GROWTH_RULES } from './growth-rules';
 import { NODE_RULES } from './node-rules';
@@ -13,6 +14,7 @@ export function diagnose(facts: Facts): Finding[] {
     ...CLUSTER_RULES.flatMap((rule) => rule(facts)),
     ...NODE_RULES.flatMap((rule) => facts.nodes.flatMap((node) => rule(node, facts) ?? [])),
     ...GROWTH_RULES.flatMap((rule) => rule(facts) ?? []),
+    ...excessRights(facts),
   ];
   return (['problem', 'warning'] as const).flatMap((level) => findings.filter(({ severity }) => severity === level));
 }

@@ -57,6 +57,20 @@ export interface QueueFacts {
   readonly filled: readonly CountedQueue[];
 }
 
+/** Role that may have got a whole namespace by mistake. */
+export interface WideRole {
+  readonly role: string;
+  readonly namespace: string;
+  /** Other right of the role, which suggests the mistake. */
+  readonly beside: string;
+}
+
+export interface RightFacts {
+  readonly wideRoles: readonly WideRole[];
+  /** Number of coordination keys in the ranges by which roles store their rights. */
+  readonly strayKeyCount: number;
+}
+
 /** Everything that the rules judge. */
 export interface Facts {
   /** Time on this machine's clock, in milliseconds since 1970. */
@@ -68,6 +82,8 @@ export interface Facts {
   readonly backups?: readonly AgedBackup[] | undefined;
   readonly nodes: readonly NodeFacts[];
   readonly queues?: QueueFacts | undefined;
+  /** Facts about the roles of a secure cluster. */
+  readonly rights?: RightFacts | undefined;
   /** Certificates in this machine's certificate folder. */
   readonly certificates: readonly ListedCertificate[];
   /** Facts that could not be collected from a running node, with the reason. */

@@ -1,3 +1,4 @@
+import type { EtcdPermission } from '@synod/access';
 import { serviceDefinition } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
@@ -40,4 +41,17 @@ export function administer<T>(options: EndpointOptions, work: (auth: EtcdCoordin
       throw new SynodError(error.kind, explanation, { cause: error });
     }
   });
+}
+
+export interface Role {
+  readonly name: string;
+  readonly permissions: readonly EtcdPermission[];
+}
+
+/** Reads all roles except root. */
+export async function readRoles(auth: EtcdCoordination): Promise<Role[]> {
+  const roles: Role[] = [];
+  for (const name of (await auth.read(AUTH.RoleList, {})).roles)
+    if (name !== ROOT) roles.push({ name, permissions: (await auth.read(AUTH.RoleGet, { role: name })).perm });
+  return roles;
 }

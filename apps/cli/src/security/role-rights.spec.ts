@@ -1,5 +1,14 @@
 import { Rights } from '@synod/access';
-import { describePermission, granting, permissionsIn, revoking } from './role-rights';
+import { UsageError } from '@synod/service-kit';
+import {
+  describePermission,
+  describeRole,
+  granting,
+  keptRights,
+  permissionsIn,
+  revoking,
+  type RightOptions,
+} from './role-rights';
 
 const read = permissionsIn({ read: ['a/'] })[0]!;
 const write = permissionsIn({ write: ['a/'] })[0]!;
@@ -63,4 +72,60 @@ describe('the rights of a role', () => {
     expect(Rights.fromPermissions(permissions).allowsSome('read')).toBe(false);
     expect(() => permissionsIn({ read: ['synod:store/'], coordination: true })).toThrow('reserved');
   });
+});
+
+describe.each([undefined, 'shop'])('in the namespace %s', (namespace) => {
+  const where = namespace === undefined ? '' : ' in the namespace shop';
+
+  it.each(['store', 'coordination'])('each set of flags for the %s gives its words, or is refused', (keys) => {
+    const words: [RightOptions, string][] = [
+      [{ read: ['r'] }, `read ${keys} prefix "r"${where}`],
+      [{ write: ['w'] }, `write ${keys} prefix "w"${where}`],
+      [{ queue: ['q'] }, `read and write store prefix "synod/queues/q/"${where}`],
+      [{ collection: ['c'] }, `read and write collection "c"${where}`],
+      [{ readCollection: ['d'] }, `read collection "d"${where}`],
+      [{ jobs: true }, 'run jobs'],
+      [{ operate: true }, 'operate the cluster'],
+    ];
+    for (let set = 1; set < 2 ** words.length; set++) {
+      const chosen = words.filter((_, index) => (set >> index) & 1);
+      const options: RightOptions = { namespace, coordination: keys === 'coordination' };
+      for (const [flag] of chosen) Object.assign(options, flag);
+      const prefix = options.read ?? options.write;
+      const named = options.queue ?? options.collection ?? options.readCollection;
+      const isClear = options.coordination ? prefix && !named : !namespace || prefix || named;
+      const given = (): string[] => permissionsIn(options).map(describePermission).sort();
+      if (isClear) expect(given()).toEqual(chosen.map(([, text]) => text).sort());
+      else expect(given).toThrow(UsageError);
+    }
+  });
+
+  it('an empty name of a collection is refused', () => {
+    expect(() => permissionsIn({ namespace, readCollection: [''] })).toThrow('must not be empty');
+  });
+});
+
+it('the text about a role shows how far each right reaches', () => {
+  const held = [{ namespace: 'shop' }, { read: [''], write: ['s'], queue: ['a/b'], jobs: true }].flatMap(permissionsIn);
+  expect(describeRole('app', held)).toBe(`The role app may now:
+  read and write store prefix "" in the namespace shop (includes all queues)
+  read and write all collections in the namespace shop
+  read and write coordination prefix "" in the namespace shop
+  read store prefix "" (all keys, collections and queues, in every namespace)
+  read and write store prefix "synod/queues/a%2Fb/" (keys of the queue "a/b")
+  write store prefix "s" (includes all queues)
+  run jobs (any code, on all workers)
+`);
+  expect(describeRole('app', [])).toBe('The role app now has no rights.\n');
+});
+
+it('a revocation warns if a wider right still gives the same', () => {
+  const held = [
+    { read: ['a'], write: ['a/b', 'b'] },
+    { coordination: true, write: [''] },
+  ].flatMap(permissionsIn);
+  expect(keptRights(held, [both])).toEqual([
+    'the role may still read store prefix "a/", because it may read store prefix "a"',
+  ]);
+  expect(keptRights(held, [write])).toEqual([]);
 });

@@ -1,7 +1,14 @@
 import { type EtcdPermission, type KeyUse, permissionOf, rightOf } from '@synod/access';
 import { queueKeys } from '@synod/client';
-import { collectionPrefix, isDefinitionKey, isOrderedKey, Namespace } from '@synod/messages';
-import { prefixEnd, SynodError } from '@synod/runtime';
+import {
+  collectionPrefix,
+  isDefinitionKey,
+  isOrderedKey,
+  Namespace,
+  queueNameOf,
+  QUEUES_PREFIX,
+} from '@synod/messages';
+import { prefixEnd, successor, SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { escapeBytes } from '../format';
 import { SYNOD } from '../terminal';
@@ -33,12 +40,7 @@ const ALL = Buffer.alloc(1);
 /** Converts the command-line options to permissions, one for each key range. */
 export function permissionsIn(options: RightOptions): EtcdPermission[] {
   const { queue = [], collection = [], readCollection = [], coordination, jobs, operate } = options;
-  if (coordination === true && queue.length > 0)
-    throw new UsageError(
-      'queues are not among the coordination keys; give --queue and --coordination in separate commands',
-    );
-  if (coordination === true && collection.length + readCollection.length > 0)
-    throw new UsageError('collections are not among the coordination keys; give --coordination in a separate command');
+  checkCombination(options);
   const namespace = Namespace.of(options.namespace);
   const { text: own } = coordination === true ? namespace.coordination : namespace.keys;
   const keysOf = (prefixes: readonly string[] = []): string[] => prefixes.map((prefix) => own + prefix);
@@ -56,13 +58,32 @@ export function permissionsIn(options: RightOptions): EtcdPermission[] {
     return coordination === true ? { ...permission, ...coordinationRange(prefix) } : permission;
   });
   if (!namespace.isDefault && permissions.length === 0) {
-    if (coordination === true) throw new UsageError('--coordination needs --read or --write');
     const all = { namespace: namespace.name, read: [''], write: [''] };
     permissions.push(...permissionsIn(all), ...permissionsIn({ ...all, coordination: true }));
   }
   if (jobs === true) permissions.push(permissionOf({ kind: 'jobs' }));
   if (operate === true) permissions.push(permissionOf({ kind: 'operate' }));
   return permissions;
+}
+
+/** Refuses options that have no effect together, or that can be read in two ways. */
+function checkCombination(options: RightOptions): void {
+  const { read = [], write = [], queue = [], collection = [], readCollection = [], coordination, namespace } = options;
+  const prefixes = [...read, ...write];
+  const collections = [...collection, ...readCollection];
+  if (coordination === true && queue.length > 0)
+    throw new UsageError(
+      'queues are not among the coordination keys; give --queue and --coordination in separate commands',
+    );
+  if (coordination === true && collections.length > 0)
+    throw new UsageError('collections are not among the coordination keys; give --coordination in a separate command');
+  if (coordination === true && prefixes.length === 0) throw new UsageError('--coordination needs --read or --write');
+  if (collections.includes('')) throw new UsageError('the name of a collection must not be empty');
+  const ofCluster = (['jobs', 'operate'] as const).find((flag) => options[flag] === true);
+  if (namespace !== undefined && ofCluster !== undefined && prefixes.length + queue.length + collections.length === 0)
+    throw new UsageError(
+      `--${ofCluster} holds for the whole cluster, so give it without --namespace; a separate command with only --namespace ${namespace} means reading and writing all of that namespace`,
+    );
 }
 
 /**
@@ -87,6 +108,55 @@ export function revoking(held: readonly EtcdPermission[], removed: EtcdPermissio
     'not-found',
     `the role has no entry to ${describePermission(removed)}; name a right exactly as "${SYNOD} role list" does`,
   );
+}
+
+/** Reports whether a permission allows all that another one does. */
+export function includes(wide: EtcdPermission, narrow: EtcdPermission): boolean {
+  if (rightOf(wide)?.kind !== rightOf(narrow)?.kind) return false;
+  if (wide.permType !== 'READWRITE' && wide.permType !== narrow.permType) return false;
+  const [wideEnd, narrowEnd] = [endOf(wide), endOf(narrow)];
+  if (wide.key.compare(narrow.key) > 0) return false;
+  return wideEnd === undefined || (narrowEnd !== undefined && narrowEnd.compare(wideEnd) <= 0);
+}
+
+/** Returns the first key after a permission's range; undefined if the range has no end. */
+function endOf({ key, rangeEnd }: EtcdPermission): Buffer | undefined {
+  if (rangeEnd.length === 0) return successor(key);
+  return rangeEnd.equals(ALL) ? undefined : rangeEnd;
+}
+
+/** Returns a warning for each revoked right that a wider one still gives. */
+export function keptRights(held: readonly EtcdPermission[], revoked: readonly EtcdPermission[]): string[] {
+  return revoked.flatMap((removed) =>
+    held.flatMap((wide) => {
+      const kept = removed.permType === 'READWRITE' ? { ...removed, permType: wide.permType } : removed;
+      if (!includes(wide, kept)) return [];
+      return `the role may still ${describePermission(kept)}, because it may ${describePermission(wide)}`;
+    }),
+  );
+}
+
+/** Returns the lines that say what a role may do. */
+export function describeRole(role: string, held: readonly EtcdPermission[]): string {
+  if (held.length === 0) return `The role ${role} now has no rights.\n`;
+  const lines = held.map((permission) => {
+    const reach = reachOf(permission);
+    return `  ${describePermission(permission)}${reach === undefined ? '' : ` (${reach})`}\n`;
+  });
+  return `The role ${role} may now:\n${lines.join('')}`;
+}
+
+/** Names the things that a permission includes, if its description does not show them. */
+function reachOf(permission: EtcdPermission): string | undefined {
+  const right = rightOf(permission);
+  if (right === undefined)
+    return permission.key.equals(ALL) && permission.rangeEnd.equals(ALL) ? 'in every namespace' : undefined;
+  if (right.kind !== 'store') return right.kind === 'jobs' ? 'any code, on all workers' : undefined;
+  if (right.prefix.length === 0) return 'all keys, collections and queues, in every namespace';
+  const prefix = Namespace.ofKey(right.prefix).keys.remove(right.prefix);
+  if (QUEUES_PREFIX.startsWith(prefix.toString())) return 'includes all queues';
+  const queue = queueNameOf(prefix);
+  return queue === undefined ? undefined : `keys of the queue ${quoted(Buffer.from(queue))}`;
 }
 
 /** Describes a permission for people, such as `read store prefix "app/"`. */

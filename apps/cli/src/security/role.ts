@@ -1,14 +1,17 @@
+import type { EtcdPermission } from '@synod/access';
 import { UsageError } from '@synod/service-kit';
 import { Command } from 'commander';
 import type { EtcdCoordination } from '@synod/metadata';
 import { table } from '../format';
 import { type EndpointOptions, namespaceName, withEndpoints } from '../session';
-import { colorsOf } from '../terminal';
-import { administer, AUTH, ROOT } from './auth-api';
+import { colorsOf, warn } from '../terminal';
+import { administer, AUTH, readRoles, ROOT } from './auth-api';
 import { repeated } from './repeated';
 import {
   describePermission,
+  describeRole,
   granting,
+  keptRights,
   type PermissionChange,
   permissionsIn,
   revoking,
@@ -26,12 +29,8 @@ export function roleCommand(): Command {
   withRights(command('add <role>', 'Add a role with the given rights.')).action(add);
   command('remove <role>', 'Remove a role, also from its users.').action(remove);
   command('list', 'Show the roles and their rights.').option('--json', 'one JSON object for each role').action(list);
-  withRights(command('grant <role>', 'Add rights to a role.')).action((name: string, options: RoleOptions) =>
-    change(name, options, granting),
-  );
-  withRights(command('revoke <role>', 'Take rights from a role.')).action((name: string, options: RoleOptions) =>
-    change(name, options, revoking),
-  );
+  withRights(command('grant <role>', 'Add rights to a role.')).action(grant);
+  withRights(command('revoke <role>', 'Take rights from a role.')).action(revoke);
   return role;
 }
 
@@ -50,14 +49,25 @@ function withRights(command: Command): Command {
     .option(
       '--namespace <name>',
       'use all of a namespace, or with the options above only those parts of it',
-      namespaceName,
+      oneNamespace,
     )
     .option('--jobs', "run jobs, and so any code, on the workers; see and cancel one's own jobs")
-    .option('--operate', "call the Status methods of nodes; see and cancel everybody's jobs");
+    .option(
+      '--operate',
+      "see the status of nodes; manage everybody's jobs, the store's nodes and shards, and the list of backups",
+    );
+}
+
+/** The parser would keep only the last of two names, and apply all rights to that one. */
+function oneNamespace(name: string, earlier: string | undefined): string {
+  if (earlier !== undefined && earlier !== name)
+    throw new UsageError('--namespace is given twice; use one command for each namespace');
+  return namespaceName(name);
 }
 
 async function add(name: string, options: RoleOptions): Promise<void> {
   const permissions = permissionsIn(options);
+  if (permissions.length > 0) checkNotRoot(name);
   await administer(options, async (auth) => {
     await auth.write(AUTH.RoleAdd, { name });
     await apply(auth, name, permissions);
@@ -68,35 +78,54 @@ async function remove(role: string, options: EndpointOptions): Promise<void> {
   await administer(options, (auth) => auth.write(AUTH.RoleDelete, { role }));
 }
 
-/** Grants or revokes rights. Validates all changes before applying any, so that a mistyped prefix causes no partial update. */
-async function change(role: string, options: RoleOptions, changeOf: typeof granting): Promise<void> {
+async function grant(role: string, options: RoleOptions): Promise<void> {
+  await change(role, options, granting);
+}
+
+async function revoke(role: string, options: RoleOptions): Promise<void> {
+  const held = await change(role, options, revoking);
+  for (const text of keptRights(held, permissionsIn(options))) warn(text);
+}
+
+/**
+ * Grants or revokes rights. Validates all changes before applying any, so that a mistyped prefix causes no partial update.
+ * @returns the permissions of the role afterwards
+ */
+async function change(role: string, options: RoleOptions, changeOf: typeof granting): Promise<EtcdPermission[]> {
   const named = permissionsIn(options);
   if (named.length === 0)
     throw new UsageError('name a right: --read, --write, --collection, --queue, --namespace, --jobs or --operate');
-  if (role === ROOT) throw new UsageError('the role root always has all rights; use another role');
-  await administer(options, async (auth) => {
+  checkNotRoot(role);
+  return administer(options, async (auth) => {
     const { perm: held } = await auth.read(AUTH.RoleGet, { role });
     const changes = named.map((permission) => changeOf(held, permission));
-    await apply(auth, role, changes);
+    return apply(auth, role, changes);
   });
 }
 
-async function apply(auth: EtcdCoordination, role: string, changes: readonly PermissionChange[]): Promise<void> {
+function checkNotRoot(role: string): void {
+  if (role === ROOT) throw new UsageError('the role root always has all rights; use another role');
+}
+
+/** Changes a role. Prints and returns the permissions that the cluster then has for it. */
+async function apply(
+  auth: EtcdCoordination,
+  role: string,
+  changes: readonly PermissionChange[],
+): Promise<EtcdPermission[]> {
   for (const each of changes) {
     if ('permType' in each) await auth.write(AUTH.RoleGrantPermission, { name: role, perm: each });
     else await auth.write(AUTH.RoleRevokePermission, { role, ...each });
   }
+  const { perm: held } = await auth.read(AUTH.RoleGet, { role });
+  process.stdout.write(role === ROOT ? 'The role root may do everything.\n' : describeRole(role, held));
+  return held;
 }
 
 async function list(options: EndpointOptions & { readonly json?: boolean }): Promise<void> {
   const roles = [{ name: ROOT, rights: ['everything'] }];
-  await administer(options, async (auth) => {
-    for (const role of (await auth.read(AUTH.RoleList, {})).roles) {
-      if (role === ROOT) continue;
-      const { perm } = await auth.read(AUTH.RoleGet, { role });
-      roles.push({ name: role, rights: perm.map(describePermission) });
-    }
-  });
+  for (const { name, permissions } of await administer(options, readRoles))
+    roles.push({ name, rights: permissions.map(describePermission) });
   if (options.json === true) {
     for (const role of roles) process.stdout.write(`${JSON.stringify(role)}\n`);
     return;

@@ -15,6 +15,7 @@ it.each([
   ['write the key "synod/queues/bob"', '--write PREFIX', write('synod/queues/bob')],
   ['write the collection "bob"', '--collection NAME', write('\0synod/c/bob/1')],
   ['read the collection "bob"', '--read-collection NAME', scan('\0synod/c/bob/', '\0synod/c/bob0')],
+  ['write the key "bob" in the namespace a', '--namespace NAME --write PREFIX', write('\0synod/n/a/bob')],
 ])('a refusal tells the caller "may not %s" and %s, and the log no name', (action, flags, request) => {
   const logged: string[] = [];
   const permit = new Permit(tenant('ada'), ({ message }) => logged.push(message));

@@ -134,8 +134,8 @@ interface Denied {
 function deniedIn(use: KeyUse, key: Buffer, noun: string): Denied {
   const namespace = Namespace.ofKey(key, isOrderedKey(key) ? 'collections' : 'keys');
   if (namespace.isDefault) return deniedThing(use, key, noun);
-  const { named, unnamed } = deniedThing(use, isOrderedKey(key) ? key : namespace.keys.remove(key), noun);
-  return { named: `${named} in the namespace ${namespace.name}`, unnamed, flags: '--namespace NAME' };
+  const { named, unnamed, flags } = deniedThing(use, isOrderedKey(key) ? key : namespace.keys.remove(key), noun);
+  return { named: `${named} in the namespace ${namespace.name}`, unnamed, flags: `--namespace NAME ${flags}` };
 }
 
 /** Describes denied keys. Users of a collection or a queue never see its keys, so these go by their names. */
