@@ -19,6 +19,8 @@ const JOB = `import { defineJob } from 'synod/jobs';
   });`;
 const COPY_JOB = `import { defineJob } from 'synod/jobs';
   export default defineJob({ input: { collection: 'orders' }, map: ({ data, emit }) => emit(data.id, data) });`;
+const ENDLESS_JOB = `import { defineJob } from 'synod/jobs';
+  export default defineJob({ map: () => new Promise(() => setInterval(() => {}, 1000)) });`;
 
 class Cluster {
   private readonly opened: Synod[] = [];
@@ -213,6 +215,23 @@ it('a backup holds all namespaces, and a restore refuses a cluster in which only
   } finally {
     await second.stop();
   }
+});
+
+it('a drop is refused under a running job, also for a user who cannot see that job', async () => {
+  const program = path.join(cluster.place.folder, 'endless.ts');
+  writeFileSync(program, ENDLESS_JOB);
+  await cluster.printed('role grant testers --namespace reports');
+  const [reports, idle] = await Promise.all([cluster.connect('reports'), cluster.connect('idle')]);
+  await Promise.all([reports.kv.put('in/1', 'text'), idle.kv.put('k', '')]);
+  const job = await reports.jobs.run(program, { input: 'store:in/', output: 'store:out/' });
+
+  expect(await cluster.printed('namespace drop reports --yes', 1)).toContain(`mr cancel ${job.id}`);
+  expect(await cluster.printed('namespace drop reports --yes --user tess', 1)).toContain('ask its owner');
+  expect(await reports.kv.get('in/1')).toBe('text');
+  expect(await cluster.printed('namespace drop idle --yes')).toContain('Dropped');
+
+  await job.cancel();
+  expect(await cluster.printed('namespace drop reports --yes --user tess')).toContain('Dropped');
 });
 
 it('a drop empties one namespace, and leaves the others', async () => {

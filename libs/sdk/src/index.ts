@@ -6,7 +6,7 @@ export { clientTracer } from './stories';
 export { disputedRows, readDispute, settleDispute } from './disputes';
 export { groupKeyOf as storedGroupKey, keysOf as queueKeys } from './queues/names';
 export { locate, type LocatedNode, type Location } from './locate';
-export { dropNamespaceKeys, listNamespaces } from './namespaces';
+export { checkDroppable, dropNamespaceKeys, listNamespaces } from './namespaces';
 export { resultsOf } from './jobs/job-results';
 export { lastOf, Masters } from './jobs/masters';
 export { type JobRequest, loadProgram } from './jobs/job-request';

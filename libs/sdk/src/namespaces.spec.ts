@@ -1,8 +1,11 @@
 import fc from 'fast-check';
 import { Namespace } from '@synod/messages';
+import { jobKeys } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
 import type { Synod } from './api/synod';
 import type { ChangeBatch } from './api/watches';
 import { jobSpec } from './jobs/job-request';
+import { checkDroppable } from './namespaces';
 import { collect, MemoryClient } from './testing/memory-client';
 import { inMemory } from './testing/memory-collections';
 import { aQueue } from './testing/memory-queues';
@@ -188,5 +191,70 @@ it('a job names its places in the store with the prefixes of its namespace', () 
   expect(JSON.parse(spec.settings ?? '')).toEqual({ namespace: 'staging' });
   expect(() => jobSpec({ program: 'wordcount', input: 'collection:@staging:notes', output: 'store:a/' })).toThrow(
     'the name of a collection',
+  );
+});
+
+describe('the check before a drop', () => {
+  const UNKNOWN = /may be unfinished, so nothing was dropped; start a MapReduce master/;
+  const journalJob = ({ cluster }: MemoryClient) => {
+    const key = Buffer.concat([jobKeys.running, Buffer.from('j/submitted')]);
+    return cluster.coordination.transaction({
+      compare: [],
+      success: [{ kind: 'put', key, value: Buffer.from('={}') }],
+      failure: [],
+    });
+  };
+
+  it(
+    'passes without a master only while the journal has no unfinished job',
+    inMemory(async (client) => {
+      const shop = client.connect('shop');
+      await checkDroppable(shop);
+      await journalJob(client);
+      await expect(checkDroppable(shop)).rejects.toThrow(UNKNOWN);
+    }),
+  );
+
+  it(
+    'refuses without a master if the user may not read the journal',
+    inMemory(async (client) => {
+      const shop = client.connect('shop');
+      await shop.store.routing.ready();
+      jest.spyOn(shop.etcd, 'range').mockRejectedValue(new SynodError('permission-denied', 'not root'));
+      await expect(checkDroppable(shop)).rejects.toThrow(UNKNOWN);
+    }),
+  );
+
+  it(
+    'follows the count of the master, and refuses if the master is too old to count',
+    inMemory(async (client) => {
+      const shop = client.connect('shop');
+      await journalJob(client);
+      const count = jest.spyOn(shop.masters, 'countRunning').mockResolvedValue({ count: 0, jobId: '' });
+      await checkDroppable(shop);
+      count.mockResolvedValue({ count: 1, jobId: 'j' });
+      await expect(checkDroppable(shop)).rejects.toThrow('mr cancel j');
+      count.mockResolvedValue({ count: 1, jobId: '' });
+      await expect(checkDroppable(shop)).rejects.toThrow('ask its owner');
+      count.mockRejectedValue(new SynodError('unimplemented', 'no such method'));
+      await expect(checkDroppable(shop)).rejects.toThrow('upgrade the MapReduce masters');
+    }),
+  );
+
+  it(
+    'refuses a user who sees only some collections',
+    inMemory(async (client) => {
+      const shop = client.connect('shop');
+      const grant = (rest: string) =>
+        jest.spyOn(shop.store.router, 'send').mockResolvedValue({
+          kind: 'identity',
+          user: 'tess',
+          collectionPrefixes: [Buffer.concat([shop.namespace.collections, Buffer.from(rest)])],
+        });
+      grant('');
+      await checkDroppable(shop);
+      grant('orders/');
+      await expect(checkDroppable(shop)).rejects.toThrow('may not see all collections');
+    }),
   );
 });

@@ -1,5 +1,6 @@
 // Calls of the command line and the console that concern whole namespaces.
 import { findNamespaces, Namespace, type ScanRange } from '@synod/messages';
+import { jobKeys, prefixRange } from '@synod/metadata';
 import { prefixEnd, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Client } from './client';
 import { readFirst } from './coordination/ranges';
@@ -23,6 +24,53 @@ export async function listNamespaces({ store, etcd }: Client, call = UNLIMITED):
     findNamespaces('coordination', firstCoordinationKey),
   ]);
   return namesOf(found.flat());
+}
+
+/**
+ * Checks that a drop would leave the client's namespace empty: the user sees all its collections, and no job can fill it again.
+ * @throws {SynodError} `failed-precondition` if a job runs; the error of the masters if that is not known; `permission-denied`
+ */
+export async function checkDroppable(client: Client): Promise<void> {
+  await checkSeesAllCollections(client);
+  if (await isWithoutJobs(client)) return;
+  const { name } = client.namespace;
+  const { count, jobId } = await client.masters.countRunning().catch((cause: unknown) => {
+    if (!(cause instanceof SynodError) || cause.kind === 'permission-denied') throw cause;
+    const advice = cause.kind === 'unimplemented' ? 'upgrade the MapReduce masters' : 'start a MapReduce master';
+    const problem = `a job of the namespace ${name} may be unfinished, so nothing was dropped`;
+    throw new SynodError(cause.kind, `${problem}; ${advice} (${cause.message})`, { cause });
+  });
+  if (count === 0) return;
+  const advice = jobId === '' ? 'ask its owner or an operator to cancel it' : `run "synod mr cancel ${jobId}"`;
+  throw new SynodError(
+    'failed-precondition',
+    `a job of the namespace ${name} runs, so nothing was dropped; wait for it, or ${advice}`,
+  );
+}
+
+/** Refuses a user for whom `collections()` would list only a part of the namespace. For a user without any, that call itself fails. */
+async function checkSeesAllCollections({ store, namespace }: Client): Promise<void> {
+  const { collectionPrefixes = [] } = await store.router.send({ kind: 'identify', shard: 0 });
+  if (
+    collectionPrefixes.length === 0 ||
+    collectionPrefixes.some((prefix) => namespace.collections.indexOf(prefix) === 0)
+  )
+    return;
+  throw new SynodError(
+    'permission-denied',
+    `the user may not see all collections of the namespace ${namespace.name}, so nothing was dropped`,
+  );
+}
+
+/** Reports whether the masters' journal proves that the cluster has no unfinished job. This needs no master, but the role root. */
+async function isWithoutJobs({ etcd }: Client): Promise<boolean> {
+  const { key, rangeEnd } = prefixRange(jobKeys.running);
+  try {
+    return (await etcd.range(key, rangeEnd, 1)).entries.length === 0;
+  } catch (error) {
+    if (error instanceof SynodError && error.kind === 'permission-denied') return false;
+    throw error;
+  }
 }
 
 /**

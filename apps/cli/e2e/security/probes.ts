@@ -422,6 +422,7 @@ function jobProbes({ jobId, mapAttempt, bundleSha256, output }: Fixtures) {
         WatchJob: only(JOB_VIEWERS, { jobId }),
         CancelJob: only(JOB_VIEWERS, { jobId: absent }),
         ListJobs: only(JOB_VIEWERS, {}),
+        CountRunningJobs: root({ namespace: 'probe' }),
         RetryJob: only(['ann', 'root'], { jobId: absent }),
         GetJobLogs: only(JOB_VIEWERS, { jobId }),
       },

@@ -1,4 +1,4 @@
-import { type Client, dropNamespaceKeys, listNamespaces } from '@synod/client';
+import { checkDroppable, dropNamespaceKeys, listNamespaces } from '@synod/client';
 import { SynodError } from '@synod/runtime';
 import { Command } from 'commander';
 import { dropStored } from '../collections/drop';
@@ -6,8 +6,6 @@ import { confirm } from '../confirmation';
 import { type EndpointOptions, namespaceName, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
 import { countText } from '../units';
-
-const ENDED = ['succeeded', 'failed', 'cancelled'];
 
 export function namespaceCommand(): Command {
   const namespace = new Command('namespace').description('List and drop the namespaces that share this cluster.');
@@ -31,8 +29,12 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
 
 function drop(name: string, options: EndpointOptions & { readonly yes?: boolean }): Promise<void> {
   return withClient({ ...options, namespace: name }, async (synod) => {
-    await checkNoJobs(synod, name);
-    if (options.yes !== true) await confirm(`Drop the namespace ${name} with all its data?`, 'nothing was dropped');
+    await checkDroppable(synod);
+    if (options.yes !== true) {
+      await confirm(`Drop the namespace ${name} with all its data?`, 'nothing was dropped');
+      // A job may have begun while the question was open.
+      await checkDroppable(synod);
+    }
     const collections = await synod.collections();
     for (const collection of collections) await dropStored(synod, collection.name);
     const { store, coordination } = await dropNamespaceKeys(synod);
@@ -45,18 +47,4 @@ function drop(name: string, options: EndpointOptions & { readonly yes?: boolean 
     ];
     process.stdout.write(`Dropped the namespace ${name}: ${counts.join(', ')}.\n`);
   });
-}
-
-/** Refuses a namespace whose job would fill it again. A user without the right to run jobs sees none. */
-async function checkNoJobs({ masters, store }: Client, name: string): Promise<void> {
-  await store.router.ready({});
-  if (store.routing.nodes('mapreduce-master').length === 0) return;
-  const jobs = await masters.list().catch((error: unknown) => {
-    if (error instanceof SynodError && error.kind === 'permission-denied') return [];
-    throw error;
-  });
-  const running = jobs.find(({ state }) => !ENDED.includes(state));
-  if (running === undefined) return;
-  const advice = `wait for it, or run "${SYNOD} mr cancel ${running.jobId}"`;
-  throw new SynodError('failed-precondition', `a job of the namespace ${name} runs, so nothing was dropped; ${advice}`);
 }

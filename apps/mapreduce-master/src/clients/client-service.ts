@@ -88,6 +88,10 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
     CancelJob: { admits: VIEWERS, handle: trusted(unary(methods.CancelJob, (to, request) => to.cancel(request))) },
     GetJob: { admits: VIEWERS, handle: unary(methods.GetJob, (to, request) => to.get(request)) },
     ListJobs: { admits: VIEWERS, handle: unary(methods.ListJobs, (to, request) => to.list(request)) },
+    CountRunningJobs: {
+      admits: ['user'],
+      handle: unary(methods.CountRunningJobs, (to, request) => to.countRunning(request)),
+    },
     GetJobLogs: { admits: VIEWERS, handle: stream(methods.GetJobLogs, (to, jobId) => to.logs(jobId)) },
     WatchJob: {
       admits: VIEWERS,

@@ -1,6 +1,6 @@
 import type { Permit } from '@synod/access';
 import type { JobId, JobView } from '@synod/mapreduce';
-import { collectionPrefix, type mapreduceV1 } from '@synod/messages';
+import { collectionPrefix, type mapreduceV1, Namespace } from '@synod/messages';
 import { type Call, prefixEnd, type Random, SynodError, type Turnstile } from '@synod/runtime';
 import type { JobFolders } from '../files/job-folders';
 import { bytesOf, inputPrefixes, type JobPayloads, type JobSpec } from '../job';
@@ -93,6 +93,18 @@ export class JobRequests {
     return { jobs: page.map((view) => this.describe(view)), nextMs: next === undefined ? 0 : msOf(next) };
   }
 
+  async countRunning(
+    request: mapreduceV1.CountRunningJobsRequest__Output,
+  ): Promise<mapreduceV1.CountRunningJobsResponse> {
+    const namespace = Namespace.of(request.namespace, 'namespace');
+    this.permit.checkKey('write', namespace.keys.bytes);
+    await this.leader.term.confirm(); // A later leader may have accepted more jobs.
+    const running = this.leader.state
+      .views()
+      .filter(({ outcome, spec }) => outcome === undefined && uses(spec, namespace));
+    return { count: running.length, jobId: running.find((view) => this.sees(view))?.job ?? '' };
+  }
+
   async cancel({ jobId }: mapreduceV1.CancelJobRequest__Output): Promise<mapreduceV1.CancelJobResponse> {
     const { user } = this.permit;
     await this.find(jobId);
@@ -183,4 +195,11 @@ export class JobRequests {
       ...(obstacle !== undefined && { lastFault: `${master}: ${obstacle}` }),
     };
   }
+}
+
+/** Reports whether a job runs in a namespace, or reaches it from the default namespace through the stored prefix of its output. */
+function uses({ settings, output }: JobSpec, { name }: Namespace): boolean {
+  if (settings.namespace === name) return true;
+  const parts = ['keys', 'collections'] as const;
+  return output.kind === 'store' && parts.some((part) => Namespace.ofKey(bytesOf(output.prefix), part).name === name);
 }

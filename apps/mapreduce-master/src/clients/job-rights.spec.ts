@@ -1,6 +1,6 @@
 import { type Right, Rights, SecureGuard, type User } from '@synod/access';
-import { collectionPrefix } from '@synod/messages';
-import { jobTokenCodec, jobTokenKey } from '@synod/metadata';
+import { collectionPrefix, Namespace } from '@synod/messages';
+import { jobKeys, jobTokenCodec, jobTokenKey, prefixRange } from '@synod/metadata';
 import type { CertifiedNode } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
 import { PROTOCOL_VERSION } from '../workers/session-protocol';
@@ -156,4 +156,47 @@ it('the next leader revokes a token whose job never reached the journal', async 
   await leader.kill();
   await bench.addMaster('master1');
   expect(holderOf('job:orphan')).toBeUndefined();
+});
+
+describe('the count of running jobs', () => {
+  const SHOP = Namespace.of('shop').keys.bytes;
+  const IN_SHOP = { settings: '{"namespace":"shop"}' };
+  const OWNER: Right = { kind: 'store', prefix: SHOP, use: 'read-write' };
+  const countFor = async (user: string, namespace = 'shop') =>
+    leader.service.CountRunningJobs({ namespace }, callerNamed(user));
+
+  beforeEach(() => void users.set('tess', [OWNER]).set('ann', [...SUBMITTER, OWNER]));
+
+  it('includes a job that the caller may not see, without its id, until the job ends', async () => {
+    await submit('bob', { settings: '{"namespace":"shop2"}' });
+    const jobId = await submit('ann', IN_SHOP);
+    expect(await countFor('ann')).toEqual({ count: 1, jobId });
+    expect(await countFor('tess')).toEqual({ count: 1, jobId: '' });
+    await leader.cancel(jobId, 'ann');
+    expect(await countFor('tess')).toEqual({ count: 0, jobId: '' });
+  });
+
+  it('includes a job of the default namespace that writes to the stored prefix', async () => {
+    await submit('ann', { output: '', storeOutput: { prefix: Buffer.concat([SHOP, prefix]) } });
+    expect(await countFor('tess')).toMatchObject({ count: 1 });
+  });
+
+  it('needs a namespace, and the right to write it', async () => {
+    await expect(countFor('tess', '')).rejects.toMatchObject({ kind: 'invalid-argument' });
+    await expect(countFor('tess', 'shop2')).rejects.toMatchObject(DENIED);
+  });
+
+  it('is refused by a master that cannot confirm its lead', async () => {
+    leader.connected = false;
+    await expect(countFor('tess')).rejects.toMatchObject({ kind: 'unavailable' });
+  });
+
+  it('agrees with the keys under jobKeys.running, which clients read without a master', async () => {
+    const { key, rangeEnd } = prefixRange(jobKeys.running);
+    const jobId = await submit('ann', IN_SHOP);
+    expect((await bench.coordination.range(key, rangeEnd)).entries).not.toEqual([]);
+    await leader.cancel(jobId, 'ann');
+    await bench.time.advance(SECOND_US);
+    expect((await bench.coordination.range(key, rangeEnd)).entries).toEqual([]);
+  });
 });

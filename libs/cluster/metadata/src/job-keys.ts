@@ -15,6 +15,8 @@ export const jobKeys = {
   sequence: reserved('jobs/sequence'),
   /** Prefix of the journal's entries. */
   journal: reserved('jobs/journal/'),
+  /** Prefix of the journal's entries about unfinished jobs. */
+  running: reserved('jobs/journal/scheduler/running/'),
 } as const;
 
 /** Identity of the leading MapReduce master. */

@@ -127,6 +127,11 @@ export class Masters {
     return (await this.listAll(call)).filter(({ namespace }) => namespace === this.namespace.name);
   }
 
+  /** Counts the unfinished jobs of all users in this client's namespace. `jobId` is one of them, or empty if the user may see none. */
+  countRunning(call = UNLIMITED): Promise<{ count: number; jobId: string }> {
+    return this.ask(this.methods.CountRunningJobs, { namespace: this.namespace.name }, READ, call);
+  }
+
   /** Returns all running jobs and the most recent finished jobs of all namespaces, oldest first. */
   async listAll(call = UNLIMITED): Promise<JobProgress[]> {
     const all: JobProgress[] = [];
