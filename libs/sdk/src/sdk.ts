@@ -37,6 +37,8 @@ export type {
   BulkProgress,
   Collection,
   CollectionCheck,
+  CheckOptions,
+  InvalidRecord,
   CollectionDeclaration,
   CollectionInfo,
   CollectionOptions,

@@ -11,11 +11,15 @@ const PROBLEMS_MAX = 100;
 /** Number of rows whose counterparts are read together. */
 const BATCH_ROWS = 128;
 
-/** Compares records and entries in both directions, `limit` rows at a time. An index that is being built may lack entries. */
+/**
+ * Compares records and entries in both directions, `limit` rows at a time. An index that is being built may lack entries.
+ * @param examine further check of each record's row
+ */
 export async function checkCollection(
   collection: OpenCollection,
   view: RowView,
   limit: number,
+  examine?: (row: Row) => Promise<void>,
 ): Promise<{ records: number; entries: number; problems: string[] }> {
   const { reader, layout } = collection;
   const definition = await reader.definition(view);
@@ -25,6 +29,7 @@ export async function checkCollection(
   for await (const rows of rowsUnder(view, layout, RECORDS, limit)) {
     found.records += rows.length;
     note(await missingEntries(collection, view, definition, rows));
+    if (examine !== undefined) for (const row of rows) await examine(row);
   }
   for (const index of definition.indexes) {
     for await (const rows of rowsUnder(view, layout, indexPlace(index.id), limit)) {

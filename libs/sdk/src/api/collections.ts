@@ -354,12 +354,30 @@ export interface RecordWatch<T, K extends readonly string[]> extends AsyncIterab
   readonly ready: Promise<void>;
 }
 
+/** Stored record that the schema refuses, or would change. */
+export interface InvalidRecord<Key = AnyRecord> {
+  /** Key fields as they are stored. */
+  readonly key: Key;
+  /** Text for a person that names up to five fields, and what is wrong with each. */
+  readonly reason: string;
+}
+
+/** Options of `Collection.check`. */
+export interface CheckOptions<Key = AnyRecord> extends CallOptions {
+  /** Receives every invalid record, in key order. The check waits for a returned promise. Needs a handle with a schema. */
+  readonly onInvalid?: ((record: InvalidRecord<Key>) => unknown) | undefined;
+}
+
 /** Result of `Collection.check`. */
-export interface CollectionCheck {
+export interface CollectionCheck<Key = AnyRecord> {
   readonly records: number;
   readonly entries: number;
   /** First 100 differences between the records and the indexes. */
   readonly problems: readonly string[];
+  /** First 100 records that do not fit the schema. Absent if the handle has no schema. */
+  readonly invalid?: readonly InvalidRecord<Key>[];
+  /** Number of all records that do not fit the schema. Absent if the handle has no schema. */
+  readonly invalidCount?: number;
 }
 
 /** Typed records with indexes. Each call is strictly serializable. */
@@ -404,8 +422,8 @@ export interface Collection<
   /** Waits until the declared indexes are built, and builds them if no other process does. */
   ready(options?: BuildOptions): Promise<void>;
   describe(options?: CallOptions): Promise<CollectionInfo>;
-  /** Compares all indexes with the records, in one snapshot. */
-  check(options?: CallOptions): Promise<CollectionCheck>;
+  /** Compares the records with all indexes, and with the schema of this handle, in one snapshot. */
+  check(options?: CheckOptions<RecordKey<T, K>>): Promise<CollectionCheck<RecordKey<T, K>>>;
   /** Removes an index and its entries, and reports whether it existed. */
   dropIndex(name: string, options?: CallOptions): Promise<boolean>;
   /** Removes the collection with all its records. If the call fails, call it again. */

@@ -1,17 +1,10 @@
-import {
-  ALL_RECORDS,
-  asDeclared,
-  checkCollection,
-  checkName,
-  type Definition,
-  EVERYTHING,
-  type Fields,
-} from '@synod/records';
+import { ALL_RECORDS, asDeclared, checkName, type Definition, EVERYTHING, type Fields } from '@synod/records';
 import { pause, UNLIMITED } from '@synod/runtime';
 import type {
   BuildOptions,
   BulkOptions,
   BulkProgress,
+  CheckOptions,
   Collection,
   CollectionCheck,
   CollectionInfo,
@@ -22,13 +15,14 @@ import type {
 import type { CallOptions } from '../api/options';
 import { checkFunction } from '../arguments';
 import { watchRecords } from './changes';
-import { type Context, hasKind, inSnapshot, warnOnce } from './context';
+import { type Context, hasKind, warnOnce } from './context';
 import { liveCounts, livePages } from './live';
 import { begin, beginSteps, flagOf } from './options';
 import { ScopedQuery } from './query';
 import { ScopedRecords } from './records';
 import { ownScope, transactionScope } from './scope';
 import { deleteMany, updateMany } from './upkeep/bulk';
+import { checkRecords } from './upkeep/check';
 import { dropCollection, dropIndex } from './upkeep/definitions';
 import { buildIndexes } from './upkeep/index-build';
 import { newestRow } from './writes/single-write';
@@ -84,10 +78,8 @@ export class StoredCollection extends ScopedRecords implements Collection {
     return infoOf(this.name, context.reader.definitionIn(row));
   }
 
-  async check(options?: CallOptions): Promise<CollectionCheck> {
-    return inSnapshot(this.context, beginSteps(this.context, options), (view) =>
-      checkCollection(this.context, view, this.context.pageRows),
-    );
+  async check(options?: CheckOptions): Promise<CollectionCheck> {
+    return checkRecords(this.context, options);
   }
 
   async dropIndex(name: string, options?: CallOptions): Promise<boolean> {
