@@ -77,7 +77,8 @@ function refusalOf(error: unknown): Refusal {
   if (error instanceof Refusal) return error;
   if (error instanceof z.ZodError) return new Refusal(400, z.prettifyError(error));
   if (!(error instanceof SynodError)) return new Refusal(500, String(error));
-  if (error.details.index === 'byTitle') return new Refusal(409, 'Another issue has this title.');
+  if (error.kind === 'already-exists' && error.details.index === 'byTitle')
+    return new Refusal(409, 'Another issue has this title.');
   return new Refusal(STATUS[error.kind] ?? 503, error.message);
 }
 

@@ -59,7 +59,7 @@ export async function locate(
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       if (REFUSALS.includes(error.kind))
-        throw new SynodError(error.kind, statusOf(error)?.details ?? error.message, { cause: error });
+        throw new SynodError(error.kind, statusOf(error)?.details ?? error.message, { ...error.details, cause: error });
       failure = error;
     }
   }

@@ -156,7 +156,6 @@ export function checkSameKey(collection: string, stored: Declaration, declared: 
   const advice = 'a key cannot change, so copy the records to a new collection';
   throw collectionError(collection, 'failed-precondition', `its key is ${was}, but ${is} is declared; ${advice}`, {
     reason: 'declaration-differs',
-    index: 'key',
   });
 }
 

@@ -33,7 +33,7 @@ describe.each(['built-in', 'grpc-js'] as const)('the engine %s', (engine) => {
       const session = connect(`http://${address}`);
       const headers = { 'content-type': 'application/grpc', te: 'trailers', 'x-trace-id': 't'.repeat(500) };
       const stream = session.request({ ':method': 'POST', ':path': method, ...headers });
-      for (const event of ['response', 'trailers']) stream.on(event, (got) => Object.assign(trailers, got));
+      for (const event of ['response', 'trailers']) stream.on(event, (got: Trailers) => Object.assign(trailers, got));
       await new Promise((resolve) => stream.end(Buffer.alloc(5)).resume().on('close', resolve));
       session.close();
     };

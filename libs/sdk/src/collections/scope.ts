@@ -80,6 +80,7 @@ export function transactionScope(context: Context, tx: unknown): Scope {
         // The calls of `toArray` lie within each other.
         if (error.cause !== undefined) throw error;
         throw new SynodError(error.kind, `${error.message}; the declaration is newer than the snapshot`, {
+          ...error.details,
           cause: error,
         });
       } finally {

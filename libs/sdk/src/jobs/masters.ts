@@ -267,7 +267,7 @@ export class Masters {
         throw cause;
       // A refusal does not depend on which master has answered, so its message names none.
       const parts = cause.message.split(': ').filter((part) => !this.target.candidates().includes(part));
-      throw new SynodError(cause.kind, parts.join(': '), { cause });
+      throw new SynodError(cause.kind, parts.join(': '), { ...cause.details, cause });
     }
   }
 

@@ -155,7 +155,7 @@ export class ItemUsers implements Workload<Application> {
     ];
     const outcome = await app.call(writes[random.below(writes.length)] as (typeof writes)[number]);
     this.outcomes.set(name, outcome.kind === 'yes' && outcome.value === false ? 'no' : outcome.kind);
-    if (outcome.kind === 'no' && outcome.error.details.index === 'byCode')
+    if (outcome.kind === 'no' && outcome.error.kind === 'already-exists' && outcome.error.details.index === 'byCode')
       this.world.probes.sometimes('old-release-kept-new-index');
   }
 

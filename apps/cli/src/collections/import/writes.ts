@@ -52,7 +52,7 @@ async function write(
     await (keepExisting ? collection.insert(record, { expiresAt }) : collection.put(record, { expiresAt }));
     return 'written';
   } catch (error) {
-    if (error instanceof SynodError && error.details.index === 'key') return 'kept';
+    if (error instanceof SynodError && error.details.reason === 'record-exists') return 'kept';
     throw error;
   }
 }
