@@ -4,10 +4,11 @@ import { CertsFolder, DAY_MS } from '@synod/certificates';
 import { NodeClient, openClient } from '@synod/client';
 import { eventually, succeeds } from '@synod/harness';
 import {
-  jobRowKey,
   fileDescriptors,
+  jobRowKey,
   type MessageShape,
   type MethodDefinition,
+  PEER_SERVICES,
   serviceDefinition,
   type ServiceName,
 } from '@synod/messages';
@@ -15,7 +16,7 @@ import { type Service, SERVICES } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
 import { connect } from '@synod/sdk';
-import { PEER_SERVICES, type Probe, probeTable } from './security/probes';
+import { type Probe, probeTable } from './security/probes';
 import type { RawCaller } from './security/raw-caller';
 import {
   AUTH,

@@ -7,10 +7,10 @@ import { EtcdCoordination } from '@synod/metadata';
 import { eventually, whereInstalled } from '@synod/harness';
 import { GrpcChannels, statusOf } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
-import { ACCESS_RULES, type ServedService } from '../src/services/guards/access-rules';
 import { outcomeOf } from './caller';
 import { Etcdctl } from './etcdctl';
 import { openKvStream } from './kv-stream';
+import { MEMBER_METHODS } from './member-methods';
 import { TestCluster } from './test-cluster';
 
 const AUTH = serviceDefinition('etcdserverpb.Auth');
@@ -72,12 +72,8 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-const METHODS = Object.entries(ACCESS_RULES).flatMap(([service, rules]) =>
-  Object.entries(rules).map(([method, rule]) => ({ service: service as ServedService, method, rule })),
-);
-
 // Checks the bug CVE-2026-33413: in etcd, several calls needed no authentication.
-it.each(METHODS.filter(({ rule }) => rule !== 'open'))(
+it.each(MEMBER_METHODS.filter(({ rule }) => rule !== 'open'))(
   '$service $method is rejected without a token',
   async ({ service, method }) => {
     const definitions: Readonly<Record<string, MethodDefinition<MessageShape, MessageShape>>> =

@@ -3,7 +3,7 @@ import { connect as connectSocket } from 'node:net';
 import { type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
 import fc from 'fast-check';
-import { ACCESS_RULES, type ServedService } from '../src/services/guards/access-rules';
+import { MEMBER_METHODS } from './member-methods';
 import { TestCluster, type TestMember } from './test-cluster';
 
 /** Seed of the random messages, from the environment variable `SYNOD_FUZZ_SEED`. */
@@ -100,9 +100,7 @@ function send(address: string, path: string, bytes: Buffer): Promise<{ code: num
   });
 }
 
-const PATHS = Object.entries(ACCESS_RULES).flatMap(([service, rules]) =>
-  Object.keys(rules).map((method) => `/${service}/${method}`),
-);
+const PATHS = MEMBER_METHODS.map(({ service, method }) => `/${service}/${method}`);
 const STREAM = '/synod.consensus.v1.KvStream/Exchange';
 /** gRPC status INTERNAL, which clients receive if a handler throws an unexpected exception. */
 const INTERNAL = 13;
@@ -289,7 +287,9 @@ it.each<[string, string, Buffer, number, string]>([
 });
 
 it('undecodable bytes get the error text of etcd on every call, with another text for streams', async () => {
-  const services = Object.keys(ACCESS_RULES).filter((name) => !name.startsWith('synod.')) as ServedService[];
+  const services = [...new Set(MEMBER_METHODS.map(({ service }) => service))].filter(
+    (name) => !name.startsWith('synod.'),
+  );
   for (const service of services) {
     const methods: Readonly<
       Record<string, Pick<MethodDefinition<MessageShape, MessageShape>, 'path' | 'requestStream' | 'responseStream'>>

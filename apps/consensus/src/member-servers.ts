@@ -15,24 +15,6 @@ import { memberHashes, serveHashes } from './services/member-hashes';
 
 /** Maximum number of unsent bytes per client stream. The limit is low to bound memory use with thousands of watch streams. */
 const CLIENT_QUEUE_BYTES_MAX = 256 * 1024;
-/** Methods of the client port that each have a limit of their own. */
-const COUNTED_APART = [
-  // These calls last as long as the client likes, and must not displace the others.
-  '/v3lockpb.Lock/Lock',
-  '/v3electionpb.Election/Campaign',
-  '/v3electionpb.Election/Observe',
-  '/etcdserverpb.Watch/Watch',
-  '/synod.consensus.v1.Tunnel/Relay',
-  // Leases, releases and timestamps must pass however busy the member is. The SDK sends its releases on `KvStream`.
-  '/etcdserverpb.Lease/LeaseGrant',
-  '/etcdserverpb.Lease/LeaseKeepAlive',
-  '/etcdserverpb.Lease/LeaseRevoke',
-  '/v3lockpb.Lock/Unlock',
-  '/v3electionpb.Election/Resign',
-  '/synod.consensus.v1.KvStream/Exchange',
-  '/synod.consensus.v1.TimestampOracle/Exchange',
-  '/synod.consensus.v1.TimestampOracle/GetTimestamp',
-];
 /** Start of a call that may last for days. It takes a slice of long work, and holds no room afterwards. */
 const LASTING: Demand = { lane: 'long', bytes: 0 };
 /** Methods beside those of `KV` that wait for the scheduler. A grant weighs much, because an urgent revocation or expiry follows it. */
@@ -99,7 +81,6 @@ export class MemberServers {
         connectionStreamsMax: config.clientStreamsMax,
         ...config.clientKeepalive,
       },
-      countedApart: COUNTED_APART,
       demands: DEMANDS,
       pacesReads: 'calls',
       refusedUnread: { lanes: REFUSED_UNREAD, error: TOO_MANY },

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { workerSessionProtocol } from '@synod/messages';
-import { guardedNode, identifyWith, openGuard } from '@synod/access';
+import { guardedService, identifyWith, openGuard } from '@synod/access';
 import { filesOf } from '@synod/files';
 import { FORMATS } from '@synod/runtime';
 import { ClusterLink, commonOptions, openNode, type Running, type ServiceContext } from '@synod/service-kit';
@@ -54,7 +54,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     const relaying = withWorkerRelay(inside, channels, async (id) => cluster?.workerAddress(id));
     server.addService('synod.mapreduce.v1.MapReduce', clientService({ ...parts, master, nodeId, channels }), guarded);
     server.addService('synod.mapreduce.v1.Master', masterService(master, guard, ports.timers), guarded);
-    server.addService('synod.node.v1.Node', guardedNode(guard, relaying), guarded);
+    server.addService('synod.node.v1.Node', guardedService(guard, 'synod.node.v1.Node', relaying), guarded);
     node.serveSteps(server, certsDir === undefined ? 'anybody' : 'members');
     transport.serve(workerSessionProtocol(), (connection) =>
       certsDir === undefined ? sessions.accept(connection) : acceptCertifiedWorker(sessions, node.refusals, connection),

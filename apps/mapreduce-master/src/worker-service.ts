@@ -20,22 +20,16 @@ export function masterService(
     return master.leader;
   };
   return guardedService(guard, 'synod.mapreduce.v1.Master', {
-    FollowLeader: {
-      admits: ['mapreduce-master'],
-      async *handle(_, { signal }) {
-        const { epoch, ended } = leader().term;
-        yield { epoch };
-        await pause(timers, Infinity, ended, signal);
-      },
+    async *FollowLeader(_, { signal }) {
+      const { epoch, ended } = leader().term;
+      yield { epoch };
+      await pause(timers, Infinity, ended, signal);
     },
-    GetBundle: {
-      admits: ['mapreduce-worker'],
-      async *handle({ sha256 }) {
-        const hash = sha256.toString('hex');
-        const bundle = leader().bundles.get(hash);
-        if (bundle === undefined) throw new SynodError('not-found', `no running job has the bundle ${hash}`);
-        for (let at = 0; at < bundle.length; at += PIECE_BYTES) yield { data: bundle.subarray(at, at + PIECE_BYTES) };
-      },
+    async *GetBundle({ sha256 }) {
+      const hash = sha256.toString('hex');
+      const bundle = leader().bundles.get(hash);
+      if (bundle === undefined) throw new SynodError('not-found', `no running job has the bundle ${hash}`);
+      for (let at = 0; at < bundle.length; at += PIECE_BYTES) yield { data: bundle.subarray(at, at + PIECE_BYTES) };
     },
   });
 }

@@ -99,7 +99,9 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
 
     const handlers = { ...storageService(shards, guard), ...activityService(shards.replicas.hosts, hotKeys, guard) };
     clients.addService(SERVICE, handlers, { identify: identifyWith(guard, SERVICE) });
-    clients.addService(COLLECTIONS_SERVICE, collectionsService(shards, guard));
+    clients.addService(COLLECTIONS_SERVICE, collectionsService(shards, guard), {
+      identify: identifyWith(guard, COLLECTIONS_SERVICE),
+    });
     cluster.serveNode(clients);
     await node.listenForPeers(peers);
     await node.listenForClients(clients);

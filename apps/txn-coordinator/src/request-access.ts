@@ -1,5 +1,5 @@
 import type { Audience, Permit } from '@synod/access';
-import type { CoordinatorRequest } from '@synod/messages';
+import { CLIENT_METHODS, type CoordinatorRequest } from '@synod/messages';
 import type { OneShot } from '@synod/store-client';
 import type { TxnHandle } from '@synod/two-phase-commit';
 
@@ -12,7 +12,7 @@ import type { TxnHandle } from '@synod/two-phase-commit';
 export const AUDIENCES: Readonly<Record<CoordinatorRequest['kind'], readonly Audience[]>> = {
   begin: ['store-user'],
   commit: ['store-user', 'storage-shard', 'txn-coordinator'],
-  outcome: ['store-user', 'operator', 'storage-shard', 'txn-coordinator'],
+  outcome: CLIENT_METHODS['synod.txn.v1.TransactionCoordinator'].Outcome.callers,
 };
 
 /**

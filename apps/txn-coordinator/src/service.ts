@@ -4,7 +4,7 @@ import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import { type Condition, formatHandle, oneShot, type Operation, type TransactionRow } from '@synod/store-client';
 import type { CoordinatorNode } from './node';
-import { AUDIENCES, authorizeOneShot } from './request-access';
+import { authorizeOneShot } from './request-access';
 
 /** Maximum time for all attempts of a one-shot transaction, even if the caller allows more time. */
 const EXECUTE_US_MAX = 30_000_000;
@@ -15,79 +15,51 @@ export function coordinatorService(
   guard: Guard,
 ): ServiceHandlers<'synod.txn.v1.TransactionCoordinator'> {
   return guardedService(guard, 'synod.txn.v1.TransactionCoordinator', {
-    Execute: {
-      admits: ['store-user'],
-      handle: async (request, { remainingMs }, permit) => {
-        const transaction = {
-          conditions: request.conditions.map(conditionFromWire),
-          then: operationsFromWire(request.then, 'then'),
-          else: operationsFromWire(request.else, 'else'),
-        };
-        authorizeOneShot(transaction, permit);
-        const work = oneShot(transaction);
-        const timeoutUs = Math.min(remainingMs * 1_000, EXECUTE_US_MAX);
-        const at = BigInt(request.readTs);
-        const { value: result, ts } = await (at === 0n
-          ? transactions.run(work, { timeoutUs, owner: permit.user?.name, mayClaim: (claim) => permit.mayClaim(claim) })
-          : transactions.read(work, at, { timeoutUs }));
-        return { succeeded: result.succeeded, values: result.gets.map(rowToWire), ts: ts.toString() };
-      },
+    Execute: async (request, { remainingMs }, permit) => {
+      const transaction = {
+        conditions: request.conditions.map(conditionFromWire),
+        then: operationsFromWire(request.then, 'then'),
+        else: operationsFromWire(request.else, 'else'),
+      };
+      authorizeOneShot(transaction, permit);
+      const work = oneShot(transaction);
+      const timeoutUs = Math.min(remainingMs * 1_000, EXECUTE_US_MAX);
+      const at = BigInt(request.readTs);
+      const { value: result, ts } = await (at === 0n
+        ? transactions.run(work, { timeoutUs, owner: permit.user?.name, mayClaim: (claim) => permit.mayClaim(claim) })
+        : transactions.read(work, at, { timeoutUs }));
+      return { succeeded: result.succeeded, values: result.gets.map(rowToWire), ts: ts.toString() };
     },
-    Begin: {
-      admits: ['store-user'],
-      handle: async (_request, _context, permit) => {
-        const { name, readTs } = await thin.begin(permit);
-        return { transaction: name, readTs: readTs.toString() };
-      },
+    Begin: async (_request, _context, permit) => {
+      const { name, readTs } = await thin.begin(permit);
+      return { transaction: name, readTs: readTs.toString() };
     },
-    Get: {
-      admits: ['store-user'],
-      handle: async ({ transaction, key, lock }, _context, permit) => {
-        return rowToWire(await thin.get(permit, transaction, key, { lock }));
-      },
+    Get: async ({ transaction, key, lock }, _context, permit) => {
+      return rowToWire(await thin.get(permit, transaction, key, { lock }));
     },
-    Put: {
-      admits: ['store-user'],
-      handle: ({ transaction, key, value, ...expiry }, _context, permit) => {
-        thin.put(permit, transaction, key, value, expiryFromWire(expiry));
-        return {};
-      },
+    Put: ({ transaction, key, value, ...expiry }, _context, permit) => {
+      thin.put(permit, transaction, key, value, expiryFromWire(expiry));
+      return {};
     },
-    Delete: {
-      admits: ['store-user'],
-      handle: ({ transaction, key }, _context, permit) => {
-        thin.delete(permit, transaction, key);
-        return {};
-      },
+    Delete: ({ transaction, key }, _context, permit) => {
+      thin.delete(permit, transaction, key);
+      return {};
     },
-    Increment: {
-      admits: ['store-user'],
-      handle: ({ transaction, key, by, ttlMs }, _context, permit) => {
-        thin.increment(permit, transaction, key, Number(by), expiryFromWire({ ttlMs }).ttlMs);
-        return {};
-      },
+    Increment: ({ transaction, key, by, ttlMs }, _context, permit) => {
+      thin.increment(permit, transaction, key, Number(by), expiryFromWire({ ttlMs }).ttlMs);
+      return {};
     },
-    Commit: {
-      // A user who has lost all rights must still learn the result of an earlier commit. A first commit checks its keys.
-      admits: ['user', 'job'],
-      handle: async ({ transaction }, _context, permit) => {
-        const { commitTs, txn } = await thin.commit(permit, transaction);
-        return { commitTs: commitTs.toString(), handle: txn === undefined ? '' : formatHandle(txn) };
-      },
+    Commit: async ({ transaction }, _context, permit) => {
+      const { commitTs, txn } = await thin.commit(permit, transaction);
+      return { commitTs: commitTs.toString(), handle: txn === undefined ? '' : formatHandle(txn) };
     },
-    Rollback: {
-      admits: ['store-user'],
-      handle: ({ transaction }, _context, permit) => {
-        thin.rollback(permit, transaction);
-        return {};
-      },
+    Rollback: ({ transaction }, _context, permit) => {
+      thin.rollback(permit, transaction);
+      return {};
     },
-    Outcome: {
-      admits: AUDIENCES.outcome,
-      handle: async ({ handle, attempt }, _context, permit) => {
-        const { outcome } = await thin.outcome(permit, handle, attempt === 0 ? 1 : attempt);
-        return { record: recordToWire(outcome) };
-      },
+    Outcome: async ({ handle, attempt }, _context, permit) => {
+      const { outcome } = await thin.outcome(permit, handle, attempt === 0 ? 1 : attempt);
+      return { record: recordToWire(outcome) };
     },
   });
 }

@@ -12,7 +12,7 @@ import {
 import { readConfig } from './config';
 import { CoordinatorNode } from './node';
 import { coordinatorService } from './service';
-import { REQUEST_BYTES_MAX, STORE_SERVICE, StoreHost, storeService, WAITING_METHODS } from './store';
+import { STORE_SERVICE, StoreHost, storeService } from './store';
 
 const FOLDER = { service: 'txn-coordinator', format: FORMATS.coordinatorFolder } as const;
 const GRPC_SERVICE = 'synod.txn.v1.TransactionCoordinator';
@@ -28,7 +28,6 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
       engine: config.grpcEngine,
       tracing: 'explicit',
       pacesReads: 'batches',
-      countedApart: WAITING_METHODS,
     });
     const cluster = new ClusterLink(node, channels, config);
     const { coordination, guard } = cluster;
@@ -61,7 +60,6 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     });
     server.addService(STORE_SERVICE, storeService(store, guard), {
       identify: identifyWith(guard, STORE_SERVICE),
-      messageBytesMax: REQUEST_BYTES_MAX,
     });
     cluster.serveNode(server);
     // Accept requests before registering, because clients can find the coordinator as soon as it is registered.

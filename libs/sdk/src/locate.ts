@@ -1,5 +1,5 @@
 // The call `Locate` of the coordinators, for the command line and the console.
-import { serviceDefinition, type storeV1 } from '@synod/messages';
+import { NAMESPACE_HEADER, serviceDefinition, type storeV1 } from '@synod/messages';
 import { readStoreState } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { type ErrorKind, SynodError } from '@synod/runtime';
@@ -51,7 +51,7 @@ export async function locate(
   request: storeV1.LocateRequest,
 ): Promise<Location> {
   const { registrations } = await readStoreState(etcd);
-  const headers = namespace.isDefault ? {} : { 'synod-namespace': namespace.name };
+  const headers = namespace.isDefault ? {} : { [NAMESPACE_HEADER]: namespace.name };
   let failure = new SynodError('unavailable', 'no transaction coordinator runs; see "synod status"');
   for (const coordinator of registrations.filter(({ service }) => service === 'txn-coordinator')) {
     try {

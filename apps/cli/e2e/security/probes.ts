@@ -1,5 +1,5 @@
 import { ownedTxnId } from '@synod/access';
-import type { MethodShape, ServiceName, ServiceTypes } from '@synod/messages';
+import type { ClientService, MethodShape, ServiceTypes } from '@synod/messages';
 import {
   clusterKey,
   jobKeys,
@@ -22,11 +22,8 @@ export interface Probe<Request = unknown> {
 
 type ProbesOf<Method> = Method extends MethodShape ? readonly Probe<Method['request']['input']>[] : never;
 
-/** Services that are available only on peer ports. These ports reject an unauthorized connection before any method is called. */
-export const PEER_SERVICES = ['synod.peer.v1.Peer', 'synod.consensus.v1.Forward'] as const;
-
 type ProbeTable = {
-  readonly [Name in Exclude<ServiceName, (typeof PEER_SERVICES)[number]>]: {
+  readonly [Name in ClientService]: {
     readonly at: Service | 'every node' | 'every node but consensus';
     readonly methods: { readonly [Method in keyof ServiceTypes[Name]]: ProbesOf<ServiceTypes[Name][Method]> };
   };

@@ -1,20 +1,11 @@
-import { type Audience, type Credential, identifyWith, Rights, SecureGuard, type User } from '@synod/access';
+import { type Credential, identifyWith, Rights, SecureGuard, type User } from '@synod/access';
+import { CLIENT_METHODS } from '@synod/messages';
 import { type Caller, type Clock, type Identify, SynodError, type Tracer } from '@synod/runtime';
 import type { CoordinationHost } from '../coordination-host';
 import { EtcdError } from '../state/errors';
 import { RateLimit } from '../auth/rate-limit';
 import { resolveUser } from './resolve-user';
 import type { Security } from '../auth/security';
-
-/** Kinds of caller that may request timestamps. MapReduce workers are not listed: their jobs request timestamps with job tokens. */
-export const TIMESTAMP_CALLERS = [
-  'user',
-  'job',
-  'consensus',
-  'storage-shard',
-  'txn-coordinator',
-  'mapreduce-master',
-] as const satisfies readonly Audience[];
 
 /**
  * Maximum number of timestamps per user per second. Issuing 2^18 timestamps advances the cluster's time by one millisecond. Without a
@@ -49,7 +40,11 @@ export class TimestampGuard {
    * @throws {SynodError} the errors of `Guard.admit`; `overloaded` if the user exceeds the rate limit
    */
   async admit(caller: Caller | undefined, count: number): Promise<void> {
-    const { user } = await this.guard.admit(caller, METHOD, TIMESTAMP_CALLERS);
+    const { user } = await this.guard.admit(
+      caller,
+      METHOD,
+      CLIENT_METHODS['synod.consensus.v1.TimestampOracle'].Exchange.callers,
+    );
     if (user !== undefined && !this.rate.take(user.name, count)) {
       throw new SynodError('overloaded', `a user may take ${USER_TIMESTAMPS_MAX} timestamps per second; back off`);
     }

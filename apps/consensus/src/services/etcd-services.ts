@@ -1,8 +1,9 @@
+import type { ClientService } from '@synod/messages';
 import type { GrpcServer, ServiceHandlers, ServiceOptions } from '@synod/rpc';
 import type { Passwords } from '../auth/passwords';
 import type { ConsensusNode } from '../node';
 import { accessService } from './access';
-import { guarded, type ServedService } from './guards/access-rules';
+import { guarded } from './guards/access-rules';
 import { authService } from './auth';
 import { clusterService } from './cluster';
 import { BidAdmission } from './locks/bid-admission';
@@ -27,10 +28,6 @@ import { watchersService } from './watchers';
 
 /** Number of bytes by which a gRPC message may exceed `--max-request-bytes`. Source: etcd, `grpcOverheadBytes`. */
 const OVERHEAD_BYTES = 512 * 1024;
-/** Options that remove the upper limit on call deadlines, because lock and election calls can block indefinitely. */
-const WAITING = { deadlineMsMax: Infinity };
-/** Options for services that receive only small requests. The largest field in such a request is a credential. */
-const SMALL = { messageBytesMax: 64 * 1024 };
 
 /** Parts that only a member in a real process has. A simulated member has none of them. */
 interface ProcessParts {
@@ -57,7 +54,7 @@ export function addEtcdServices(
     undecodable,
     ...(security && { identify: identifying(node.host, security) }),
   };
-  const checked = <Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
+  const checked = <Name extends ClientService, Handlers extends ServiceHandlers<Name>>(
     name: Name,
     handlers: Handlers,
   ): Handlers =>
@@ -65,11 +62,11 @@ export function addEtcdServices(
       ? guarded<Name, Handlers>(name, handlers, gatekeeper)
       : secured<Name, Handlers>(name, handlers, node.host, security);
   // Add the access check to every handler here, so that no service can lack it.
-  const behindRules = <Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
+  const behindRules = <Name extends ClientService, Handlers extends ServiceHandlers<Name>>(
     name: Name,
     handlers: Handlers,
   ): Handlers => withLearnerCheck<Name, Handlers>(name, checked<Name, Handlers>(name, handlers), member);
-  const add = <Name extends ServedService>(name: Name, handlers: ServiceHandlers<Name>, options = etcds): void =>
+  const add = <Name extends ClientService>(name: Name, handlers: ServiceHandlers<Name>, options = etcds): void =>
     server.addService(name, behindRules(name, handlers), options);
   const kv = behindRules('etcdserverpb.KV', kvService(member));
   server.addService('etcdserverpb.KV', scheduled(kv, node.ports.scheduler), etcds);
@@ -78,20 +75,20 @@ export function addEtcdServices(
   add('etcdserverpb.Cluster', clusterService(member));
   add('etcdserverpb.Maintenance', maintenanceService(member));
   add('etcdserverpb.Auth', authService(member, passwords));
-  add('v3lockpb.Lock', lockService(member, bids), { ...etcds, ...WAITING });
-  add('v3electionpb.Election', electionService(member, bids), { ...etcds, ...WAITING });
+  add('v3lockpb.Lock', lockService(member, bids));
+  add('v3electionpb.Election', electionService(member, bids));
   // This service does not exist in etcd. Every member forwards its requests to the leader.
   const oracle = 'synod.consensus.v1.TimestampOracle';
-  server.addService(oracle, checked(oracle, timestampOracleService(member)), SMALL);
+  server.addService(oracle, checked(oracle, timestampOracleService(member)));
   // This service does not exist in etcd. It carries many requests for keys on one stream. Each request follows the rules of the same
   // request as a single call.
   const stream = 'synod.consensus.v1.KvStream';
   server.addService(stream, checked(stream, kvStreamService(kv, member, { ...node.ports, served })));
-  add('synod.consensus.v1.StoreAdmin', storeAdminService(member), SMALL);
-  add('synod.consensus.v1.Watchers', watchersService(member), SMALL);
-  add('synod.consensus.v1.Tunnel', tunnelService(tunnelPortsOf(member), relaysMaxFor(openFilesMax)), SMALL);
-  if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside), SMALL);
+  add('synod.consensus.v1.StoreAdmin', storeAdminService(member), {});
+  add('synod.consensus.v1.Watchers', watchersService(member), {});
+  add('synod.consensus.v1.Tunnel', tunnelService(tunnelPortsOf(member), relaysMaxFor(openFilesMax)), {});
+  if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside));
   if (trace !== undefined)
     server.addService('synod.trace.v1.Trace', checked('synod.trace.v1.Trace', traceService(member, trace)), etcds);
-  if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), SMALL);
+  if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), {});
 }

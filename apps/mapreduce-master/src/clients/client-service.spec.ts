@@ -1,7 +1,7 @@
 import { DEFAULT_SETTINGS } from '@synod/engine';
-import { KEY_BYTES_MAX, type mapreduceV1, serviceDefinition } from '@synod/messages';
+import { KEY_BYTES_MAX, type mapreduceV1, Namespace, serviceDefinition } from '@synod/messages';
 import { isLoopbackPeer } from './client-service';
-import { checkNamespace, jobSpecOf } from './job-spec';
+import { jobSpecOf, specIn } from './job-spec';
 
 describe('who may submit', () => {
   it.each([
@@ -118,9 +118,25 @@ describe('prefixes as text', () => {
     expect(() => jobSpecOf(received(spec))).toThrow(message);
   });
 
-  it("the master refuses a header that names another namespace than the job's", () => {
-    expect(() => checkNamespace(received(texts), 'staging')).toThrow(`set settings to ${staging}`);
-    expect(() => checkNamespace(received({ ...texts, settings: staging }), 'staging')).not.toThrow();
-    expect(() => checkNamespace(received({ builtIn, store: bytes('a/'), output: '/out' }), 'staging')).not.toThrow();
+  const inStaging = (spec: Parameters<typeof received>[0]) =>
+    jobSpecOf(specIn(Namespace.of('staging'), received(spec)!));
+
+  it('the header of a namespace means the same as the namespace of the settings', () => {
+    const bySettings = jobSpecOf(received({ ...texts, settings: staging }));
+    expect(inStaging(texts)).toEqual(bySettings);
+    expect(inStaging({ ...texts, settings: staging })).toEqual(bySettings);
+    expect(inStaging({ builtIn, store: bytes('\0synod/n/staging/a/'), output: '/out' }).settings.namespace).toBe(
+      'staging',
+    );
+  });
+
+  it.each([
+    ['settings.namespace', { ...texts, settings: '{"namespace":"other"}' }],
+    ['store.prefix', { builtIn, store: bytes('a/'), output: '/out' }],
+    ['store.prefix', { builtIn, inputs: [{ name: 'a', store: bytes('\0synod/n/staging') }], output: '/out' }],
+    ['store_output.prefix', { builtIn, inputPrefix: 'a/', storeOutput: bytes('b/') }],
+    ['settings.outputCollection', { builtIn, inputPrefix: 'a/', settings: '{"outputCollection":{"collection":"b"}}' }],
+  ])('the master refuses a job whose %s lies outside the namespace of the header', (field, spec) => {
+    expect(() => inStaging(spec as typeof texts)).toThrow(`${field} lies outside the namespace staging`);
   });
 });

@@ -1,16 +1,14 @@
 import { type Guard, guardedService, type Permit } from '@synod/access';
-import { type mapreduceV1, serviceDefinition } from '@synod/messages';
+import { CLIENT_METHODS, jobRequestIdIn, type mapreduceV1, Namespace, serviceDefinition } from '@synod/messages';
 import type { CallContext, GrpcChannels, ServiceHandlers } from '@synod/rpc';
 import { type CalledMethod, callWithin, SynodError, Turnstile, type WaitPorts } from '@synod/runtime';
 import { Leader } from '../leader/leader';
 import type { Master, RemoteLeader } from '../master';
 import { either } from '../waiting';
 import { JobRequests, type RequestParts } from './job-requests';
-import { checkNamespace } from './job-spec';
+import { specIn } from './job-spec';
 
 const SERVICE = 'synod.mapreduce.v1.MapReduce';
-/** Callers that may see and cancel jobs. `JobRequests` decides which jobs each caller may access. */
-const VIEWERS = ['submitter', 'operator'] as const;
 /** Time limit for a forwarded unary call. The client's own deadline usually ends the call sooner. */
 const FORWARD_MS = 60_000;
 /** Number of submissions that the leader prepares at a time. The others wait, and are dropped if their callers leave. */
@@ -75,30 +73,35 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
     (response, leader) => ({ ...response, leader }),
   );
 
+  const retry = unary(methods.RetryJob, (to: JobRequests, request: mapreduceV1.RetryJobRequest__Output) =>
+    to.retry(request),
+  );
+  const list = unary(methods.ListJobs, (to: JobRequests, request: mapreduceV1.ListJobsRequest__Output) =>
+    to.list(request),
+  );
+
+  // A standby does not forward the header of the namespace, so the master that was called applies it.
   return guardedService(guard, SERVICE, {
-    SubmitJob: {
-      admits: ['submitter'],
-      handle: trusted((request, context, permit) => {
-        // A standby does not forward the header, so the master that was called checks it.
-        checkNamespace(request.spec, context.metadata('synod-namespace'));
-        return submit(request, context, permit);
-      }),
+    SubmitJob: trusted((request, context, permit) => {
+      const namespace = Namespace.ofCall(context);
+      const requestId = jobRequestIdIn(namespace, request.requestId);
+      return submit({ ...request, requestId, spec: request.spec && specIn(namespace, request.spec) }, context, permit);
+    }),
+    RetryJob: trusted((request, context, permit) =>
+      retry({ ...request, requestId: jobRequestIdIn(Namespace.ofCall(context), request.requestId) }, context, permit),
+    ),
+    CancelJob: trusted(unary(methods.CancelJob, (to, request) => to.cancel(request))),
+    GetJob: unary(methods.GetJob, (to, request) => to.get(request)),
+    ListJobs: async (request, context, permit) => {
+      const { name, isDefault } = Namespace.ofCall(context);
+      const { jobs = [], ...page }: mapreduceV1.ListJobsResponse = await list(request, context, permit);
+      return { ...page, jobs: jobs.filter(({ namespace }) => isDefault || namespace === name) };
     },
-    RetryJob: { admits: ['submitter'], handle: trusted(unary(methods.RetryJob, (to, request) => to.retry(request))) },
-    CancelJob: { admits: VIEWERS, handle: trusted(unary(methods.CancelJob, (to, request) => to.cancel(request))) },
-    GetJob: { admits: VIEWERS, handle: unary(methods.GetJob, (to, request) => to.get(request)) },
-    ListJobs: { admits: VIEWERS, handle: unary(methods.ListJobs, (to, request) => to.list(request)) },
-    CountRunningJobs: {
-      admits: ['user'],
-      handle: unary(methods.CountRunningJobs, (to, request) => to.countRunning(request)),
-    },
-    GetJobLogs: { admits: VIEWERS, handle: stream(methods.GetJobLogs, (to, jobId) => to.logs(jobId)) },
-    WatchJob: {
-      admits: VIEWERS,
-      handle: stream(methods.WatchJob, (to, jobId, context) =>
-        to.watch(jobId, () => guard.admit(context, `${SERVICE}/WatchJob`, VIEWERS)),
-      ),
-    },
+    CountRunningJobs: unary(methods.CountRunningJobs, (to, request) => to.countRunning(request)),
+    GetJobLogs: stream(methods.GetJobLogs, (to, jobId) => to.logs(jobId)),
+    WatchJob: stream(methods.WatchJob, (to, jobId, context) =>
+      to.watch(jobId, () => guard.admit(context, `${SERVICE}/WatchJob`, CLIENT_METHODS[SERVICE].WatchJob.callers)),
+    ),
   });
 }
 

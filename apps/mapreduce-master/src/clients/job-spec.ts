@@ -9,7 +9,14 @@ import {
   withSideFiles,
 } from '@synod/engine';
 import { isS3, resolvePlace } from '@synod/files';
-import { collectionOf, KEY_BYTES_MAX, type mapreduceV1, Namespace } from '@synod/messages';
+import {
+  collectionOf,
+  isOrderedKey,
+  KEY_BYTES_MAX,
+  type mapreduceV1,
+  Namespace,
+  NAMESPACE_HEADER,
+} from '@synod/messages';
 import { recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import {
@@ -59,19 +66,24 @@ export function jobSpecOf(spec: mapreduceV1.JobSpec__Output | null, bundle = bun
 }
 
 /**
- * Refuses text prefixes that the caller expects in another namespace than the job's. The service `Store` takes its namespace from a header,
- * and a job from its settings, so the job would read and overwrite other keys than its caller means.
- * @param header value of the call's header `synod-namespace`
+ * Moves a job into the namespace of its call's header. Without a header, the settings alone name the namespace.
+ * @throws {SynodError} `invalid-argument` if the settings or a stored prefix name another namespace
  */
-export function checkNamespace(spec: mapreduceV1.JobSpec__Output | null, header: string | undefined): void {
-  if (spec === null || header === undefined) return;
-  const texts = [spec.outputPrefix, ...[spec, ...spec.inputs].map(({ inputPrefix }) => inputPrefix)];
-  if (texts.every((text) => text === undefined)) return;
-  const { name } = Namespace.of(header, 'synod-namespace');
-  if (name !== givenSettings(spec).namespace)
-    throw invalid(
-      `a job takes its namespace from settings, not from the header; set settings to {"namespace":"${name}"}`,
-    );
+export function specIn(namespace: Namespace, spec: mapreduceV1.JobSpec__Output): mapreduceV1.JobSpec__Output {
+  if (namespace.isDefault) return spec;
+  const { name } = namespace;
+  const settings = givenSettings(spec);
+  const outside = (field: string, advice: string): SynodError =>
+    invalid(`${field} lies outside the namespace ${name} of the header ${NAMESPACE_HEADER}; ${advice}`);
+  const isOutside = (place?: { readonly prefix: Buffer } | null): boolean =>
+    !!place && Namespace.ofKey(place.prefix, isOrderedKey(place.prefix) ? 'collections' : 'keys').name !== name;
+  if ((settings.namespace ?? name) !== name) throw outside('settings.namespace', 'leave one of them out');
+  if ([spec, ...spec.inputs].some(({ store }) => isOutside(store))) throw outside('store.prefix', 'set input_prefix');
+  if (isOutside(spec.storeOutput)) throw outside('store_output.prefix', 'set output_prefix');
+  const collection = settings.outputCollection && Namespace.split(settings.outputCollection.collection);
+  if (collection && collection.namespace.name !== name)
+    throw outside('settings.outputCollection', `name the collection ${namespace.qualify(collection.name)}`);
+  return { ...spec, settings: JSON.stringify({ ...settings, namespace: name }) };
 }
 
 function checkCondition({ name, input, settings }: Source): void {

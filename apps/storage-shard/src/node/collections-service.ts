@@ -1,5 +1,5 @@
 import { type Guard, guardedService, type Permit } from '@synod/access';
-import { ORDERED_PREFIX, type Row } from '@synod/messages';
+import { Namespace, ORDERED_PREFIX, type Row } from '@synod/messages';
 import {
   CollectionReader,
   namedQueryOf,
@@ -18,7 +18,7 @@ import {
   withAdviceIn,
 } from '@synod/records';
 import { OrderedSpan, rangeOf } from '@synod/routing';
-import type { ServiceHandlers } from '@synod/rpc';
+import type { CallContext, ServiceHandlers } from '@synod/rpc';
 import { callWithin, SynodError, systemClock } from '@synod/runtime';
 import { PresentView, SnapshotReader } from '@synod/store-client';
 import type { ServedNode } from './service';
@@ -51,87 +51,75 @@ export function collectionsService(
     return new PresentView(new SnapshotReader(router), await timestamps.nextFor(call), () => call);
   }
 
-  async function open(name: string, remainingMs: number, permit: Permit): Promise<[Layout, RowView]> {
-    const layout = new Layout(name);
-    const view = await snapshotOf(layout.prefix, remainingMs, permit);
+  async function open(name: string, context: CallContext, permit: Permit): Promise<[Layout, RowView]> {
+    const namespace = Namespace.ofCall(context);
+    // Without the header, a stored name such as `@staging:orders` works too.
+    const layout = namespace.isDefault ? new Layout(name) : Layout.in(namespace, name);
+    const view = await snapshotOf(layout.prefix, context.remainingMs, permit);
     if (view === undefined) throw layout.error('not-found', 'it does not exist', { reason: 'collection-not-found' });
     return [layout, view];
   }
 
   return guardedService(guard, COLLECTIONS_SERVICE, {
-    List: {
-      admits: ['store-user'],
-      handle: async (_request, { remainingMs }, permit) => {
-        const prefixes = permit.user?.rights.collectionPrefixes();
-        const view = await snapshotOf(prefixes?.[0] ?? ORDERED_PREFIX, remainingMs, permit);
-        const collections = [...(view ? await readDefinitions(view, prefixes) : [])].map(
-          ([name, { key, indexes, restoring }]) => ({
+    List: async (_request, context, permit) => {
+      const prefixes = permit.user?.rights.collectionPrefixes();
+      const view = await snapshotOf(prefixes?.[0] ?? ORDERED_PREFIX, context.remainingMs, permit);
+      const collections = [...(view ? await readDefinitions(view, prefixes, Namespace.ofCall(context)) : [])].map(
+        ([name, { key, indexes, restoring }]) => ({
+          name,
+          key: [...key],
+          indexes: indexes.map(({ name, fields, unique, state, where = '', ignoreCase = [] }) => ({
             name,
-            key: [...key],
-            indexes: indexes.map(({ name, fields, unique, state, where = '', ignoreCase = [] }) => ({
-              name,
-              fields: [...fields],
-              unique,
-              where,
-              ignoreCase: [...ignoreCase],
-              ready: state === 'ready' && !restoring,
-            })),
-          }),
-        );
-        return { collections };
-      },
+            fields: [...fields],
+            unique,
+            where,
+            ignoreCase: [...ignoreCase],
+            ready: state === 'ready' && !restoring,
+          })),
+        }),
+      );
+      return { collections };
     },
-    Get: {
-      admits: ['store-user'],
-      handle: async ({ collection, key }, { remainingMs }, permit) => {
-        const [layout, view] = await open(collection, remainingMs, permit);
-        const definition = await new CollectionReader(layout).definition(view);
-        const [row] = await view.read([layout.keyAt(layout.recordPlace(definition.key, parseRecord(key, 'key')))]);
-        return row === undefined ? {} : { record: recordToWire(row) };
-      },
+    Get: async ({ collection, key }, context, permit) => {
+      const [layout, view] = await open(collection, context, permit);
+      const definition = await new CollectionReader(layout).definition(view);
+      const [row] = await view.read([layout.keyAt(layout.recordPlace(definition.key, parseRecord(key, 'key')))]);
+      return row === undefined ? {} : { record: recordToWire(row) };
     },
-    Find: {
-      admits: ['store-user'],
-      handle: async ({ collection, index, where, limit, reverse, cursor }, { remainingMs }, permit) => {
-        const [layout, view] = await open(collection, remainingMs, permit);
-        const query = namedQueryOf(layout, index || 'key', parseRecord(where || '{}', 'where'));
-        const request = {
-          limit: limitOf(limit),
+    Find: async ({ collection, index, where, limit, reverse, cursor }, context, permit) => {
+      const [layout, view] = await open(collection, context, permit);
+      const query = namedQueryOf(layout, index || 'key', parseRecord(where || '{}', 'where'));
+      const request = {
+        limit: limitOf(limit),
+        reverse,
+        after: cursor || undefined,
+        bytesMax: PAGE_BYTES_MAX,
+      };
+      const page = await new CollectionReader(layout).run(view, query, (scope, plan) => readPage(scope, plan, request));
+      return { records: page.rows.map(recordToWire), cursor: page.cursor ?? '' };
+    },
+    Query: async (request, context, permit) => {
+      const { condition, sort, select, scan, index, reverse, after, before } = request;
+      const [layout, view] = await open(request.collection, context, permit);
+      if (after !== '' && before !== '') throw new SynodError('invalid-argument', 'set after or before, not both');
+      const limit = limitOf(request.limit);
+      const query = queryOf(layout, parseOperators(condition || '{}'), {
+        sort: sortOptionOf(sort.map(({ field, descending }) => ({ field, isDescending: descending }))),
+        select: select.length > 0 ? select : undefined,
+        scan,
+        index: index || undefined,
+      });
+      const reading = new CollectionReader(layout).run(view, query, (scope, plan) =>
+        readPage(scope, plan, {
+          limit: sortsInMemory(plan) ? Math.min(limit, SORTED_PAGE_RECORDS_MAX) : limit,
           reverse,
-          after: cursor || undefined,
+          after: after || undefined,
+          before: before || undefined,
           bytesMax: PAGE_BYTES_MAX,
-        };
-        const page = await new CollectionReader(layout).run(view, query, (scope, plan) =>
-          readPage(scope, plan, request),
-        );
-        return { records: page.rows.map(recordToWire), cursor: page.cursor ?? '' };
-      },
-    },
-    Query: {
-      admits: ['store-user'],
-      handle: async (request, { remainingMs }, permit) => {
-        const { condition, sort, select, scan, index, reverse, after, before } = request;
-        const [layout, view] = await open(request.collection, remainingMs, permit);
-        if (after !== '' && before !== '') throw new SynodError('invalid-argument', 'set after or before, not both');
-        const limit = limitOf(request.limit);
-        const query = queryOf(layout, parseOperators(condition || '{}'), {
-          sort: sortOptionOf(sort.map(({ field, descending }) => ({ field, isDescending: descending }))),
-          select: select.length > 0 ? select : undefined,
-          scan,
-          index: index || undefined,
-        });
-        const reading = new CollectionReader(layout).run(view, query, (scope, plan) =>
-          readPage(scope, plan, {
-            limit: sortsInMemory(plan) ? Math.min(limit, SORTED_PAGE_RECORDS_MAX) : limit,
-            reverse,
-            after: after || undefined,
-            before: before || undefined,
-            bytesMax: PAGE_BYTES_MAX,
-          }),
-        );
-        const { rows, cursor = '', previous = '' } = await withAdviceIn(REQUEST_FIELDS, reading);
-        return { records: rows.map(recordToWire), cursor, previous };
-      },
+        }),
+      );
+      const { rows, cursor = '', previous = '' } = await withAdviceIn(REQUEST_FIELDS, reading);
+      return { records: rows.map(recordToWire), cursor, previous };
     },
   });
 }

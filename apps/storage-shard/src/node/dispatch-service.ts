@@ -2,6 +2,7 @@ import { type Guard, identifyWith } from '@synod/access';
 import { type Budget, Dispatchers } from '@synod/dispatch';
 import {
   type ChangesRequest,
+  CLIENT_METHODS,
   dispatchProtocol,
   findNamespaces,
   type MessageCounts,
@@ -98,7 +99,11 @@ export class DispatchService implements BackgroundTask {
 
   private async handle(request: QueueRequest, caller: Caller | undefined, work: Work): Promise<QueueResponse> {
     const keys = new QueueKeys(request.queue, Namespace.of(request.namespace));
-    const permit = await this.guard.admit(caller, request.kind, ['store-user', 'txn-coordinator']);
+    const permit = await this.guard.admit(
+      caller,
+      request.kind,
+      CLIENT_METHODS['synod.storage.v1.Dispatch'].Poll.callers,
+    );
     const { start, end } = watchedRange({ key: Buffer.from(keys.prefix), isPrefix: true });
     permit.checkScan(start, end);
     // An offer keeps its message from other workers, so a reader must not get one.

@@ -1,8 +1,15 @@
 import { type Guard, identifyWith } from '@synod/access';
-import { checkWatchedKeys, type Notice, noticeProtocol, type Subscription, type WatchedKeys } from '@synod/messages';
+import {
+  checkWatchedKeys,
+  CLIENT_METHODS,
+  type Notice,
+  noticeProtocol,
+  type Subscription,
+  type WatchedKeys,
+} from '@synod/messages';
 import { type Connection, type ConnectionHandler, type Log, SynodError, type Transport } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import { authorizeWatch, changes } from '../requests/kinds/changes';
+import { authorizeWatch } from '../requests/kinds/changes';
 import type { Feed, Subscriber } from '../requests/watches/feeds';
 import type { NodeWatches } from '../requests/watches/node-watches';
 
@@ -65,7 +72,10 @@ export class Notifier {
       // The timestamps of another cluster may lie in the client's future.
       if (clusterId !== this.clusterId()) throw new SynodError('unavailable', 'the node is not in this cluster');
       checkWatchedKeys(keys);
-      authorizeWatch(keys, await this.guard.admit(connection.caller, 'notify', changes.callers));
+      authorizeWatch(
+        keys,
+        await this.guard.admit(connection.caller, 'notify', CLIENT_METHODS['synod.storage.v1.Storage'].Notify.callers),
+      );
       if (all.get(id) !== waiting) return;
       waiting.feed ??= feeds.subscribe(keys, waiting);
       waiting.afterTs = afterTs;

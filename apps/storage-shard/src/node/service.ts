@@ -9,6 +9,7 @@ import {
   cursorAfter,
   keyOfCursor,
   mutationFromWire,
+  Namespace,
   rangeAfter,
   rowToWire,
   SCAN_ROWS_MAX,
@@ -62,113 +63,99 @@ export function storageService(
   clock = systemClock,
 ): ServiceHandlers<'synod.storage.v1.Storage'> {
   return guardedService(guard, 'synod.storage.v1.Storage', {
-    Get: {
-      admits: ['store-user'],
-      handle: async ({ key, maxAgeMs }, { remainingMs }, permit) => {
-        permit.checkKey('read', key);
-        checkKey(key, 'key');
-        const call = callWithin(clock, timeoutUs(remainingMs));
-        const { value, version, deadline } = await (maxAgeMs === 0
-          ? node.direct.get(key, call)
-          : node.recent.get(key, maxAgeMs, call));
-        return { ...(value && { value }), ...timesToWire(version, deadline) };
-      },
+    Get: async ({ key, maxAgeMs }, { remainingMs }, permit) => {
+      permit.checkKey('read', key);
+      checkKey(key, 'key');
+      const call = callWithin(clock, timeoutUs(remainingMs));
+      const { value, version, deadline } = await (maxAgeMs === 0
+        ? node.direct.get(key, call)
+        : node.recent.get(key, maxAgeMs, call));
+      return { ...(value && { value }), ...timesToWire(version, deadline) };
     },
-    Mutate: {
-      admits: ['store-user'],
-      handle: async (request, { remainingMs }, permit) => {
-        const mutations = request.mutations.map(mutationFromWire);
-        for (const key of checkedKeysOf(mutations)) permit.checkKey('read', key);
-        authorizeWrites(writesOf(mutations), permit);
-        checkMutations(mutations);
-        if (mutations.some(isSuccessor)) throw invalid('conditional.follows is set, but these mutations have no order');
-        const call = callWithin(clock, timeoutUs(remainingMs));
-        const running = mutations.map((mutation) => node.direct.mutate(mutation, call));
-        return { results: (await Promise.allSettled(running)).map(mutationResult) };
-      },
+    Mutate: async (request, { remainingMs }, permit) => {
+      const mutations = request.mutations.map(mutationFromWire);
+      for (const key of checkedKeysOf(mutations)) permit.checkKey('read', key);
+      authorizeWrites(writesOf(mutations), permit);
+      checkMutations(mutations);
+      if (mutations.some(isSuccessor)) throw invalid('conditional.follows is set, but these mutations have no order');
+      const call = callWithin(clock, timeoutUs(remainingMs));
+      const running = mutations.map((mutation) => node.direct.mutate(mutation, call));
+      return { results: (await Promise.allSettled(running)).map(mutationResult) };
     },
-    Scan: {
-      admits: ['store-user'],
-      handle: async (request, { remainingMs }, permit) => {
-        const { limit, reverse, keysOnly, readTs: asked } = request;
-        const bounds = boundsOf(request);
-        const order = { ...rangeOf(bounds), reverse, scope: bounds.prefix === undefined ? ALL_KEYS : undefined };
-        permit.checkScan(order.start, order.end);
-        if (request.cursor !== '' && request.after.length > 0)
-          throw invalid('a scan takes a cursor or after, not both');
-        const after = request.cursor === '' ? request.after : keyOfCursor(order, request.cursor, 'cursor');
-        // The page never leaves the range, wherever `after` lies.
-        const range = rangeOf({ ...bounds, reverse, ...(after.length > 0 && { after }) });
-        const rowsMax = rowsMaxOf(limit);
-        await node.routing.ready();
-        const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
-        const options = { limit: rowsMax, readTs, reverse, keysOnly, timeoutUs: timeoutUs(remainingMs) };
-        const { rows, more } = await scanShards(node.router, range, options);
-        const last = more ? rows.at(-1) : undefined;
-        return {
-          rows: rows.map((row) => rowToWire(keysOnly ? { ...row, value: Buffer.alloc(0) } : row)),
-          more,
-          readTs: readTs.toString(),
-          cursor: last === undefined ? '' : cursorAfter(order, last.key),
-        };
-      },
+    Scan: async (request, { remainingMs }, permit) => {
+      const { limit, reverse, keysOnly, readTs: asked } = request;
+      const bounds = boundsOf(request);
+      const order = { ...rangeOf(bounds), reverse, scope: bounds.prefix === undefined ? ALL_KEYS : undefined };
+      permit.checkScan(order.start, order.end);
+      if (request.cursor !== '' && request.after.length > 0) throw invalid('a scan takes a cursor or after, not both');
+      const after = request.cursor === '' ? request.after : keyOfCursor(order, request.cursor, 'cursor');
+      // The page never leaves the range, wherever `after` lies.
+      const range = rangeOf({ ...bounds, reverse, ...(after.length > 0 && { after }) });
+      const rowsMax = rowsMaxOf(limit);
+      await node.routing.ready();
+      const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
+      const options = { limit: rowsMax, readTs, reverse, keysOnly, timeoutUs: timeoutUs(remainingMs) };
+      const { rows, more } = await scanShards(node.router, range, options);
+      const last = more ? rows.at(-1) : undefined;
+      return {
+        rows: rows.map((row) => rowToWire(keysOnly ? { ...row, value: Buffer.alloc(0) } : row)),
+        more,
+        readTs: readTs.toString(),
+        cursor: last === undefined ? '' : cursorAfter(order, last.key),
+      };
     },
-    DeleteRange: {
-      admits: ['store-user'],
-      handle: async (request, { remainingMs }, permit) => {
-        const order = { ...rangeOf(boundsOf(request)), reverse: false };
-        permit.checkScan(order.start, order.end);
-        if (coversAllKeys(order) && !request.all) throw invalid('the range covers all keys; set all to delete them');
-        const range =
-          request.cursor === '' ? order : rangeAfter(order, keyOfCursor(order, request.cursor, 'cursor'), order);
-        const limit = rowsMaxOf(request.limit);
-        const call = callWithin(clock, timeoutUs(remainingMs));
-        await node.routing.ready();
-        const readTs = await node.timestamps.nextFor(call);
-        const { rows, more } = await scanShards(node.router, range, {
-          limit,
-          readTs,
-          keysOnly: true,
-          call,
-        });
-        for (const { key } of rows) permit.checkKey('write', key);
-        await deleteKeys(node.direct, rows, call);
-        const last = more ? rows.at(-1) : undefined;
-        return { deleted: rows.length, cursor: last === undefined ? '' : cursorAfter(order, last.key) };
-      },
+    DeleteRange: async (request, { remainingMs }, permit) => {
+      const order = { ...rangeOf(boundsOf(request)), reverse: false };
+      permit.checkScan(order.start, order.end);
+      if (coversAllKeys(order) && !request.all) throw invalid('the range covers all keys; set all to delete them');
+      const range =
+        request.cursor === '' ? order : rangeAfter(order, keyOfCursor(order, request.cursor, 'cursor'), order);
+      const limit = rowsMaxOf(request.limit);
+      const call = callWithin(clock, timeoutUs(remainingMs));
+      await node.routing.ready();
+      const readTs = await node.timestamps.nextFor(call);
+      const { rows, more } = await scanShards(node.router, range, {
+        limit,
+        readTs,
+        keysOnly: true,
+        call,
+      });
+      for (const { key } of rows) permit.checkKey('write', key);
+      await deleteKeys(node.direct, rows, call);
+      const last = more ? rows.at(-1) : undefined;
+      return { deleted: rows.length, cursor: last === undefined ? '' : cursorAfter(order, last.key) };
     },
     // The node watches the shards as any client does.
-    Watch: {
-      admits: ['store-user'],
-      handle: async function* ({ prefix, key, cursor, afterTs, snapshot, keysOnly }, context, permit) {
-        if (key !== undefined && prefix.length > 0) throw invalid('a watch takes a prefix or a key, not both');
-        if (cursor !== '' && afterTs !== '0') throw invalid('a watch takes a cursor or after_ts, not both');
-        const keys = { key: key ?? prefix, isPrefix: key === undefined };
-        authorizeWatch(keys, permit);
-        checkWatchedKeys(keys);
-        const after = cursor || BigInt(afterTs) || undefined;
-        const { batches } = node.clientWatches.open(keys, {
-          after,
-          snapshot,
-          keysOnly,
-          progress: true,
-          signal: context.signal,
-        });
-        for await (const { changes, cursor: next, ts, partial } of batches) {
-          // The user may have lost the right to these keys, and kept others.
-          authorizeWatch(keys, await guard.admit(context, 'synod.storage.v1.Storage/Watch', ['store-user']));
-          yield { changes: changes.map(changeToWire), cursor: next, completeTs: ts.toString(), partial };
-        }
-        throw new SynodError('unavailable', 'the node is stopping; resume from the last cursor at another node');
-      },
+    Watch: async function* ({ prefix, key, cursor, afterTs, snapshot, keysOnly }, context, permit) {
+      if (key !== undefined && prefix.length > 0) throw invalid('a watch takes a prefix or a key, not both');
+      if (cursor !== '' && afterTs !== '0') throw invalid('a watch takes a cursor or after_ts, not both');
+      const own = Namespace.ofCall(context).keys;
+      const keys = { key: own.add(key ?? prefix), isPrefix: key === undefined };
+      authorizeWatch(keys, permit);
+      if (key !== undefined) checkKey(key, 'key');
+      checkWatchedKeys(keys);
+      const after = cursor || BigInt(afterTs) || undefined;
+      const { batches } = node.clientWatches.open(keys, {
+        after,
+        snapshot,
+        keysOnly,
+        progress: true,
+        signal: context.signal,
+      });
+      for await (const { changes, cursor: next, ts, partial } of batches) {
+        // The user may have lost the right to these keys, and kept others.
+        authorizeWatch(keys, await guard.admit(context, 'synod.storage.v1.Storage/Watch', ['store-user']));
+        const shown = changes
+          .filter((change) => !own.hides(change.key, keys.key))
+          .map((change) => changeToWire({ ...change, key: own.remove(change.key) }));
+        yield { changes: shown, cursor: next, completeTs: ts.toString(), partial };
+      }
+      throw new SynodError('unavailable', 'the node is stopping; resume from the last cursor at another node');
     },
-    Status: {
-      admits: ['operator'],
-      handle: () => ({
-        nodeId: node.nodeId,
-        replicas: node.statuses().map(({ shard, status }) => replicaStatus(shard, status)),
-      }),
-    },
+    Status: () => ({
+      nodeId: node.nodeId,
+      replicas: node.statuses().map(({ shard, status }) => replicaStatus(shard, status)),
+    }),
   });
 }
 

@@ -1,5 +1,4 @@
 import { type Client, createClient, type Ports, type StoredCollection } from '@synod/client';
-import { TRANSACTION_BYTES_MAX } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
 import { callWithin, pause, SynodError, UNLIMITED } from '@synod/runtime';
 import { Clients } from './clients';
@@ -7,8 +6,6 @@ import type { Plan, StoreCall } from './plan';
 import type { CallRights } from './rights';
 import { Shares } from './shares';
 
-/** Size of the largest request. It leaves room for the conditions of a transaction that writes as much as it may. */
-export const REQUEST_BYTES_MAX = TRANSACTION_BYTES_MAX + (1 << 20);
 /** Size of the requests in progress. Each also counts `CALL_BYTES`, for what it reads and returns. */
 const INFLIGHT_BYTES_MAX = 64 << 20;
 const CALL_BYTES = 64 << 10;

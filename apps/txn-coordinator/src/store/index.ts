@@ -3,5 +3,5 @@
 //   host                              admits a call, and lends it the client of its namespace
 //   execute, keys, records, messages  check a request and its rights, and return the work that answers it
 //   request-ids                       stores an answer with its writes
-export { STORE_SERVICE, storeService, WAITING_METHODS } from './service';
-export { REQUEST_BYTES_MAX, StoreHost } from './host';
+export { STORE_SERVICE, storeService } from './service';
+export { StoreHost } from './host';

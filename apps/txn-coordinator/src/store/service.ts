@@ -1,5 +1,5 @@
 import { type Guard, guardedService, type GuardedMethods } from '@synod/access';
-import { Namespace, serviceDefinition, type ServiceTypes } from '@synod/messages';
+import { CLIENT_METHODS, Namespace, serviceDefinition, type ServiceTypes } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { execute } from './execute';
 import type { StoreHost } from './host';
@@ -12,9 +12,6 @@ import { encodeAnswer, type Method, Once } from './request-ids';
 import { CallRights } from './rights';
 
 export const STORE_SERVICE = 'synod.store.v1.Store';
-/** Methods that wait for long. They have limits of their own, so that idle workers cannot keep out an acknowledgement. */
-export const WAITING_METHODS = ['Take', 'GetResult'].map((method) => `/${STORE_SERVICE}/${method}`);
-const NAMESPACE_HEADER = 'synod-namespace';
 
 type Methods = ServiceTypes[typeof STORE_SERVICE];
 type Planner<Request, Response> = (request: Request, rights: CallRights, once: Once<Response>) => Plan<Response>;
@@ -49,16 +46,14 @@ export function storeService(host: StoreHost, guard: Guard): ServiceHandlers<typ
     serviceDefinition(STORE_SERVICE);
   const methods = Object.entries(definitions).map(([name, method]) => {
     const planOf = PLANNERS[name as keyof Methods] as unknown as Planner<object, object>;
-    const guarded: GuardedMethods<typeof STORE_SERVICE>['Execute'] = {
-      admits: ['store-user'],
-      handle: async (request, context, permit) => {
-        const rights = new CallRights(permit, Namespace.of(context.metadata(NAMESPACE_HEADER), NAMESPACE_HEADER));
-        const plan = planOf(request, rights, new Once(method, request, rights));
-        const demand = { bytes: method.requestSerialize(request).length, waits: WAITING_METHODS.includes(method.path) };
-        const answer = await host.run(plan, rights, demand, context);
-        encodeAnswer(method, answer);
-        return answer;
-      },
+    const waits = CLIENT_METHODS[STORE_SERVICE][name as keyof Methods].isCountedApart === true;
+    const guarded: GuardedMethods<typeof STORE_SERVICE>['Execute'] = async (request, context, permit) => {
+      const rights = new CallRights(permit, Namespace.ofCall(context));
+      const plan = planOf(request, rights, new Once(method, request, rights));
+      const demand = { bytes: method.requestSerialize(request).length, waits };
+      const answer = await host.run(plan, rights, demand, context);
+      encodeAnswer(method, answer);
+      return answer;
     };
     return [name, guarded];
   });

@@ -120,7 +120,7 @@ it('a stream of responses ends when its user is removed', async () => {
   async function* handle() {
     for (;;) yield {};
   }
-  const { Watch } = guardedService(guard, 'grpc.health.v1.Health', { Watch: { admits: ['user'], handle } });
+  const { Watch } = guardedService(guard, 'grpc.health.v1.Health', { Watch: handle });
   const stream = Watch!({ service: '' }, ADA as CallContext)[Symbol.asyncIterator]();
   expect(await stream.next()).toMatchObject({ done: false });
   resolve.mockResolvedValue(undefined);

@@ -1,18 +1,20 @@
-import { serviceDefinition, type ServiceName } from '@synod/messages';
+import {
+  type ClientService,
+  type MethodRule,
+  ruleOfMethod,
+  serviceDefinition,
+  type ServiceName,
+} from '@synod/messages';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
 import type { Guard } from './guard';
 import type { Permit } from './permit';
-import type { Audience } from './principal';
 
 type Guarded<Handler> = Handler extends (request: infer Request, context: CallContext) => infer Response
-  ? {
-      readonly admits: readonly Audience[];
-      readonly handle: (request: Request, context: CallContext, permit: Permit) => Response;
-    }
+  ? (request: Request, context: CallContext, permit: Permit) => Response
   : never;
 
 /**
- * Methods of a service, each with its allowed callers. Bidirectional streams are not listed, because their handlers call `Guard.admit` for
+ * Handlers of a service that take the caller's permit. Bidirectional streams are not listed, because their handlers call `Guard.admit` for
  * each message.
  */
 export type GuardedMethods<Name extends ServiceName> = {
@@ -22,17 +24,18 @@ export type GuardedMethods<Name extends ServiceName> = {
 type AnyMethod = Guarded<(request: unknown, context: CallContext) => unknown>;
 
 /**
- * Wraps gRPC handlers with access checks. Every method must list its allowed callers. A response stream repeats the check before each
+ * Wraps gRPC handlers so that they admit only the callers of `CLIENT_METHODS`. A response stream repeats the check before each
  * response, so the stream ends when its user is removed.
  */
-export function guardedService<Name extends ServiceName>(
+export function guardedService<Name extends ClientService>(
   guard: Guard,
   name: Name,
   methods: GuardedMethods<Name>,
 ): ServiceHandlers<Name> {
   const definitions = serviceDefinition(name) as Record<string, { readonly responseStream: boolean }>;
-  const handlers = Object.entries(methods as Record<string, AnyMethod>).map(([method, { admits, handle }]) => {
-    const admit = (context: CallContext) => guard.admit(context, `${name}/${method}`, admits);
+  const handlers = Object.entries(methods as Record<string, AnyMethod>).map(([method, handle]) => {
+    const { callers } = ruleOfMethod(`/${name}/${method}`) as MethodRule;
+    const admit = (context: CallContext) => guard.admit(context, `${name}/${method}`, callers);
     const answer = async (request: unknown, context: CallContext) => handle(request, context, await admit(context));
     async function* stream(request: unknown, context: CallContext): AsyncGenerator<unknown> {
       for await (const response of (await answer(request, context)) as AsyncIterable<unknown>) {

@@ -8,6 +8,5 @@ export { checkNewPassword } from './password';
 export { identifyWith, openGuard, SecureGuard, type Guard, type GuardPorts } from './guard';
 export { Permit } from './permit';
 export { guardedService, type GuardedMethods } from './guarded-service';
-export { guardedNode } from './guarded-node';
 export { RIGHTS_AGE_US_MAX, type Credential, type ResolveUser } from './user-cache';
 export { clusterGuard } from './cluster-guard';

@@ -1,4 +1,4 @@
-import type { Service } from '@synod/metadata';
+import type { Audience } from '@synod/messages';
 import { Rights } from './rights';
 
 export interface User {
@@ -13,22 +13,14 @@ export interface User {
 export type Principal =
   User | { readonly kind: 'node'; readonly role: string; readonly nodeId: string } | { readonly kind: 'anyone' };
 
-/**
- * Class of callers that may call a method:
- * - a service name: the nodes of that service
- * - `user`: any user who calls directly, not through a job
- * - `submitter`: users with the `jobs` right
- * - `operator`: users with the `operate` right
- * - `administrator`: users with the role root
- * - `job`: the code of a running job
- * - `store-user`: users and jobs that may access at least one key of the store
- */
-export type Audience = Service | 'user' | 'submitter' | 'operator' | 'administrator' | 'job' | 'store-user';
+export type { Audience };
 
 export function belongsTo(principal: Principal, audience: Audience): boolean {
   if (principal.kind === 'anyone') return true;
   const person = principal.kind === 'user' && principal.job === undefined;
   switch (audience) {
+    case 'stranger':
+      return true;
     case 'user':
       return person;
     case 'submitter':

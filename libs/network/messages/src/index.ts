@@ -12,6 +12,9 @@ export {
   type ServiceDefinition,
   type ServiceName,
 } from './service-definition';
+export { CLIENT_METHODS, type ClientService, PEER_SERVICES, ruleOfMethod } from './methods/client-methods';
+export type { Audience, EtcdAccess, MethodLimits, MethodRule } from './methods/method-rule';
+export { exceedsEntries } from './methods/list-entries';
 // Descriptors of the .proto files, for reflection.
 export { fileDescriptors, type FileDescriptor } from './file-descriptors';
 export { expiryFromWire, recordToWire } from './wire';
@@ -106,11 +109,13 @@ export {
   isNamespacedKey,
   type KeyPrefix,
   Namespace,
+  NAMESPACE_HEADER,
   NAMESPACE_MARKS,
   NAMESPACED_KEYS,
   passesNamespaces,
   visibleParts,
 } from './namespace';
+export { jobRequestIdIn } from './job-request-id';
 export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, unescapeName } from './queue-keys';
 export {
   collectionOf,

@@ -18,6 +18,9 @@ export const NAMESPACE_MARKS = {
   coordination: { first: '\0synod-n/', last: '/' },
 } as const;
 
+/** Header by which a gRPC call chooses its namespace. */
+export const NAMESPACE_HEADER = 'synod-namespace';
+
 export type NamespacePart = keyof typeof NAMESPACE_MARKS;
 
 /** The longest name leaves room in a key for a queue's name and an id. */
@@ -90,6 +93,11 @@ export class Namespace {
     if (typeof name === 'string' && NAME.test(name)) return new Namespace(name);
     const rule = '1 to 32 letters from a to z, digits and the signs _ . -, and begins with no dot or dash';
     throw new SynodError('invalid-argument', `${field} is no valid name: a namespace has ${rule}`);
+  }
+
+  /** Returns the namespace that the header of a gRPC call chooses. @throws the errors of `of` */
+  static ofCall(call: { metadata(key: string): string | undefined }): Namespace {
+    return Namespace.of(call.metadata(NAMESPACE_HEADER), NAMESPACE_HEADER);
   }
 
   /** Returns the namespace whose prefix a stored key has. For any other key, returns the default namespace. */

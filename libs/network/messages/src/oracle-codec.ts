@@ -5,6 +5,7 @@ import { withFastPath } from './fast-path';
 import * as fastRequests from './gen/fast/timestamp-requests';
 import * as fastResponses from './gen/fast/timestamps';
 import { messageCodec } from './message-codec';
+import { CLIENT_METHODS } from './methods/client-methods';
 import type { DeclaredProtocol } from './requests/declaration';
 import { ORACLE_REQUESTS } from './requests/tables';
 import { required } from './required';
@@ -32,8 +33,7 @@ export function generalOracleProtocol(): OracleProtocol {
   return {
     name: '/synod.consensus.v1.TimestampOracle/Exchange',
     requests: ORACLE_REQUESTS,
-    // Clients split their batches at this size.
-    upBytesMax: 1024 * 1024,
+    upBytesMax: CLIENT_METHODS['synod.consensus.v1.TimestampOracle'].Exchange.requestBytesMax,
     up: {
       encode: (batch) => up.encode({ requests: batch.map(toWire) }),
       decode: (bytes) =>

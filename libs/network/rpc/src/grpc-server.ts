@@ -3,7 +3,8 @@ import type { InvariantViolation } from '@synod/invariant';
 import type { Identify, Log, Tracer, Traffic } from '@synod/runtime';
 import type { Address } from './address';
 import type { CallContext } from './server/call-context';
-import { CallGate, type CallPolicy, type CallSchedule, type Tracing } from './server/call-gate';
+import { CallGate, type CallSchedule, type Tracing } from './server/call-gate';
+import { type CallPolicy, type LimitOverrides, policyOf } from './server/call-policy';
 import type {
   AnyBidiHandler,
   AnyClientStreamHandler,
@@ -34,11 +35,6 @@ export interface GrpcServerOptions extends CallSchedule {
   readonly observer?: RpcObserver;
   readonly limits?: Partial<RpcLimits>;
   /**
-   * Methods that each have a limit of their own, as `/package.Service/Method`. Their calls neither displace other calls nor are displaced
-   * by them.
-   */
-  readonly countedApart?: readonly string[];
-  /**
    * Source of the trace id for handlers:
    * - `ambient` (default): `currentTraceId()`. This mode slows down every promise in the process.
    * - `explicit`: the call context.
@@ -58,29 +54,22 @@ export interface GrpcServerOptions extends CallSchedule {
   readonly engine?: GrpcEngine;
 }
 
-export interface ServiceOptions {
-  /**
-   * Maximum duration of a unary call, even if the client sets a longer deadline. Use Infinity if calls may wait for a long time, for
-   * example for a lock.
-   */
-  readonly deadlineMsMax?: number;
-  /** Maximum size of a request message. Defaults to the server-wide limit. */
-  readonly messageBytesMax?: number;
+export interface ServiceOptions extends LimitOverrides {
   /** Custom error factory for malformed requests. Used by APIs that prescribe the error, such as etcd's. */
   readonly undecodable?: Undecodable;
   /** Function that authenticates the caller before the server decodes a large request. Not used for client-streaming methods. */
   readonly identify?: Identify;
 }
 
-/** Default maximum duration of a unary call. A call that takes longer is probably stuck. */
-const DEADLINE_MS_MAX = 60_000;
+/** Admitted call of a method from `addStream`. */
+export interface ServedStream {
+  readonly call: IncomingCall;
+  readonly context: CallContext;
+  readonly policy: CallPolicy;
+}
+
 /** Maximum time to wait for clients to disconnect during server shutdown. */
 const FAREWELL_MS = 250;
-/**
- * Options for the health and reflection services. The message size limit is low, because these services need no authentication and their
- * requests are small.
- */
-const PROBES: ServiceOptions = { messageBytesMax: 64 * 1024 };
 
 type AnyHandler = AnyUnaryHandler & AnyClientStreamHandler & AnyServerStreamHandler & AnyBidiHandler;
 
@@ -101,7 +90,7 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.limits = { ...DEFAULT_RPC_LIMITS, ...options.limits };
     const { log, observer = noObserver, fault, tracing = 'ambient', pacesReads } = options;
-    this.gate = new CallGate(this.limits, log, observer, fault, tracing, options.tracer, options.countedApart, options);
+    this.gate = new CallGate(this.limits, log, observer, fault, tracing, options.tracer, options);
     const pages = options.pages && new Pages(options.pages);
     const serveHttp =
       pages &&
@@ -118,20 +107,16 @@ export class GrpcServer {
           );
     this.listener = new Http2Listener(this.engine, besideCalls);
     this.pagesListener = new Http2Listener(new Http2Engine(this.limits, new Set(), serveHttp), serveHttp);
-    this.addService('grpc.health.v1.Health', this.health.handlers(), PROBES);
+    this.addService('grpc.health.v1.Health', this.health.handlers());
     // Create the reflection service at the first request, because it is rarely used and would make the start slower.
     let reflection: Reflection | undefined;
     for (const name of REFLECTION_SERVICES) {
-      this.addService(
-        name,
-        {
-          ServerReflectionInfo: (questions, answers) => {
-            reflection ??= new Reflection(fileDescriptors(), () => [...this.services]);
-            return reflection.serve(questions, answers);
-          },
+      this.addService(name, {
+        ServerReflectionInfo: (questions, answers) => {
+          reflection ??= new Reflection(fileDescriptors(), () => [...this.services]);
+          return reflection.serve(questions, answers);
         },
-        PROBES,
-      );
+      });
     }
   }
 
@@ -161,15 +146,17 @@ export class GrpcServer {
    */
   addStream(
     path: string,
-    serve: (call: IncomingCall, context: CallContext) => Promise<void>,
-    messageBytesMax = this.limits.messageBytesMax,
+    serve: (call: IncomingCall, context: CallContext, policy: CallPolicy) => Promise<void>,
+    messageBytesMax?: number,
   ): void {
     this.announce(path.slice(1, path.lastIndexOf('/')));
-    const policy: CallPolicy = { method: path, stream: true, exempt: false, deadlineMsMax: Infinity };
+    const policy = policyOf(path, 'stream', this.limits, { messageBytesMax });
     const serveCall: ServeCall = (call) => {
-      void this.gate.run(call, policy, (context) => serve(call, context)).then((outcome) => finish(outcome, call));
+      void this.gate
+        .run(call, policy, (context) => serve(call, context, policy))
+        .then((outcome) => finish(outcome, call));
     };
-    this.engine.addRoute(path, this.claim(path, { serve: serveCall, messageBytesMax }));
+    this.engine.addRoute(path, this.claim(path, { serve: serveCall, messageBytesMax: policy.requestBytesMax }));
   }
 
   /**
@@ -219,16 +206,10 @@ export class GrpcServer {
   }
 
   private routeOf(definition: AnyMethod, handler: AnyHandler, options: ServiceOptions): Route {
-    const { deadlineMsMax, messageBytesMax = this.limits.messageBytesMax, undecodable = refuseUndecodable } = options;
+    const { undecodable = refuseUndecodable } = options;
     const { path, requestStream, responseStream } = definition;
-    const stream = requestStream || responseStream;
-    const policy: CallPolicy = {
-      method: path,
-      stream,
-      exempt: path.startsWith('/grpc.'),
-      // Streams have no time limit, because a watch or a large snapshot may take a long time.
-      deadlineMsMax: stream ? Infinity : (deadlineMsMax ?? DEADLINE_MS_MAX),
-    };
+    const policy = policyOf(path, requestStream || responseStream ? 'stream' : 'unary', this.limits, options);
+    const messageBytesMax = policy.requestBytesMax;
     const served = new ServedMethod(this.gate, policy, definition, this.limits, undecodable, options.identify);
     if (requestStream && responseStream) return { serve: served.bidi(handler), messageBytesMax };
     if (requestStream) return { serve: served.clientStream(handler), messageBytesMax };

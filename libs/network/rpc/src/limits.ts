@@ -12,7 +12,7 @@ export interface RpcLimits {
   /** Maximum number of open streams. Further streams fail with RESOURCE_EXHAUSTED. */
   readonly streamsMax: number;
   /**
-   * Maximum number of calls or streams of one method that is counted apart; see `GrpcServerOptions.countedApart`. It is four times the limit
+   * Maximum number of calls or streams of one method that is counted apart; see `MethodLimits.isCountedApart`. It is four times the limit
    * of a connection, so that one client cannot reach it.
    */
   readonly apartMax: number;

@@ -1,5 +1,4 @@
-import { createHash } from 'node:crypto';
-import { type mapreduceV1, Namespace, serviceDefinition } from '@synod/messages';
+import { jobRequestIdIn, type mapreduceV1, Namespace, serviceDefinition } from '@synod/messages';
 import {
   type Call,
   type CalledMethod,
@@ -83,7 +82,7 @@ export class Masters {
    * answers; `outcome-unknown` if the job may be running
    */
   async submit(request: JobRequest, call = UNLIMITED, requestId = this.requestId()): Promise<string> {
-    const submission = { requestId: this.qualified(requestId), spec: jobSpec(request, this.namespace) };
+    const submission = { requestId: jobRequestIdIn(this.namespace, requestId), spec: jobSpec(request, this.namespace) };
     const { jobId, leader } = await this.ask(this.methods.SubmitJob, submission, CHANGE, call);
     // An unknown address may be out of this client's reach.
     if (this.target.candidates().includes(leader)) this.target.leader = leader;
@@ -180,12 +179,6 @@ export class Masters {
       seen.add(log.attempt);
       yield { ...log, droppedBytes: Number(log.droppedBytes) };
     }
-  }
-
-  /** Keeps the same request id in two namespaces apart. The hash keeps it within the master's limit. */
-  private qualified(requestId: string): string {
-    if (this.namespace.isDefault || requestId === '') return requestId;
-    return this.namespace.qualify(createHash('sha256').update(requestId).digest('hex'));
   }
 
   private requestId(): string {

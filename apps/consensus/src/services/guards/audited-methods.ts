@@ -1,13 +1,13 @@
+import type { ClientService } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import type { LogFields } from '@synod/runtime';
-import type { ServedService } from './access-rules';
 import { settingsChangeOf } from '../store-admin';
 
 type Details<Handler> = Handler extends (request: infer Request, context: never) => unknown
   ? (request: Request) => LogFields | undefined
   : never;
 type Table = {
-  readonly [Name in ServedService]?: {
+  readonly [Name in ClientService]?: {
     readonly [Method in keyof ServiceHandlers<Name>]?: Details<ServiceHandlers<Name>[Method]>;
   };
 };
@@ -52,7 +52,7 @@ const AUDITED: Table = {
 };
 
 /** Returns the fields of a request for the audit log, or undefined if the request is not audited. */
-export function auditDetails(service: ServedService, method: string, request: unknown): LogFields | undefined {
+export function auditDetails(service: ClientService, method: string, request: unknown): LogFields | undefined {
   const methods = AUDITED[service] as Record<string, (request: unknown) => LogFields | undefined> | undefined;
   return methods?.[method]?.(request);
 }

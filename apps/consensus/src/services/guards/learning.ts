@@ -1,7 +1,6 @@
-import { type etcdserverpb, serviceDefinition } from '@synod/messages';
+import { type ClientService, type etcdserverpb, serviceDefinition } from '@synod/messages';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
 import { EtcdError } from '../../state/errors';
-import type { ServedService } from './access-rules';
 import { callerOf } from './caller-of';
 import { asStatus, type ServedMember } from '../member';
 
@@ -22,7 +21,7 @@ const ANSWERED: Readonly<Record<string, (request: unknown) => boolean>> = {
  * Wraps a service's handlers to reject most client calls while this member is a learner. A learner's state may be stale. Calls from Synod's
  * own services are still accepted.
  */
-export function withLearnerCheck<Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
+export function withLearnerCheck<Name extends ClientService, Handlers extends ServiceHandlers<Name>>(
   name: Name,
   handlers: Handlers,
   member: ServedMember,

@@ -1,58 +1,22 @@
-import { SERVICES, type Service } from '@synod/metadata';
-import type { ServiceTypes } from '@synod/messages';
+import { type Audience, type ClientService, type MethodRule, ruleOfMethod } from '@synod/messages';
 import { type CallContext, failureOf, type ServiceHandlers } from '@synod/rpc';
 import type { Identify, LogFields } from '@synod/runtime';
 import type { AccessCheck } from '../../auth/gatekeeper';
 import { rightsOf } from '../../cluster/resolve-user';
 import { type AuditEntry, nameOf, type Security } from '../../auth/security';
-import { TIMESTAMP_CALLERS } from '../../cluster/timestamp-guard';
 import type { CoordinationHost } from '../../coordination-host';
 import { type Authority, NOBODY } from '../../state/auth/authority';
 import { ETCD_ERRORS, EtcdError } from '../../state/errors';
-import { ACCESS_RULES, type AccessRule, type ServedService } from './access-rules';
 import { auditDetails } from './audited-methods';
 import { callerOf } from './caller-of';
 import { intercepted, type Interception } from './interception';
 import { asStatus } from '../member';
 
-/** Class of callers: the nodes of a service, running jobs, all users, or the users with a certain right. */
-type Audience = Service | 'job' | 'user' | 'operator' | 'administrator';
-
-const WRITERS = ['user', ...SERVICES] as const;
-const READERS = ['job', ...WRITERS] as const;
-
-/**
- * Kinds of caller that may use each method in a secure cluster. If a method is not listed, nodes and jobs may not call it, and
- * `ACCESS_RULES` decides which users may.
- */
-const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof ServiceTypes[Name]]?: readonly Audience[] } } =
-  {
-    'etcdserverpb.KV': { Range: READERS, Put: WRITERS, DeleteRange: WRITERS, Txn: WRITERS },
-    'etcdserverpb.Watch': { Watch: READERS },
-    'etcdserverpb.Lease': { LeaseGrant: WRITERS, LeaseRevoke: WRITERS, LeaseKeepAlive: WRITERS },
-    'etcdserverpb.Maintenance': { Status: ['operator'] },
-    // The revision in the answer shows when users change.
-    'etcdserverpb.Auth': { AuthStatus: ['user'] },
-    'synod.consensus.v1.TimestampOracle': { GetTimestamp: TIMESTAMP_CALLERS },
-    'synod.consensus.v1.StoreAdmin': {
-      DrainNode: ['operator'],
-      UndrainNode: ['operator'],
-      RemoveNode: ['operator'],
-      ChangeSettings: ['operator'],
-      SplitShard: ['operator'],
-      FinalizeUpgrade: ['operator'],
-      RecordBackup: ['operator'],
-      ForgetBackup: ['operator'],
-    },
-    'synod.node.v1.Node': { GetVitals: ['operator'] },
-    'synod.consensus.v1.Access': { Resolve: ['storage-shard', 'txn-coordinator', 'mapreduce-master'] },
-  };
-
 /**
  * Wraps a service's handlers for a secure cluster. The wrapper checks that the caller may use the method. It logs denied calls and writes
  * changes to the audit log. Permissions for keys and leases are still checked by the handlers.
  */
-export function secured<Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
+export function secured<Name extends ClientService, Handlers extends ServiceHandlers<Name>>(
   name: Name,
   handlers: Handlers,
   host: CoordinationHost,
@@ -80,11 +44,9 @@ export function identifying({ gatekeeper }: CoordinationHost, { refusals }: Secu
 }
 
 /** Returns the kinds of caller that may use a method; undefined if the method needs no authentication. */
-function audiencesOf(service: ServedService, method: string): readonly Audience[] | undefined {
-  const listed: Readonly<Record<string, readonly Audience[]>> = AUDIENCES[service] ?? {};
-  const rules: Readonly<Record<string, AccessRule>> = ACCESS_RULES[service];
-  if (service === 'etcdserverpb.Auth' && method === 'Authenticate') return undefined;
-  return listed[method] ?? [rules[method] === 'administrator' ? 'administrator' : 'user'];
+function audiencesOf(service: ClientService, method: string): readonly Audience[] | undefined {
+  const { callers } = ruleOfMethod(`/${service}/${method}`) as MethodRule;
+  return callers.includes('stranger') ? undefined : callers;
 }
 
 /** Returns a check that passes if the caller belongs to one of the given classes of callers. */

@@ -19,29 +19,26 @@ export function activityService(
   guard: Guard,
 ): ServiceHandlers<'synod.storage.v1.Storage'> {
   return guardedService(guard, 'synod.storage.v1.Storage', {
-    Activity: {
-      admits: ['operator'],
-      handle: (_request, _context, { user }) => {
-        const doubts = [...hosts].flatMap(([shard, { recovery }]) =>
-          recovery.doubts().map((doubt) => ({ shard, ...doubt })),
-        );
-        return {
-          hotKeys: hotKeys
-            .hottest()
-            .filter(({ key }) => user?.rights.allows('read', key) ?? true)
-            .slice(0, HOT_KEYS_MAX),
-          inDoubt: doubts
-            .sort((a, b) => b.ageUs - a.ageUs)
-            .slice(0, IN_DOUBT_MAX)
-            .map(({ shard, lock, ageUs }) => ({
-              shard,
-              handle: txnName(lock.txn),
-              attempt: lock.attempt,
-              ageMs: Math.round(ageUs / 1_000),
-            })),
-          inDoubtCount: doubts.length,
-        };
-      },
+    Activity: (_request, _context, { user }) => {
+      const doubts = [...hosts].flatMap(([shard, { recovery }]) =>
+        recovery.doubts().map((doubt) => ({ shard, ...doubt })),
+      );
+      return {
+        hotKeys: hotKeys
+          .hottest()
+          .filter(({ key }) => user?.rights.allows('read', key) ?? true)
+          .slice(0, HOT_KEYS_MAX),
+        inDoubt: doubts
+          .sort((a, b) => b.ageUs - a.ageUs)
+          .slice(0, IN_DOUBT_MAX)
+          .map(({ shard, lock, ageUs }) => ({
+            shard,
+            handle: txnName(lock.txn),
+            attempt: lock.attempt,
+            ageMs: Math.round(ageUs / 1_000),
+          })),
+        inDoubtCount: doubts.length,
+      };
     },
   });
 }

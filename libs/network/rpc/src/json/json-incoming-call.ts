@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 import { status } from '@grpc/grpc-js';
-import { type JsonCodec, JsonError } from '@synod/messages';
+import { type JsonCodec, JsonError, NAMESPACE_HEADER } from '@synod/messages';
 import type { HttpExchange } from '../http/http-exchange';
 import { type FinalStatus, type IncomingCall, type MessageSink, messagesOf } from '../server/incoming-call';
 import { JsonSplitter } from './json-splitter';
@@ -84,9 +84,9 @@ export class JsonIncomingCall implements IncomingCall {
     return this.exchange.peer;
   }
 
-  /** Reads a gRPC metadata value from the HTTP header `Grpc-Metadata-<key>`. `Authorization` and `X-Trace-Id` need no prefix. */
+  /** Reads a gRPC metadata value from the HTTP header `Grpc-Metadata-<key>`. `Authorization`, `X-Trace-Id` and `Synod-Namespace` need no prefix. */
   metadata(key: string): string | undefined {
-    const isPlain = key === 'authorization' || key === TRACE_ID_KEY;
+    const isPlain = key === 'authorization' || key === TRACE_ID_KEY || key === NAMESPACE_HEADER;
     return this.exchange.header(`grpc-metadata-${key}`) ?? (isPlain ? this.exchange.header(key) : undefined);
   }
 

@@ -11,6 +11,7 @@ import {
   type Tracer,
 } from '@synod/runtime';
 import { CallContext } from './call-context';
+import { type CallPolicy, checkNamespace } from './call-policy';
 import { CallTask } from './call-task';
 import { failedStatus, StatusError, type FailedStatus } from '../error-table';
 import type { IncomingCall } from './incoming-call';
@@ -18,21 +19,6 @@ import { RefusedUnread, type UnreadRules } from './refused-unread';
 import type { RpcLimits } from '../limits';
 import type { RpcObserver } from '../observer';
 import { contextFrom, TRACE_ID_KEY, traceIdFrom, withTraceId } from '../trace';
-
-/** Admission policy for calls to one gRPC method. */
-export interface CallPolicy {
-  /** Full name of the method, `/package.Service/Method`. */
-  readonly method: string;
-  /** Whether the method is a long-lived stream. Such streams have separate limits, and shutdown ends them without waiting. */
-  readonly stream: boolean;
-  /**
-   * Whether the method is a health check or a reflection call. Such calls are exempt from the general limits, and are accepted even during
-   * shutdown.
-   */
-  readonly exempt: boolean;
-  /** Maximum duration of a call; Infinity for methods that may wait for a long time. */
-  readonly deadlineMsMax: number;
-}
 
 export type Outcome<T> =
   | { readonly kind: 'done'; readonly value: T; readonly trailers: FailedStatus['metadata'] }
@@ -88,20 +74,19 @@ export class CallGate {
   private readonly streams = new Set<CallContext>();
   private readonly pools: Readonly<Record<'calls' | 'streams' | 'probes', Pool>>;
   /** Pools of the methods that are counted apart, by method. */
-  private readonly apart: ReadonlyMap<string, Pool>;
+  private readonly apart = new Map<string, Pool>();
   private readonly unread: RefusedUnread | undefined;
   private stopping = false;
   private whenIdle: (() => void) | undefined;
 
   constructor(
-    limits: RpcLimits,
+    private readonly limits: RpcLimits,
     private readonly log: Log,
     private readonly observer: RpcObserver,
     /** Called when a handler has broken an invariant. The process must stop. */
     private readonly fault: (error: InvariantViolation) => void,
     private readonly tracing: Tracing,
     private readonly tracer?: Tracer,
-    countedApart: readonly string[] = [],
     private readonly schedule: CallSchedule = {},
   ) {
     const { scheduler, refusedUnread } = schedule;
@@ -111,9 +96,6 @@ export class CallGate {
       streams: new Pool(limits.streamsMax, 'streams are open'),
       probes: new Pool(limits.probeStreamsMax, 'streams of its kind are open'),
     };
-    this.apart = new Map(
-      countedApart.map((method) => [method, new Pool(limits.apartMax, `calls of ${method} are open`)]),
-    );
   }
 
   /** Ends a call at once if it belongs to a flood, and reports whether it did. Creates no context, promise or error. */
@@ -184,6 +166,7 @@ export class CallGate {
       return policy.stream ? this.runStream(context, pool, work) : this.runUnary(context, pool, work);
     };
     try {
+      checkNamespace(policy, context);
       return {
         kind: 'done',
         value: await this.scheduled(context, start),
@@ -212,8 +195,12 @@ export class CallGate {
     pool.checkRoom(peer);
   }
 
-  private poolOf({ method, stream, exempt }: CallPolicy): Pool {
-    return this.apart.get(method) ?? this.pools[!stream ? 'calls' : exempt ? 'probes' : 'streams'];
+  private poolOf({ method, stream, exempt, isCountedApart }: CallPolicy): Pool {
+    if (isCountedApart !== true) return this.pools[!stream ? 'calls' : exempt ? 'probes' : 'streams'];
+    let pool = this.apart.get(method);
+    if (pool === undefined)
+      this.apart.set(method, (pool = new Pool(this.limits.apartMax, `calls of ${method} are open`)));
+    return pool;
   }
 
   /** Runs a unary call. The call counts towards the concurrency limit until its handler finishes, even after the deadline has passed. */

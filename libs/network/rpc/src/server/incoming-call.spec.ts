@@ -12,6 +12,7 @@ import { StatusError } from '../error-table';
 import { Flag, Frame, FrameWriter, headerBlock } from '../http2/frames';
 import { Headers } from '../http2/hpack-decoder';
 import { Http2Stream, type StreamConnection } from '../http2/stream';
+import { policyOf } from './call-policy';
 import { Http2IncomingCall, type IncomingCall } from './incoming-call';
 import { DEFAULT_RPC_LIMITS } from '../limits';
 import { framed } from '../message-reader';
@@ -195,7 +196,7 @@ describe('a call that is over', () => {
   it('is not served as a stream: nothing would ever end it', async () => {
     const fault = (): void => undefined;
     const calls = new CallGate(DEFAULT_RPC_LIMITS, silentLog, noObserver, fault, 'explicit');
-    const policy = { method: '/a.B/C', stream: true, exempt: false, deadlineMsMax: Infinity };
+    const policy = policyOf('/a.B/C', 'stream', DEFAULT_RPC_LIMITS);
     const work = jest.fn(() => new Promise<void>(() => undefined));
     expect(await calls.run(over(), policy, work)).toMatchObject({ kind: 'failed' });
     expect(work).not.toHaveBeenCalled();

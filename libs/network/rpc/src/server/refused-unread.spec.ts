@@ -2,6 +2,7 @@ import { Scheduler, SHED, silentLog } from '@synod/runtime';
 import { DEFAULT_RPC_LIMITS } from '../limits';
 import { noObserver } from '../observer';
 import { CallGate } from './call-gate';
+import { policyOf } from './call-policy';
 import type { IncomingCall } from './incoming-call';
 import { RefusedUnread } from './refused-unread';
 
@@ -10,14 +11,14 @@ it('a standing queue refuses the listed methods of its own connection before the
   const timers = { after: () => () => undefined };
   const scheduler = new Scheduler({ clock: { monotonicUs: () => nowUs, wallMs: () => 0 }, timers, log: silentLog });
   const refusedUnread = { lanes: new Map([['/KV/Txn', ['write'] as const]]), error: SHED };
-  const gate = new CallGate(DEFAULT_RPC_LIMITS, silentLog, noObserver, jest.fn(), 'explicit', undefined, [], {
+  const gate = new CallGate(DEFAULT_RPC_LIMITS, silentLog, noObserver, jest.fn(), 'explicit', undefined, {
     scheduler,
     refusedUnread,
   });
   const finish = jest.fn();
   const runs = (peer: string, method: string): boolean => {
     const call = { peer, deadlineAtMs: Infinity, finish } as unknown as IncomingCall;
-    return !gate.shed(call, { method, stream: false, exempt: false, deadlineMsMax: Infinity });
+    return !gate.shed(call, policyOf(method, 'unary', DEFAULT_RPC_LIMITS));
   };
   const write = { lane: 'write', bytes: 4 << 20, flow: 'flood', patienceUs: 7e6, isAbandoned: () => false } as const;
   for (let count = 0; count < 2; count++) scheduler.admit(write, { start: jest.fn(), refuse: jest.fn() });

@@ -2,7 +2,8 @@ import { status } from '@grpc/grpc-js';
 import { type MessageShape, type MethodDefinition, WireError } from '@synod/messages';
 import { type Identify, SynodError } from '@synod/runtime';
 import type { CallContext } from './call-context';
-import type { CallGate, CallPolicy, Outcome } from './call-gate';
+import type { CallGate, Outcome } from './call-gate';
+import { type CallPolicy, checkEntries } from './call-policy';
 import type {
   AnyBidiHandler,
   AnyClientStreamHandler,
@@ -92,6 +93,7 @@ export class ServedMethod {
   }
 
   private decode(bytes: Buffer): unknown {
+    checkEntries(this.policy, bytes);
     try {
       return this.definition.requestDeserialize(bytes);
     } catch (cause) {

@@ -132,7 +132,7 @@ export function describeEngine(engine: GrpcEngine): void {
     it('carries messages of many megabytes in both directions', async () => {
       const value = Buffer.alloc(12 * 1024 * 1024, 'x');
       const handlers: ServiceHandlers<'etcdserverpb.KV'> = { Put: ({ value }) => ({ prevKv: { value } }) };
-      await withServer({}, kv(handlers), async ({ channels, address }) => {
+      await withServer({}, kv(handlers, { messageBytesMax: 16 << 20 }), async ({ channels, address }) => {
         const { prevKv } = await channels.callUnary(address, Put, { key, value }, { deadlineMs: DEADLINE_MS });
         expect(prevKv?.value.equals(value)).toBe(true);
       });
@@ -205,16 +205,19 @@ export function describeEngine(engine: GrpcEngine): void {
 
     it('a method that is counted apart neither displaces other calls nor is displaced', async () => {
       const { opened, open } = gate();
-      const { Put } = serviceDefinition('etcdserverpb.KV');
+      const { Lock } = serviceDefinition('v3lockpb.Lock');
       const wait = () => opened.then(() => ({}));
-      const limits = { inflightMax: 1, apartMax: 2, countedApart: [Put.path] };
-      await withServer(limits, kv({ Range: wait, Put: wait }), async (bench) => {
-        const put = () => bench.channels.callUnary(bench.address, Put, {}, { deadlineMs: DEADLINE_MS });
-        const admitted = [put(), range(bench), put()];
-        await expect(put()).rejects.toThrow('2 calls of /etcdserverpb.KV/Put are open');
+      const prepare: ReturnType<typeof kv> = (server) => {
+        kv({ Range: wait })(server);
+        server.addService('v3lockpb.Lock', { Lock: wait });
+      };
+      await withServer({ inflightMax: 1, apartMax: 2 }, prepare, async (bench) => {
+        const lock = () => bench.channels.callUnary(bench.address, Lock, {}, { deadlineMs: DEADLINE_MS });
+        const admitted = [lock(), range(bench), lock()];
+        await expect(lock()).rejects.toThrow('2 calls of /v3lockpb.Lock/Lock are open');
         open();
         await Promise.all(admitted);
-        await put();
+        await lock();
       });
     });
 
@@ -640,22 +643,20 @@ export function describeEngine(engine: GrpcEngine): void {
     });
 
     it('bounds the streams that are open', async () => {
-      const handlers: ServiceHandlers<'etcdserverpb.Watch'> = {
-        Watch: async (requests, responses) => {
-          for await (const request of requests) responses.send({ created: request !== undefined });
+      const { Snapshot } = serviceDefinition('etcdserverpb.Maintenance');
+      const handlers: ServiceHandlers<'etcdserverpb.Maintenance'> = {
+        async *Snapshot() {
+          yield {};
+          await gate().opened;
         },
       };
       await withServer(
         { streamsMax: 1 },
-        (server) => server.addService('etcdserverpb.Watch', handlers),
+        (server) => server.addService('etcdserverpb.Maintenance', handlers),
         async ({ channels, address }) => {
-          const open = gate();
-          channels.openStream(address, Watch, { receive: () => open.open(), closed: () => undefined }).send({});
-          await open.opened;
-          const refused = new Promise<SynodError | undefined>((resolve) => {
-            channels.openStream(address, Watch, { receive: () => undefined, closed: resolve });
-          });
-          expect(await refused).toMatchObject({ kind: 'overloaded' });
+          const open = () => channels.callServerStream(address, Snapshot, {}, {})[Symbol.asyncIterator]().next();
+          await open();
+          await expect(open()).rejects.toMatchObject({ kind: 'overloaded' });
         },
       );
     });

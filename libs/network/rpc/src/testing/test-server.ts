@@ -17,7 +17,7 @@ export interface TestServer {
 }
 
 export async function withServer(
-  { countedApart = [], ...limits }: Partial<RpcLimits> & { readonly countedApart?: readonly string[] },
+  limits: Partial<RpcLimits>,
   prepare: (server: GrpcServer) => void,
   scenario: (bench: TestServer) => Promise<void>,
   engine: GrpcEngine = 'built-in',
@@ -33,7 +33,6 @@ export async function withServer(
   const server = new GrpcServer({
     log,
     limits,
-    countedApart,
     engine,
     fault: (error) => faults.push(error),
     observer: {

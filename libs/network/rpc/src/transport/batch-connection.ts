@@ -24,7 +24,7 @@ export class BatchConnection<Out, In> implements Connection<Out> {
   constructor(
     private readonly stream: BatchStream,
     private readonly outgoing: Codec<Out>,
-    private readonly incoming: Codec<In>,
+    private readonly incoming: Pick<Codec<In>, 'decode'>,
     private readonly limits: RpcLimits,
     /** Called when a handler or codec throws an error. The error is a bug, not a network failure. */
     private readonly fault: (error: unknown) => void,

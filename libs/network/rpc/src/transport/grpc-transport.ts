@@ -12,13 +12,14 @@ import {
   type Transport,
 } from '@synod/runtime';
 import { parseAddress } from '../address';
+import { asBuffer } from '../as-buffer';
+import { checkEntries } from '../server/call-policy';
 import { BatchConnection, type BatchStream } from './batch-connection';
-import type { CallContext } from '../server/call-context';
 import type { GrpcChannels } from '../channels';
 import { limitDial } from '../client/dial-limit';
-import type { GrpcServer } from '../grpc-server';
+import type { GrpcServer, ServedStream } from '../grpc-server';
 import { receiveIdentified, rejectionIn } from './identified-stream';
-import type { IncomingCall, MessageSink } from '../server/incoming-call';
+import type { MessageSink } from '../server/incoming-call';
 import { noObserver, type RpcObserver } from '../observer';
 import type { CallEvents, OutgoingCall } from '../client/outgoing-call';
 
@@ -47,7 +48,7 @@ export function grpcTransport(options: GrpcTransportOptions): Transport {
         throw new Error(`${protocol.name} cannot be served: this transport has no server`);
       options.server.addStream(
         protocol.name,
-        (call, context) => serve(serving, observer, protocol, accept, identify, call, context),
+        (call, context, policy) => serve(serving, observer, protocol, accept, identify, { call, context, policy }),
         protocol.upBytesMax,
       );
     },
@@ -108,8 +109,7 @@ function serve<Up, Down>(
   protocol: Protocol<Up, Down>,
   accept: (connection: Connection<Down>) => ConnectionHandler<Up>,
   identify: Identify | undefined,
-  call: IncomingCall,
-  context: CallContext,
+  { call, context, policy }: ServedStream,
 ): Promise<void> {
   const { name } = protocol;
   return new Promise<void>((resolve, reject) => {
@@ -126,7 +126,11 @@ function serve<Up, Down>(
     // Read the credentials once, because every request on the stream needs them.
     const { peer, node, commonName, token }: Caller = context;
     const caller = { peer, node, commonName, token };
-    const connection = new BatchConnection(stream, protocol.down, protocol.up, channels.limits, fault, caller);
+    const decode = (bytes: Uint8Array): Up[] => {
+      checkEntries(policy, asBuffer(bytes));
+      return protocol.up.decode(bytes);
+    };
+    const connection = new BatchConnection(stream, protocol.down, { decode }, channels.limits, fault, caller);
     // Send the response headers now, because the client waits for them before it considers the connection open.
     call.respond();
     try {

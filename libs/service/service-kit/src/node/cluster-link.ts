@@ -1,4 +1,4 @@
-import { clusterGuard, type Guard, guardedNode, identifyWith, openGuard } from '@synod/access';
+import { clusterGuard, type Guard, guardedService, identifyWith, openGuard } from '@synod/access';
 import { EtcdCoordination, type EtcdCredentials, type NodeRegistration, Registration } from '@synod/metadata';
 import type { GrpcChannels, GrpcServer } from '@synod/rpc';
 import type { OpenNode } from './node';
@@ -45,7 +45,7 @@ export class ClusterLink {
   /** Serves the gRPC services `Node` and `TraceSteps` behind the guard. */
   serveNode(server: GrpcServer): void {
     this.node.serveSteps(server, this.settings.certsDir === undefined ? 'anybody' : 'members');
-    server.addService('synod.node.v1.Node', guardedNode(this.guard, this.node.nodeService()), {
+    server.addService('synod.node.v1.Node', guardedService(this.guard, 'synod.node.v1.Node', this.node.nodeService()), {
       identify: identifyWith(this.guard, 'synod.node.v1.Node'),
     });
   }

@@ -191,7 +191,7 @@ export class OpenNode {
   /** Serves the steps of traced calls. @param callers `members` in a secure cluster */
   serveSteps(server: GrpcServer, callers: 'members' | 'anybody'): void {
     const handlers = stepsService(this.ports.tracer.book, callers === 'members' ? this.refusals : undefined);
-    server.addService('synod.trace.v1.TraceSteps', handlers, { messageBytesMax: 1_024 });
+    server.addService('synod.trace.v1.TraceSteps', handlers);
   }
 
   /** Opens the HTTP ports. `openNode` does so before the service opens its data, which may take long. */
