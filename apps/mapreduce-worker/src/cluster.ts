@@ -19,7 +19,7 @@ export class ClusterView {
     this.nodes = new NodeDirectory(ports, 'mapreduce-master');
     this.cluster = new RangeMirror(ports, { key: clusterKey() });
     this.directory = {
-      masters: () => this.nodes.nodes('mapreduce-master').map(({ address }) => address),
+      masters: () => this.nodes.candidates('mapreduce-master').map(({ address }) => address),
       onChange: (listener) => this.nodes.onChange(listener),
     };
   }

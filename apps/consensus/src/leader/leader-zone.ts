@@ -50,7 +50,7 @@ export class LeaderZone implements BackgroundTask {
     const wanted = this.store?.settings.leaderZone;
     if (wanted === undefined) return [];
     const inZone = this.parts.directory
-      .nodes('consensus')
+      .candidates('consensus')
       .flatMap(({ nodeId, zone }) => (zone === wanted ? nodeId : []));
     return inZone.includes(this.parts.nodeId) ? [] : inZone;
   }

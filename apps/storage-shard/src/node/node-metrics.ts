@@ -50,7 +50,7 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
     'Age of the last restorable moment of a backup; infinite until a follower has one.',
     ['kind', 'place'],
     () =>
-      node.routing.store.backups().map((backup) => ({
+      (node.routing.store.ready ? node.routing.store.backups() : []).map((backup) => ({
         // Each saved backup has a new place, which would begin a new series.
         labels: { kind: backup.kind, place: backup.kind === 'follow' ? backup.place : '' },
         value: (withAge(backup, node.options.ports.clock.wallMs()).ageMs ?? Infinity) / 1_000,

@@ -333,7 +333,7 @@ export class StorageNode implements RequestNode {
   }
 
   private oracleAddresses(): readonly string[] {
-    const known = this.routing.nodes('consensus').map(({ address }) => address);
+    const known = this.routing.candidates('consensus');
     return known.length > 0 ? known : this.options.consensus;
   }
 }

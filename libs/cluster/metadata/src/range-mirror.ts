@@ -28,13 +28,17 @@ export class RangeMirror {
     void this.load();
   }
 
-  /** Whether the key range has been loaded. The local copy is empty until then. */
+  /** Whether the key range has been loaded. Until then, `get` finds nothing, and `entries` throws. */
   get ready(): boolean {
     return this.loaded;
   }
 
-  /** Returns all entries, in key order. */
+  /**
+   * Returns all entries, in key order.
+   * @throws {SynodError} `unavailable` until the range is loaded, because an empty list would claim that there are none
+   */
   entries(): CoordinationEntry[] {
+    if (!this.loaded) throw new SynodError('unavailable', 'the metadata of the cluster has not been read yet');
     return [...this.byKey.values()].sort((a, b) => a.key.compare(b.key));
   }
 

@@ -145,7 +145,15 @@ export class NodeDirectory {
     return this.mirror.ready;
   }
 
-  /** Returns the running nodes, sorted by service and node id. */
+  /** Returns the nodes that are known so far, for a caller that looks again later. An empty list proves nothing. */
+  candidates(service?: Service): NodeRegistration[] {
+    return this.ready ? this.nodes(service) : [];
+  }
+
+  /**
+   * Returns the running nodes, sorted by service and node id.
+   * @throws {SynodError} `unavailable` until the list is loaded
+   */
   nodes(service?: Service): NodeRegistration[] {
     return this.mirror
       .entries()
@@ -167,7 +175,7 @@ export class NodeDirectory {
   /** Calls `listener` when a node replaces its registration before the old lease has ended, as it does after a crash. */
   onRestart(listener: (node: NodeRegistration) => void): Cancel {
     const leasesNow = () => new Map(this.mirror.entries().map(({ key, lease }) => [key.toString('latin1'), lease]));
-    let leases = leasesNow();
+    let leases = this.ready ? leasesNow() : new Map<string, bigint>();
     return this.onChange(() => {
       for (const entry of this.mirror.entries()) {
         const earlier = leases.get(entry.key.toString('latin1')) ?? entry.lease;

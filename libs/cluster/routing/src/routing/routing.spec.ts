@@ -1,7 +1,8 @@
-import { clusterCodec, clusterKey, spanCodec, spanKey } from '@synod/metadata';
+import { clusterCodec, clusterKey, nodesPrefix, spanCodec, spanKey, storePrefix } from '@synod/metadata';
 import type { StorageRequest } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { MemoryNodes, storageAddress, STORAGE_NODES } from '../testing/memory-nodes';
+import type { Routing } from './routing';
 
 const STORAGE = '/synod.storage.v1.Storage/Exchange';
 const nothing = (shard: number): StorageRequest => ({ kind: 'read', shard, keys: [], readTs: 0n });
@@ -149,4 +150,26 @@ describe('Routing', () => {
     const client = new MemoryNodes().client();
     expect(() => client.routing.shardOf(Buffer.from('k'))).toThrow('not bootstrapped yet');
   });
+});
+
+it.each([
+  ['the running nodes', nodesPrefix(), (routing: Routing): unknown => routing.nodes()],
+  ['the records of the store', storePrefix(), (routing: Routing): unknown => routing.store.backups()],
+])('routing is not ready, and gives no empty list, until it has read %s', async (_name, prefix, list) => {
+  const cluster = new MemoryNodes();
+  const range = cluster.coordination.range.bind(cluster.coordination);
+  const outage = jest
+    .spyOn(cluster.coordination, 'range')
+    .mockImplementation((key, ...rest) =>
+      key.equals(prefix) ? Promise.reject(new SynodError('unavailable', 'no answer')) : range(key, ...rest),
+    );
+  const { routing } = cluster.client();
+  await cluster.time.advance(1_000_000);
+  expect(routing.cluster).toBeUndefined();
+  expect(() => list(routing)).toThrow('has not been read yet');
+  expect(routing.candidates('mapreduce-master')).toEqual([]);
+
+  outage.mockRestore();
+  await cluster.time.until(routing.ready());
+  expect(routing.storeState()?.running).toHaveLength(STORAGE_NODES.length);
 });

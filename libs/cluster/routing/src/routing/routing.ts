@@ -61,7 +61,7 @@ export class Routing {
   }
 
   /**
-   * Waits until the cluster is created, and returns its settings.
+   * Waits until the cluster is created, and until its nodes and the store's records have been read. Returns the cluster's settings.
    * @throws {SynodError} `failed-precondition` if the cluster uses another hash function than this client
    */
   ready(): Promise<ClusterRecord> {
@@ -145,7 +145,7 @@ export class Routing {
   service(service: Service, salt: number): Target {
     let known: readonly string[] = [];
     const refresh = (): void => {
-      const registered = this.directory.nodes(service).map((node) => node.address);
+      const registered = this.candidates(service);
       // After an outage of the consensus service, the registrations of running nodes may have expired.
       if (registered.length > 0) known = rotated(registered, salt);
     };
@@ -166,7 +166,9 @@ export class Routing {
 
   /** Returns the id of a node that has a replica of the shard and a full disk; undefined if there is none. */
   fullNodeOf(shard: ShardId): string | undefined {
-    this.fullNodes ??= this.nodes('storage-shard').flatMap(({ nodeId, full }) => (full === true ? nodeId : []));
+    this.fullNodes ??= this.directory
+      .candidates('storage-shard')
+      .flatMap(({ nodeId, full }) => (full === true ? nodeId : []));
     return this.fullNodes.find((full) => this.membersOf(shard).some(({ nodeId }) => nodeId === full));
   }
 
@@ -184,6 +186,12 @@ export class Routing {
     return bootstrapped && storeStateOf(this.store, bootstrapped.placements, this.nodes('storage-shard'));
   }
 
+  /** Returns the addresses at which to try a service. An empty list proves nothing, because the nodes may not be known yet. */
+  candidates(service: Service): string[] {
+    return this.directory.candidates(service).map(({ address }) => address);
+  }
+
+  /** @throws {SynodError} `unavailable` if the nodes are not known yet; never after `ready` has resolved */
   nodes(service?: Service): NodeRegistration[] {
     return this.directory.nodes(service);
   }
@@ -221,6 +229,9 @@ export class Routing {
         `the cluster maps keys to shards by ${cluster.hash}, this release by ${SLOT_HASH}: use the cluster's release`,
       );
     }
+    // The three views load independently. One that is late would show no nodes, no splits and the default settings.
+    if (!this.directory.ready) await this.directory.waitFor(() => true);
+    if (!this.store.ready) await this.store.waitFor(() => true);
     this.known = cluster;
     this.learnSpans(spansAfter(cluster.shardCount, this.store));
     return cluster;

@@ -6,7 +6,7 @@ export class Zones {
   private zones: ReadonlyMap<string, string | undefined> | undefined;
 
   constructor(
-    private readonly directory: Pick<NodeDirectory, 'nodes' | 'onChange'>,
+    private readonly directory: Pick<NodeDirectory, 'candidates' | 'onChange'>,
     private readonly own: string | undefined,
   ) {
     directory.onChange(() => (this.zones = undefined));
@@ -31,7 +31,7 @@ export class Zones {
   }
 
   private zoneOf(address: string): string | undefined {
-    this.zones ??= new Map(this.directory.nodes().map((node) => [node.address, node.zone]));
+    this.zones ??= new Map(this.directory.candidates().map((node) => [node.address, node.zone]));
     return this.zones.get(address);
   }
 }

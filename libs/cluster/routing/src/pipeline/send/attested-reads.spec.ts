@@ -14,7 +14,7 @@ const LEAD = { round: 5, replica: 2, attesters: [1, 3] };
 async function read(shards: number[], attest: (shard: number) => Attestation[], voters = NODES) {
   const asked: [string, StorageRequest][] = [];
   const routing = {
-    zones: new Zones({ nodes: () => [], onChange: () => () => undefined }, undefined),
+    zones: new Zones({ candidates: () => [], onChange: () => () => undefined }, undefined),
     firstNodeOf: (shard: number) => NODES[shard % 3]!,
     shard: (shard: number) => ({ name: '', led: true, leader: NODES[shard % 3], candidates: () => voters }),
   };
