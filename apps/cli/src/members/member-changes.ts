@@ -7,6 +7,8 @@ import { SYNOD } from '../terminal';
 import { answers, CLUSTER, findMember, labelOf, type Member, readMembers, wireId } from './member-list';
 
 const POLL_MS = 500;
+/** Number of polls within which the registration of a stopped member ends: twice its 10 s, because an election renews it. */
+const REGISTRATION_POLLS = 40;
 const WOULD_LOSE_QUORUM = `too few of the other members run and are up to date; start them, and see "${SYNOD} member list"`;
 
 /** Explanations to show in place of etcd's error messages, which are part of its API. */
@@ -31,6 +33,7 @@ export class MemberChanges {
   constructor(
     private readonly coordination: EtcdCoordination,
     readonly target: Target,
+    private readonly wait: (ms: number) => Promise<void> = pause,
   ) {}
 
   /** Reserves a place for a learner, which does not count for the quorum. */
@@ -61,7 +64,7 @@ export class MemberChanges {
 
   /**
    * Gives the place of a lost member to a new one.
-   * @throws {SynodError} `failed-precondition` if the lost member still answers
+   * @throws {SynodError} `failed-precondition` if the lost member still answers, or stays registered
    */
   async replace(nameOrId: string, peer: string, newName: string | undefined): Promise<Newcomer> {
     const members = await this.members();
@@ -79,6 +82,7 @@ export class MemberChanges {
       );
     }
     refuseTaken(without(members, lost), { name, peer });
+    await this.waitUntilUnregistered(lost);
     if (name === lost.name) await this.update(lost.id, peer);
     else {
       if (without(members, lost).some(({ role }) => role === 'learner'))
@@ -91,7 +95,7 @@ export class MemberChanges {
 
   /** Waits until the member at `peer` has started and caught up, and makes it a voter. Has no time limit, because a person starts it. */
   async promote(peer: string): Promise<Member> {
-    for (; ; await pause(POLL_MS)) {
+    for (; ; await this.wait(POLL_MS)) {
       const members = await readMembers(this.coordination).catch(ignore('unavailable'));
       if (members === undefined) continue;
       const member = members.find((each) => each.peer === peer);
@@ -107,6 +111,18 @@ export class MemberChanges {
 
   members(): Promise<Member[]> {
     return readMembers(this.coordination);
+  }
+
+  /** Waits for proof that a silent member has stopped. One behind a firewall is silent too, but keeps renewing its registration. */
+  private async waitUntilUnregistered(lost: Member): Promise<void> {
+    for (let poll = 0; poll < REGISTRATION_POLLS; poll++) {
+      if (!(await this.members()).some(({ id, clients }) => id === lost.id && clients.length > 0)) return;
+      await this.wait(POLL_MS);
+    }
+    throw new SynodError(
+      'failed-precondition',
+      `${labelOf(lost)} is out of this machine's reach, but the other members still hear from it; stop it first`,
+    );
   }
 }
 
