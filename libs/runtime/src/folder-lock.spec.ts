@@ -76,6 +76,14 @@ describe('an older release, which takes no lock of the file system,', () => {
     await (await lockFolder(folder)).release();
   });
 
+  it('keeps its folder if it runs as another user', async () => {
+    await writeFile(join(folder, 'synod.lock'), `${process.ppid} \n`);
+    const kill = jest.spyOn(process, 'kill').mockImplementation(() => {
+      throw Object.assign(new Error('not permitted'), { code: 'EPERM' });
+    });
+    await expect(lockFolder(folder).finally(() => kill.mockRestore())).rejects.toThrow('in use by process');
+  });
+
   where(process.platform === 'linux', 'Linux', 'with abstract sockets', () => {
     it('competes for the same abstract socket', async () => {
       const { dev, ino } = await stat(folder);

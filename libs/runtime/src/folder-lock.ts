@@ -177,8 +177,9 @@ function isAlive({ pid, startTime }: LockRecord): boolean {
   if (startTime !== '') return startTimeOf(pid) === startTime;
   try {
     return process.kill(pid, 0);
-  } catch {
-    return false;
+  } catch (error) {
+    // A process of another user may not be signalled, but it runs.
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }
 

@@ -65,10 +65,16 @@ const versionSchema = z.object({
 /** Maximum size of a data folder's `VERSION` file. A larger file was not written by Synod. */
 const VERSION_BYTES_MAX = 64 * 1024;
 
-/** Reports whether a path is the data folder of some node. */
+/** Errors that prove that this process can open no file at a path. Others, such as `EIO`, leave that open. */
+const NO_FILE = ['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP', 'EACCES', 'ERR_INVALID_ARG_VALUE'];
+
+/** Reports whether a path is the data folder of some node. Throws if the disk does not tell, because the answer keeps jobs out. */
 export async function isDataFolder(folder: string): Promise<boolean> {
   const file = path.join(folder, FILE);
-  const found = await stat(file).catch(() => undefined);
+  const found = await stat(file).catch((error: NodeJS.ErrnoException) => {
+    if (!NO_FILE.includes(error.code ?? '')) throw error;
+    return undefined;
+  });
   if (found?.isFile() !== true || found.size > VERSION_BYTES_MAX) return false;
   try {
     return versionSchema.safeParse(JSON.parse(await readFile(file, 'utf8'))).success;

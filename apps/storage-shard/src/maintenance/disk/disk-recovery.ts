@@ -60,7 +60,6 @@ async function waitForMajorities(
   const { clusterId } = await routing.ready();
   if (folder.clusterId !== undefined && folder.clusterId !== clusterId)
     throw otherCluster(self.nodeId, folder.clusterId, clusterId);
-  await routing.store.waitFor(() => true);
   for (const shard of routing.map.shards) {
     const members = routing.reportOf(shard)?.members ?? [];
     if (!members.some((member) => isSameFolder(member, self))) continue;

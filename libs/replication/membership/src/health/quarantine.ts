@@ -84,7 +84,14 @@ export async function freeBytesOf(folders: readonly string[]): Promise<number> {
 
 /** Returns the total size of the files in a folder. Missing files count as empty. */
 async function sizeOf(folder: string): Promise<number> {
-  const names = await readdir(folder).catch(() => []);
-  const files = await Promise.all(names.map((name) => stat(path.join(folder, name)).catch(() => ({ size: 0 }))));
+  const names = await readdir(folder).catch(ifMissing([]));
+  const files = await Promise.all(names.map((name) => stat(path.join(folder, name)).catch(ifMissing({ size: 0 }))));
   return files.reduce((sum, { size }) => sum + size, 0);
+}
+
+function ifMissing<T>(fallback: T): (error: NodeJS.ErrnoException) => T {
+  return (error) => {
+    if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return fallback;
+    throw new SynodError('failed-precondition', `the size of the state is unknown: ${error.message}`, { cause: error });
+  };
 }
