@@ -239,3 +239,30 @@ describe('the limits of a worker fit the default limits of its tasks', () => {
     expect(megabytes(limit)).toBe(needs(command.split(' ').slice(1), environment).memoryMb);
   });
 });
+
+describe('the layout of a release before 0.3.0', () => {
+  let folder: string;
+  beforeEach(() => void (folder = mkdtempSync(path.join(tmpdir(), 'synod-layout-'))));
+  afterEach(() => rmSync(folder, { recursive: true }));
+
+  /** Runs a script whose `/etc/synod` is a temporary folder with some files. It finds no program, so it cannot change this machine. */
+  function run(script: string, files: readonly string[]): void {
+    for (const file of files) {
+      mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
+      writeFileSync(path.join(folder, file), '');
+    }
+    const text = `install() { :; }; systemctl() { :; }\n${script.replaceAll('/etc/synod', '.')}`;
+    writeFileSync(path.join(folder, 'script'), text);
+    execFileSync('/bin/sh', ['-e', 'script'], { cwd: folder, env: { PATH: folder }, stdio: 'pipe' });
+  }
+
+  it('stops the present compose.yaml', () => {
+    const { services } = parse(read('compose/compose.yaml')) as { services: { certs: { command: string[] } } };
+    expect(() => run(services.certs.command.at(-1)!, ['ca.pem'])).toThrow('keep that file');
+  });
+
+  it('takes new certificates from install.sh, but no --backup', () => {
+    run(read('machines/set-up.sh'), ['consensus/config.yaml']);
+    expect(() => run(read('machines/set-up.sh'), ['backup/place.conf'])).toThrow('--backup needs the units of 0.3.0');
+  });
+});

@@ -181,6 +181,7 @@ it('a copy keeps its unique index, refuses keys of another type, and is dropped 
   const typed = ['import', 'twins', csv, '--types', 'id:number'];
   expect(await printed(...typed)).toMatch(/line 2: .*byMail.*0 records written/);
 
+  expect(await printed('drop-index', 'twins', 'byMail')).toContain('confirm with --yes');
   expect(await printed('drop-index', 'twins', 'byMail', '--yes')).toContain('Dropped the index');
   expect(await printed(...typed, '--dry-run')).toContain('1 record checked');
   expect(await printed('drop', 'twins')).toContain('confirm with --yes');

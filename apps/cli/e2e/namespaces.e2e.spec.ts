@@ -188,6 +188,13 @@ it('the doctor finds a role that got a whole namespace, and keys that a right to
   await root.coordination.delete('synod:store/note');
 });
 
+it('a user without a right to any collection cannot list them', async () => {
+  await cluster.printed('user add nina --no-password');
+  await cluster.printed('certs add user nina');
+  const stranger = await cluster.connect(null, { user: 'nina' });
+  await expect(stranger.collections()).rejects.toMatchObject({ kind: 'permission-denied' });
+});
+
 it('a backup holds all namespaces, and a restore refuses a cluster in which only a namespace has keys', async () => {
   const saved = path.join(cluster.place.folder, 'saved');
   await cluster.printed(['backup', 'save', saved]);

@@ -1,4 +1,8 @@
-import { connect, type Synod } from '@synod/sdk';
+import { restoreCollection } from '@synod/backup';
+import { type Client, openClient } from '@synod/client';
+import { Layout } from '@synod/records';
+import { rangeOf } from '@synod/routing';
+import type { Synod } from '@synod/sdk';
 import { releasedSdk } from './released-sdk';
 import { Place, type Up } from './test-cluster';
 
@@ -7,7 +11,7 @@ const REFUSAL = 'it has format 3, and this release reads 1; upgrade the package 
 
 let place: Place;
 let up: Up;
-let synod: Synod;
+let synod: Client;
 /** Connection of release 0.3.0. */
 let released: Synod;
 
@@ -16,7 +20,7 @@ beforeAll(async () => {
   up = place.up(['--single', '--shards=16']);
   await up.ready();
   const options = { endpoints: [place.endpoint] };
-  synod = await connect(options);
+  synod = await openClient(options);
   released = await releasedSdk(place.folder, 5).connect(options);
 });
 
@@ -62,6 +66,7 @@ it.each([
     () => old.migrate(({ id }) => ({ id })),
     () => old.find('byCity').toArray(),
     () => released.collection(name, PLAIN),
+    () => released.collections(),
   ])
     await expect(call()).rejects.toThrow(REFUSAL);
 
@@ -71,4 +76,31 @@ it.each([
   await present.dropIndex('byMail');
   await old.insert({ ...record, id: 2 });
   expect(await old.check()).toEqual({ records: 2, entries: 2, problems: [] });
+});
+
+it('release 0.3.0 refuses the present cursor of a list with a bound', async () => {
+  for (const key of ['a', 'b', 'c']) await synod.kv.put(key, '');
+  const page = synod.kv.entries({ start: 'a' }, { limit: 1 });
+  await page.toArray();
+  const next = async () => released.kv.entries({ start: 'a' }, { after: page.cursor }).toArray();
+  await expect(next()).rejects.toMatchObject({ kind: 'invalid-argument' });
+});
+
+it('release 0.3.0 neither opens nor lists a half-restored collection', async () => {
+  await synod.collection('whole', PLAIN);
+  const { store } = synod;
+  const from = new Layout('whole');
+  const { rows, readTs: timestamp } = await store.firstPage(rangeOf({ prefix: from.prefix }), { limit: 1 });
+  async function* pages() {
+    yield { rows, fraction: 0 };
+    throw new Error('stopped');
+  }
+  const restoring = restoreCollection(store, {
+    from,
+    to: new Layout('half'),
+    open: async () => ({ timestamp, pages }),
+  });
+  await expect(restoring).rejects.toThrow('stopped');
+  await expect(released.collection('half')).rejects.toThrow('this release reads 1');
+  await expect(released.collections()).rejects.toThrow('this release reads 1');
 });

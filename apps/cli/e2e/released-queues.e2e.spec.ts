@@ -91,3 +91,15 @@ it('a pause shuts an idle released worker out with an error, until the queue is 
   await synod.queues.resume('paused');
   await eventually('the second message', () => ran.length === 2);
 });
+
+it('a released worker reports a schedule that skips runs, and goes on with its messages', async () => {
+  const ran: unknown[] = [];
+  const errors: unknown[] = [];
+  await synod.queues.schedule('skips', { cron: '* * * * * *', queue: 'skipping', overlap: 'skip' });
+  released.queues.work('skipping', { onError: (error) => errors.push(error) }, ({ data }) => ran.push(data));
+  await eventually('an error', () => errors.length > 0);
+  expect(String(errors[0])).toContain('upgrade synod in this process');
+  await synod.queues.enqueue('skipping', 1);
+  await eventually('the message', () => ran.length > 0);
+  expect(ran).toEqual([1]);
+});

@@ -62,7 +62,7 @@ function connected() {
       .request(...args)
       .catch((error: SynodError) => error)
       .then(({ kind }) => ({ kind, atUs: time.nowUs }));
-  return { time, seen, stream, ask };
+  return { time, seen, stream, ask, scheduler: schedule.scheduler };
 }
 
 it.each(['deadline', 'abort', 'disconnection'])('a server stops the work of a request after its %s', async (end) => {
@@ -123,4 +123,15 @@ it('a server builds no answers for a client that does not read them', async () =
   const answer = ask(1, { timeoutUs: 1e6 });
   await time.pass(100_000);
   expect([(await answer).kind, seen.slices]).toEqual(['overloaded', 0]);
+});
+
+it.each([
+  [900_000, 300_000],
+  [30_000_000, 1_000_000],
+])('a request with a time limit of %i µs may wait in a queue for %i µs', async (timeoutUs, patienceUs) => {
+  const { time, ask, scheduler } = connected();
+  const admit = jest.spyOn(scheduler, 'admit');
+  void ask(0, { timeoutUs });
+  await time.pass(100_000);
+  expect(admit.mock.calls[0]?.[0].patienceUs).toBe(patienceUs);
 });

@@ -1,5 +1,5 @@
 import { type Connection, type ConnectionHandler, silentLog, type Transport } from '@synod/runtime';
-import { Bootstrap } from './bootstrap';
+import { Bootstrap, type BootstrapOptions } from './bootstrap';
 import type { BootstrapReport } from './bootstrap-protocol';
 
 it('a node can ask to join only under the name in its certificate', async () => {
@@ -25,4 +25,17 @@ it('a node can ask to join only under the name in its certificate', async () => 
     accept({ caller, send: () => true, close: () => undefined }).receive(report);
   }
   expect(asked).toEqual(['n2']);
+});
+
+it('a member does not start on another data folder than the bootstrap record names', async () => {
+  const self = { nodeId: 'n1', incarnation: 'd1', address: 'n1:1' };
+  const record = { clusterId: 'c1', members: [{ ...self, replicaId: 1 }] };
+  const bootstrap = new Bootstrap({
+    ...self,
+    incarnation: 'd2',
+    initialMembers: [self],
+    store: { read: async () => record, write: async () => undefined },
+    ports: {} as BootstrapOptions['ports'],
+  });
+  await expect(bootstrap.establish()).rejects.toThrow('the data folder of n1 is foreign');
 });

@@ -195,6 +195,15 @@ describe('the settings', () => {
   it.each([
     ['setting services', 'services = own\n[services own]\ns3 =\n  endpoint_url = https://s3.test', KEYS],
     ['setting role_arn', 'role_arn = arn', {}],
+    ['setting AWS_WEB_IDENTITY_TOKEN_FILE', '', { AWS_WEB_IDENTITY_TOKEN_FILE: 'token' }],
+    ['setting credential_process', '[profile work]\ncredential_process = keys', { AWS_PROFILE: 'work' }],
+    ['setting use_dualstack_endpoint', 'use_dualstack_endpoint = true', KEYS],
+    ['setting use_accelerate_endpoint', 's3 =\n  use_accelerate_endpoint = true', KEYS],
+    [
+      'setting ignore_configured_endpoint_urls',
+      'endpoint_url = https://s3.test\nignore_configured_endpoint_urls = true',
+      KEYS,
+    ],
     ['setting sso_session', 'sso_session = work', {}],
     ['setting use_fips_endpoint', '', { AWS_USE_FIPS_ENDPOINT: 'true' }],
     ['no profile "typo"', '', { ...KEYS, AWS_PROFILE: 'typo' }],

@@ -1,3 +1,4 @@
+import { SynodError } from '@synod/runtime';
 import type { KeyValues } from '../sdk';
 import { MemoryClient } from '../testing/memory-client';
 import { inMemory } from '../testing/memory-collections';
@@ -57,3 +58,36 @@ it.each<[string, (kv: KeyValues) => Promise<unknown>]>([
   expect(client.requests).toEqual([]);
   expect((await client.endOf(client.synod.kv.delete('k'))).end).toBe('done');
 });
+
+it(
+  'a deleteRange that fails halfway reports an unknown outcome, and the next one does the rest',
+  inMemory(async (client) => {
+    const { kv } = client.synod;
+    for (const key of 'abcdef') await kv.put(`k/${key}`, '');
+    let endOutage: (() => void) | undefined;
+    const onProgress = (): void => void (endOutage ??= client.beginOutage());
+    await expect(kv.deleteRange('k/', { onProgress })).rejects.toMatchObject({ kind: 'outcome-unknown' });
+    endOutage?.();
+    expect(await kv.deleteRange('k/')).toBeGreaterThan(0);
+    expect(await kv.entries('k/').toArray()).toEqual([]);
+  }, 2),
+);
+
+it(
+  'a watch throws if a shard reports disputed rows',
+  inMemory(async ({ synod }) => {
+    const watch = synod.kv.watch('k');
+    await watch.ready;
+    const { router } = synod.store;
+    const send = router.send.bind(router);
+    jest
+      .spyOn(router, 'send')
+      .mockImplementation((request, options) =>
+        request.kind === 'changes'
+          ? Promise.reject(new SynodError('disputed', 'the replicas differ'))
+          : send(request, options),
+      );
+    await synod.kv.put('k', '');
+    await expect(watch[Symbol.asyncIterator]().next()).rejects.toMatchObject({ kind: 'disputed' });
+  }),
+);

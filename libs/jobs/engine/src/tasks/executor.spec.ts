@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
-import { localFiles } from '@synod/files';
+import { localFiles, S3Error } from '@synod/files';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import { ALL_ROWS, pagesOf } from '../input/local-input';
 import { inTemporaryFolder } from '../local/local-tasks';
 import { createPart } from '../output/part-file';
 import { DEFAULT_SETTINGS } from '../settings/settings';
-import { Executor } from './executor';
+import { Executor, failureOf } from './executor';
 import type { ExecutorReport } from '../attempt/orders';
 
 interface Scenario {
@@ -46,6 +46,7 @@ function lastReport({ bundle = withMap('emit(1, 1)'), storeError, runFile = 'run
 it.each<[string, string, string, Scenario]>([
   ['an unusable scratch folder', 'machine', 'ENOENT', { runFile: 'gone/run' }],
   ['an unavailable store', 'machine', 'says no', { storeError: 'unavailable' }],
+  ['an expired snapshot', 'input', 'says no', { storeError: 'expired' }],
   ['a missing right', 'input', 'says no', { storeError: 'permission-denied' }],
   ['a throw at load', 'input', 'does not load: Error: no', { bundle: 'throw new Error("no")' }],
   ['a file error in map', 'user', 'bundle.cjs:1:', { bundle: withMap('require("fs").readFileSync("/no/file")') }],
@@ -65,3 +66,8 @@ it('a missing staging folder is a failure of the path', () =>
       }) as Error,
     );
   }));
+
+it('a refusal of S3 is a failure of the path, so that each worker tries once, and an outage is not', () => {
+  expect(failureOf(new S3Error('permission-denied', 'no', 403, 'AccessDenied')).kind).toBe('path');
+  expect(failureOf(new S3Error('unavailable', 'no answer')).kind).toBe('machine');
+});

@@ -116,6 +116,11 @@ it('a map whose keys are records is refused', async () => {
   );
 });
 
+it.each(['BSON', 'VARIANT'] as const)('a column of the type %s is refused', async (type) => {
+  const fields = list(group('REPEATED', 'list', {}, A), { logical_type: { type } });
+  await expect(readRecords('f', fileOf('numbers', fields))).rejects.toThrow(`has the type ${type}`);
+});
+
 it('lists of any length keep their items across pages and batches', async () => {
   const data = [20_000, 0, 3, 8_192, 1].map((length) => Array.from({ length }, (_, a) => ({ a, b: a % 3 || null })));
   const schema = [ROOT, ...list(group('REPEATED', 'list', {}, WRITTEN.pairs.element))];
