@@ -2,6 +2,7 @@ import type { etcdserverpb } from '@synod/messages';
 import type { CallContext, ResponseWriter, ServiceHandlers } from '@synod/rpc';
 import { SHED } from '@synod/runtime';
 import { callerOf } from './guards/caller-of';
+import { whileAllowed } from './guards/end-with-right';
 import type { BidAdmission } from './locks/bid-admission';
 import type { ServedMember } from './member';
 
@@ -20,7 +21,9 @@ export function leaseService(member: ServedMember, bids: BidAdmission): ServiceH
     LeaseRevoke: ({ ID }, context) =>
       member.answer(context, async () => ({ header: header(await host.leases.revoke(BigInt(ID), callerOf(context))) })),
     LeaseKeepAlive: (requests, responses, context) =>
-      member.stream(context, () => renewAll(member, requests, responses, context)),
+      member.stream(context, () =>
+        whileAllowed(member, context, undefined, () => renewAll(member, requests, responses, context)),
+      ),
     LeaseTimeToLive: ({ ID, keys }, context) =>
       member.answer(context, async () => {
         const lease = await host.leases.timeToLive(BigInt(ID), keys, callerOf(context));

@@ -1,8 +1,10 @@
 import type { etcdserverpb } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
 import { RELEASE } from '@synod/runtime';
+import type { AccessCheck } from '../auth/gatekeeper';
 import { snapshotFile } from '../snapshot/snapshot-file';
 import type { StateSnapshot } from '../snapshot/state-snapshot';
+import { streamWhileAllowed } from './guards/end-with-right';
 import { ETCD_API_VERSION } from './wire/api-version';
 import { asStatus, type ServedMember } from './member';
 
@@ -13,10 +15,15 @@ const PIECE_BYTES = 64 * 1024;
  * Streams the present state of this member as a snapshot file. Needs no leader, so a backup is possible after the loss of a majority. Reads
  * the state twice; see `snapshotFile`.
  */
-export async function* streamSnapshot(
+export function streamSnapshot(
   member: ServedMember,
   context: CallContext,
 ): AsyncGenerator<etcdserverpb.SnapshotResponse> {
+  const isRoot: AccessCheck = (authorities, store, who) => authorities.refuseAdministration(store, who);
+  return streamWhileAllowed(member, context, isRoot, piecesOf(member, context));
+}
+
+async function* piecesOf(member: ServedMember, context: CallContext): AsyncGenerator<etcdserverpb.SnapshotResponse> {
   let snapshot: StateSnapshot;
   try {
     snapshot = member.host.snapshots.open();

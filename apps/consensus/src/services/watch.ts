@@ -11,7 +11,8 @@ import { decodeWatch } from './wire/decode';
 import { encodeWatch } from './wire/encode';
 import { statusText, type ServedMember } from './member';
 import { Pulses } from './pulses';
-import { endWithCredential, refuseExcess } from './guards/secure-watch';
+import { endWithRight } from './guards/end-with-right';
+import { refuseExcess } from './guards/secure-watch';
 
 type Create = Extract<WatchStreamRequest, { readonly kind: 'create' }>;
 
@@ -63,7 +64,7 @@ async function serve(
   });
   let stopChecking: Cancel | undefined;
   try {
-    if (gatekeeper.secure) stopChecking = await endWithCredential(member, context);
+    if (gatekeeper.secure) stopChecking = await endWithRight(member, context);
     for await (const message of requests) {
       const request = decodeWatch(message);
       if (request === undefined) continue;

@@ -1,3 +1,4 @@
+import { PassThrough } from 'node:stream';
 import { type etcdserverpb, type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
 import { type CallContext, failureOf } from '@synod/rpc';
 import { type Caller, type LogFields, Scheduler, silentLog, systemRandom } from '@synod/runtime';
@@ -110,6 +111,22 @@ export class SecureBench {
     await this.cluster.time.settle();
     await new Promise((resolve) => setImmediate(resolve));
     return watch;
+  }
+
+  /** Opens a stream at member `n1`, and reads at most one response. Returns the signal that aborts when the member ends the stream. */
+  async open<Request extends MessageShape, Response extends MessageShape>(
+    caller: TestCaller,
+    method: MethodDefinition<Request, Response>,
+    request: Request['input'],
+  ): Promise<AbortSignal> {
+    const context = contextOf(caller, method.path);
+    const handler = this.handlers.get(`n1${method.path}`) as Handler;
+    const running = method.requestStream
+      ? handler(new PassThrough({ objectMode: true }), {}, context)
+      : (handler(request, context) as unknown as AsyncIterator<unknown>).next();
+    running.catch((error: Error) => context.abort(error));
+    await this.cluster.time.settle();
+    return context.signal;
   }
 
   /** Adds a user with the password `<name>-secret` and a role of the same name. Returns the user's certificate. */

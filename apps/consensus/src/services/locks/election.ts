@@ -5,6 +5,7 @@ import type { TxnResult } from '../../state/results';
 import type { BidAdmission } from './bid-admission';
 import { PlaceLost, LockQueue } from './lock-queue';
 import { callerOf } from '../guards/caller-of';
+import { streamWhileAllowed, whileAllowed } from '../guards/end-with-right';
 import { encodeEntry } from '../wire/encode';
 import { sessionLease } from './lock';
 import type { ServedMember } from '../member';
@@ -27,7 +28,7 @@ export function electionService(member: ServedMember, bids: BidAdmission): Servi
       member.answer(context, () => {
         const queue = candidates(name, context);
         const hasPlace = (): Promise<boolean> => queue.includes(BigInt(lease));
-        return bids.run(name, context, hasPlace, async () => {
+        const compete = async (): Promise<MessageTypes['v3electionpb.CampaignResponse']['input']> => {
           const leaseId = await sessionLease(member, BigInt(lease), callerOf(context));
           const place = await queue.enlist(leaseId, value);
           const leader = { name, key: place.key, rev: place.createRevision.toString(), lease: leaseId.toString() };
@@ -41,7 +42,10 @@ export function electionService(member: ServedMember, bids: BidAdmission): Servi
             await queue.leave(place);
             throw error instanceof PlaceLost ? new StatusError(status.UNKNOWN, 'election: session expired') : error;
           }
-        });
+        };
+        return whileAllowed(member, context, queue.mayWait(BigInt(lease)), () =>
+          bids.run(name, context, hasPlace, compete),
+        );
       }),
     Proclaim: ({ leader, value }, context) =>
       member.answer(context, async () => {
@@ -55,7 +59,10 @@ export function electionService(member: ServedMember, bids: BidAdmission): Servi
         if (entry === undefined) throw new StatusError(status.UNKNOWN, 'election: no leader');
         return { header: header(revision), kv: encodeEntry(entry) };
       }),
-    Observe: ({ name }, context) => observe(member, candidates(name, context), context),
+    Observe: ({ name }, context) => {
+      const queue = candidates(name, context);
+      return streamWhileAllowed(member, context, queue.mayRead(), observe(member, queue, context));
+    },
     Resign: ({ leader }, context) =>
       member.answer(context, async () => {
         const { key } = required(leader);

@@ -1,5 +1,6 @@
 import { invariant } from '@synod/invariant';
 import type { Caller } from '../../auth/caller';
+import type { AccessCheck } from '../../auth/gatekeeper';
 import type { CoordinationHost } from '../../coordination-host';
 import {
   deleteRangeRequest,
@@ -45,6 +46,18 @@ export class LockQueue {
     /** Client that requested the lock or the election. The queue reads and writes its keys with this client's permissions. */
     private readonly caller: Caller,
   ) {}
+
+  /** Returns the check that a caller may read the queue. */
+  mayRead(): AccessCheck {
+    return (authorities, store, who) =>
+      authorities.refuseUse(store, who, 'read', this.prefix, prefixRangeEnd(this.prefix));
+  }
+
+  /** Returns the check that a caller may have a position in the queue. */
+  mayWait(lease: LeaseId): AccessCheck {
+    return (authorities, store, who) =>
+      authorities.refuseUse(store, who, 'write', this.keyOf(lease), POINT) ?? this.mayRead()(authorities, store, who);
+  }
 
   /** Reports whether a lease has a position in the queue, as far as this member has applied the log. */
   async includes(lease: LeaseId): Promise<boolean> {

@@ -1,9 +1,11 @@
+import type { MessageTypes } from '@synod/messages';
 import { type ServiceHandlers, status, StatusError } from '@synod/rpc';
 import type { Caller } from '../../auth/caller';
 import { deleteRangeRequest, type LeaseId } from '../../state/requests';
 import type { BidAdmission } from './bid-admission';
 import { PlaceLost, LockQueue } from './lock-queue';
 import { callerOf } from '../guards/caller-of';
+import { whileAllowed } from '../guards/end-with-right';
 import type { ServedMember } from '../member';
 
 /** TTL of the lease that is created automatically if the caller supplies none. It matches etcd's default session TTL. */
@@ -23,7 +25,7 @@ export function lockService(member: ServedMember, bids: BidAdmission): ServiceHa
         const caller = callerOf(context);
         const queue = new LockQueue(host, Buffer.concat([name, Buffer.from('/')]), caller);
         const hasPlace = (): Promise<boolean> => queue.includes(BigInt(lease));
-        return bids.run(name, context, hasPlace, async () => {
+        const compete = async (): Promise<MessageTypes['v3lockpb.LockResponse']['input']> => {
           const place = await queue.enlist(await sessionLease(member, BigInt(lease), caller), POINT);
           try {
             const revision = await queue.waitForTurn(place, context.signal);
@@ -33,7 +35,10 @@ export function lockService(member: ServedMember, bids: BidAdmission): ServiceHa
             await queue.leave(place);
             throw error instanceof PlaceLost ? new StatusError(status.UNKNOWN, 'mutex: session is expired') : error;
           }
-        });
+        };
+        return whileAllowed(member, context, queue.mayWait(BigInt(lease)), () =>
+          bids.run(name, context, hasPlace, compete),
+        );
       }),
     Unlock: ({ key }, context) =>
       member.answer(context, async () => {

@@ -9,7 +9,7 @@ import {
 import { CallTask } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import { rangeRequest } from '../../state/requests';
-import { endWithCredential } from '../guards/secure-watch';
+import { endWithRight } from '../guards/end-with-right';
 import { asStatus, type ServedMember } from '../member';
 import type { TunnelPorts } from './tunnel';
 
@@ -29,7 +29,7 @@ export function tunnelPortsOf(member: ServedMember): TunnelPorts {
     ownAddress: () => node.advertisedAddress,
     nodes: () => read(all.key, all.rangeEnd),
     find: async (service, nodeId) => (await read(nodeKey(service, nodeId), POINT))[0],
-    endWithCredential: (context) => endWithCredential(member, context).catch(rejectAsStatus),
+    endWithCredential: (context) => endWithRight(member, context),
     workOf: (context) => new CallTask(node.ports.scheduler, context, { lane: 'long', bytes: 0 }),
   };
 }

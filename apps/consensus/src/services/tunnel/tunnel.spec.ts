@@ -94,13 +94,17 @@ async function aNode(nodeId: string, tls?: TlsFiles, beforePut = (): Promise<voi
   const server = new GrpcServer(QUIET);
   // A handler that never ends would keep the timer of its deadline, which then fires during a later test file.
   const testEnded = new Promise<void>((resolve) => cleanups.push(resolve));
-  server.addService('etcdserverpb.KV', {
-    Put: async ({ value }, { commonName = '' }) => {
-      await Promise.race([beforePut(), testEnded]);
-      return { prevKv: { key: Buffer.from(`${nodeId}${commonName}`), value } };
+  server.addService(
+    'etcdserverpb.KV',
+    {
+      Put: async ({ value }, { commonName = '' }) => {
+        await Promise.race([beforePut(), testEnded]);
+        return { prevKv: { key: Buffer.from(`${nodeId}${commonName}`), value } };
+      },
+      Range: () => Promise.reject(new SynodError('not-leader', 'ask another', { hint: 'other:1' })),
     },
-    Range: () => Promise.reject(new SynodError('not-leader', 'ask another', { hint: 'other:1' })),
-  });
+    { messageBytesMax: 8 << 20 },
+  );
   server.addService('etcdserverpb.Maintenance', {
     async *Snapshot() {
       for (let part = 0; part < 256; part++) yield await Promise.resolve({ blob: Buffer.alloc(20_000, part) });
