@@ -21,6 +21,8 @@ const LOOK_MS = 400;
 const SILENCE_MS = 2_500;
 /** Pause before the console asks again for measurements that were refused. Nodes log each refusal. */
 const REFUSED_MS = 30_000;
+/** Time after a poll for which measurements are shown without asking the nodes, which check the visitor's right. */
+const VERDICT_MS = 2_000;
 /** Maximum time between two polls whose differences are reported as events. After a longer gap, the time of a change is unknown. */
 const ATTENTION_MS = 15_000;
 
@@ -85,7 +87,7 @@ export class Observer {
 
   /** @throws {SynodError} `permission-denied` if the visitor may not see measurements */
   async measurements(): Promise<History> {
-    if (this.verdict === 'none') await this.refresh();
+    if (this.verdict === 'none' || Date.now() - this.lookedMs > VERDICT_MS) await this.refresh();
     if (typeof this.verdict === 'object') throw this.verdict.refusal;
     return this.history;
   }
