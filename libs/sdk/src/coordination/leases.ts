@@ -128,6 +128,9 @@ export class HeldLease {
         [this.ageUs, this.failure] = [ageUs, ''];
       } catch (error) {
         if (!(error instanceof SynodError)) throw error;
+        // A change of another user can void a new token before its first use, so a refused token gets a second try.
+        if (error.kind === 'permission-denied' || (error.kind === 'unauthenticated' && this.failure !== ''))
+          return this.lose(`the cluster has refused to renew the lease: ${error.message}`);
         this.failure = `: ${error.message}`;
       }
     }
