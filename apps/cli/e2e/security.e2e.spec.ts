@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { Readable } from 'node:stream';
 import { CertsFolder, DAY_MS } from '@synod/certificates';
 import { NodeClient, openClient } from '@synod/client';
 import { eventually, succeeds } from '@synod/harness';
@@ -12,7 +13,7 @@ import {
   serviceDefinition,
   type ServiceName,
 } from '@synod/messages';
-import { type Service, SERVICES } from '@synod/metadata';
+import { prefixRange, type Service, SERVICES } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
 import { connect } from '@synod/sdk';
@@ -254,6 +255,67 @@ describe('a secure cluster', () => {
       await expect(client.kv.put('eve/1', 'after')).rejects.toMatchObject({ kind: 'unauthenticated' });
     } finally {
       await client.close();
+    }
+  });
+
+  it('ends the waits, the silent streams and the lock of a user who loses a role', async () => {
+    const token = await cluster.addUser('kim', [{ kind: 'store', prefix: Buffer.from('kim/'), use: 'read' }]);
+    await cluster.ask('root', 'consensus', AUTH.UserGrantRole, { user: 'kim', role: 'root' });
+    await using kim = await connectAs('kim');
+    const material = new TlsMaterial(clientTlsFiles(cluster.certs.path), silentLog);
+    const channels = new GrpcChannels({}, channelTls(material));
+    const at = (service: Service): string => `127.0.0.1:${cluster.portsOf(service).client}`;
+    const options = { metadata: { token }, deadlineMs: 50_000 };
+    const { Take, GetResult } = serviceDefinition('synod.store.v1.Store');
+    const { Campaign, Observe } = serviceDefinition('v3electionpb.Election');
+    const { Lock } = serviceDefinition('v3lockpb.Lock');
+    const name = Buffer.from('till');
+    const ended: Record<string, unknown> = {};
+    const waitFor = (what: string, call: Promise<unknown>): void =>
+      void call.then(
+        () => (ended[what] = 'answered'),
+        ({ kind }: { kind: string }) => (ended[what] = kind),
+      );
+    const listenTo = async (what: string, stream: AsyncIterable<unknown>): Promise<void> => {
+      const responses = stream[Symbol.asyncIterator]();
+      await responses.next();
+      waitFor(what, Readable.from({ [Symbol.asyncIterator]: () => responses }).toArray());
+    };
+    try {
+      const held = await kim.locks.acquire('till', { ttlMs: 60_000 });
+      await kim.queues.enqueue('reports', 1, { id: 'r', resultTtlMs: 60_000 });
+      waitFor('Take', channels.callUnary(at('txn-coordinator'), Take, { queue: 'mail', waitMs: 40_000 }, options));
+      waitFor(
+        'GetResult',
+        channels.callUnary(at('txn-coordinator'), GetResult, { queue: 'reports', id: 'r', waitMs: 40_000 }, options),
+      );
+      waitFor('Lock', channels.callUnary(at('consensus'), Lock, { name }, options));
+      waitFor('Campaign', channels.callUnary(at('consensus'), Campaign, { name }, options));
+      waitFor('acquire', kim.locks.acquire('till'));
+      waitFor('result', kim.queues.result('reports', 'r', { timeoutMs: 40_000 }));
+      waitFor('work', new Promise((_, onError) => kim.queues.work('mail', { onError }, () => undefined)));
+      await listenTo('Observe', channels.callServerStream(at('consensus'), Observe, { name }, options));
+      await listenTo('Watch', channels.callServerStream(at('storage-shard'), STORAGE.Watch, { prefix: name }, options));
+      await listenTo(
+        'WatchJob',
+        channels.callServerStream(at('mapreduce-master'), JOBS.WatchJob, { jobId: fixtures.jobId }, options),
+      );
+      await listenTo('watch', kim.kv.watch('till', { progress: true }));
+      await listenTo('live', (await kim.collection('tills', { key: ['id'] })).find({}).live({ limit: 1 }));
+      const { Range } = serviceDefinition('etcdserverpb.KV');
+      await eventually(
+        'four places',
+        async () => (await cluster.ask('root', 'consensus', Range, prefixRange(name))).count === '4',
+      );
+      expect(ended).toEqual({});
+
+      await cluster.ask('root', 'consensus', AUTH.UserRevokeRole, { name: 'kim', role: 'root' });
+      await eventually('the end of all calls', () => Object.keys(ended).length === 12);
+      expect(Object.entries(ended).filter(([, kind]) => kind !== 'permission-denied')).toEqual([]);
+      expect(held.signal.aborted).toBe(true);
+    } finally {
+      channels.close();
+      material.close();
     }
   });
 

@@ -1,7 +1,7 @@
 import { type Guard, guardedService } from '@synod/access';
 import { expiryFromWire, recordToWire, type txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
+import { SynodError, UNLIMITED } from '@synod/runtime';
 import { type Condition, formatHandle, oneShot, type Operation, type TransactionRow } from '@synod/store-client';
 import type { CoordinatorNode } from './node';
 import { authorizeOneShot } from './request-access';
@@ -15,7 +15,7 @@ export function coordinatorService(
   guard: Guard,
 ): ServiceHandlers<'synod.txn.v1.TransactionCoordinator'> {
   return guardedService(guard, 'synod.txn.v1.TransactionCoordinator', {
-    Execute: async (request, { remainingMs }, permit) => {
+    Execute: async (request, { remainingMs, signal }, permit) => {
       const transaction = {
         conditions: request.conditions.map(conditionFromWire),
         then: operationsFromWire(request.then, 'then'),
@@ -24,10 +24,16 @@ export function coordinatorService(
       authorizeOneShot(transaction, permit);
       const work = oneShot(transaction);
       const timeoutUs = Math.min(remainingMs * 1_000, EXECUTE_US_MAX);
+      const call = { ...UNLIMITED, signal };
       const at = BigInt(request.readTs);
       const { value: result, ts } = await (at === 0n
-        ? transactions.run(work, { timeoutUs, owner: permit.user?.name, mayClaim: (claim) => permit.mayClaim(claim) })
-        : transactions.read(work, at, { timeoutUs }));
+        ? transactions.run(work, {
+            timeoutUs,
+            call,
+            owner: permit.user?.name,
+            mayClaim: (claim) => permit.mayClaim(claim),
+          })
+        : transactions.read(work, at, { timeoutUs, call }));
       return { succeeded: result.succeeded, values: result.gets.map(rowToWire), ts: ts.toString() };
     },
     Begin: async (_request, _context, permit) => {

@@ -24,6 +24,7 @@ export class SimulatedUsers {
   guard({ clock, timers, random }: NodePorts): Guard {
     const guard = new SecureGuard({
       clock,
+      timers,
       refused: () => undefined,
       resolve: async (credential) => {
         await new Promise<void>((resolve) => timers.after(random.below(LOOKUP_US_MAX), resolve));

@@ -1,6 +1,6 @@
 import { type Credential, identifyWith, Rights, SecureGuard, type User } from '@synod/access';
 import { CLIENT_METHODS } from '@synod/messages';
-import { type Caller, type Clock, type Identify, SynodError, type Tracer } from '@synod/runtime';
+import { type Caller, type Clock, type Identify, SynodError, type Timers, type Tracer } from '@synod/runtime';
 import type { CoordinationHost } from '../coordination-host';
 import { EtcdError } from '../state/errors';
 import { RateLimit } from '../auth/rate-limit';
@@ -21,13 +21,14 @@ export class TimestampGuard {
   private readonly rate: RateLimit;
 
   constructor(
-    { clock, tracer }: { readonly clock: Clock; readonly tracer?: Tracer | undefined },
+    { clock, timers, tracer }: { readonly clock: Clock; readonly timers: Timers; readonly tracer?: Tracer | undefined },
     private readonly host: CoordinationHost,
     { refusals }: Security,
   ) {
     this.rate = new RateLimit(clock, USER_TIMESTAMPS_MAX);
     this.guard = new SecureGuard({
       clock,
+      timers,
       tracer,
       resolve: (credential) => this.resolve(credential),
       refused: ({ kind, message }, request) => refusals.note(kind, { ...request, reason: message }),

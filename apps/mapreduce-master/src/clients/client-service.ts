@@ -1,5 +1,5 @@
 import { type Guard, guardedService, type Permit } from '@synod/access';
-import { CLIENT_METHODS, jobRequestIdIn, type mapreduceV1, Namespace, serviceDefinition } from '@synod/messages';
+import { jobRequestIdIn, type mapreduceV1, Namespace, serviceDefinition } from '@synod/messages';
 import type { CallContext, GrpcChannels, ServiceHandlers } from '@synod/rpc';
 import { type CalledMethod, callWithin, SynodError, Turnstile, type WaitPorts } from '@synod/runtime';
 import { Leader } from '../leader/leader';
@@ -53,11 +53,11 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
 
   function stream<Response, Answer>(
     method: CalledMethod<{ jobId: string }, Response>,
-    answer: (requests: JobRequests, jobId: string, context: CallContext) => AsyncIterable<Answer, void>,
+    answer: (requests: JobRequests, jobId: string) => AsyncIterable<Answer, void>,
   ) {
     return async function* (request: { jobId: string }, context: CallContext, permit: Permit) {
       const to = await route(context, permit);
-      if (to instanceof JobRequests) return yield* answer(to, request.jobId, context);
+      if (to instanceof JobRequests) return yield* answer(to, request.jobId);
       const { signal, unlink } = either(context.signal, to.ended);
       try {
         yield* channels.callServerStream(to.address, method, request, { idempotent: true, signal });
@@ -99,9 +99,7 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
     },
     CountRunningJobs: unary(methods.CountRunningJobs, (to, request) => to.countRunning(request)),
     GetJobLogs: stream(methods.GetJobLogs, (to, jobId) => to.logs(jobId)),
-    WatchJob: stream(methods.WatchJob, (to, jobId, context) =>
-      to.watch(jobId, () => guard.admit(context, `${SERVICE}/WatchJob`, CLIENT_METHODS[SERVICE].WatchJob.callers)),
-    ),
+    WatchJob: stream(methods.WatchJob, (to, jobId) => to.watch(jobId)),
   });
 }
 

@@ -36,7 +36,7 @@ export class JobRequests {
     private readonly parts: RequestParts,
     private readonly leader: Leader,
     private readonly submissions: Turnstile,
-    private permit: Permit,
+    private readonly permit: Permit,
     private readonly call: Call & { readonly signal: AbortSignal },
   ) {}
 
@@ -115,8 +115,9 @@ export class JobRequests {
     throw new SynodError('outcome-unknown', `job ${jobId} has not ended yet; cancel the job again`);
   }
 
-  /** Yields the state of a job until the job ends. @param readmit returns the caller's current rights */
-  async *watch(jobId: JobId, readmit: () => Promise<Permit> | Permit): AsyncGenerator<mapreduceV1.WatchJobResponse> {
+  /** Yields the state of a job until the job ends. */
+  async *watch(jobId: JobId): AsyncGenerator<mapreduceV1.WatchJobResponse> {
+    this.checkViewer(await this.find(jobId));
     let shown = '';
     for (let interval = 0; !this.call.signal.aborted; interval++) {
       const view = await this.find(jobId);
@@ -126,13 +127,11 @@ export class JobRequests {
       if (view.outcome !== undefined) return;
       shown = news;
       await this.leader.awaitEnd(jobId, WATCH_INTERVAL_US, this.call.signal);
-      this.permit = await readmit();
-      if (!this.sees(view)) this.permit.deny('watch the jobs of other users any more');
     }
   }
 
   async *logs(jobId: JobId): AsyncGenerator<mapreduceV1.GetJobLogsResponse> {
-    await this.find(jobId);
+    this.checkViewer(await this.find(jobId));
     for await (const log of this.parts.sessions.logsOf(jobId)) yield { log };
     if (this.leader.term.ended.aborted) throw deposed(); // Some workers may not have answered.
   }
@@ -176,6 +175,11 @@ export class JobRequests {
     throw new SynodError('not-found', `there is no job ${JSON.stringify(jobId)} among the running and recent jobs`, {
       reason: 'job-not-found',
     });
+  }
+
+  /** Makes a stream about the job of another user end with the right to operate. */
+  private checkViewer({ owner }: View): void {
+    if (owner !== this.permit.user?.name) this.permit.checkOperator('see the jobs of other users any more');
   }
 
   private sees({ owner }: View): boolean {

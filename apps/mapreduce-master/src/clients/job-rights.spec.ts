@@ -30,6 +30,7 @@ beforeEach(async () => {
   users = new Map(Object.entries({ ann: SUBMITTER, bob: SUBMITTER, olga: [...SUBMITTER, { kind: 'operate' }] }));
   bench.guard = new SecureGuard({
     clock: bench.time,
+    timers: bench.time,
     refused: () => undefined,
     resolve: (given) => Promise.resolve('token' in given ? holderOf(given.token) : userNamed(given.certifiedUser)),
   });
@@ -111,6 +112,21 @@ describe('the master of a secure cluster', () => {
     await bench.time.advance(11 * SECOND_US);
     await leader.cancel(id, 'ann');
     await expect(watch.next()).rejects.toMatchObject(DENIED);
+  });
+
+  it("ends a former operator's silent stream of another user's logs, but not of their own", async () => {
+    jest.spyOn(leader.sessions, 'logsOf').mockImplementation(async function* () {
+      yield await new Promise<never>(() => undefined);
+    });
+    const calls = [await submit('ann'), await submit('olga')].map((jobId) => {
+      const context = callerNamed('olga');
+      void leader.service.GetJobLogs({ jobId }, context)[Symbol.asyncIterator]().next();
+      return context;
+    });
+    await bench.time.advance(SECOND_US);
+    users.set('olga', SUBMITTER);
+    await bench.time.advance(2 * SECOND_US);
+    expect(calls.map(({ signal }): unknown => signal.reason)).toMatchObject([DENIED, undefined]);
   });
 
   it('cancels the jobs of a removed user, and ends their watch', async () => {

@@ -24,14 +24,17 @@ export const SECOND_US = 1_000_000;
 
 /** Encodes and decodes a job spec, which gives the form in which the master receives the spec. */
 const wireSpec = (spec: mapreduceV1.JobSpec) => SPEC.decode(SPEC.encode(spec));
-export const callerNamed = (commonName?: string) =>
-  ({
+export const callerNamed = (commonName?: string): CallContext => {
+  const ending = new AbortController();
+  return {
     commonName,
     peer: '127.0.0.1:1',
     metadata: (_: string) => undefined,
     remainingMs: Infinity,
-    signal: new AbortController().signal,
-  }) as CallContext;
+    signal: ending.signal,
+    abort: (reason?: Error) => ending.abort(reason),
+  } as CallContext;
+};
 
 /** Masters and scripted workers in one process, with manual time. The folder `in` holds three files of 8 bytes. */
 export class MasterBench {

@@ -1,4 +1,4 @@
-import { type Guard, identifyWith } from '@synod/access';
+import { type Guard, identifyWith, type Permit } from '@synod/access';
 import { type Budget, Dispatchers } from '@synod/dispatch';
 import {
   type ChangesRequest,
@@ -98,12 +98,25 @@ export class DispatchService implements BackgroundTask {
   }
 
   private async handle(request: QueueRequest, caller: Caller | undefined, work: Work): Promise<QueueResponse> {
-    const keys = new QueueKeys(request.queue, Namespace.of(request.namespace));
     const permit = await this.guard.admit(
       caller,
       request.kind,
       CLIENT_METHODS['synod.storage.v1.Dispatch'].Poll.callers,
     );
+    return new Promise((resolve, reject) => {
+      let isRefused = false;
+      const stopFollowing = permit.follow((refusal) => {
+        isRefused = true;
+        reject(refusal);
+      });
+      this.poll(request, permit, () => isRefused || work.isAbandoned?.() === true)
+        .finally(stopFollowing)
+        .then(resolve, reject);
+    });
+  }
+
+  private async poll(request: QueueRequest, permit: Permit, isAbandoned: () => boolean): Promise<QueueResponse> {
+    const keys = new QueueKeys(request.queue, Namespace.of(request.namespace));
     const { start, end } = watchedRange({ key: Buffer.from(keys.prefix), isPrefix: true });
     permit.checkScan(start, end);
     // An offer keeps its message from other workers, so a reader must not get one.
@@ -111,7 +124,7 @@ export class DispatchService implements BackgroundTask {
     if (this.store.routing.cluster === undefined)
       throw new SynodError('unavailable', 'the node has not joined its cluster yet');
     this.node.hostOf(this.shardOf(keys)).leadership.current();
-    return this.dispatchers.handle(request, () => work.isAbandoned?.() === true);
+    return this.dispatchers.handle(request, isAbandoned);
   }
 
   private async discover(): Promise<void> {

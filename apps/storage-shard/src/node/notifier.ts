@@ -7,7 +7,14 @@ import {
   type Subscription,
   type WatchedKeys,
 } from '@synod/messages';
-import { type Connection, type ConnectionHandler, type Log, SynodError, type Transport } from '@synod/runtime';
+import {
+  type Cancel,
+  type Connection,
+  type ConnectionHandler,
+  type Log,
+  SynodError,
+  type Transport,
+} from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { authorizeWatch } from '../requests/kinds/changes';
 import type { Feed, Subscriber } from '../requests/watches/feeds';
@@ -21,6 +28,8 @@ class Waiting implements Subscriber {
   feed: Feed | undefined;
   /** Position of the watch; undefined after the notification. */
   afterTs: Timestamp | undefined;
+  /** Function that ends the checks of the watcher's rights. */
+  stopFollowing: Cancel | undefined;
 
   constructor(readonly notify: (ts: Timestamp) => void) {}
 
@@ -54,6 +63,7 @@ export class Notifier {
       if (waiting === undefined) return;
       all.delete(id);
       this.count--;
+      waiting.stopFollowing?.();
       if (waiting.feed !== undefined) feeds.unsubscribe(waiting.feed, waiting);
       this.watches.sweepLater();
     };
@@ -64,6 +74,11 @@ export class Notifier {
       connection.close();
       closed();
     };
+    // The watch learns the reason from its next request for changes.
+    const refuse = (id: number): void => {
+      end(id);
+      send({ id, ts: 0n });
+    };
     const subscribe = async ({ id, afterTs, clusterId }: Subscription, keys: WatchedKeys): Promise<void> => {
       const waiting = all.get(id) ?? new Waiting((ts) => send({ id, ts }));
       if (!all.has(id)) this.count++;
@@ -72,11 +87,14 @@ export class Notifier {
       // The timestamps of another cluster may lie in the client's future.
       if (clusterId !== this.clusterId()) throw new SynodError('unavailable', 'the node is not in this cluster');
       checkWatchedKeys(keys);
-      authorizeWatch(
-        keys,
-        await this.guard.admit(connection.caller, 'notify', CLIENT_METHODS['synod.storage.v1.Storage'].Notify.callers),
+      const permit = await this.guard.admit(
+        connection.caller,
+        'notify',
+        CLIENT_METHODS['synod.storage.v1.Storage'].Notify.callers,
       );
       if (all.get(id) !== waiting) return;
+      waiting.stopFollowing ??= permit.follow(() => refuse(id));
+      authorizeWatch(keys, permit);
       waiting.feed ??= feeds.subscribe(keys, waiting);
       waiting.afterTs = afterTs;
       waiting.check();
@@ -88,9 +106,7 @@ export class Notifier {
         if (keys === undefined) return end(id);
         subscribe(subscription, keys).catch((error: unknown) => {
           if (!(error instanceof SynodError)) this.ports.log.error('a subscription failed', { error: String(error) });
-          // The watch learns the reason from its next request for changes.
-          end(id);
-          send({ id, ts: 0n });
+          refuse(id);
         });
       },
     };

@@ -72,13 +72,13 @@ export function storageService(
         : node.recent.get(key, maxAgeMs, call));
       return { ...(value && { value }), ...timesToWire(version, deadline) };
     },
-    Mutate: async (request, { remainingMs }, permit) => {
+    Mutate: async (request, { remainingMs, signal }, permit) => {
       const mutations = request.mutations.map(mutationFromWire);
       for (const key of checkedKeysOf(mutations)) permit.checkKey('read', key);
       authorizeWrites(writesOf(mutations), permit);
       checkMutations(mutations);
       if (mutations.some(isSuccessor)) throw invalid('conditional.follows is set, but these mutations have no order');
-      const call = callWithin(clock, timeoutUs(remainingMs));
+      const call = callWithin(clock, timeoutUs(remainingMs), signal);
       const running = mutations.map((mutation) => node.direct.mutate(mutation, call));
       return { results: (await Promise.allSettled(running)).map(mutationResult) };
     },
@@ -104,14 +104,14 @@ export function storageService(
         cursor: last === undefined ? '' : cursorAfter(order, last.key),
       };
     },
-    DeleteRange: async (request, { remainingMs }, permit) => {
+    DeleteRange: async (request, { remainingMs, signal }, permit) => {
       const order = { ...rangeOf(boundsOf(request)), reverse: false };
       permit.checkScan(order.start, order.end);
       if (coversAllKeys(order) && !request.all) throw invalid('the range covers all keys; set all to delete them');
       const range =
         request.cursor === '' ? order : rangeAfter(order, keyOfCursor(order, request.cursor, 'cursor'), order);
       const limit = rowsMaxOf(request.limit);
-      const call = callWithin(clock, timeoutUs(remainingMs));
+      const call = callWithin(clock, timeoutUs(remainingMs), signal);
       await node.routing.ready();
       const readTs = await node.timestamps.nextFor(call);
       const { rows, more } = await scanShards(node.router, range, {
@@ -143,8 +143,6 @@ export function storageService(
         signal: context.signal,
       });
       for await (const { changes, cursor: next, ts, partial } of batches) {
-        // The user may have lost the right to these keys, and kept others.
-        authorizeWatch(keys, await guard.admit(context, 'synod.storage.v1.Storage/Watch', ['store-user']));
         const shown = changes
           .filter((change) => !own.hides(change.key, keys.key))
           .map((change) => changeToWire({ ...change, key: own.remove(change.key) }));

@@ -1,4 +1,4 @@
-import { openGuard } from '@synod/access';
+import { type Guard, openGuard } from '@synod/access';
 import { Routing, ShardRouter, TimestampClient } from '@synod/routing';
 import { SLOT_HASH } from '@synod/consistent-hashing';
 import { DEFAULT_LOG_LIMITS, type LogLimits } from '@synod/groups';
@@ -36,6 +36,7 @@ export class StorageCluster {
     readonly shardCount: number,
     private readonly logLimits: LogLimits = { ...DEFAULT_LOG_LIMITS, backlogBytes: BACKLOG_BYTES },
     private readonly checkPeriodUs = CHECK_PERIOD_US,
+    private readonly guardOf: (ports: NodePorts) => Guard = () => openGuard,
   ) {
     for (const name of ['s1', 's2', 's3']) this.addNode(name);
     const oracle = world.addNode('n1', (ports) => serveTimestamps(ports));
@@ -141,7 +142,7 @@ export class StorageCluster {
       peerTransport: ports.transport,
       clientTransport: ports.transport,
       coordination: this.coordinationOf(ports),
-      guard: openGuard,
+      guard: this.guardOf(ports),
       consensus: ['n1:2379'],
       failed: (error) => this.world.fail(error),
     };

@@ -55,10 +55,12 @@ export function take(
   checkWait(waitMs);
   const options = { count: count || 1, bytesMax: PAGE_BYTES_MAX, leaseMs, attemptsMax, backoffMs };
   return async (call) => {
+    rights.noteEffect('none');
     const earlier = await once.earlierAnswer(call);
     if (earlier !== undefined) return earlier;
     const wait = { ...options, waitMs: waitWithin(call, waitMs) };
     const taken = await call.queues.take(queue, wait, call.limits, async (lease) => {
+      rights.noteEffect('possible');
       const answer = await once.commit(call, async (tx) => {
         const messages = await lease(tx);
         return messages && { messages };

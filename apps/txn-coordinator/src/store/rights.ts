@@ -1,4 +1,4 @@
-import type { KeyUse, Permit } from '@synod/access';
+import type { Effect, KeyUse, Permit } from '@synod/access';
 import { queueKeys } from '@synod/client';
 import type { Footprint, Namespace } from '@synod/messages';
 import { Layout } from '@synod/records';
@@ -43,6 +43,10 @@ export class CallRights {
 
   checkFootprint(footprint: Footprint): void {
     this.permit.checkFootprint(footprint);
+  }
+
+  noteEffect(effect: Effect): void {
+    this.permit.noteEffect(effect);
   }
 
   private checkAll(use: KeyUse, prefix: Buffer): void {

@@ -1,8 +1,6 @@
 import { ManualTime } from '@synod/metadata/testing';
-import type { CallContext } from '@synod/rpc';
 import { type Caller, SynodError } from '@synod/runtime';
 import { SecureGuard } from './guard';
-import { guardedService } from './guarded-service';
 import { Permit } from './permit';
 import type { Audience, User } from './principal';
 import { Rights } from './rights';
@@ -15,7 +13,7 @@ function bench() {
   const time = new ManualTime();
   const resolve = jest.fn<Promise<User | undefined>, [Credential]>().mockResolvedValue(tenant('ada'));
   const refused = jest.fn();
-  const guard = new SecureGuard({ clock: time, resolve, refused });
+  const guard = new SecureGuard({ clock: time, timers: time, resolve, refused });
   const ask = async (caller: Caller | undefined, audience: Audience = 'user'): Promise<string> => {
     try {
       await guard.admit(caller, 'Get', [audience]);
@@ -113,17 +111,4 @@ it('a host that guesses tokens causes few lookups and does not lock out other ho
   resolve.mockResolvedValue(tenant('ada'));
   expect(await ask(ADA)).toBe('admitted');
   expect(new Set(await Promise.all(guesses))).toEqual(new Set(['unauthenticated', 'overloaded']));
-});
-
-it('a stream of responses ends when its user is removed', async () => {
-  const { guard, resolve, time } = bench();
-  async function* handle() {
-    for (;;) yield {};
-  }
-  const { Watch } = guardedService(guard, 'grpc.health.v1.Health', { Watch: handle });
-  const stream = Watch!({ service: '' }, ADA as CallContext)[Symbol.asyncIterator]();
-  expect(await stream.next()).toMatchObject({ done: false });
-  resolve.mockResolvedValue(undefined);
-  await time.advance(1_000_001);
-  await expect(stream.next()).rejects.toMatchObject({ kind: 'unauthenticated' });
 });

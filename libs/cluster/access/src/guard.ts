@@ -1,13 +1,22 @@
-import { type Caller, type Clock, type Identify, NODE_ROLES, SynodError, type Tracer } from '@synod/runtime';
-import { grantHint, Permit } from './permit';
-import { type Audience, belongsTo, type Principal } from './principal';
+import {
+  type Caller,
+  type Clock,
+  type Identify,
+  NODE_ROLES,
+  SynodError,
+  type Timers,
+  type Tracer,
+} from '@synod/runtime';
+import { OpenCalls } from './open-calls';
+import { type Follow, grantHint, Permit } from './permit';
+import { type Audience, belongsTo, type Principal, type User } from './principal';
 import { type Credential, type ResolveUser, UserCache } from './user-cache';
 
 /** Identifies the callers of a service, and admits or refuses their requests. */
 export interface Guard {
   /**
-   * Checks that the caller may make a request. Returns synchronously for nodes and cached users. A long-running call must repeat this check
-   * periodically.
+   * Checks that the caller may make a request. Returns synchronously for nodes and cached users. A long-running call must also use
+   * `Permit.follow`.
    * @param caller undefined if the transport knows nothing about the caller
    * @param method name of the method, for logs and error messages
    * @throws {SynodError} `unauthenticated`, `permission-denied`; `unavailable` or `overloaded` if the caller cannot be checked now
@@ -25,6 +34,7 @@ export function identifyWith(guard: Guard, service: string): Identify {
 
 export interface GuardPorts {
   readonly clock: Clock;
+  readonly timers: Timers;
   readonly resolve: ResolveUser;
   /** Tracer whose active span learns its user. */
   readonly tracer?: Tracer | undefined;
@@ -40,9 +50,11 @@ const INVALID_CREDENTIAL = 'the token is invalid or has expired, or the user doe
 /** Guard that checks the callers of a secure cluster. If a caller has both a token and a certificate, the token is used, as in etcd. */
 export class SecureGuard implements Guard {
   private readonly users: UserCache;
+  private readonly open: OpenCalls;
 
   constructor(private readonly ports: GuardPorts) {
     this.users = new UserCache(ports.clock, ports.resolve);
+    this.open = new OpenCalls(ports, this.users);
   }
 
   admit(caller: Caller | undefined, method: string, audiences: readonly Audience[]): Permit | Promise<Permit> {
@@ -53,9 +65,10 @@ export class SecureGuard implements Guard {
       refused(error);
       throw error;
     };
-    const permitFor = (principal: Principal): Permit => {
-      const permit = new Permit(principal, refused);
-      if (principal.kind === 'user') this.ports.tracer?.active()?.identify(principal.name);
+    const permitFor = (principal: Principal, follow?: Follow): Permit => {
+      const permit = new Permit(principal, refused, follow);
+      // A repeated check runs outside the call's span.
+      if (follow !== undefined && principal.kind === 'user') this.ports.tracer?.active()?.identify(principal.name);
       if (audiences.some((audience) => belongsTo(principal, audience))) return permit;
       return permit.deny(`call ${method}`, remedyFor(audiences));
     };
@@ -64,9 +77,26 @@ export class SecureGuard implements Guard {
     if (token !== undefined && token.length > TOKEN_LENGTH_MAX) return unauthenticated(INVALID_CREDENTIAL);
     const credential: Credential =
       token === undefined ? { certifiedUser: commonName ?? unauthenticated(NO_CREDENTIAL) } : { token };
+    const follow: Follow = (permit, end) => {
+      const refusalFor = (user: User | undefined): SynodError | undefined =>
+        errorOf(() => permit.renew(permitFor(user ?? unauthenticated(INVALID_CREDENTIAL))));
+      return this.open.add(credential, peer, { refusalFor, end });
+    };
     const cached = this.users.peek(credential);
-    if (cached !== undefined) return permitFor(cached);
-    return this.users.lookUp(credential, peer).then((user) => permitFor(user ?? unauthenticated(INVALID_CREDENTIAL)));
+    if (cached !== undefined) return permitFor(cached, follow);
+    return this.users
+      .lookUp(credential, peer)
+      .then((user) => permitFor(user ?? unauthenticated(INVALID_CREDENTIAL), follow));
+  }
+}
+
+function errorOf(check: () => void): SynodError | undefined {
+  try {
+    check();
+    return undefined;
+  } catch (error) {
+    if (error instanceof SynodError) return error;
+    throw error;
   }
 }
 

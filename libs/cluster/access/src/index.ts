@@ -6,7 +6,7 @@ export { checkNewPassword } from './password';
 
 // Admission of requests.
 export { identifyWith, openGuard, SecureGuard, type Guard, type GuardPorts } from './guard';
-export { Permit } from './permit';
+export { Permit, type Effect } from './permit';
 export { guardedService, type GuardedMethods } from './guarded-service';
 export { RIGHTS_AGE_US_MAX, type Credential, type ResolveUser } from './user-cache';
 export { clusterGuard } from './cluster-guard';

@@ -8,7 +8,7 @@ import {
   Namespace,
   queueNameOf,
 } from '@synod/messages';
-import { prefixEnd, SynodError } from '@synod/runtime';
+import { type Cancel, prefixEnd, SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
 import { ownedTxnId } from './ownership';
 import { nameOf, type Principal, type User } from './principal';
@@ -16,6 +16,12 @@ import { type KeyUse, Rights } from './rights';
 
 /** Length of a key that an error shows. */
 const SHOWN_KEY_BYTES = 320;
+
+/** Effect that a call has had so far. */
+export type Effect = 'none' | 'possible';
+
+/** Adds the call of a permit to the open calls of its guard. */
+export type Follow = (permit: Permit, end: (error: SynodError) => void) => Cancel;
 
 /**
  * Access rights of one admitted request. The handler must check the request's keys against these rights before it looks up any data. Only
@@ -26,13 +32,53 @@ export class Permit {
   static readonly OPEN = new Permit({ kind: 'anyone' }, () => undefined);
 
   /** User who made the request; undefined if the caller is a node or the cluster has no users. */
-  readonly user: User | undefined;
+  user: User | undefined;
+  /** Checks that were made since `follow`; undefined before. */
+  private checks: ((present: Permit) => void)[] | undefined;
+  private effect: Effect = 'possible';
 
   constructor(
     readonly principal: Principal,
     private readonly refused: (error: SynodError) => void,
+    private readonly addOpenCall?: Follow,
   ) {
     this.user = principal.kind === 'user' ? principal : undefined;
+  }
+
+  /**
+   * Keeps the permit of a call that may last current. Calls `end` once the caller would no longer be admitted, or would fail one of the
+   * checks that are made from now on.
+   * @returns the function to call when the call is over
+   */
+  follow(end: (error: SynodError) => void): Cancel {
+    if (this.addOpenCall === undefined) return () => undefined;
+    this.checks = [];
+    return this.addOpenCall(this, end);
+  }
+
+  /** Whether a call that is cut off now must report an unknown outcome. */
+  get mayHaveEffect(): boolean {
+    return this.effect === 'possible';
+  }
+
+  /** Notes that the call has written nothing, or that it is about to write. Without a note, an effect counts as possible. */
+  noteEffect(effect: Effect): void {
+    if (this.user !== undefined) this.effect = effect;
+  }
+
+  /**
+   * Takes over the rights of a newer permit of the same caller, and repeats the checks with them.
+   * @throws {SynodError} `permission-denied`
+   */
+  renew(present: Permit): void {
+    this.user = present.user;
+    for (const check of this.checks ?? []) check(present);
+  }
+
+  /** @throws {SynodError} `permission-denied` unless the user has the right to operate */
+  checkOperator(action: string): void {
+    if (this.user?.rights.operate === false) this.deny(action, grantHint('--operate'));
+    this.checks?.push((present) => present.checkOperator(action));
   }
 
   /**
@@ -43,8 +89,9 @@ export class Permit {
     if (this.user === undefined) return;
     if (use === 'write' && isJobRowKey(key) && !this.jobRights().allows(use, key))
       this.deny('write a key that is reserved for the progress of a job', 'choose another prefix');
-    if (this.user.rights.allows(use, key) || this.jobRights().allows(use, key)) return;
-    this.denyKeys(use, Buffer.from(key), 'the key');
+    if (!this.user.rights.allows(use, key) && !this.jobRights().allows(use, key))
+      this.denyKeys(use, Buffer.from(key), 'the key');
+    this.checks?.push((present) => present.checkKey(use, key));
   }
 
   /**
@@ -52,7 +99,10 @@ export class Permit {
    * @throws {SynodError} `permission-denied`
    */
   checkScan(start: Uint8Array, end: Uint8Array): void {
-    if (this.user?.rights.allowsScan(start, end) !== false || this.jobRights().allowsScan(start, end)) return;
+    if (this.user?.rights.allowsScan(start, end) !== false || this.jobRights().allowsScan(start, end)) {
+      this.checks?.push((present) => present.checkScan(start, end));
+      return;
+    }
     const first = Buffer.from(start);
     const isPrefix = prefixEnd(first)?.equals(end) ?? end.length === 0;
     this.denyKeys('read', first, isPrefix ? 'the prefix' : 'the whole range from');

@@ -86,6 +86,14 @@ export class Rights {
     return this.prefixes[use].length > 0;
   }
 
+  equals(other: Rights): boolean {
+    if (this === Rights.ALL || other === Rights.ALL) return this === other;
+    const isSame = (use: KeyUse): boolean =>
+      this.prefixes[use].length === other.prefixes[use].length &&
+      this.prefixes[use].every((prefix, index) => other.prefixes[use][index]?.equals(prefix));
+    return this.jobs === other.jobs && this.operate === other.operate && isSame('read') && isSame('write');
+  }
+
   /** Returns the readable prefixes that hold whole collections. */
   collectionPrefixes(): Buffer[] {
     const all = Buffer.from(ORDERED_PREFIX);

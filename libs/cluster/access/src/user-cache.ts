@@ -8,7 +8,7 @@ export type Credential = { readonly token: string } | { readonly certifiedUser: 
 export type ResolveUser = (credential: Credential) => Promise<User | undefined>;
 
 /** Interval at which a cached credential is verified again while it is in use. */
-const RENEW_US = 1_000_000;
+export const RENEW_US = 1_000_000;
 /** Maximum age of cached permissions. Long enough to keep serving requests during an election in the coordination service. */
 export const RIGHTS_AGE_US_MAX = 10_000_000;
 /** Time for which the result of a lookup awaits its first use, as a multiple of the lookup's duration. */
@@ -79,6 +79,11 @@ export class UserCache {
     return this.shareLookup(credential);
   }
 
+  /** Returns the time from which the age of a credential's rights is measured; undefined if they are not cached. */
+  askedAtUs(credential: Credential): number | undefined {
+    return this.entries.get(keyOf(credential))?.askedAtUs;
+  }
+
   private reserveFirstLookup(key: string, host: string): void {
     const ofHost = [...this.firstLookups.values()].filter((other) => other === host).length;
     if (this.firstLookups.size >= FIRST_LOOKUPS_MAX || ofHost >= FIRST_LOOKUPS_PER_HOST_MAX) {
@@ -117,12 +122,12 @@ export class UserCache {
   }
 }
 
-function keyOf(credential: Credential): string {
+export function keyOf(credential: Credential): string {
   return 'token' in credential ? `token ${credential.token}` : `user ${credential.certifiedUser}`;
 }
 
 /** Returns the error for a failed user lookup. The message hides the cause, because the caller is not authenticated yet. */
-function unchecked(cause?: SynodError): SynodError {
+export function unchecked(cause?: SynodError): SynodError {
   const message = 'the credentials cannot be checked, because the coordination service does not answer; try again';
   return new SynodError('unavailable', message, { cause });
 }

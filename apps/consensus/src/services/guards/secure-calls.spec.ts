@@ -304,7 +304,7 @@ it('the timestamp stream refuses strangers and workers, and limits each user', a
   const bench = await SecureBench.ready();
   const ann = await bench.addUser('ann');
   const { time, host } = bench.cluster;
-  const guard = new TimestampGuard({ clock: time }, host, bench.security);
+  const guard = new TimestampGuard({ clock: time, timers: time }, host, bench.security);
   const take = (caller: TestCaller, count = 1) => time.until(guard.admit({ peer: 'h:1', ...caller }, count));
   await expect(take({})).rejects.toMatchObject({ kind: 'unauthenticated' });
   await expect(take(WORKER)).rejects.toMatchObject({ kind: DENIED });

@@ -34,7 +34,7 @@ export class StoreBench {
   readonly synod: Client;
   private callCount = 0;
 
-  constructor(private readonly guard: Guard = openGuard) {
+  constructor(public guard: Guard = openGuard) {
     const { cluster } = this;
     cluster.finalizeUpgrade();
     cluster.oracleHasClock = true;
@@ -66,10 +66,12 @@ export class StoreBench {
     const codec = serviceDefinition(STORE_SERVICE)[name] as unknown as Codec;
     const handlers = storeService(this.hosts[at] as StoreHost, this.guard);
     const handle = handlers[name] as (request: unknown, context: CallContext) => Promise<unknown>;
+    const ending = new AbortController();
     const context = {
       peer: 'test',
       token: user,
-      signal: signal ?? new AbortController().signal,
+      signal: signal ?? ending.signal,
+      abort: (reason?: Error) => ending.abort(reason),
       remainingMs: deadlineMs,
       metadata: (key: string) => (key === 'synod-namespace' ? namespace : undefined),
     };

@@ -1,5 +1,5 @@
 import { ManualTime } from '@synod/metadata/testing';
-import { SecureGuard } from '../guard';
+import { type GuardPorts, SecureGuard } from '../guard';
 import type { User } from '../principal';
 import { Rights } from '../rights';
 
@@ -15,8 +15,15 @@ export function tenant(name: string): User {
 
 /** Returns a guard that accepts the name of each user as that user's token. */
 export function guardOf(...users: User[]): SecureGuard {
+  const time = new ManualTime();
+  return guardOn({ clock: time, timers: time }, users);
+}
+
+/** Returns a guard like `guardOf` that runs on a test's time. The test may change `users`. */
+export function guardOn({ clock, timers }: Pick<GuardPorts, 'clock' | 'timers'>, users: readonly User[]): SecureGuard {
   return new SecureGuard({
-    clock: new ManualTime(),
+    clock,
+    timers,
     resolve: async (credential) => users.find(({ name }) => 'token' in credential && credential.token === name),
     refused: () => undefined,
   });
