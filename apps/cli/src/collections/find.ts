@@ -1,5 +1,6 @@
 import {
   type Fields,
+  lossIn,
   type OptionWords,
   parseOperators,
   parseRecord,
@@ -12,7 +13,6 @@ import {
 import type { Collection, QueryPlan, RecordCondition, RecordQuery } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
-import { lossIn } from '../exact-values';
 import { table } from '../format';
 import { type EndpointOptions, withClient } from '../session';
 import { print, SYNOD, warn } from '../terminal';

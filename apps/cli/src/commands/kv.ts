@@ -1,9 +1,9 @@
 import { buffer } from 'node:stream/consumers';
+import { fitsNumber, isDecimal } from '@synod/records';
 import { UsageError } from '@synod/service-kit';
 import { Command, InvalidArgumentError } from 'commander';
 import type { Entries, Key, KeyValue } from '@synod/sdk';
 import { SynodError } from '@synod/runtime';
-import { fitsNumber, isDecimal } from '../exact-values';
 import { ConditionError } from '../failure';
 import { escapeBytes } from '../format';
 import { addRangeCommands } from '../keys/range-commands';

@@ -1,8 +1,8 @@
+import { lossIn, parseTime } from '@synod/records';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SynodError } from '@synod/runtime';
 import type { MessageOptions, MessageState, QueueCounts, Schedule, StoredMessage } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
-import { lossIn, parseTime } from '../exact-values';
 import { escapeBytes, table } from '../format';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { parseDuration } from '../units';

@@ -1,3 +1,4 @@
+import { integerFromWire } from '@synod/messages';
 import { forgetBackup, recordBackup, type SettingsChange, STORE_VERSION, StoreAdmin } from '@synod/metadata';
 import type { ServiceHandlers } from '@synod/rpc';
 import type { ServedMember } from './member';
@@ -22,7 +23,7 @@ export function storeAdminService({ node }: ServedMember): Handlers {
         kind: followed ? 'follow' : 'save',
         place,
         host,
-        momentMs: Number(momentMs) || undefined,
+        momentMs: integerFromWire(momentMs, 'moment_ms', 0) || undefined,
         followerId: followerId || undefined,
         silentRevision: BigInt(silentRevision),
         leaves,
@@ -39,11 +40,13 @@ export function settingsChangeOf(request: Parameters<Handlers['ChangeSettings']>
   return {
     ...(paused !== undefined && { paused }),
     ...(replicas !== undefined && { replicas }),
-    ...(moveBytesPerSecond !== undefined && { moveBytesPerSecond: Number(moveBytesPerSecond) }),
-    ...(graceMs !== undefined && { graceMs: Number(graceMs) }),
-    ...(retentionMs !== undefined && { retentionMs: Number(retentionMs) }),
+    ...(moveBytesPerSecond !== undefined && {
+      moveBytesPerSecond: integerFromWire(moveBytesPerSecond, 'move_bytes_per_second', 0),
+    }),
+    ...(graceMs !== undefined && { graceMs: integerFromWire(graceMs, 'grace_ms', 0) }),
+    ...(retentionMs !== undefined && { retentionMs: integerFromWire(retentionMs, 'retention_ms', 0) }),
     ...(leaderZone !== undefined && { leaderZone: leaderZone || undefined }),
-    ...(splitBytes !== undefined && { splitBytes: Number(splitBytes) }),
-    ...(splitLoad !== undefined && { splitLoad: Number(splitLoad) }),
+    ...(splitBytes !== undefined && { splitBytes: integerFromWire(splitBytes, 'split_bytes', 0) }),
+    ...(splitLoad !== undefined && { splitLoad: integerFromWire(splitLoad, 'split_load', 0) }),
   };
 }

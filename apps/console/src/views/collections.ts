@@ -6,8 +6,9 @@ import {
   type OptionWords,
   parseOperators,
   parseRecord,
-  parseWholeRecord,
   parseSort,
+  parseWholeRecord,
+  refuseOperators,
   rewordAdvice,
   stringifyRecord,
   withAdviceIn,
@@ -93,8 +94,12 @@ export async function saveRecord(synod: Client, request: RequestOf<'saveRecord'>
   const [key, record] = [parseRecord(request.key, 'the key'), parseWholeRecord(request.text)];
   const ifVersion = BigInt(request.version);
   const collection = await synod.collection(request.collection);
+  const replace = (stored: Fields): Fields => {
+    refuseOperators(request.collection, stored, record, 'write the new value');
+    return record;
+  };
   try {
-    await collection.update(key, () => record, { ifVersion });
+    await collection.update(key, replace, { ifVersion });
     return { done: true };
   } catch (error) {
     // Both kinds also have other causes, such as a restore of the collection.

@@ -48,6 +48,7 @@ describe('a job as it was asked for', () => {
 
   it.each([
     [{ ...spec, builtIn: 'BUILT_IN_PROGRAM_GREP' as const }, 'grep needs a pattern'],
+    [{ ...spec, settings: '{"params":{"id":9007199254740993}}' }, '9007199254740993 would become'],
     [{ ...spec, output: '/a\0' }, 'output contains a NUL character'],
     [
       { ...spec, input: 'store' as const, store: { prefix: Buffer.alloc(99_999) } },

@@ -17,7 +17,7 @@ import {
   Namespace,
   NAMESPACE_HEADER,
 } from '@synod/messages';
-import { recordsPrefix } from '@synod/records';
+import { lossIn, recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import {
   type Base64,
@@ -47,7 +47,7 @@ const PATH_LENGTH_MAX = 4_096;
 export function jobSpecOf(spec: mapreduceV1.JobSpec__Output | null, bundle = bundleOf(spec?.user)): JobSpec {
   if (spec === null) throw invalid('spec is missing');
   const splitBytes = Number(spec.splitBytes);
-  if (splitBytes > 2 ** 40) throw invalid(`the split size of ${splitBytes} bytes is above 1 TiB`);
+  if (splitBytes > 2 ** 40) throw invalid(`the split size of ${spec.splitBytes} bytes is above 1 TiB`);
   if (spec.reducers > PARTITIONS_MAX) throw invalid(`reducers ${spec.reducers} is above ${PARTITIONS_MAX}`);
   const program = programOf(spec, bundle);
   const given = givenSettings(spec);
@@ -116,7 +116,10 @@ function givenSettings(spec: mapreduceV1.JobSpec__Output): JobSettings {
     throw invalid(
       `settings is longer than ${SETTINGS_LENGTH_MAX} characters; put a large parameter into a side file, or shorten the condition`,
     );
-  return parseSettings(spec.settings);
+  const settings = parseSettings(spec.settings);
+  const loss = lossIn(spec.settings);
+  if (loss !== undefined) throw invalid(`in settings, ${loss}`);
+  return settings;
 }
 
 function settingsOf(

@@ -2,17 +2,17 @@ import { type Guard, guardedService, type Permit } from '@synod/access';
 import { Namespace, ORDERED_PREFIX, type Row } from '@synod/messages';
 import {
   CollectionReader,
-  namedQueryOf,
   jsonOf,
   Layout,
-  type OptionWords,
+  namedQueryOf,
   PAGE_RECORDS,
   parseOperators,
   parseRecord,
   queryOf,
   readDefinitions,
-  type RowView,
   readPage,
+  REQUEST_FIELDS,
+  type RowView,
   sortOptionOf,
   sortsInMemory,
   withAdviceIn,
@@ -30,7 +30,6 @@ const TIMEOUT_US_MAX = 10_000_000;
 const PAGE_BYTES_MAX = 2 << 20;
 /** A sort in memory holds a whole page of records at this node, whatever their size. */
 const SORTED_PAGE_RECORDS_MAX = 100;
-const REQUEST_FIELDS: OptionWords = { scan: 'set scan', index: (name) => `set index to ${name}` };
 
 /** Returns the gRPC handlers that read collections. The node reads the shards as any client does. */
 export function collectionsService(

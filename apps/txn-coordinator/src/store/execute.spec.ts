@@ -67,7 +67,7 @@ it.each<[storeV1.ExecuteRequest, string]>([
   [{ else: [{}] }, 'else[0]: the operation is empty'],
   [{ then: [{ put: { key: 'k' } }] }, 'then[0]: put needs one of text and bytes'],
   [{ then: [{ delete: '' }] }, 'then[0]: the key is empty'],
-  [{ then: [{ increment: { key: 'k', by: '9007199254740993' } }] }, 'then[0]: the increment is'],
+  [{ then: [{ increment: { key: 'k', by: '9007199254740993' } }] }, 'then[0]: by is'],
   [{ then: Array.from({ length: 1_001 }, () => ({ get: 'k' })) }, 'then has 1001 entries'],
 ])('malformed transaction %# is refused with the place of its mistake', (request, text) =>
   onBench(async ({ call }) => {

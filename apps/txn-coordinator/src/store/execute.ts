@@ -1,6 +1,7 @@
 import type { StoreTransaction } from '@synod/client';
 import { type storeV1, TRANSACTION_BYTES_MAX } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { tooLarge } from '@synod/runtime';
+import { explained } from './errors';
 import { deleteStep, getStep, incrementStep, keyCondition, putStep } from './keys';
 import { acknowledgeStep, cancelStep, enqueueStep } from './messages';
 import { ANSWER_BYTES_MAX, invalid, type Plan, type Step, type StoreCall } from './plan';
@@ -15,7 +16,7 @@ const PREFETCH_STEPS = 32;
 const READ_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 
 /** Step with its place in the request, such as `then[2]`. */
-type Named<Result> = Step<Result> & { readonly name: string };
+type Named<Result> = Step<Result> & { readonly name: string; readonly item: object };
 
 /** Checks both lists of operations, so that a denial reveals nothing about stored data. */
 export function execute(
@@ -37,14 +38,18 @@ export function execute(
   };
 }
 
-function stepsOf<T, Result>(list: string, items: readonly T[], stepOf: (item: T) => Step<Result>): Named<Result>[] {
-  if (items.length > STEPS_MAX) throw invalid(`${list} has ${items.length} entries: at most ${STEPS_MAX}`);
+function stepsOf<T extends object, Result>(
+  list: string,
+  items: readonly T[],
+  stepOf: (item: T) => Step<Result>,
+): Named<Result>[] {
+  if (items.length > STEPS_MAX) throw tooLarge(`${list} has ${items.length} entries: at most ${STEPS_MAX}`);
   return items.map((item, index) => {
     const name = `${list}[${index}]`;
     try {
-      return { ...stepOf(item), name };
+      return { ...stepOf(item), name, item };
     } catch (error) {
-      throw at(name, error);
+      throw explained(error, item, name);
     }
   });
 }
@@ -100,12 +105,12 @@ async function runAll<Result>(
     const prefetching = part.map(async (step) => step.prefetch?.(tx, call) ?? 0);
     // A step meets the error of its prefetch again, after those of the earlier steps.
     for (const read of await Promise.allSettled(prefetching)) readBytes += read.status === 'fulfilled' ? read.value : 0;
-    if (readBytes > READ_BYTES_MAX) throw invalid(`the transaction reads over ${READ_BYTES_MAX} bytes`);
+    if (readBytes > READ_BYTES_MAX) throw tooLarge(`the transaction reads over ${READ_BYTES_MAX} bytes`);
     for (const step of part) {
       try {
         results.push(await step.run(tx, call));
       } catch (error) {
-        throw at(step.name, error);
+        throw explained(error, step.item, step.name);
       }
       resultBytes += resultSize(results.at(-1) as Result);
       if (resultBytes > ANSWER_BYTES_MAX) throw answerTooLarge();
@@ -117,8 +122,4 @@ async function runAll<Result>(
 /** Returns a lower bound. */
 function sizeOf({ entry, record, written }: storeV1.Result): number {
   return (entry?.text ?? entry?.bytes ?? record?.json ?? written?.json ?? '').length;
-}
-
-function at(name: string, error: unknown): unknown {
-  return error instanceof SynodError ? new SynodError(error.kind, `${name}: ${error.message}`, error.details) : error;
 }

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Entry, StoreTransaction } from '@synod/client';
-import type { storeV1 } from '@synod/messages';
-import { expiryToWire, invalid, numberOf, PAGE_BYTES_MAX, pageLimitOf, type Plan, type Step } from './plan';
+import { integerFromWire, KEY_BYTES_MAX, type storeV1 } from '@synod/messages';
+import { expiryToWire, invalid, PAGE_BYTES_MAX, pageLimitOf, type Plan, type Step, ttlOf } from './plan';
 import type { CallRights } from './rights';
 
 /** Size of an entry on the wire, without its key and its value. */
@@ -23,7 +23,7 @@ export function putStep({ key, value: kind, ttlMs, ...values }: storeV1.Put__Out
   rights.checkKey('write', key);
   const value = kind && values[kind];
   if (value === undefined) throw invalid('put needs one of text and bytes');
-  return writing((tx) => tx.put(key, value, { ttlMs: numberOf(ttlMs) }));
+  return writing((tx) => tx.put(key, value, { ttlMs: ttlOf(ttlMs) }));
 }
 
 export function deleteStep(key: string, rights: CallRights): Step {
@@ -35,7 +35,7 @@ export function incrementStep({ key, by, ttlMs }: storeV1.Increment__Output, rig
   // A failed increment reveals something about the value.
   rights.checkKey('write', key);
   rights.checkKey('read', key);
-  return writing((tx) => tx.increment(key, numberOf(by), { ttlMs: numberOf(ttlMs) }));
+  return writing((tx) => tx.increment(key, integerFromWire(by ?? 1, 'by'), { ttlMs: ttlOf(ttlMs) }));
 }
 
 export function keyCondition(key: string, condition: storeV1.Condition__Output, rights: CallRights): Step<boolean> {
@@ -57,6 +57,9 @@ export function keyCondition(key: string, condition: storeV1.Condition__Output, 
 export function listKeys(request: storeV1.ListKeysRequest__Output, rights: CallRights): Plan<storeV1.ListKeysResponse> {
   const { prefix, reverse, after } = request;
   rights.checkPrefix(prefix);
+  const prefixBytes = rights.namespace.keys.add(Buffer.from(prefix)).length;
+  if (prefixBytes > KEY_BYTES_MAX)
+    throw invalid(`prefix has ${prefixBytes} bytes with its namespace: keys have at most ${KEY_BYTES_MAX}`);
   const limit = pageLimitOf(request.limit);
   return async (call) => {
     const page = call.synod.kv.entries({ prefix }, { limit, reverse, after, metadata: true, ...call.limits() });

@@ -1,7 +1,16 @@
-import { JsonText, PermanentError, type QueueChanges, RetryLaterError, type TakenMessage } from '@synod/client';
-import type { storeV1 } from '@synod/messages';
+import {
+  checkName,
+  ID_BYTES_MAX,
+  JsonText,
+  PermanentError,
+  QUEUE_RANGES,
+  type QueueChanges,
+  RetryLaterError,
+  type TakenMessage,
+} from '@synod/client';
+import { integerFromWire, type storeV1 } from '@synod/messages';
 import { parseRecord } from '@synod/records';
-import { invalid, numberOf, PAGE_BYTES_MAX, type Plan, type Step, type StoreCall } from './plan';
+import { invalid, PAGE_BYTES_MAX, type Plan, type Step, type StoreCall } from './plan';
 import type { Once } from './request-ids';
 import type { CallRights } from './rights';
 
@@ -18,17 +27,22 @@ export interface EnqueueStep extends Step<storeV1.Enqueued> {
 }
 
 export function enqueueStep(message: storeV1.NewMessage__Output, rights: CallRights): EnqueueStep {
-  const { queue, id, replace, group, runAtMs, priority, limitKey, attemptsMax, backoffMs, resultTtlMs } = message;
+  const { queue, id, replace, group, priority, limitKey, resultTtlMs } = message;
   // These options make the enqueue read the queue.
   rights.checkQueue((id ?? group ?? resultTtlMs) === undefined ? 'append' : 'write', queue);
   if (message.idTtlMs !== undefined && id === undefined) throw invalid('id_ttl_ms needs an id');
+  const runAtMs = numberIn(message, 'runAtMs');
+  if (runAtMs !== undefined && message.delayMs !== undefined) throw invalid('set delay_ms or run_at_ms, not both');
+  if (limitKey !== undefined) checkName(limitKey, 'limit_key', ID_BYTES_MAX);
   const data = new JsonText(message.data, 'data');
   const options = {
-    ...{ id, replace, group, priority, limitKey, attemptsMax, backoffMs },
-    idTtlMs: numberOf(message.idTtlMs),
-    delayMs: numberOf(message.delayMs),
-    runAt: runAtMs === undefined ? undefined : new Date(Number(runAtMs)),
-    resultTtlMs: numberOf(resultTtlMs),
+    ...{ id, replace, group, priority, limitKey },
+    attemptsMax: numberIn(message, 'attemptsMax'),
+    backoffMs: numberIn(message, 'backoffMs'),
+    idTtlMs: numberIn(message, 'idTtlMs'),
+    delayMs: numberIn(message, 'delayMs'),
+    runAt: runAtMs === undefined ? undefined : new Date(runAtMs),
+    resultTtlMs: numberIn(message, 'resultTtlMs'),
   };
   return {
     writes: true,
@@ -46,14 +60,21 @@ export function cancelStep({ queue, id }: storeV1.MessageId__Output, rights: Cal
 }
 
 export function take(
-  { queue, count, waitMs, leaseMs, attemptsMax, backoffMs }: storeV1.TakeRequest__Output,
+  request: storeV1.TakeRequest__Output,
   rights: CallRights,
   once: Once<storeV1.TakeResponse>,
 ): Plan<storeV1.TakeResponse> {
+  const { queue, count, waitMs } = request;
   rights.checkQueue('write', queue);
   if (count > TAKE_COUNT_MAX) throw invalid(`count is ${count}: at most ${TAKE_COUNT_MAX}`);
   checkWait(waitMs);
-  const options = { count: count || 1, bytesMax: PAGE_BYTES_MAX, leaseMs, attemptsMax, backoffMs };
+  const options = {
+    count: count || 1,
+    bytesMax: PAGE_BYTES_MAX,
+    leaseMs: numberIn(request, 'leaseMs'),
+    attemptsMax: numberIn(request, 'attemptsMax'),
+    backoffMs: numberIn(request, 'backoffMs'),
+  };
   return async (call) => {
     rights.noteEffect('none');
     const earlier = await once.earlierAnswer(call);
@@ -100,7 +121,7 @@ export function failStep(request: storeV1.FailRequest__Output, rights: CallRight
   if (permanent && (giveBack || delayMs !== undefined)) throw invalid('permanent excludes delay_ms and give_back');
   const error = permanent
     ? new PermanentError(text)
-    : new RetryLaterError(text, { delayMs: numberOf(delayMs), countAttempt: !giveBack });
+    : new RetryLaterError(text, { delayMs: numberIn(request, 'delayMs'), countAttempt: !giveBack });
   // The queue keeps an error's stack, and that of the coordinator says nothing about the worker.
   error.stack = text;
   return {
@@ -144,6 +165,17 @@ export function getQueue(
     const { waiting, delayed, running, dead, lagMs, capped } = counts;
     return { settings: JSON.stringify(settings), waiting, delayed, running, dead, lagMs, capped };
   };
+}
+
+/** Returns an optional number of a request. An error names the field as the proto does. */
+function numberIn(
+  request: { readonly [Name in keyof typeof QUEUE_RANGES]?: string | number },
+  name: keyof typeof QUEUE_RANGES,
+): number | undefined {
+  const field = request[name];
+  if (field === undefined) return undefined;
+  const [min, max] = QUEUE_RANGES[name];
+  return integerFromWire(field, name.replaceAll(/[A-Z]/g, '_$&').toLowerCase(), min, max);
 }
 
 function checkWait(waitMs: number): void {

@@ -1,5 +1,5 @@
 import type { CallOptions, Client, RemoteQueues, StoredCollection, StoreTransaction } from '@synod/client';
-import type { storeV1 } from '@synod/messages';
+import { integerFromWire, type storeV1, TTL_MS_MAX } from '@synod/messages';
 import { type Call, SynodError } from '@synod/runtime';
 
 /** Size that gRPC clients accept by default. A larger answer would reach its caller as RESOURCE_EXHAUSTED, although it has taken effect. */
@@ -37,9 +37,8 @@ export function pageLimitOf(limit: number): number {
   throw invalid(`limit is ${limit}: at most ${PAGE_ENTRIES.max}`);
 }
 
-/** Converts a 64-bit field. A value that is rounded here lies beyond every limit of the SDK. */
-export function numberOf(field: string | undefined): number | undefined {
-  return field === undefined ? undefined : Number(field);
+export function ttlOf(field: string | undefined): number | undefined {
+  return field === undefined ? undefined : integerFromWire(field, 'ttl_ms', 1, TTL_MS_MAX);
 }
 
 export function expiryToWire(expiresAt: Date | undefined): { expiresAtMs?: number } {

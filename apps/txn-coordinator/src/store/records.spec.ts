@@ -59,7 +59,7 @@ it.each<[storeV1.RecordWrite, string]>([
   [{ delete: '' }, 'delete is not JSON'],
   [{ delete: '{}' }, '"id"'],
   [{ delete: '{"id":1,"owner":"eve"}' }, 'the key has the field "owner"'],
-  [{ delete: key, ifMatches: '' }, 'the condition is not JSON'],
+  [{ delete: key, ifMatches: '' }, 'if_matches is not JSON'],
   [{ delete: key, ifMatches: '{"owner":{}}' }, 'neither a value nor an operator'],
   [{ delete: '{"id":2}', key }, 'delete takes no key'],
   [{ put: key, ifMatches: '{"owner":"eve"}' }, 'put takes no if_matches'],
@@ -67,9 +67,9 @@ it.each<[storeV1.RecordWrite, string]>([
   [{ update: key }, 'key is missing'],
   [{ key, update: '{"id":2}' }, 'id'],
   [{ put: '{"id":1,"n":9007199254740993}' }, 'more digits than a number holds'],
-  [{ put: '{"id":1,"n":1e999}' }, 'Infinity'],
+  [{ put: '{"id":1,"n":1e999}' }, 'range of a double'],
   [{ put: '{"id":1,"at":{"$date":"2030-02-30T00:00:00Z"}}' }, 'no valid $date'],
-  [{ put: key, ttlMs: 0 }, 'ttlMs'],
+  [{ put: key, ttlMs: 0 }, 'ttl_ms'],
 ])('the write %j is refused, and changes nothing', (fields, text) =>
   onBench(async (bench) => {
     await declare(bench, { id: 1, owner: 'ada' });

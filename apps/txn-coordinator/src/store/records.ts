@@ -5,9 +5,10 @@ import {
   type Fields,
   matches,
   naming,
-  type OptionWords,
   parseOperators,
   parseRecord,
+  refuseOperators,
+  REQUEST_FIELDS,
   sortOptionOf,
   stringifyRecord,
   withAdviceIn,
@@ -16,13 +17,13 @@ import {
 import {
   expiryToWire,
   invalid,
-  numberOf,
   PAGE_BYTES_MAX,
   pageLimitOf,
   type Plan,
   required,
   type Step,
   type StoreCall,
+  ttlOf,
 } from './plan';
 import type { CallRights } from './rights';
 
@@ -37,7 +38,6 @@ const WRITE_FIELDS: Readonly<Record<WriteKind, readonly string[]>> = {
   increment: ['key', 'if_matches'],
   delete: ['if_matches', 'if_version'],
 };
-const REQUEST_FIELDS: OptionWords = { scan: 'set scan', index: (name) => `set index to ${name}` };
 
 /** Checked write of one record, which can run in a transaction or by itself. */
 export interface RecordWriteStep extends Step<storeV1.Written> {
@@ -49,6 +49,12 @@ export function declareCollection(
   rights: CallRights,
 ): Plan<storeV1.DeclareCollectionResponse> {
   rights.checkCollection('write', collection);
+  for (const [at, { fields, ignoreCase }] of indexes.entries()) {
+    const known = new Set(fields);
+    const other = ignoreCase.find((field) => !known.has(field));
+    if (other !== undefined)
+      throw invalid(`indexes[${at}].ignore_case names ${JSON.stringify(other)}, which is not among its fields`);
+  }
   const byName = Object.fromEntries(
     indexes.map(({ name, fields, unique, where, ignoreCase }) => [
       name,
@@ -86,7 +92,7 @@ export function recordCondition(
     case 'version':
       return readStep(record, rights, (entry) => entry?.version === BigInt(version));
     case 'matches': {
-      const condition = conditionOf(parseOperators(text));
+      const condition = conditionOf(parseOperators(text, 'matches'));
       const holds = (fields: Fields): boolean => naming(record.collection, () => matches(condition, fields));
       return readStep(record, rights, (entry) => entry !== undefined && holds(entry.record));
     }
@@ -105,9 +111,9 @@ export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: Call
   const fields = parseRecord(write[kind] ?? '', kind);
   const key = WRITE_FIELDS[kind].includes('key') ? parseRecord(required(given.key ?? null, 'key'), 'key') : fields;
   const options = {
-    ...(ifMatches !== undefined && { if: parseOperators(ifMatches) }),
+    ...(ifMatches !== undefined && { if: parseOperators(ifMatches, 'if_matches') }),
     ...(ifVersion !== undefined && { ifVersion: BigInt(ifVersion) }),
-    ...(ttlMs !== undefined && { ttlMs: numberOf(ttlMs) }),
+    ...(ttlMs !== undefined && { ttlMs: ttlOf(ttlMs) }),
   };
   const collection = (call: StoreCall): Promise<StoredCollection> =>
     kind === 'insert' || kind === 'put' ? call.collection(name) : openForKey(call, name, key);
@@ -121,7 +127,10 @@ export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: Call
       case 'increment':
         return { json: stringifyRecord(await records[kind](key, fields, all)) };
       case 'upsert': {
-        const change = (old?: Fields): Fields => naming(name, () => withFields(old, fields));
+        const change = (old?: Fields): Fields => {
+          refuseOperators(name, old, fields, 'use increment or put');
+          return naming(name, () => withFields(old, fields));
+        };
         return { json: stringifyRecord(await records.upsert(key, change, all)) };
       }
       case 'delete':

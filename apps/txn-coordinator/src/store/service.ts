@@ -1,6 +1,7 @@
 import { type Guard, guardedService, type GuardedMethods } from '@synod/access';
 import { CLIENT_METHODS, Namespace, serviceDefinition, type ServiceTypes } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
+import { explaining } from './errors';
 import { execute } from './execute';
 import type { StoreHost } from './host';
 import { listKeys } from './keys';
@@ -45,7 +46,7 @@ export function storeService(host: StoreHost, guard: Guard): ServiceHandlers<typ
   const definitions: Record<string, Method<object> & { requestSerialize(request: object): Buffer }> =
     serviceDefinition(STORE_SERVICE);
   const methods = Object.entries(definitions).map(([name, method]) => {
-    const planOf = PLANNERS[name as keyof Methods] as unknown as Planner<object, object>;
+    const planOf = explaining(PLANNERS[name as keyof Methods] as unknown as Planner<object, object>);
     const waits = CLIENT_METHODS[STORE_SERVICE][name as keyof Methods].isCountedApart === true;
     const guarded: GuardedMethods<typeof STORE_SERVICE>['Execute'] = async (request, context, permit) => {
       const rights = new CallRights(permit, Namespace.ofCall(context));

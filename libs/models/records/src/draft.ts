@@ -4,6 +4,7 @@ import type { Declaration } from './definition';
 import { FieldError, naming } from './field-error';
 import type { Layout, Place } from './layout';
 import { type Fields, isPlain, parseStored, stringifyRecord } from './record-json';
+import { refuseOperators } from './update-operators';
 
 /** Checked record, ready to be written. It shares nothing with the caller, who could otherwise change it before its entries are computed. */
 export interface Draft {
@@ -20,7 +21,6 @@ export interface Change {
 }
 
 const OPERATOR_OR_PATH = /^\$|\./;
-const PRISMA_OPERATORS: ReadonlySet<string> = new Set(['set', 'increment', 'decrement', 'multiply', 'divide', 'push']);
 
 export function encodeDraft(layout: Layout, declared: Declaration, value: unknown): Draft {
   const json = naming(layout.name, () => stringifyRecord(value));
@@ -37,12 +37,13 @@ export function changeOf({ layout, declared }: OpenCollection, change: unknown):
     throw layout.error(
       'invalid-argument',
       `an update has no operators and no paths such as ${JSON.stringify(operator)}; pass a function`,
+      { reason: 'update-operator', field: operator },
     );
   const fields = Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined));
   // An object with the key is a record that the caller has read, so its fields are not all new.
   const isRecord = declared.key.every((field) => Object.hasOwn(fields, field));
   const apply = (record: Fields): Fields => {
-    for (const [field, value] of Object.entries(fields)) refusePrismaOperator(layout, field, record[field], value);
+    refuseOperators(layout.name, record, fields, 'pass a function, or call increment');
     return { ...record, ...fields };
   };
   return { apply, assigned: isRecord ? undefined : Object.keys(fields) };
@@ -61,19 +62,6 @@ export function withFields(stored: Fields | undefined, fields: Fields): Fields {
   throw new FieldError(
     path,
     'looks like a path or an operator, which an upsert does not take: pass whole fields, or use put',
+    'update-operator',
   );
-}
-
-/**
- * Refuses a change such as `{ visits: { increment: 1 } }`, which would replace a number with that object. If the field holds an object or
- * nothing, the new value may be ordinary data, and passes.
- */
-function refusePrismaOperator(layout: Layout, field: string, stored: unknown, value: unknown): void {
-  if (!isPlain(value) || stored === undefined || stored === null || isPlain(stored)) return;
-  const [name = '', ...others] = Object.keys(value);
-  if (others.length === 0 && PRISMA_OPERATORS.has(name))
-    throw layout.error(
-      'invalid-argument',
-      `an update has no operators such as "${name}" in the field ${JSON.stringify(field)}; pass a function, or call increment`,
-    );
 }

@@ -12,7 +12,7 @@ export type Amounts = Readonly<Record<string, number | bigint>>;
 const FIELDS_MAX = 100;
 /** Beyond this range, adding 1 may leave a number unchanged. */
 const EXACT_RANGE = `±${Number.MAX_SAFE_INTEGER}`;
-const IN_ARRAY = 'lies in an array, which an increment cannot enter: pass a function to update';
+const IN_ARRAY = 'lies in an array, which an increment cannot enter: change the array with update';
 
 /**
  * Checks and copies the amounts of an increment.

@@ -99,7 +99,10 @@ export {
 } from './write-plan';
 
 // Queries outside the SDK.
-export { type OptionWords, parseSort, rewordAdvice, sortOptionOf, withAdviceIn } from './query-text';
+export { type OptionWords, parseSort, REQUEST_FIELDS, rewordAdvice, sortOptionOf, withAdviceIn } from './query-text';
 
 // Rows and spans of shards, for people.
 export { type Bound, boundAt, rowText, spanText } from './bounds';
+export { JSON_TOKENS, fitsNumber, isDecimal, lossIn, parseTime } from './exact-values';
+export { parseJson, survivesParsing } from './foreign-json';
+export { refuseOperators } from './update-operators';

@@ -1,6 +1,6 @@
 // Parts of a query that the command line, the console and gRPC share. Their conditions are in conditions/condition-json.ts.
 import { SynodError } from '@synod/runtime';
-import type { SortField } from './plans/query';
+import { SORT_FIELDS_MAX, type SortField } from './plans/query';
 
 export type SortOption = Record<string, 'asc' | 'desc'>;
 
@@ -8,7 +8,16 @@ export type SortOption = Record<string, 'asc' | 'desc'>;
 export interface OptionWords {
   readonly scan: string;
   readonly index: (name: string) => string;
+  /** Name of the option of an index, if it differs from the SDK's. */
+  readonly ignoreCase?: string;
 }
+
+/** Words for the callers of gRPC. */
+export const REQUEST_FIELDS: OptionWords = {
+  scan: 'set scan',
+  index: (name) => `set index to ${name}`,
+  ignoreCase: 'ignore_case',
+};
 
 /**
  * Converts a text such as `status,createdAt:desc` into the option `sort`.
@@ -31,6 +40,7 @@ export function parseSort(text: string): SortOption {
  * @throws {SynodError} `invalid-argument` if an object cannot hold the fields in this order
  */
 export function sortOptionOf(fields: readonly SortField[]): SortOption {
+  if (fields.length > SORT_FIELDS_MAX) throw invalid(`sort has ${fields.length} fields: at most ${SORT_FIELDS_MAX}`);
   const sort: SortOption = Object.fromEntries(fields.map((each) => [each.field, each.isDescending ? 'desc' : 'asc']));
   const names = Object.keys(sort);
   if (names.length < fields.length) throw invalid('the sort names a field twice');
@@ -44,6 +54,7 @@ export function rewordAdvice(text: string, words: OptionWords): string {
   return text
     .replace('pass { scan: true } to find', words.scan)
     .replace(/pass \{ index: '([^']+)' \} to find/, (_, name: string) => words.index(name))
+    .replaceAll('], ignoreCase: [', `], ${words.ignoreCase ?? 'ignoreCase'}: [`)
     .replaceAll('await ready() for', 'wait for')
     .replace('await ready() first', 'wait until it is ready');
 }

@@ -4,11 +4,12 @@ import { isDate, isUint8Array } from 'node:util/types';
 import { AMOUNTS_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { describe, FieldError } from './field-error';
+import { dateOf, inexactNumber, isBase64, isInteger, parseJson, survivesParsing } from './foreign-json';
 
 export type Fields = Record<string, unknown>;
 
 const TAG = /^\$+(date|bigint|bytes|buffer)$/;
-const DEPTH_MAX = 100;
+export const DEPTH_MAX = 100;
 /**
  * Maximum length of a bigint in a key, a condition or an increment. Converting digits takes more than linear time, in which a node serves
  * nobody else. Every amount that fits into an increment is shorter.
@@ -70,12 +71,7 @@ export function parseWholeRecord(text: string): Fields {
 }
 
 function parseChecked(text: string, name: string, digitsMax: number): Fields {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch (error) {
-    throw new SynodError('invalid-argument', `${name} is not JSON: ${(error as Error).message}`);
-  }
+  const parsed = parseJson(text, name);
   try {
     checkTokens(text);
   } catch (error) {
@@ -152,30 +148,17 @@ function untagChecked(tag: string, tagged: Fields, field: string, digitsMax: num
   const given = tagged[tag];
   if (tag === '$bigint' && typeof given === 'string' && given.length > digitsMax + Number(given.startsWith('-')))
     throw new FieldError(field, `is a bigint of over ${digitsMax} digits`);
-  // Databases write a space before the time.
-  const text = tag === '$date' && typeof given === 'string' ? given.replace(' ', 'T') : given;
-  const [isValid, example] =
-    tag === '$date' ? [isTime, '2030-01-31T12:00:00Z'] : tag === '$bigint' ? [isInteger, '12'] : [isBase64, 'AQI='];
-  if (typeof text === 'string' && Object.keys(tagged).length === 1 && isValid(text)) return untag(tag, { [tag]: text });
+  if (typeof given === 'string' && Object.keys(tagged).length === 1) {
+    if (tag === '$date') {
+      const date = dateOf(given, field);
+      if (date !== undefined) return date;
+    } else if (tag === '$bigint' ? isInteger(given) : isBase64(given)) return untag(tag, tagged);
+  }
+  const example = tag === '$date' ? '2030-01-31T12:00:00Z' : tag === '$bigint' ? '12' : 'AQI=';
   throw new FieldError(field, `is no valid ${tag}: write it as in {"${tag}":"${example}"}`);
 }
 
-/** Reports whether a text is a time with a zone. `Date` alone would read February 30 as a day in March. */
-function isTime(text: string): boolean {
-  const day = /^(.+)T\d\d:\d\d(:\d\d(\.\d{1,3}0*)?)?(Z|[+-]\d\d:?\d\d)$/.exec(text)?.[1];
-  const midnight = `${day}T00:00:00.000Z`;
-  return !Number.isNaN(Date.parse(text)) && new Date(midnight).toJSON() === midnight;
-}
-
-function isInteger(text: string): boolean {
-  return /^-?\d+$/.test(text);
-}
-
-function isBase64(text: string): boolean {
-  return Buffer.from(text, 'base64').toString('base64') === text;
-}
-
-/** Refuses valid JSON of which `JSON.parse` drops a part: a field that occurs twice, or the last digits of a long integer. */
+/** Refuses valid JSON of which `JSON.parse` drops a part: a field that occurs twice, or the last digits of a long number. */
 function checkTokens(json: string): void {
   const open: Set<string>[] = [];
   let field = '';
@@ -186,8 +169,7 @@ function checkTokens(json: string): void {
       field = JSON.parse(text) as string;
       if (open.at(-1)?.has(field) === true) throw new FieldError(field, 'occurs twice');
       open.at(-1)?.add(field);
-    } else if (token.length > 15 && isInteger(token) && String(Number(token)) !== token)
-      throw new FieldError(field, 'has more digits than a number holds: write it as in {"$bigint":"12"}');
+    } else if (text === undefined && !survivesParsing(token)) throw inexactNumber(field, token);
     if (open.length > DEPTH_MAX + 1) throw new FieldError('', `has over ${DEPTH_MAX} levels`);
   }
 }

@@ -21,7 +21,7 @@ export { expiryFromWire, recordToWire } from './wire';
 export { fromWireByMember, responseCodec, toWireByKind, withTraceparent } from './exchange';
 export { WireError } from './wire-error';
 export { required } from './required';
-export { wireInt64 } from './wire-int64';
+export { integerFromWire, wireInt64 } from './wire-int64';
 // Changes of single keys.
 export {
   type BatchResult,

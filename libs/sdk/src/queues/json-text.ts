@@ -1,4 +1,6 @@
 import { VALUE_BYTES_MAX } from '@synod/messages';
+import { parseJson, survivesParsing } from '@synod/records';
+import { SynodError } from '@synod/runtime';
 import { invalid } from '../arguments';
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|(-?\d[\d.eE+-]*)/g;
@@ -16,19 +18,14 @@ export class JsonText {
     const bytes = Buffer.byteLength(text);
     if (bytes > VALUE_BYTES_MAX)
       throw invalid(`${name} has ${bytes} bytes: at most ${VALUE_BYTES_MAX}; store it elsewhere, and send its key`);
-    try {
-      JSON.parse(text);
-    } catch (error) {
-      throw invalid(`${name} is not JSON: ${(error as Error).message}`);
-    }
+    parseJson(text, name);
     for (const [, number] of text.matchAll(STRING_OR_NUMBER)) {
       if (number !== undefined && !survivesParsing(number))
-        throw invalid(`${name} has a number with more digits than JavaScript holds; send it as a string`);
+        throw new SynodError(
+          'invalid-argument',
+          `${name} has a number with more digits than JavaScript holds; send it as a string`,
+          { reason: 'inexact-value' },
+        );
     }
   }
-}
-
-function survivesParsing(text: string): boolean {
-  const number = Number(text);
-  return /^-?\d+$/.test(text) ? Number.isSafeInteger(number) || String(number) === text : Number.isFinite(number);
 }

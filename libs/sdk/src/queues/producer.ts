@@ -28,6 +28,7 @@ import { ById } from './by-id';
 import type { ClusterClock } from './cluster-clock';
 import { JsonText } from './json-text';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
+import { QUEUE_RANGES } from './option-ranges';
 import type { QueuePorts, Store, StoreTransaction } from './ports';
 import { DAY_MS, DELAY_MS_MAX, startTimeOf } from './start-time';
 
@@ -200,7 +201,7 @@ export class Producer {
     checkObject(options, 'options');
     const { id: given, idTtlMs = DAY_MS, replace = false, group } = options as MessageOptions;
     const [start, policy] = [startTimeOf(options), policyOf(options)];
-    checkInteger(idTtlMs, 'idTtlMs', 1, DELAY_MS_MAX);
+    checkInteger(idTtlMs, 'idTtlMs', ...QUEUE_RANGES.idTtlMs);
     if (given !== undefined) checkName(given, 'id', ID_BYTES_MAX);
     if (typeof replace !== 'boolean') throw wrong(replace, 'replace', 'true or false');
     if (replace && given === undefined) throw invalid('replace needs the id of the message');
@@ -237,11 +238,11 @@ function policyOf({
 }: MessageOptions): Request['policy'] {
   // JSON has no `Infinity`.
   const attemptsMax = attempts === Infinity ? Number.MAX_SAFE_INTEGER : attempts;
-  if (attemptsMax !== undefined) checkInteger(attemptsMax, 'attemptsMax', 1);
-  if (backoffMs !== undefined) checkInteger(backoffMs, 'backoffMs', 0, DAY_MS);
+  if (attemptsMax !== undefined) checkInteger(attemptsMax, 'attemptsMax', ...QUEUE_RANGES.attemptsMax);
+  if (backoffMs !== undefined) checkInteger(backoffMs, 'backoffMs', ...QUEUE_RANGES.backoffMs);
   if (priority !== undefined) checkInteger(priority, 'priority', -PRIORITY_MAX, PRIORITY_MAX);
   if (limitKey !== undefined) checkName(limitKey, 'limitKey', ID_BYTES_MAX);
-  if (resultTtlMs !== undefined) checkInteger(resultTtlMs, 'resultTtlMs', 1_000, DELAY_MS_MAX);
+  if (resultTtlMs !== undefined) checkInteger(resultTtlMs, 'resultTtlMs', ...QUEUE_RANGES.resultTtlMs);
   return { attemptsMax, backoffMs, priority, limitKey, resultTtlMs };
 }
 

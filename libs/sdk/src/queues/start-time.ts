@@ -7,7 +7,7 @@ export const DAY_MS = 86_400_000;
 /** Longest delay, and longest memory for an id: ten years. */
 export const DELAY_MS_MAX = 3_653 * DAY_MS;
 /** Start of the year 10000. Earlier times fit into the digits of a key. */
-const TIME_MS_END = 253_402_300_800_000;
+export const TIME_MS_END = 253_402_300_800_000;
 
 export function startTimeOf({ delayMs, runAt }: StartOptions): StartTime {
   if (delayMs !== undefined) checkInteger(delayMs, 'delayMs', 0, DELAY_MS_MAX);

@@ -1,6 +1,6 @@
 import type { WorkOptions } from '../api/queues';
 import { checkFunction, checkInteger, checkObject } from '../arguments';
-import { DAY_MS } from './start-time';
+import { QUEUE_RANGES } from './option-ranges';
 
 const DEFAULTS = { concurrency: 1, attemptsMax: 5, backoffMs: 1_000, leaseMs: 30_000, timeoutMs: 600_000 };
 const CONCURRENCY_MAX = 10_000;
@@ -21,8 +21,8 @@ export function settingsOf(options: unknown): WorkSettings {
   return {
     concurrency: integer('concurrency', 1, CONCURRENCY_MAX),
     attemptsMax: integer('attemptsMax', 1, Infinity),
-    backoffMs: integer('backoffMs', 0, DAY_MS),
-    leaseMs: integer('leaseMs', 1_000, DAY_MS),
+    backoffMs: integer('backoffMs', ...QUEUE_RANGES.backoffMs),
+    leaseMs: integer('leaseMs', ...QUEUE_RANGES.leaseMs),
     timeoutMs: integer('timeoutMs', 1, Infinity),
     signal: signal ?? undefined,
     onError,

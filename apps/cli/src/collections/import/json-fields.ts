@@ -1,8 +1,7 @@
 // Parses the JSON of a file without rounding. Node 20 shows a reviver only the rounded number, so a long number passes the parser as a string.
 import { randomUUID } from 'node:crypto';
-import { type Fields, isPlain, parseWholeRecord } from '@synod/records';
+import { type Fields, fitsNumber, isPlain, JSON_TOKENS, parseWholeRecord } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import { fitsNumber, JSON_TOKENS } from '../../exact-values';
 import { Literal } from './literal';
 
 /** Kind of JSON. `plain` has the tags of an export, and `extended` has MongoDB's wrappers too. */

@@ -1,6 +1,6 @@
 // Reads a value of a known type from text. A text with two readings, or one that would be rounded, needs a flag.
 import { VALUE_BYTES_MAX } from '@synod/messages';
-import { fitsNumber, isDecimal, parseTime } from '../../exact-values';
+import { fitsNumber, isDecimal, parseTime } from '@synod/records';
 import { fieldError, type Literal } from './literal';
 
 export interface ScalarRules {

@@ -1,9 +1,9 @@
 // Conditions as JSON, for people and between processes: {"status":{"$oneOf":["new","open"]},"$anyOf":[{"n":{"$gt":1}},{"owner":null}]}.
 // A query of the SDK never reads this form, because a request's body could then widen it.
-import { FieldError, QueryError } from '../field-error';
+import { describe, FieldError, QueryError } from '../field-error';
 import { isPlain, parseRecord } from '../record-json';
 import { type Condition, conditionText, type Test } from './condition';
-import { checkLimit, conditionOf, Operator, OPERATOR_NAMES } from './operators';
+import { checkLimit, conditionOf, Operator, OPERATOR_NAMES, type OperatorName } from './operators';
 
 /**
  * Reads the text of `conditionText`, or one that a person has written.
@@ -14,9 +14,9 @@ export function parseCondition(text: string): Condition {
 }
 
 /** Converts the text of a condition into the argument that `find` takes. */
-export function parseOperators(text: string): unknown {
+export function parseOperators(text: string, name = 'the condition'): unknown {
   checkLimit('bytes', Buffer.byteLength(text));
-  return operatorsOf(parseRecord(text, 'the condition'), undefined);
+  return operatorsOf(parseRecord(text, name), undefined);
 }
 
 /** Returns the same test for any letter case. */
@@ -27,7 +27,11 @@ export function ignoringCase(test: Test): Condition {
 }
 
 function operatorsOf(json: unknown, field: string | undefined): unknown {
-  if (!isPlain(json)) return json;
+  if (!isPlain(json)) {
+    if (field === undefined) throw new QueryError(`a condition is ${describe(json)}: write a JSON object`);
+    if (typeof json === 'object') checkValue(json, field);
+    return json;
+  }
   const { $ignoreCase: ignoreCase, ...members } = json;
   const entries = Object.entries(field === undefined ? json : members);
   if (field !== undefined && entries.length === 0) throw new FieldError(field, 'has neither a value nor an operator');
@@ -55,7 +59,26 @@ function operatorOf(written: string, operand: unknown, field: string | undefined
       parts.map((part) => operatorsOf(part, field)),
     );
   }
+  checkComparison(name, operand, field, ignoreCase);
   if (name !== 'between') return new Operator(name, [operand, { ignoreCase }]);
   if (!Array.isArray(operand) || operand.length !== 2) throw new QueryError('$between takes an array of two values');
   return new Operator(name, [...(operand as unknown[]), { ignoreCase }]);
+}
+
+/** Finds the mistakes that `conditionOf` would explain in the notation of the SDK. */
+function checkComparison(name: OperatorName, operand: unknown, field: string | undefined, ignoreCase: unknown): void {
+  if (field === undefined) throw new QueryError(`$${name} needs a field, as in {"name":{"$${name}":…}}`);
+  if (ignoreCase !== undefined && typeof ignoreCase !== 'boolean')
+    throw new FieldError(field, `needs true or false in $ignoreCase, and got ${describe(ignoreCase)}`);
+  if (name === 'oneOf' && !Array.isArray(operand))
+    throw new FieldError(field, `needs an array in $oneOf, and got ${describe(operand)}`);
+  if ((name === 'startsWith' || name === 'endsWith' || name === 'contains') && typeof operand !== 'string')
+    throw new FieldError(field, `needs a text in $${name}, and got ${describe(operand)}`);
+  const isList = (name === 'oneOf' || name === 'between') && Array.isArray(operand);
+  for (const value of isList ? operand : [operand]) if (typeof value === 'object') checkValue(value, field);
+}
+
+function checkValue(value: unknown, field: string): void {
+  if (Array.isArray(value)) throw new FieldError(field, 'is an array: write one element, or {"$oneOf":[…]}');
+  if (isPlain(value)) throw new FieldError(field, 'is a plain object: write a value, and name a nested field as "a.b"');
 }

@@ -79,7 +79,12 @@ export function conditionOf(given: unknown): Condition {
 
 export function checkLimit(limit: keyof typeof CONDITION_MAX, amount: number): void {
   if (amount <= CONDITION_MAX[limit]) return;
-  const unit = { depth: 'levels', tests: 'comparisons; oneOf counts as one', values: 'values', bytes: 'bytes' }[limit];
+  const unit = {
+    depth: 'levels',
+    tests: 'comparisons; a list of values counts as one',
+    values: 'values',
+    bytes: 'bytes',
+  }[limit];
   throw new QueryError(`the condition has over ${CONDITION_MAX[limit]} ${unit}`);
 }
 

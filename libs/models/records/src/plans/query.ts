@@ -44,7 +44,7 @@ export const ALL_RECORDS: Query = {
   named: { fields: new Map() },
 };
 
-const SORT_FIELDS_MAX = 16;
+export const SORT_FIELDS_MAX = 16;
 const LISTED_FIELDS_MAX = 256;
 
 /** Checks and encodes the arguments of `find(condition, options)`. */
