@@ -18,23 +18,35 @@ install_missing() {
   [ ${#missing[@]} = 0 ] || install_from_debian "${missing[@]}" || echo "could not install ${missing[*]}"
 }
 
-# Installs a program that Debian does not have: install_from_conda PROGRAM PACKAGE
+# Installs a program that Debian does not have: install_from_conda PROGRAM PACKAGE …
 install_from_conda() {
   command -v "$1" >/dev/null && return 0
-  micromamba create -q -y -p "$scratch/$2" -c conda-forge "$2" >/dev/null || echo "could not install $2"
+  micromamba create -q -y -p "$scratch/$2" -c conda-forge "${@:2}" >/dev/null || echo "could not install $2"
   export PATH="$PATH:$scratch/$2/bin"
 }
 
 install_gate_tools() {
   install_missing curl=curl etcd=etcd-server etcdctl=etcd-client chromium=chromium
   install_from_conda grpcurl grpcurl
+  /usr/bin/python3 -c 'import grpc, google.protobuf' 2>/dev/null || install_from_debian python3-grpcio python3-protobuf ||
+    echo 'could not install grpcio'
+}
+
+# Installs the compilers and libraries for the stubs of docs/develop/stubs.md.
+install_stub_tools() {
+  install_missing go=golang-go javac=default-jdk-headless
+  install_from_debian protobuf-compiler protobuf-compiler-grpc protoc-gen-go protoc-gen-go-grpc golang-google-grpc-dev \
+    golang-google-protobuf-dev golang-github-golang-protobuf-1-5-dev \
+    protobuf-compiler-grpc-java-plugin libgrpc-java libprotobuf-java libgoogle-common-protos-java libguava-java libnetty-java \
+    libperfmark-java libgeronimo-annotation-1.3-spec-java || echo 'could not install the tools for stubs'
+  install_from_conda python-grpc-tools-protoc grpcio-tools grpcio-status
 }
 
 install_campaign_tools() {
   install_gate_tools
   install_missing promtool=prometheus h2load=nghttp2-client script=bsdutils unshare=util-linux ip=iproute2 mount=mount \
     systemd-notify=systemd python3=python3 nft=nftables vde_switch=vde-switch wirefilter=vde-wirefilter faketime=faketime
-  /usr/bin/python3 -c 'import grpc' 2>/dev/null || install_from_debian python3-grpcio || echo 'could not install grpcio'
+  install_stub_tools
   install_from_conda weed seaweedfs
   # DuckDB checks Parquet output. It is too large to be a dependency of the workspace.
   npm install --silent --no-audit --no-fund --prefix "$scratch/duckdb" @duckdb/node-api@1.5.2-r.1 || echo 'could not install DuckDB'

@@ -19,3 +19,16 @@ lint:
 breaking:
   use:
     - PACKAGE
+  # Releases up to 0.4.0 lack these options, and buf takes their addition for a change. protos.spec.ts holds their values.
+  ignore_only:
+    FILE_SAME_GO_PACKAGE:
+      - synod
+    FILE_SAME_JAVA_OUTER_CLASSNAME:
+      - synod
+    FILE_SAME_JAVA_PACKAGE:
+      - synod
+    # The Java stubs of this file did not compile in 0.4.0, so Entry.key_bytes is now raw_key. FIELD_SAME_JSON_NAME still holds all names.
+    FIELD_SAME_NAME:
+      - synod/store/v1/store.proto
+    FILE_SAME_JAVA_MULTIPLE_FILES:
+      - synod/store/v1/store.proto

@@ -319,6 +319,8 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await save('"ada"', 'ada');
     await visitor.sees('.value .notice', 'is not JSON');
     expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    await save('"gone": 1', '"gone": {"$inc":1}');
+    await visitor.sees('.value .notice', 'has no operators');
     await save(/ada",\s+"gone": 1/, 'eve"');
     await visitor.sees('.value pre', '"eve"');
     expect(await people.findOne({ mail: 'eve' })).toStrictEqual({ mail: 'eve', ...kept });

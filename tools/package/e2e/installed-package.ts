@@ -7,6 +7,7 @@ import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
 /** Addresses that `synod up --json` prints. */
 export interface ReadyLine {
   readonly consensus: readonly string[];
+  readonly coordinators: readonly string[];
   readonly console: string;
 }
 

@@ -394,7 +394,7 @@ function plainProbes() {
         ConfigureQueue: root({ queue }),
         GetQueue: root({ queue }),
         Locate: [
-          ...root({ key: SECRET_KEY }, { keyBytes: Buffer.from(SECRET_KEY) }, { record }, { queue }),
+          ...root({ key: SECRET_KEY }, { rawKey: Buffer.from(SECRET_KEY) }, { record }, { queue }),
           ...only(STORE_USERS, { key: 'ann/absent' }),
         ],
       },

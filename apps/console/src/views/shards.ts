@@ -33,7 +33,7 @@ export function locateSought(
 ): Promise<ResultOf<'locate'>> {
   switch (kind) {
     case 'key':
-      return locate(synod, nodes, { keyBytes: bytesOf(name) });
+      return locate(synod, nodes, { rawKey: bytesOf(name) });
     case 'record':
       return locate(synod, nodes, { record: { collection: scope, key: name } });
     case 'queue':

@@ -48,7 +48,10 @@ describe('a job as it was asked for', () => {
 
   it.each([
     [{ ...spec, builtIn: 'BUILT_IN_PROGRAM_GREP' as const }, 'grep needs a pattern'],
-    [{ ...spec, settings: '{"params":{"id":9007199254740993}}' }, '9007199254740993 would become'],
+    [
+      { ...spec, settings: '{"where":{"id":9007199254740993}}' },
+      'in settings, the number 9007199254740993 would become 9007199254740992',
+    ],
     [{ ...spec, output: '/a\0' }, 'output contains a NUL character'],
     [
       { ...spec, input: 'store' as const, store: { prefix: Buffer.alloc(99_999) } },

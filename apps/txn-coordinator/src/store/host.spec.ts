@@ -55,7 +55,7 @@ async function allowed({ call }: StoreBench, caller: { user: string; namespace?:
     list: () => call('ListKeys', { prefix: 'k' }, caller),
     listAll: () => call('ListKeys', {}, caller),
     locateKey: () => call('Locate', { key: 'k' }, caller),
-    locateBytes: () => call('Locate', { keyBytes: Buffer.from('other') }, caller),
+    locateBytes: () => call('Locate', { rawKey: Buffer.from('other') }, caller),
     locateRecord: () => call('Locate', { record: { collection, key } }, caller),
     locateQueue: () => call('Locate', { queue }, caller),
   };

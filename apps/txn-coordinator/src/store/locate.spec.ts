@@ -49,7 +49,7 @@ it(
     const steps = { hashed: 'ada', hash, slot, shard, span: `${shard * 4_096}–${shard * 4_096 + 4_095}` };
     expect(await call('Locate', { key: 'ada' })).toMatchObject({ ...steps, tagged: false });
     expect(await call('Locate', { key: 'cart/{ada}' }, { namespace: 'x' })).toMatchObject({ ...steps, tagged: true });
-    const odd = await call('Locate', { keyBytes: Buffer.from([0x1b, 0xff]) }, { namespace: 'x' });
+    const odd = await call('Locate', { rawKey: Buffer.from([0x1b, 0xff]) }, { namespace: 'x' });
     expect(odd.hashed).toBe('\\x00synod/n/x/\\x1b\\xff');
   }),
 );

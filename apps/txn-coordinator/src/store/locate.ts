@@ -36,15 +36,15 @@ export function locate(request: storeV1.LocateRequest__Output, rights: CallRight
 
 /** Checks the request and the caller's right. Returns a function that finds the stored key by which requests for the subject are routed. */
 function subjectOf(
-  { subject, key = '', keyBytes, record, queue = '', group }: storeV1.LocateRequest__Output,
+  { subject, key = '', rawKey, record, queue = '', group }: storeV1.LocateRequest__Output,
   rights: CallRights,
 ): (call: StoreCall) => Buffer | Promise<Buffer> {
   const { namespace } = rights;
   if (group !== undefined && subject !== 'queue') throw invalid('group needs a queue');
   switch (subject) {
     case 'key':
-    case 'keyBytes': {
-      const given = keyBytes ?? key;
+    case 'rawKey': {
+      const given = rawKey ?? key;
       rights.checkKey('read', given);
       const stored = storedKey(namespace.keys, given);
       return () => stored;

@@ -1,6 +1,6 @@
 import { fitsNumber, lossIn, parseTime } from './exact-values';
 
-it.each(['0', '-0.0', '1.10', '.5', '1E3', '0.10000000000000001', '9007199254740992', '5e-324'])(
+it.each(['0', '-0.0', '1.10', '.5', '1E3', '0.10000000000000001', '9007199254740992', '5e-324', '0.48398208618164062'])(
   'a number holds %s',
   (text) => {
     expect(fitsNumber(text)).toBe(true);

@@ -21,7 +21,10 @@ export function fitsNumber(text: string): boolean {
   };
   if (isSame(String(number))) return true;
   // C prints the double 0.1 as 0.10000000000000001. A long integer may be an id, which must print as it was written.
-  return /[.e]/i.test(text) && digits.length <= 100 && isSame(number.toPrecision(digits.length));
+  if (!/[.e]/i.test(text) || digits.length > 100) return false;
+  if (isSame(number.toPrecision(digits.length))) return true;
+  // If a double lies exactly between two texts, JavaScript prints the higher one, and C the even one.
+  return /[2468]$/.test(digits) && significandOf(number.toPrecision(100)).digits === `${digits}5`;
 }
 
 /** Returns the digits of a decimal text without the zeros around them, and the power of ten of the last digit. */

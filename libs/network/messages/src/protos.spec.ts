@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
@@ -44,5 +44,46 @@ describe('protos', () => {
     } finally {
       rmSync(copy, { recursive: true, force: true });
     }
+  });
+});
+
+describe('stubs for other languages', () => {
+  const protos = path.join(WORKSPACE, 'protos');
+  const files = readdirSync(protos, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.proto'));
+  const own = files.filter((name) => name.startsWith('synod')).sort();
+  const textOf = (file: string): string => readFileSync(path.join(protos, file), 'utf8');
+
+  it.each(own)('%s names its packages for Go and Java, and keeps the default class of Java', (file) => {
+    const [, area, version] = file.split(path.sep);
+    const text = textOf(file);
+    const name = path.basename(file, '.proto').replaceAll(/(?:^|_)(.)/g, (_, first: string) => first.toUpperCase());
+    const isTaken = new RegExp(`^ *(message|enum|service) ${name} `, 'm').test(text);
+    expect(text.match(/^option .*/gm)).toEqual([
+      `option go_package = "synod/${area}/${version};${area}${version}";`,
+      // Java programs of earlier releases use the nested classes of the other files.
+      ...(area === 'store' ? ['option java_multiple_files = true;'] : []),
+      `option java_outer_classname = "${name}${isTaken ? 'OuterClass' : ''}";`,
+      `option java_package = "synod.${area}.${version}";`,
+    ]);
+  });
+
+  it('no file clashes with the packages of googleapis, or needs them', () => {
+    expect(files.filter((file) => /^(package |import ")google/m.test(textOf(file)))).toEqual([]);
+  });
+
+  it('no field has the name of the getter that Java adds for the bytes of a string', () => {
+    const messages = own.flatMap((file) => textOf(file).split(/^message /m));
+    const clashes = messages.flatMap((message) =>
+      (message.match(/(?<= string )\w+(?= = )/g) ?? []).filter((name) => message.includes(` ${name}_bytes = `)),
+    );
+    expect(clashes).toEqual([]);
+  });
+
+  it('only the fields that the manual names are keywords of Python', () => {
+    const keywords =
+      'and as assert async await break class continue def del elif else except finally for from global if import in is lambda ' +
+      'nonlocal not or pass raise return try while with yield';
+    const field = new RegExp(`(?<= )(${keywords.replaceAll(' ', '|')})(?= = \\d)`, 'g');
+    expect(own.flatMap((file) => textOf(file).match(field) ?? [])).toEqual(['else', 'from', 'else']);
   });
 });
