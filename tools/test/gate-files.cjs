@@ -17,6 +17,7 @@ const SUBJECTS = {
   'the package and its public surface': { 'tools/package': ['package', 'surface'], 'apps/cli': ['usage'] },
   "the manual's examples": { 'tools/package': ['manual'] },
   TLS: { 'apps/consensus': ['tls'], 'apps/cli': ['secure-up'] },
+  'rights, namespaces and plain gRPC': { 'apps/cli': ['security', 'namespaces', 'tunnel', 'plain-grpc'] },
   'kill -9': { 'libs/replication/wal': ['kill'], 'libs/replication/store': ['kill'], 'tools/simulator': ['faults'] },
   'the etcd twin': { 'apps/consensus': ['etcd-twin', 'etcd-http-twin', 'etcd-auth-twin'] },
   'nx serve and grpcurl': { 'apps/cli': ['first-cluster'] },

@@ -3,7 +3,15 @@ import { workerSessionProtocol } from '@synod/messages';
 import { guardedService, identifyWith, openGuard } from '@synod/access';
 import { filesOf } from '@synod/files';
 import { FORMATS } from '@synod/runtime';
-import { ClusterLink, commonOptions, openNode, type Running, type ServiceContext } from '@synod/service-kit';
+import {
+  ClusterLink,
+  commonOptions,
+  garbageLimit,
+  nodeMemoryMb,
+  openNode,
+  type Running,
+  type ServiceContext,
+} from '@synod/service-kit';
 import { clientService } from './clients/client-service';
 import { ClusterMembership } from './cluster';
 import { readConfig } from './config';
@@ -28,7 +36,11 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
   return openNode(context, { ...FOLDER, ...commonOptions(config) }, async (node) => {
     const ports = { ...node.ports, fault: node.end };
     const channels = node.channels();
-    const server = node.clientServer({ engine: config.grpcEngine, drainMs: DRAIN_MS });
+    const server = node.clientServer({
+      engine: config.grpcEngine,
+      onLargeMessage: garbageLimit(nodeMemoryMb(FOLDER.service, context.env) * 2 ** 20),
+      drainMs: DRAIN_MS,
+    });
     const transport = node.transport(channels, server);
     const link = consensus && new ClusterLink(node, channels, { ...config, consensus });
     const cluster = link && new ClusterMembership({ ...ports, transport, channels }, link.coordination, consensus);

@@ -2,7 +2,7 @@ import { type Guard, guardedService } from '@synod/access';
 import { expiryFromWire, recordToWire, type txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError, UNLIMITED } from '@synod/runtime';
-import { type Condition, formatHandle, oneShot, type Operation, type TransactionRow } from '@synod/store-client';
+import { type BufferedTransaction, type Condition, formatHandle, oneShot, type Operation, type TransactionRow } from '@synod/store-client';
 import type { CoordinatorNode } from './node';
 import { authorizeOneShot } from './request-access';
 
@@ -15,14 +15,18 @@ export function coordinatorService(
   guard: Guard,
 ): ServiceHandlers<'synod.txn.v1.TransactionCoordinator'> {
   return guardedService(guard, 'synod.txn.v1.TransactionCoordinator', {
-    Execute: async (request, { remainingMs, signal }, permit) => {
+    Execute: async (request, { remainingMs, signal, memory }, permit) => {
       const transaction = {
         conditions: request.conditions.map(conditionFromWire),
         then: operationsFromWire(request.then, 'then'),
         else: operationsFromWire(request.else, 'else'),
       };
       authorizeOneShot(transaction, permit);
-      const work = oneShot(transaction);
+      const run = oneShot(transaction);
+      const work = (tx: BufferedTransaction): ReturnType<typeof run> => {
+        tx.admitReads = (bytes) => memory?.reserveNow(bytes);
+        return run(tx);
+      };
       const timeoutUs = Math.min(remainingMs * 1_000, EXECUTE_US_MAX);
       const call = { ...UNLIMITED, signal };
       const at = BigInt(request.readTs);

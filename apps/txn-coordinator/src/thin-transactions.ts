@@ -16,6 +16,7 @@ import { datedTxnId, type Timestamp, type TxnHandle } from '@synod/two-phase-com
 import type { Commits } from './commits';
 import type { CoordinatorOptions } from './options';
 import { authorizeIncrement, authorizeOutcome } from './request-access';
+import { Shares } from './shares';
 
 /** Result of a commit for a thin client such as grpcurl. */
 export interface ThinCommit {
@@ -30,14 +31,20 @@ interface Session {
   readonly id: string;
   /** User who began the transaction; undefined in a cluster without users. */
   readonly owner: string | undefined;
-  readonly transaction: BufferedTransaction;
+  /** Buffered reads and writes; undefined from the first commit request on. */
+  transaction: BufferedTransaction | undefined;
+  /** Timestamp of the snapshot, as of the first commit request. */
+  readTs: Timestamp;
+  readBytes: number;
+  /** Part of the sessions' budget that this one has. It only grows. */
+  heldBytes: number;
   readonly hold: SnapshotHold;
   readonly claims: TransactionClaims;
   usedUs: number;
   /**
    * Read and write sets, frozen at the first commit request. Retries of the commit reuse these sets, and ignore reads that finished later.
    */
-  sealed: Footprint | undefined;
+  sealed: Footprint;
   /** Promise of the commit's result. Repeated commit requests receive the same result. */
   commit: Promise<ThinCommit> | undefined;
   /** Error from an earlier commit request whose outcome is unknown. That commit may have taken effect. */
@@ -45,10 +52,15 @@ interface Session {
 }
 
 const READ_TIMEOUT_US = 10_000_000;
+/** Size of the data that all sessions have read or buffered, and the memory for each of their keys. */
+const SESSIONS_BYTES_MAX = 48 << 20;
+const KEY_BYTES = 1 << 10;
+const NO_FOOTPRINT: Footprint = { reads: [], ranges: [], writes: [] };
 
 /** Server-side transaction sessions, for clients such as grpcurl. The coordinator buffers each session's writes in memory until the commit. */
 export class ThinTransactions {
   private readonly sessions = new Map<string, Session>();
+  private readonly budget = new Shares(SESSIONS_BYTES_MAX, 'bytes in open transactions');
   private cancelSweep: Cancel | undefined;
 
   constructor(
@@ -84,38 +96,46 @@ export class ThinTransactions {
     const waitLimits = (): Call => callWithin(this.parts.clock, READ_TIMEOUT_US);
     const claims = new TransactionClaims(this.parts, readTs, waitLimits);
     const transaction = new BufferedTransaction(this.parts.reader, readTs, { timeoutUs: READ_TIMEOUT_US }, claims);
-    this.sessions.set(id, {
+    const session: Session = {
       id,
       owner,
       transaction,
+      readTs,
+      readBytes: 0,
+      heldBytes: 0,
       claims,
       hold: this.parts.holds.hold(readTs),
       usedUs: this.parts.clock.monotonicUs(),
-      sealed: undefined,
+      sealed: NO_FOOTPRINT,
       commit: undefined,
-    });
+    };
+    transaction.admitReads = (bytes) => {
+      this.makeRoom(session, bytes - session.readBytes);
+      session.readBytes = bytes;
+    };
+    this.sessions.set(id, session);
     this.cancelSweep ??= this.sweepLater();
     return { name: `${this.nodeId}/${id}`, readTs };
   }
 
   get(permit: Permit, name: string, key: Buffer, { lock = false } = {}): Promise<TransactionRow | undefined> {
     permit.checkKey('read', key);
-    return this.open(permit, name).transaction.getRow(key, { lock: lock && permit.mayClaim({ key, shared: false }) });
+    return this.open(permit, name).getRow(key, { lock: lock && permit.mayClaim({ key, shared: false }) });
   }
 
   put(permit: Permit, name: string, key: Buffer, value: Buffer, expiry?: Expiry): void {
     permit.checkKey('write', key);
-    this.open(permit, name).transaction.put(key, value, expiry);
+    this.open(permit, name, key.length + value.length).put(key, value, expiry);
   }
 
   delete(permit: Permit, name: string, key: Buffer): void {
     permit.checkKey('write', key);
-    this.open(permit, name).transaction.delete(key);
+    this.open(permit, name).delete(key);
   }
 
   increment(permit: Permit, name: string, key: Buffer, by: number, ttlMs?: number): void {
     authorizeIncrement(key, permit);
-    this.open(permit, name).transaction.increment(key, by, ttlMs);
+    this.open(permit, name).increment(key, by, ttlMs);
   }
 
   /**
@@ -125,7 +145,11 @@ export class ThinTransactions {
    */
   commit(permit: Permit, name: string): Promise<ThinCommit> {
     const session = this.find(permit, name);
-    session.sealed ??= session.transaction.footprint();
+    if (session.transaction !== undefined) {
+      session.sealed = session.transaction.footprint();
+      session.readTs = session.transaction.readTs;
+      session.transaction = undefined;
+    }
     session.commit ??= this.commitNow(permit, session, session.sealed).catch((error: unknown) => {
       // Only a conflict is final. After any other error, the client may request the commit again, because it is safe to commit the same
       // attempt twice.
@@ -139,7 +163,7 @@ export class ThinTransactions {
   rollback(permit: Permit, name: string): void {
     const session = this.ownSession(permit, name);
     if (session === undefined) return;
-    if (session.sealed !== undefined) {
+    if (session.transaction === undefined) {
       throw new SynodError('failed-precondition', `${name} has been committed, or is being; ask Commit again`);
     }
     this.drop(session);
@@ -161,11 +185,12 @@ export class ThinTransactions {
   }
 
   private async commitNow(permit: Permit, session: Session, footprint: Footprint): Promise<ThinCommit> {
-    const { id, transaction, hold, claims } = session;
+    const { id, readTs, hold, claims } = session;
     if (footprint.writes.length === 0) {
       claims.release();
       hold.release();
-      return { commitTs: transaction.readTs, txn: undefined };
+      this.free(session);
+      return { commitTs: readTs, txn: undefined };
     }
     // A repeat of the commit must find the same record, even if the anchor has split since.
     session.anchor ??= this.parts.routing.shardOf(anchorKeyOf(footprint.writes));
@@ -184,20 +209,42 @@ export class ThinTransactions {
     });
     hold.release();
     claims.release(outcome.state === 'committed' ? footprint : undefined);
+    if (outcome.state === 'committed' || conflict) this.free(session);
     if (outcome.state === 'committed') return { commitTs: outcome.commitTs, txn };
     const advice = conflict ? 'begin again' : 'nothing was written';
     throw new SynodError(conflict ? 'conflict' : 'unavailable', `${formatHandle(txn)} aborted: ${reason}; ${advice}`);
   }
 
-  private drop({ id, hold, claims }: Session): void {
+  /** @throws {SynodError} `overloaded`; the session stays open and unchanged */
+  private makeRoom(session: Session, moreBytes: number): void {
+    if (session.transaction === undefined) return;
+    const { writtenBytes, keyCount } = session.transaction.size;
+    const missing = session.readBytes + writtenBytes + keyCount * KEY_BYTES + moreBytes - session.heldBytes;
+    if (missing <= 0) return;
+    this.budget.enter(session.owner, missing);
+    session.heldBytes += missing;
+  }
+
+  /** Frees the data of a session whose result is final. The session itself stays for repeats of its commit. */
+  private free(session: Session): void {
+    this.budget.leave(session.owner, session.heldBytes);
+    session.heldBytes = 0;
+    session.transaction = undefined;
+    session.sealed = NO_FOOTPRINT;
+  }
+
+  private drop(session: Session): void {
+    const { id, hold, claims } = session;
+    this.free(session);
     claims.release();
     hold.release();
     this.sessions.delete(id);
   }
 
-  private open(permit: Permit, name: string): Session {
+  private open(permit: Permit, name: string, moreBytes = 0): BufferedTransaction {
     const session = this.find(permit, name);
-    if (session.sealed === undefined) return session;
+    this.makeRoom(session, moreBytes);
+    if (session.transaction !== undefined) return session.transaction;
     throw new SynodError('failed-precondition', `${name} has been committed, or is being; begin another`);
   }
 

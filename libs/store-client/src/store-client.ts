@@ -61,6 +61,8 @@ export interface PageOptions {
   readonly reverse?: boolean | undefined;
   /** Whether the values may be left out. */
   readonly keysOnly?: boolean | undefined;
+  /** Size at which a page ends; 8 MiB by default. */
+  readonly pageBytes?: number;
   /** Whether to leave out expired keys whose deletion is late. A page may then be empty, or exceed the limit. */
   readonly hidesOverdue?: boolean;
   /** Returns the call that fetches the next page. */
@@ -127,13 +129,14 @@ export class StoreClient<C extends Coordination = Coordination> {
   /** Yields the pages of a key range from one snapshot. Protects the snapshot from garbage collection until the iteration ends or aborts. */
   async *pages(
     range: ScanRange,
-    { limit, reverse, keysOnly, hidesOverdue, readTs: asked, nextCall = () => UNLIMITED }: PageOptions,
+    { limit, pageBytes, reverse, keysOnly, hidesOverdue, readTs: asked, nextCall = () => UNLIMITED }: PageOptions,
   ): AsyncGenerator<ScanPage> {
     let call = nextCall();
     await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
     const readTs = await readTimestamp(this.timestamps, asked, 'readTs', call);
     const scan = new MergedScan(this.router, range, {
       limit,
+      pageBytes,
       reverse,
       keysOnly,
       readTs,

@@ -18,7 +18,7 @@ async function main(): Promise<void> {
     receive: (message) => void connection.send(message),
     closed: () => undefined,
   }));
-  grpc.addStream(SINGLE_MESSAGES, (call) => {
+  grpc.addStream(SINGLE_MESSAGES, ({ call }) => {
     const left = (): void => undefined;
     return new Promise((resolve) => {
       call.receive({ message: (message) => call.write(message, left), ended: resolve });

@@ -3,7 +3,7 @@ import type { Steps } from '../state/steps';
 
 /**
  * Runs a read. Most reads end within their first step, and need no snapshot. A longer one starts again on a snapshot, as long work.
- * @throws the errors of `Work.slice`
+ * @throws the errors of `Work.slice` and `Work.collected`
  */
 export async function readInSlices<T>(store: Store, work: Work, read: (reader: StoreReader) => Steps<T>): Promise<T> {
   const slice = work.slice();
@@ -13,10 +13,12 @@ export async function readInSlices<T>(store: Store, work: Work, read: (reader: S
   const snapshot = store.snapshot();
   const steps = read(snapshot);
   try {
-    for (;;) {
+    for (let bytes = 0; ;) {
       await work.slice('long');
       const step = steps.next();
       if (step.done === true) return step.value;
+      bytes += step.value ?? 0;
+      work.collected?.(bytes);
     }
   } finally {
     close(steps);
@@ -24,7 +26,7 @@ export async function readInSlices<T>(store: Store, work: Work, read: (reader: S
   }
 }
 
-function firstStep<T>(steps: Steps<T>): IteratorResult<void, T> {
+function firstStep<T>(steps: Steps<T>): IteratorResult<unknown, T> {
   const step = steps.next();
   close(steps);
   return step;

@@ -10,6 +10,8 @@ import { allSteps, type Steps } from './steps';
 /** Number of keys, and size of the values, that one step reads. */
 const STEP_KEYS = 512;
 const STEP_BYTES = 1 << 20;
+/** Memory for an entry of a result, without its key and its value. */
+const ENTRY_BYTES = 256;
 
 /** Key that currently exists, with its metadata but without its value. */
 interface Alive {
@@ -58,15 +60,16 @@ export function* rangeInSteps(
   // To sort by value, load the values even if the client asked only for keys.
   const ordered = yield* sorted(passing.keys, request, (key) => fetched(keySpace, reader, key, false).value);
   const entries: KeyValue[] = [];
-  let bytes = 0;
+  let [bytes, addedBytes] = [0, 0];
   for (const key of ordered.length > limit ? ordered.slice(0, limit) : ordered) {
     if (bytes >= STEP_BYTES) {
-      bytes = 0;
-      yield;
+      yield addedBytes;
+      [bytes, addedBytes] = [0, 0];
     }
     const entry = fetched(keySpace, reader, key, request.keysOnly);
     entries.push(entry);
     bytes += STEP_BYTES / STEP_KEYS + entry.value.length;
+    addedBytes += ENTRY_BYTES + entry.key.length + entry.value.length;
   }
   return { kind: 'range', revision: revisionNow, entries, more: ordered.length > limit, count };
 }

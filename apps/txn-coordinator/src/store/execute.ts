@@ -1,6 +1,6 @@
 import type { StoreTransaction } from '@synod/client';
 import { type storeV1, TRANSACTION_BYTES_MAX } from '@synod/messages';
-import { tooLarge } from '@synod/runtime';
+import { SynodError, tooLarge } from '@synod/runtime';
 import { explained } from './errors';
 import { deleteStep, getStep, incrementStep, keyCondition, putStep } from './keys';
 import { acknowledgeStep, cancelStep, enqueueStep } from './messages';
@@ -34,7 +34,7 @@ export function execute(
       const succeeded = (await runAll(conditions, tx, call, () => 0)).every(Boolean);
       return { succeeded, results: await runAll(succeeded ? then : otherwise, tx, call, sizeOf) };
     };
-    return all.some(({ writes }) => writes) ? once.commit(call, work) : call.queues.transaction(work, call.limits());
+    return all.some(({ writes }) => writes) ? once.commit(call, work) : call.transaction(work);
   };
 }
 
@@ -103,8 +103,11 @@ async function runAll<Result>(
   for (let start = 0; start < steps.length; start += PREFETCH_STEPS) {
     const part = steps.slice(start, start + PREFETCH_STEPS);
     const prefetching = part.map(async (step) => step.prefetch?.(tx, call) ?? 0);
-    // A step meets the error of its prefetch again, after those of the earlier steps.
-    for (const read of await Promise.allSettled(prefetching)) readBytes += read.status === 'fulfilled' ? read.value : 0;
+    // A step meets the error of its prefetch again, after those of the earlier steps. In an overload, nothing is read again.
+    for (const read of await Promise.allSettled(prefetching)) {
+      if (read.status === 'fulfilled') readBytes += read.value;
+      else if (read.reason instanceof SynodError && read.reason.kind === 'overloaded') throw read.reason;
+    }
     if (readBytes > READ_BYTES_MAX) throw tooLarge(`the transaction reads over ${READ_BYTES_MAX} bytes`);
     for (const step of part) {
       try {

@@ -1,10 +1,11 @@
 import { type Client, createClient, type Ports, type StoredCollection } from '@synod/client';
 import type { EtcdCoordination } from '@synod/metadata';
+import type { CallContext } from '@synod/rpc';
 import { callWithin, pause, SynodError, UNLIMITED } from '@synod/runtime';
+import { Shares } from '../shares';
 import { Clients } from './clients';
 import type { Plan, StoreCall } from './plan';
 import type { CallRights } from './rights';
-import { Shares } from './shares';
 
 /** Size of the requests in progress. Each also counts `CALL_BYTES`, for what it reads and returns. */
 const INFLIGHT_BYTES_MAX = 64 << 20;
@@ -29,7 +30,7 @@ export interface StoreHostParts {
 
 /** Needs of one call. */
 interface Demand {
-  /** Size of the request. */
+  /** Size of the request, with its parsed JSON. */
   readonly bytes: number;
   /** Whether the call may wait for long. */
   readonly waits: boolean;
@@ -57,12 +58,12 @@ export class StoreHost {
     return { calls: this.callCount, namespaces: this.clients.size };
   }
 
-  /** @param caller signal and time limit of the gRPC call */
+  /** @param caller signal, time limit and memory of the gRPC call */
   async run<Response>(
     plan: Plan<Response>,
     { user, namespace }: CallRights,
     { bytes, waits }: Demand,
-    { signal, remainingMs }: { readonly signal: AbortSignal; readonly remainingMs: number },
+    { signal, remainingMs, memory }: Pick<CallContext, 'signal' | 'remainingMs' | 'memory'>,
   ): Promise<Response> {
     this.stopping.signal.throwIfAborted();
     const leave = waits ? this.waiting.enter(user, WAIT_BYTES + bytes) : this.inflight.enter(user, CALL_BYTES + bytes);
@@ -74,9 +75,14 @@ export class StoreHost {
     });
     this.callCount++;
     try {
-      return await this.clients.use(namespace, (synod, queues) =>
-        plan({ synod, queues, limits, whole, collection: opener(synod, limits) }),
-      );
+      return await this.clients.use(namespace, (synod, queues) => {
+        const transaction: StoreCall['transaction'] = (work) =>
+          queues.transaction((tx) => {
+            tx.buffered.admitReads = (readBytes) => memory?.reserveNow(readBytes);
+            return work(tx);
+          }, limits());
+        return plan({ synod, queues, limits, whole, transaction, collection: opener(synod, limits) });
+      });
     } finally {
       leave();
       if (--this.callCount === 0) this.onIdle?.();

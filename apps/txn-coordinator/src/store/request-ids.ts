@@ -53,16 +53,16 @@ export class Once<Response> {
   }
 
   /** Returns the answer to a copy of the request that has committed. */
-  async earlierAnswer({ queues, limits }: StoreCall): Promise<Response | undefined> {
-    return this.hasId ? queues.transaction((tx) => this.read(tx), limits()) : undefined;
+  async earlierAnswer({ transaction }: StoreCall): Promise<Response | undefined> {
+    return this.hasId ? transaction((tx) => this.read(tx)) : undefined;
   }
 
   /** Returns the earlier answer, or runs `work` and stores its answer. If `work` returns undefined, the id stays unused. */
   commit<Answer extends Response | undefined>(
-    { queues, limits }: StoreCall,
+    { transaction }: StoreCall,
     work: (tx: StoreTransaction) => Answer | Promise<Answer>,
   ): Promise<Response | Answer> {
-    return queues.transaction(async (tx) => {
+    return transaction(async (tx) => {
       const earlier = await this.read(tx);
       if (earlier !== undefined) return earlier;
       const answer = await work(tx);
@@ -72,7 +72,7 @@ export class Once<Response> {
       this.rights.checkFootprint({ ...footprint, reads: footprint.reads.filter(({ key }) => !key.equals(own)) });
       if (answer !== undefined) this.write(tx, encodeAnswer(this.method, answer));
       return answer;
-    }, limits());
+    });
   }
 
   private async read({ buffered }: StoreTransaction): Promise<Response | undefined> {

@@ -7,6 +7,7 @@ import type { StoreHost } from './host';
 import { listKeys } from './keys';
 import { locate } from './locate';
 import { acknowledgeStep, configureQueue, enqueueStep, extend, failStep, getQueue, getResult, take } from './messages';
+import { parsedBytesOf } from './parsed-size';
 import { type Plan, required, type Step } from './plan';
 import { aggregateRecords, countRecords, declareCollection, getRecord, queryRecords, writeRecordStep } from './records';
 import { encodeAnswer, type Method, Once } from './request-ids';
@@ -50,8 +51,8 @@ export function storeService(host: StoreHost, guard: Guard): ServiceHandlers<typ
     const waits = CLIENT_METHODS[STORE_SERVICE][name as keyof Methods].isCountedApart === true;
     const guarded: GuardedMethods<typeof STORE_SERVICE>['Execute'] = async (request, context, permit) => {
       const rights = new CallRights(permit, Namespace.ofCall(context));
+      const demand = { bytes: method.requestSerialize(request).length + parsedBytesOf(request), waits };
       const plan = planOf(request, rights, new Once(method, request, rights));
-      const demand = { bytes: method.requestSerialize(request).length, waits };
       const answer = await host.run(plan, rights, demand, context);
       encodeAnswer(method, answer);
       return answer;

@@ -106,3 +106,4 @@ export { type Bound, boundAt, rowText, spanText } from './bounds';
 export { JSON_TOKENS, fitsNumber, isDecimal, lossIn, parseTime } from './exact-values';
 export { parseJson, survivesParsing } from './foreign-json';
 export { refuseOperators } from './update-operators';
+export { jsonSizeOf } from './json-size';

@@ -2,9 +2,10 @@
 // application whose name looks like a tag gets one more dollar sign. The store, exports and gRPC all use this text.
 import { isDate, isUint8Array } from 'node:util/types';
 import { AMOUNTS_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { SynodError, tooLarge } from '@synod/runtime';
 import { describe, FieldError } from './field-error';
 import { dateOf, inexactNumber, isBase64, isInteger, parseJson, survivesParsing } from './foreign-json';
+import { jsonSizeOf } from './json-size';
 
 export type Fields = Record<string, unknown>;
 
@@ -71,6 +72,7 @@ export function parseWholeRecord(text: string): Fields {
 }
 
 function parseChecked(text: string, name: string, digitsMax: number): Fields {
+  if (text.length > VALUE_BYTES_MAX) checkValueCount(text, name);
   const parsed = parseJson(text, name);
   try {
     checkTokens(text);
@@ -81,6 +83,13 @@ function parseChecked(text: string, name: string, digitsMax: number): Fields {
   const record = revive(parsed, '', (tag, tagged, field) => untagChecked(tag, tagged, field, digitsMax));
   if (!isPlain(record)) throw new SynodError('invalid-argument', `${name} is ${describe(record)}: write a JSON object`);
   return record;
+}
+
+/** Refuses a text whose brackets and commas alone exceed a record. Its length proves nothing: spaces and escapes are not stored. */
+function checkValueCount(text: string, name: string): void {
+  const { containers, commas } = jsonSizeOf(text);
+  if (2 * Math.max(containers, commas) > VALUE_BYTES_MAX)
+    throw tooLarge(`${name} has more values than fit into ${VALUE_BYTES_MAX} bytes`);
 }
 
 function stringify(value: unknown, path: (string | number)[]): string {

@@ -2,6 +2,9 @@ import { fileDescriptors, type ServiceName } from '@synod/messages';
 import type { InvariantViolation } from '@synod/invariant';
 import type { Identify, Log, Tracer, Traffic } from '@synod/runtime';
 import type { Address } from './address';
+import { CountedSink } from './memory/counted-sink';
+import { type PortMemory, portMemory } from './memory/port-memory';
+import type { ByteSink } from './outgoing-queue';
 import type { CallContext } from './server/call-context';
 import { CallGate, type CallSchedule, type Tracing } from './server/call-gate';
 import { type CallPolicy, type LimitOverrides, policyOf } from './server/call-policy';
@@ -48,6 +51,8 @@ export interface GrpcServerOptions extends CallSchedule {
   readonly pagesApart?: boolean;
   /** Kind of the clients' traffic. If it is set, a busy connection is read for only a short time in each turn. */
   readonly pacesReads?: PacedTraffic;
+  /** Called while large requests or answers pass. */
+  readonly onLargeMessage?: () => void;
   /** Access restrictions for non-gRPC HTTP requests. Unrestricted by default. */
   readonly access?: HttpAccess;
   /** HTTP/2 implementation; defaults to the built-in one. With `grpc-js`, non-gRPC endpoints support only HTTP/1.1. */
@@ -66,6 +71,8 @@ export interface ServedStream {
   readonly call: IncomingCall;
   readonly context: CallContext;
   readonly policy: CallPolicy;
+  /** Destination of the responses, which counts them in the port's budget. */
+  readonly sink: ByteSink;
 }
 
 /** Maximum time to wait for clients to disconnect during server shutdown. */
@@ -77,6 +84,8 @@ type AnyHandler = AnyUnaryHandler & AnyClientStreamHandler & AnyServerStreamHand
 export class GrpcServer {
   /** Health of each service. By default, a service is healthy. */
   readonly health = new Health();
+  /** Budgets of plain calls, and of streams of batches. They are separate, because a call may wait for a batch to the same port. */
+  readonly memory: Readonly<Record<'calls' | 'batches', PortMemory>>;
   private readonly listener: Http2Listener;
   /** Listener that serves only pages and the JSON gateway. */
   private readonly pagesListener: Http2Listener;
@@ -90,6 +99,12 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.limits = { ...DEFAULT_RPC_LIMITS, ...options.limits };
     const { log, observer = noObserver, fault, tracing = 'ambient', pacesReads } = options;
+    // A stream without room may be reset with all its requests, so several of the largest batches must fit.
+    const requestBudgetBytes = Math.max(this.limits.requestBudgetBytes, 2 * this.limits.messageBytesMax);
+    this.memory = {
+      calls: portMemory(this.limits, options.onLargeMessage, options.refusedUnread?.error),
+      batches: portMemory({ ...this.limits, requestBudgetBytes }, options.onLargeMessage),
+    };
     this.gate = new CallGate(this.limits, log, observer, fault, tracing, options.tracer, options);
     const pages = options.pages && new Pages(options.pages);
     const serveHttp =
@@ -112,9 +127,9 @@ export class GrpcServer {
     let reflection: Reflection | undefined;
     for (const name of REFLECTION_SERVICES) {
       this.addService(name, {
-        ServerReflectionInfo: (questions, answers) => {
+        ServerReflectionInfo: (questions, answers, context) => {
           reflection ??= new Reflection(fileDescriptors(), () => [...this.services]);
-          return reflection.serve(questions, answers);
+          return reflection.serve(questions, answers, context);
         },
       });
     }
@@ -144,19 +159,20 @@ export class GrpcServer {
    * Serves one bidirectional method as a stream of bytes. The call ends when the promise of `serve` settles.
    * @param path `/package.Service/Method`
    */
-  addStream(
-    path: string,
-    serve: (call: IncomingCall, context: CallContext, policy: CallPolicy) => Promise<void>,
-    messageBytesMax?: number,
-  ): void {
+  addStream(path: string, serve: (stream: ServedStream) => Promise<void>, messageBytesMax?: number): void {
     this.announce(path.slice(1, path.lastIndexOf('/')));
     const policy = policyOf(path, 'stream', this.limits, { messageBytesMax });
+    const memory = this.memory.batches;
     const serveCall: ServeCall = (call) => {
+      const sink = new CountedSink(memory.answers, call);
       void this.gate
-        .run(call, policy, (context) => serve(call, context, policy))
+        .run(call, policy, (context) => serve({ call, context, policy, sink }))
         .then((outcome) => finish(outcome, call));
     };
-    this.engine.addRoute(path, this.claim(path, { serve: serveCall, messageBytesMax: policy.requestBytesMax }));
+    this.engine.addRoute(
+      path,
+      this.claim(path, { serve: serveCall, messageBytesMax: policy.requestBytesMax, memory, requestStream: true }),
+    );
   }
 
   /**
@@ -209,11 +225,12 @@ export class GrpcServer {
     const { undecodable = refuseUndecodable } = options;
     const { path, requestStream, responseStream } = definition;
     const policy = policyOf(path, requestStream || responseStream ? 'stream' : 'unary', this.limits, options);
-    const messageBytesMax = policy.requestBytesMax;
-    const served = new ServedMethod(this.gate, policy, definition, this.limits, undecodable, options.identify);
-    if (requestStream && responseStream) return { serve: served.bidi(handler), messageBytesMax };
-    if (requestStream) return { serve: served.clientStream(handler), messageBytesMax };
-    return { serve: responseStream ? served.serverStream(handler) : served.unary(handler), messageBytesMax };
+    const memory = this.memory.calls;
+    const limits = { messageBytesMax: policy.requestBytesMax, memory, requestStream };
+    const served = new ServedMethod(this.gate, policy, definition, this.limits, memory, undecodable, options.identify);
+    if (requestStream && responseStream) return { serve: served.bidi(handler), ...limits };
+    if (requestStream) return { serve: served.clientStream(handler), ...limits };
+    return { serve: responseStream ? served.serverStream(handler) : served.unary(handler), ...limits };
   }
 
   /** Records the only route of a method, and returns the route. */

@@ -2,11 +2,9 @@
 export interface RpcLimits {
   /** Maximum size of a message, in bytes. */
   readonly messageBytesMax: number;
-  /**
-   * Maximum total size of the partly received messages on one connection. Applies only in a secure cluster. A call that exceeds the limit
-   * fails.
-   */
-  readonly partialBytesMax: number;
+  /** Sizes of a server's budgets; see `PortMemory`. */
+  readonly requestBudgetBytes: number;
+  readonly answerBudgetBytes: number;
   /** Maximum number of calls in progress. Long-lived streams do not count. Further calls fail with RESOURCE_EXHAUSTED. */
   readonly inflightMax: number;
   /** Maximum number of open streams. Further streams fail with RESOURCE_EXHAUSTED. */
@@ -47,7 +45,8 @@ export interface RpcLimits {
 
 export const DEFAULT_RPC_LIMITS: RpcLimits = {
   messageBytesMax: 16 * 1024 * 1024,
-  partialBytesMax: 64 * 1024 * 1024,
+  requestBudgetBytes: Infinity,
+  answerBudgetBytes: Infinity,
   inflightMax: 1024,
   streamsMax: 4096,
   apartMax: 16_384,

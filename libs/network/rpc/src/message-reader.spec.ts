@@ -45,7 +45,7 @@ describe('MessageReader', () => {
   });
 
   it('allocates about 2 MiB for a trusted header, and grows for a larger message', () => {
-    const reader = new MessageReader(16 << 20, 'identity', { bytesLeft: Infinity, trusting: true });
+    const reader = new MessageReader(16 << 20, 'identity', { trusting: true });
     const stream = framed(Buffer.alloc(8 << 20, 'abc'));
     expect(retainedBytes(() => push(reader, stream.subarray(0, 5)))).toBeLessThan(3 << 20);
     const intact: boolean[] = [];

@@ -2,16 +2,14 @@ import { status } from '@grpc/grpc-js';
 import { StatusError } from './error-table';
 
 /** Size of a gRPC message header: a 1-byte compression flag and a 4-byte length. */
-const MESSAGE_HEADER_BYTES = 5;
+export const MESSAGE_HEADER_BYTES = 5;
 /**
  * Maximum number of bytes to preallocate for a message whose data has not arrived yet. Applies only to readers with the `trusting` option.
  * Large enough for one page of a scan.
  */
 const ADVANCE_BYTES_MAX = 2 << 20;
 
-/** Memory budget for partly received messages. All calls on one connection share one budget. */
-export interface PartialBudget {
-  bytesLeft: number;
+interface ReaderOptions {
   /**
    * True to allocate memory for a message as soon as its header arrives. A server must not set this option, because a 5-byte header could
    * make it allocate megabytes.
@@ -34,7 +32,7 @@ export class MessageReader {
     private readonly messageBytesMax: number,
     /** Value of the header `grpc-encoding`. */
     private readonly encoding: string,
-    private readonly budget: PartialBudget = { bytesLeft: Infinity },
+    private readonly options: ReaderOptions = {},
   ) {}
 
   /** Whether a message has been only partly received. */
@@ -42,10 +40,15 @@ export class MessageReader {
     return this.partialMessage !== undefined;
   }
 
+  /** Size of the received part of that message. */
+  get partialBytes(): number {
+    return this.bytes;
+  }
+
   /**
    * Processes a chunk of the stream.
    * @param take receives each complete message; the message may share memory with `chunk`
-   * @throws {StatusError} if a message is too large or compressed, or if the memory budget for partial messages is used up
+   * @throws {StatusError} if a message is too large or compressed
    */
   push(chunk: Buffer, take: (message: Buffer) => void): void {
     let bytes = chunk;
@@ -64,24 +67,18 @@ export class MessageReader {
     if (at < bytes.length) this.append(Buffer.alloc(0), bytes.subarray(at));
   }
 
-  /** Discards the partly received message, and releases the memory reserved for it. */
+  /** Discards the partly received message. */
   release(): void {
-    this.budget.bytesLeft += this.bytes;
     this.partialMessage = undefined;
     this.bytes = 0;
   }
 
   /** Appends a chunk to the partially received message. One growing buffer needs less memory than many small chunks. */
   private append(beginning: Buffer, chunk: Buffer): void {
-    if (chunk.length > this.budget.bytesLeft) {
-      const details = 'too many bytes of unfinished messages on this connection; send fewer large requests at once';
-      throw new StatusError(status.RESOURCE_EXHAUSTED, details);
-    }
-    this.budget.bytesLeft -= chunk.length;
     const size = this.bytes + chunk.length;
     let buffer = beginning;
     if (buffer.length < size) {
-      const advance = this.budget.trusting === true ? ADVANCE_BYTES_MAX : 0;
+      const advance = this.options.trusting === true ? ADVANCE_BYTES_MAX : 0;
       const room = Math.min(this.wanted, Math.max(advance, 2 * size));
       buffer = Buffer.allocUnsafeSlow(Math.max(size, room));
       beginning.copy(buffer, 0, 0, this.bytes);

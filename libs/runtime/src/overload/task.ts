@@ -19,6 +19,8 @@ export interface Work {
   readonly deadlineUs?: number;
   /** See `Task.isAbandoned`. Absent for urgent work. */
   isAbandoned?(): boolean;
+  /** Reports the size of the answer so far. @throws if the node has no room for it */
+  collected?(bytes: number): void;
   /**
    * Asks for the next slice: a few milliseconds of processor time at most.
    * @param lane class of the slice; by default that of the request

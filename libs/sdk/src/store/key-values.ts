@@ -24,6 +24,9 @@ import { rangeToDelete, warnOfLimits } from './key-range';
 import { asBytes, asJson, asText, expiresAtOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 import { watchOf } from './watch';
 
+/** Size of the rows that an iteration fetches at a time. A loop that stops early has read at most this much in vain. */
+const PAGE_BYTES = 2 << 20;
+
 const MAX_AGE_MS_MAX = 0xffff_ffff;
 
 /** Implements `Synod.kv`. */
@@ -160,7 +163,12 @@ export class StoredKeyValues implements KeyValues {
       prefix,
       // The time limit applies to each page, because the time between pages is the caller's.
       pages: (rest, paging, ending, given) =>
-        store.pages(rest, { ...paging, hidesOverdue: true, nextCall: () => ending.join(calls.begin(given)) }),
+        store.pages(rest, {
+          ...paging,
+          pageBytes: PAGE_BYTES,
+          hidesOverdue: true,
+          nextCall: () => ending.join(calls.begin(given)),
+        }),
       check: (given) => {
         calls.checkOpen();
         (given as CallOptions | undefined)?.signal?.throwIfAborted();

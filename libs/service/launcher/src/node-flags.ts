@@ -1,6 +1,8 @@
 import type { Service } from '@synod/metadata';
 
 const SEMI_SPACE_MB = 32;
+/** Size for the services with a share of 256 MiB. The young generation takes up to three times this size. */
+const SMALL_SEMI_SPACE_MB = 8;
 
 /**
  * Node.js flags for every service. Doubling the young generation to 32 MiB halves the number of garbage collections under load. It costs up
@@ -27,7 +29,8 @@ export const CONSENSUS_NODE_FLAGS = [
  */
 export function nodeFlagsOf(service: Service, scale: number): string[] {
   // V8 would round up to a power of two.
-  const sizeMb = 2 ** Math.floor(Math.log2(SEMI_SPACE_MB * scale));
+  const fullMb = service === 'txn-coordinator' || service === 'mapreduce-master' ? SMALL_SEMI_SPACE_MB : SEMI_SPACE_MB;
+  const sizeMb = 2 ** Math.floor(Math.log2(Math.min(fullMb, SEMI_SPACE_MB * scale)));
   const flags: readonly string[] = service === 'consensus' ? CONSENSUS_NODE_FLAGS : NODE_FLAGS;
   return flags.map((flag) => flag.replace(/(?<=semi-space-size=)\d+/, String(sizeMb)));
 }

@@ -15,15 +15,26 @@ export class SnapshotReader {
 
   /**
    * Reads several keys.
+   * @param admit called with the answer of each shard; if it throws, the answer is dropped, and the read fails
    * @returns the values in the order of `keys`
    * @throws {SynodError} `unavailable`, `overloaded`
    */
-  async read(keys: readonly Buffer[], readTs: Timestamp, options: ShardRequestOptions): Promise<VersionedValue[]> {
+  async read(
+    keys: readonly Buffer[],
+    readTs: Timestamp,
+    options: ShardRequestOptions,
+    admit?: (values: readonly VersionedValue[]) => void,
+  ): Promise<VersionedValue[]> {
     const { router } = this;
     await router.ready(options);
-    const { values } = await router.divider.byKeys(keys, options, (shard, own) =>
-      router.send({ kind: 'read', shard, keys: own, readTs }, options),
-    );
+    const { values } = await router.divider.byKeys(keys, options, (shard, own) => {
+      const asked = router.send({ kind: 'read', shard, keys: own, readTs }, options);
+      if (admit === undefined) return asked;
+      return asked.then((answer) => {
+        admit(answer.values);
+        return answer;
+      });
+    });
     return values;
   }
 

@@ -105,6 +105,9 @@ export class BufferedTransaction implements Transaction {
   private lockRound: { readonly keys: Buffer[]; readonly done: Promise<void> } | undefined;
   private lastLock: Promise<unknown> | undefined;
   private fetches = 0;
+  private readBytes = 0;
+  /** Called with the size of all values read so far, before new ones are kept. If it throws, their reads fail. */
+  admitReads: ((bytes: number) => void) | undefined;
 
   constructor(
     private readonly reader: Pick<SnapshotReader, 'read' | 'scan'>,
@@ -120,6 +123,11 @@ export class BufferedTransaction implements Transaction {
 
   get isReadOnly(): boolean {
     return this.claims === undefined;
+  }
+
+  /** Size of the buffered writes, and number of keys in use. */
+  get size(): { readonly writtenBytes: number; readonly keyCount: number } {
+    return { writtenBytes: this.bytes, keyCount: this.keyCount };
   }
 
   get call(): Call {
@@ -305,7 +313,13 @@ export class BufferedTransaction implements Transaction {
   private sendRound(): Promise<VersionedValue[]> {
     const keys = this.round?.keys ?? [];
     this.round = undefined;
-    return this.reader.read(keys, this.readTs, this.limits);
+    return this.reader.read(keys, this.readTs, this.limits, this.admitReads && ((values) => this.admit(values)));
+  }
+
+  private admit(values: readonly VersionedValue[]): void {
+    const bytes = values.reduce((sum, { value }) => sum + (value?.length ?? 0), this.readBytes);
+    this.admitReads?.(bytes);
+    this.readBytes = bytes;
   }
 
   checkOpen(): void {

@@ -25,3 +25,4 @@ export { BrowserTab, installedChromium } from './browser-tab';
 // Seeded changes of valid samples, for parsers.
 export { fuzz, type FuzzTarget, ofKind } from './fuzz/fuzz';
 export { CSV_TOKENS, JSON_TOKENS } from './fuzz/tokens';
+export { RawCall } from './raw-call';

@@ -368,3 +368,19 @@ it('an unexpected error ends the stream at once', async () => {
   const stream = new StreamBench({ Put: () => Promise.reject(bug), Range: () => ({}) });
   await expect(stream.send(put(1, 'k')).served).rejects.toBe(bug);
 });
+
+it('a stream with 16 MiB of unread answers is refused further large reads, but keeps the answers to its writes', async () => {
+  const entry = { value: Buffer.alloc(1 << 20) };
+  const stream = new StreamBench({
+    Range: () => ({ kvs: [entry] }),
+    Put: () => turns().then(() => ({ prevKv: entry })),
+  });
+  stream.reads = false;
+  stream.send(...Array.from({ length: 20 }, (_, id) => ({ id, range: { key: bytes('a') } })), put(20, 'a'));
+  await turns(10);
+  stream.readOn();
+  await stream.end();
+  const refused = stream.answers.filter(({ error }) => error?.kind === 'overloaded');
+  expect(refused.map(({ id }) => id)).toEqual([16, 17, 18, 19]);
+  expect(stream.answers.at(-1)?.put?.prevKv?.value.length).toBe(1 << 20);
+});

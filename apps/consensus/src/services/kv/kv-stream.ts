@@ -33,11 +33,20 @@ const INFLIGHT_MAX = 16_384;
 const STREAM_INFLIGHT_MAX = 4_096;
 /** Maximum bytes of keys and values per response message. Some gRPC clients reject messages over 4 MiB. */
 const MESSAGE_BYTES_MAX = 1024 * 1024;
+/** Size of a stream's unsent answers at which it is not read, and large answers to its reads are dropped. */
+const BACKLOG_BYTES_MAX = 16 << 20;
+const LARGE_ANSWER_BYTES = 4_096;
 
 type Request = consensusV1.KvRequest__Output;
 type Response = consensusV1.KvResponse;
 type Batches = AsyncIterable<consensusV1.KvStreamExchangeRequest__Output>;
 type Writer = ResponseWriter<consensusV1.KvStreamExchangeResponse>;
+
+/** Unsent response, with its estimated size. */
+interface Answer {
+  readonly response: Response;
+  readonly bytes: number;
+}
 
 /** Number of requests in progress over all streams of this member. */
 interface Load {
@@ -118,7 +127,8 @@ class KvExchange {
    * `stream-inflight-bounded`).
    */
   private unsent = 0;
-  private answered: Response[] = [];
+  private answered: Answer[] = [];
+  private backlogBytes = 0;
   /** Requests in progress, by id. */
   private readonly tasks = new Map<number, StreamTask>();
   private sending = false;
@@ -154,7 +164,7 @@ class KvExchange {
     for await (const { requests, cancelledIds } of batches) {
       const arrivedUs = this.ports.clock.monotonicUs();
       for (const request of requests) {
-        while (this.unsent >= STREAM_INFLIGHT_MAX) await this.progress();
+        while (this.unsent >= STREAM_INFLIGHT_MAX || this.backlogBytes >= BACKLOG_BYTES_MAX) await this.progress();
         // The client has disconnected and cannot receive answers. So do not start its remaining requests.
         if (this.context.aborted) return;
         this.admit(new StreamTask(this, request, arrivedUs));
@@ -239,20 +249,32 @@ class KvExchange {
   }
 
   private settle(task: StreamTask, response: Response): void {
+    const bytes = bytesOf(response);
+    if (bytes > LARGE_ANSWER_BYTES && task.lane !== 'write' && this.lacksRoom(bytes)) return task.refuse(SHED);
     this.finish(task);
     if (response.error == null) this.ports.served?.(this.ports.clock.monotonicUs() - task.arrivedUs);
-    this.answered.push(response);
+    this.answered.push({ response, bytes });
+    this.backlogBytes += bytes;
+    if (bytes > LARGE_ANSWER_BYTES) this.responses.backlog?.setBacklog(this.backlogBytes);
     if (this.sending) return;
     this.sending = true;
     this.ports.timers.after(0, () => void this.send());
+  }
+
+  private lacksRoom(bytes: number): boolean {
+    return this.backlogBytes >= BACKLOG_BYTES_MAX || this.responses.backlog?.hasRoom(bytes) === false;
   }
 
   private async send(): Promise<void> {
     const { responses, context } = this;
     try {
       while (this.answered.length > 0) {
-        const batch = this.nextBatch();
+        const answers = this.nextBatch();
+        const batch = answers.map(({ response }) => response);
+        responses.backlog?.setBacklog(this.backlogBytes);
         while (!context.aborted && !responses.send({ responses: batch })) await responses.drained();
+        for (const { bytes } of answers) this.backlogBytes -= bytes;
+        responses.backlog?.setBacklog(this.backlogBytes);
         this.unsent -= batch.length;
         this.wake();
       }
@@ -263,12 +285,12 @@ class KvExchange {
   }
 
   /** Dequeues the next batch of responses, up to `MESSAGE_BYTES_MAX` in total. An oversized response forms its own batch. */
-  private nextBatch(): Response[] {
+  private nextBatch(): Answer[] {
     const { answered } = this;
     let count = 0;
     let bytes = 0;
-    for (const response of answered) {
-      bytes += bytesOf(response);
+    for (const answer of answered) {
+      bytes += answer.bytes;
       if (count > 0 && bytes > MESSAGE_BYTES_MAX) break;
       count++;
     }

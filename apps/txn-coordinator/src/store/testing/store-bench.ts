@@ -25,6 +25,7 @@ export interface Caller {
   readonly namespace?: string;
   readonly signal?: AbortSignal;
   readonly deadlineMs?: number;
+  readonly memory?: CallContext['memory'];
 }
 
 /** Two coordinators' services `Store` and an SDK client, on a cluster in memory. Messages pass through their codecs. */
@@ -61,7 +62,7 @@ export class StoreBench {
   readonly call = async <Name extends keyof Methods>(
     name: Name,
     request: Methods[Name]['request']['input'],
-    { at = this.callCount++ % 2, user, namespace, signal, deadlineMs = 60_000 }: Caller = {},
+    { at = this.callCount++ % 2, user, namespace, signal, memory, deadlineMs = 60_000 }: Caller = {},
   ): Promise<Methods[Name]['response']['output']> => {
     const codec = serviceDefinition(STORE_SERVICE)[name] as unknown as Codec;
     const handlers = storeService(this.hosts[at] as StoreHost, this.guard);
@@ -73,6 +74,7 @@ export class StoreBench {
       signal: signal ?? ending.signal,
       abort: (reason?: Error) => ending.abort(reason),
       remainingMs: deadlineMs,
+      memory,
       metadata: (key: string) => (key === 'synod-namespace' ? namespace : undefined),
     };
     const answer = await handle(codec.requestDeserialize(codec.requestSerialize(request)), context as CallContext);

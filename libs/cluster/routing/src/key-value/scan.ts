@@ -43,6 +43,8 @@ type Listed = ListResult & { readonly kind: 'listed' | 'scan' };
 export interface ScanLimits extends ShardRequestOptions {
   /** Maximum number of rows in a page. */
   readonly limit: number;
+  /** Size at which a page ends; 8 MiB by default. */
+  readonly pageBytes?: number | undefined;
   readonly readTs: Timestamp;
   /** Whether to read from the last key to the first. Needs store version 4. */
   readonly reverse?: boolean | undefined;
@@ -115,7 +117,7 @@ export class MergedScan {
     await Promise.all(low.map((source) => this.fetch(source, call, limit)));
     for (let first = this.first(); first !== undefined; first = this.first()) {
       const row = first.rows[first.taken];
-      const isFull = rows.length === limit || bytes >= PAGE_BYTES_MAX;
+      const isFull = rows.length === limit || bytes >= (this.options.pageBytes ?? PAGE_BYTES_MAX);
       if (isFull && (row !== undefined || first.hasMore)) return { rows, more: true };
       if (row === undefined) {
         await this.fetch(first, call, limit);

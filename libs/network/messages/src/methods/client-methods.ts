@@ -171,7 +171,7 @@ export const CLIENT_METHODS: {
     Mutate: row(STORE_USERS, 'refused', BATCHES),
     Scan: row(STORE_USERS, 'refused', page(LARGE, 8 * MIB)),
     DeleteRange: row(STORE_USERS, 'refused', LARGE),
-    Watch: row(STORE_USERS, 'chosen', LARGE),
+    Watch: row(STORE_USERS, 'chosen', page(LARGE, 4 * MIB)),
     Notify: row([...STORE_USERS, ...STORE_NODES], 'refused', BATCHES),
     Status: row(OPERATORS, 'shared', SMALL),
     Activity: row(OPERATORS, 'refused', read(SMALL)),

@@ -67,8 +67,7 @@ export class Http2OutgoingCall implements OutgoingCall {
         if (headers.get('grpc-status') !== undefined) return this.endBy(headers);
         if (reader !== undefined) return; // Trailers without a status.
         if (headers.get(':status') !== '200') return this.fail(status.UNKNOWN, `HTTP status ${headers.get(':status')}`);
-        const budget = { bytesLeft: Infinity, trusting: true };
-        reader = new MessageReader(messageBytesMax, headers.get('grpc-encoding') ?? 'identity', budget);
+        reader = new MessageReader(messageBytesMax, headers.get('grpc-encoding') ?? 'identity', { trusting: true });
         events.answered();
       },
       data: (chunk) => {

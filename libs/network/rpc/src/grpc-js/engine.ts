@@ -1,11 +1,18 @@
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { type sendUnaryData, Server, ServerCredentials } from '@grpc/grpc-js';
+import {
+  type sendUnaryData,
+  Server,
+  ServerCredentials,
+  type ServerInterceptingCall,
+  type ServerInterceptor,
+} from '@grpc/grpc-js';
 import type { ServiceName } from '@synod/messages';
 import type { RpcLimits } from '../limits';
 import { quietGrpc } from '../quiet-grpc';
 import type { AnyMethod, AnyService, Route, ServerEngine } from '../server/server-engine';
 import { type GrpcJsCall, GrpcJsIncomingCall } from './incoming-call';
+import { type BaseCall, Intake } from './intake';
 import { loadedService } from './loaded-service';
 import { acceptedConnections } from '../accepted/accepted-connections';
 
@@ -30,10 +37,18 @@ export class GrpcJsEngine implements ServerEngine {
   private readonly connections: ReturnType<Server['createConnectionInjector']>;
   /** Number of open calls on each connection, by the peer's address as grpc-js writes it. */
   private readonly openCalls = new Map<string, { count: number }>();
+  private readonly routes = new Map<string, Route>();
+  private readonly intakes = new WeakMap<BaseCall, Intake>();
 
   constructor(limits: RpcLimits) {
     quietGrpc();
+    const addIntake: ServerInterceptor = ({ path }, call) => {
+      const base = call as BaseCall;
+      this.intakes.set(base, new Intake(base, this.routes.get(path) as Route, limits.messageBytesMax));
+      return call as ServerInterceptingCall;
+    };
     this.server = new Server({
+      interceptors: [addIntake],
       'grpc.max_receive_message_length': limits.messageBytesMax,
       'grpc.max_concurrent_streams': limits.connectionStreamsMax,
       'grpc.keepalive_time_ms': SERVER_PING_PERIODS * limits.keepaliveTimeMs,
@@ -57,6 +72,7 @@ export class GrpcJsEngine implements ServerEngine {
         requestDeserialize: untouched,
         responseSerialize: untouched as AnyMethod['responseSerialize'],
       };
+      this.routes.set(method.path, route);
       implementation[method.path] = this.handlerOf(route);
     }
     // grpc-js rejects a service without methods.
@@ -64,6 +80,7 @@ export class GrpcJsEngine implements ServerEngine {
   }
 
   addRoute(path: string, route: Route): void {
+    this.routes.set(path, route);
     this.server.register<Buffer, Buffer>(path, this.handlerOf(route), untouched, untouched, 'bidi');
   }
 
@@ -89,7 +106,8 @@ export class GrpcJsEngine implements ServerEngine {
         // grpc-js emits this event at the end of every call, even of a successful one.
         (call as EventEmitter).once('cancelled', () => calls.count--);
       }
-      serve(new GrpcJsIncomingCall(call, callback, messageBytesMax));
+      const intake = this.intakes.get((call as unknown as { readonly call: BaseCall }).call) as Intake;
+      serve(new GrpcJsIncomingCall(call, callback, messageBytesMax, intake));
     };
   }
 }

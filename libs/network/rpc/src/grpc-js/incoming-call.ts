@@ -11,6 +11,7 @@ import { peerAddress } from '../address';
 import { asBuffer } from '../as-buffer';
 import type { FinalStatus, IncomingCall, MessageSink } from '../server/incoming-call';
 import { type CertifiedIdentity, identityIn } from '../tls/certified-identity';
+import type { Intake } from './intake';
 
 type Duplex = ServerDuplexStream<Buffer, Buffer>;
 
@@ -35,6 +36,7 @@ export class GrpcJsIncomingCall implements IncomingCall {
     /** Callback that ends a call with a single response. */
     private readonly callback: sendUnaryData<Buffer> | undefined,
     private readonly messageBytesMax: number,
+    private readonly intake: Pick<Intake, 'delivered' | 'reset'>,
   ) {
     this.stream = call as Duplex;
     // grpc-js emits `cancelled` at the end of every call, also after a success.
@@ -50,10 +52,7 @@ export class GrpcJsIncomingCall implements IncomingCall {
   }
 
   get peer(): string {
-    // grpc-js writes an IPv6 address without brackets.
-    const peer = this.call.getPeer();
-    const colon = peer.lastIndexOf(':');
-    return colon === peer.indexOf(':') ? peer : peerAddress(peer.slice(0, colon), Number(peer.slice(colon + 1)));
+    return peerOf(this.call);
   }
 
   get certified(): CertifiedIdentity {
@@ -72,6 +71,7 @@ export class GrpcJsIncomingCall implements IncomingCall {
   receive(sink: MessageSink): void {
     this.sink = sink;
     this.stream.on('data', (message: Buffer) => {
+      this.intake.delivered();
       if (message.length > this.messageBytesMax) this.refuse(message.length);
       else this.sink?.message(message);
     });
@@ -82,11 +82,14 @@ export class GrpcJsIncomingCall implements IncomingCall {
     const { request } = this.call as ServerUnaryCall<Buffer, Buffer>;
     if (request.length > this.messageBytesMax) this.refuse(request.length);
     else run(request);
+    // Only now, so that no waiting message takes the room in between.
+    this.intake.delivered();
   }
 
   async *messages(): AsyncGenerator<Buffer, void, undefined> {
     try {
       for await (const message of this.stream.iterator({ destroyOnReturn: false })) {
+        this.intake.delivered();
         if ((message as Buffer).length > this.messageBytesMax) return this.refuse((message as Buffer).length);
         yield message as Buffer;
       }
@@ -125,13 +128,17 @@ export class GrpcJsIncomingCall implements IncomingCall {
     else this.callback(error);
   }
 
+  reset(): void {
+    this.intake.reset();
+  }
+
   private get isOver(): boolean {
     return this.finished || this.closed;
   }
 
   /**
-   * Fails the call with `RESOURCE_EXHAUSTED`, because a message exceeds this service's size limit. grpc-js itself enforces only the
-   * server-wide limit.
+   * Fails the call with `RESOURCE_EXHAUSTED`, because a decompressed message exceeds this method's size limit. grpc-js itself enforces
+   * only the server-wide limit.
    */
   private refuse(bytes: number): void {
     const details = `grpc: received message larger than max (${bytes} vs. ${this.messageBytesMax})`;
@@ -139,7 +146,15 @@ export class GrpcJsIncomingCall implements IncomingCall {
   }
 }
 
-function trailersOf(fields: FinalStatus['metadata']): Metadata {
+/** Returns the address of a call's client. */
+export function peerOf(call: { getPeer(): string }): string {
+  // grpc-js writes an IPv6 address without brackets.
+  const peer = call.getPeer();
+  const colon = peer.lastIndexOf(':');
+  return colon === peer.indexOf(':') ? peer : peerAddress(peer.slice(0, colon), Number(peer.slice(colon + 1)));
+}
+
+export function trailersOf(fields: FinalStatus['metadata']): Metadata {
   const trailers = new Metadata();
   for (const [key, value] of Object.entries(fields))
     trailers.set(key, key.endsWith('-bin') ? Buffer.from(value, 'base64') : value);

@@ -69,6 +69,8 @@ export class Http2Stream {
   private isClosed = false;
   /** Whether the stream is still waiting for response headers. Client side only. */
   awaitsResponse = false;
+  /** Size of the data sent and received so far. */
+  movedBytes = 0;
   /** HTTP/2 error code if the stream was aborted. */
   errorCode: ErrorCode | undefined;
   /** Remaining flow-control window for receiving on this stream, in bytes. */
@@ -163,6 +165,7 @@ export class Http2Stream {
    */
   take(chunk: Buffer, frameBytes: number): boolean {
     this.receiveWindow -= frameBytes;
+    this.movedBytes += chunk.length;
     if (this.receiveWindow < 0) return false;
     if (this.flows || this.discards) {
       this.credit(frameBytes);
@@ -214,6 +217,7 @@ export class Http2Stream {
       if ((size <= 0 && piece.bytes.length > 0) || connection.outputIsFull) return connection.wait(this);
       connection.writer.frame(Frame.data, Flag.none, this.id, piece.bytes.subarray(piece.at, piece.at + size));
       piece.at += size;
+      this.movedBytes += size;
       this.sendWindow -= size;
       connection.sendWindow -= size;
       connection.unsentBytes -= size;

@@ -45,11 +45,15 @@ export class JsonGateway {
   }
 }
 
-function jsonMethod(path: string, { messageBytesMax }: Route, { outlivesRequest = false }: JsonOptions): JsonMethod {
+function jsonMethod(
+  path: string,
+  { messageBytesMax, memory }: Route,
+  { outlivesRequest = false }: JsonOptions,
+): JsonMethod {
   const [, service = '', name = ''] = path.split('/');
   const methods: Readonly<Record<string, MethodDefinition<MessageShape, MessageShape>>> = serviceDefinition(
     service as ServiceName,
   );
   const { requestStream = false, responseStream = false } = methods[name] ?? {};
-  return { ...jsonCodecs(service, name), requestStream, responseStream, outlivesRequest, messageBytesMax };
+  return { ...jsonCodecs(service, name), requestStream, responseStream, outlivesRequest, messageBytesMax, memory };
 }

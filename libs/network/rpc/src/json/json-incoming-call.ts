@@ -1,7 +1,10 @@
 import { STATUS_CODES } from 'node:http';
 import { status } from '@grpc/grpc-js';
 import { type JsonCodec, JsonError, NAMESPACE_HEADER } from '@synod/messages';
+import { failedStatus } from '../error-table';
 import type { HttpExchange } from '../http/http-exchange';
+import { PartialRequest } from '../memory/partial-request';
+import type { PortMemory } from '../memory/port-memory';
 import { type FinalStatus, type IncomingCall, type MessageSink, messagesOf } from '../server/incoming-call';
 import { JsonSplitter } from './json-splitter';
 import type { CertifiedIdentity } from '../tls/certified-identity';
@@ -46,6 +49,7 @@ export interface JsonMethod {
   readonly outlivesRequest: boolean;
   /** Maximum size of an encoded request. */
   readonly messageBytesMax: number;
+  readonly memory: PortMemory;
 }
 
 /**
@@ -98,13 +102,20 @@ export class JsonIncomingCall implements IncomingCall {
   receive(sink: MessageSink): void {
     this.sink = sink;
     const values = new JsonSplitter();
-    const { messageBytesMax } = this.method;
+    const { messageBytesMax, memory, requestStream } = this.method;
+    const partial = new PartialRequest(memory.requests, this);
     this.exchange.receive({
       data: (chunk) => {
         if (this.sink === undefined) return;
-        values.push(chunk, (json) => this.take(json));
+        values.push(chunk, (json) => {
+          partial.fits(0);
+          this.take(json);
+        });
         if (values.pendingBytes > JSON_GROWTH * messageBytesMax + 1024)
-          this.refuse(tooLarge(values.pendingBytes, messageBytesMax));
+          return this.refuse(tooLarge(values.pendingBytes, messageBytesMax));
+        if (partial.fits(values.pendingBytes)) return;
+        if (requestStream || this.sink === undefined) this.reset();
+        else this.refuse(failedStatus(memory.full, ''));
       },
       ended: () => {
         const rest = values.rest();
@@ -152,6 +163,10 @@ export class JsonIncomingCall implements IncomingCall {
       this.send(code, JSON.stringify(error));
     } else if (!this.responded) this.send(code, '');
     this.end();
+  }
+
+  reset(): void {
+    this.exchange.destroy();
   }
 
   private get isOver(): boolean {

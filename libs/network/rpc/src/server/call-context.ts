@@ -1,8 +1,11 @@
 import type { CertifiedNode } from '@synod/runtime';
+import type { CallMemory } from '../memory/call-memory';
 import type { IncomingCall } from './incoming-call';
 
 /** Per-call context passed to a handler, including the client's address, the deadline and the metadata. */
 export class CallContext {
+  /** Budget in which a unary handler reserves the data that it collects, while it can still fail without an effect. */
+  memory: Pick<CallMemory, 'reserveNow'> | undefined;
   private readonly deadlineAtMs: number;
   private aborted_ = false;
   private reason: Error | undefined;

@@ -6,7 +6,7 @@ import {
   type MethodRule,
   ruleOfMethod,
 } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { SynodError, tooLarge } from '@synod/runtime';
 import type { RpcLimits } from '../limits';
 import type { CallContext } from './call-context';
 
@@ -74,8 +74,5 @@ export function checkNamespace({ method, namespace }: CallPolicy, context: CallC
 /** @throws {SynodError} `invalid-argument` if decoding the request would build too many objects */
 export function checkEntries({ method, entriesMax }: CallPolicy, request: Buffer): void {
   if (!exceedsEntries(method, request, entriesMax)) return;
-  throw new SynodError(
-    'invalid-argument',
-    `the lists of the request have over ${entriesMax} entries together; send several smaller requests`,
-  );
+  throw tooLarge(`the lists of the request have over ${entriesMax} entries together; send several smaller requests`);
 }

@@ -65,6 +65,10 @@ export class CallTask implements Task, Work {
     );
   }
 
+  collected(bytes: number): void {
+    this.context.memory?.reserveNow(bytes);
+  }
+
   slice(lane?: Lane): Promise<void> | undefined {
     return this.scheduler.slice(this, lane);
   }

@@ -7,6 +7,8 @@ export interface ResponseWriter<T> {
   send(message: T): boolean;
   /** Waits until the queue has room again or the client is gone. */
   drained(): Promise<void>;
+  /** Account of the port's budget, for a handler that keeps responses until it can send them. */
+  readonly backlog?: { hasRoom(moreBytes: number): boolean; setBacklog(bytes: number): void };
 }
 
 /** Handler of one method. The handler can throw a `SynodError` or a `StatusError`. Any other error is a bug, and the client receives INTERNAL. */

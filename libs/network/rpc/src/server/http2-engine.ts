@@ -8,7 +8,6 @@ import { Http2Socket } from '../http2/socket';
 import type { Http2Stream } from '../http2/stream';
 import { Http2IncomingCall, timeoutMs } from './incoming-call';
 import type { RpcLimits } from '../limits';
-import type { PartialBudget } from '../message-reader';
 import type { AnyMethod, AnyService, Route, ServerEngine } from './server-engine';
 import { acceptedConnections } from '../accepted/accepted-connections';
 
@@ -39,9 +38,8 @@ export class Http2Engine implements ServerEngine {
     this.routes.set(path, route);
   }
 
-  serve(socket: Socket, secure = false): void {
-    const budget = secure ? { bytesLeft: this.limits.partialBytesMax } : undefined;
-    const connection = new Http2Socket(socket, (stream) => this.accept(stream, budget), this.limits);
+  serve(socket: Socket): void {
+    const connection = new Http2Socket(socket, (stream) => this.accept(stream), this.limits);
     this.reading?.(socket);
     this.connections.add(connection);
     connection.onClose(() => this.connections.delete(connection));
@@ -53,14 +51,14 @@ export class Http2Engine implements ServerEngine {
   }
 
   /** Accepts a request from a connection. */
-  private accept(stream: Http2Stream, budget: PartialBudget | undefined): void {
+  private accept(stream: Http2Stream): void {
     const { headers } = stream;
     if (headers.get('content-type')?.startsWith('application/grpc') !== true) return this.serveOther(stream);
     const path = headers.get(':path') ?? '';
     const timeout = timeoutMs(headers.get('grpc-timeout'));
     const route = this.routes.get(path);
     const { messageBytesMax } = route ?? this.limits;
-    const call = new Http2IncomingCall(stream, messageBytesMax, Date.now() + (timeout ?? Infinity), budget);
+    const call = new Http2IncomingCall(stream, messageBytesMax, Date.now() + (timeout ?? Infinity), route);
     if (timeout === undefined) {
       call.finish({ code: status.INTERNAL, details: 'grpc-timeout is malformed', metadata: {} });
     } else if (route === undefined) {

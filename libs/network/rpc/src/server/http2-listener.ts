@@ -60,7 +60,7 @@ export class Http2Listener {
   }
 
   private inTheClear(): Server {
-    const server = createServer({ allowHalfOpen: true }, (socket) => this.serveUnlessHttp1(socket, false));
+    const server = createServer({ allowHalfOpen: true }, (socket) => this.serveUnlessHttp1(socket));
     return this.tracked(server);
   }
 
@@ -74,8 +74,8 @@ export class Http2Listener {
       if (socket.destroyed) return;
       // Only now: a client that hangs up during the handshake must not leave a socket behind.
       socket.allowHalfOpen = true;
-      if (socket.alpnProtocol === 'h2') this.serveHttp2(socket, tls.isCluster);
-      else this.serveUnlessHttp1(socket, tls.isCluster);
+      if (socket.alpnProtocol === 'h2') this.serveHttp2(socket);
+      else this.serveUnlessHttp1(socket);
     });
     return this.tracked(guardServer(server, tls));
   }
@@ -90,15 +90,15 @@ export class Http2Listener {
     });
   }
 
-  private serveUnlessHttp1(socket: Socket, secure: boolean): void {
-    if (this.http1 === undefined) this.serveHttp2(socket, secure);
-    else this.http1.serveUnlessHttp2(socket, () => this.serveHttp2(socket, secure));
+  private serveUnlessHttp1(socket: Socket): void {
+    if (this.http1 === undefined) this.serveHttp2(socket);
+    else this.http1.serveUnlessHttp2(socket, () => this.serveHttp2(socket));
   }
 
-  private serveHttp2(socket: Socket, secure: boolean): void {
+  private serveHttp2(socket: Socket): void {
     this.served.add(socket);
     socket.once('close', () => this.served.delete(socket));
-    this.engine.serve(socket, secure);
+    this.engine.serve(socket);
   }
 }
 

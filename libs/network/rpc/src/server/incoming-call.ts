@@ -1,10 +1,14 @@
 import { status } from '@grpc/grpc-js';
-import { StatusError } from '../error-table';
-import { headerBlock } from '../http2/frames';
+import { NAMESPACE_HEADER } from '@synod/messages';
+import { failedStatus, StatusError } from '../error-table';
+import { ErrorCode, headerBlock } from '../http2/frames';
 import type { Http2Stream } from '../http2/stream';
 import { asBuffer } from '../as-buffer';
-import { framed, headerOf, MessageReader, type PartialBudget } from '../message-reader';
+import type { Holder } from '../memory/byte-budget';
+import { PartialRequest } from '../memory/partial-request';
+import { framed, headerOf, MessageReader } from '../message-reader';
 import type { CertifiedIdentity } from '../tls/certified-identity';
+import type { Route } from './server-engine';
 
 /** Size threshold for messages, in bytes. A large message and its gRPC header are written separately, to avoid copying the message. */
 const COPIED_BYTES_MAX = 64 * 1024;
@@ -37,13 +41,11 @@ let lastRefusal: { readonly final: FinalStatus; readonly block: Buffer } | undef
  * Server side of one gRPC call: receives complete request messages, sends responses, and ends with a status. Each HTTP/2 engine has its own
  * implementation.
  */
-export interface IncomingCall {
+export interface IncomingCall extends Holder {
   /** Client's deadline as Unix time in milliseconds; Infinity if there is none. */
   readonly deadlineAtMs: number;
   /** Whether the call was closed before the server had sent the final status. */
   readonly cancelled: boolean;
-  /** Network address of the client. */
-  readonly peer: string;
   /** Node or user named in the client's verified certificate; empty if there is no certificate. */
   readonly certified: CertifiedIdentity;
   /** Returns the value of a metadata key. The key must be in lower case. */
@@ -75,13 +77,14 @@ export class Http2IncomingCall implements IncomingCall {
   private finished = false;
   private closed = false;
   private sink: MessageSink | undefined;
+  private partial: PartialRequest | undefined;
   private readonly whenClosed: (() => void)[] = [];
 
   constructor(
     private readonly stream: Http2Stream,
     private readonly messageBytesMax: number,
     readonly deadlineAtMs: number,
-    private readonly budget?: PartialBudget,
+    private readonly route?: Route,
   ) {
     stream.onClosed(() => this.close());
   }
@@ -94,12 +97,20 @@ export class Http2IncomingCall implements IncomingCall {
     return this.stream.peer.address;
   }
 
+  get movedBytes(): number {
+    return this.stream.movedBytes;
+  }
+
   get certified(): CertifiedIdentity {
     return this.stream.peer;
   }
 
   metadata(key: string): string | undefined {
-    return this.stream.headers.get(key);
+    const { headers } = this.stream;
+    const first = headers.get(key);
+    // Two namespaces must not pass as the first one. Node joins them in the same way for grpc-js.
+    if (first === undefined || key !== NAMESPACE_HEADER) return first;
+    return headers.fields.flatMap(([name, value]) => (name === key ? [value] : [])).join(', ');
   }
 
   onClosed(listener: () => void): void {
@@ -109,16 +120,17 @@ export class Http2IncomingCall implements IncomingCall {
 
   receive(sink: MessageSink): void {
     this.sink = sink;
-    const reader = new MessageReader(this.messageBytesMax, this.metadata('grpc-encoding') ?? 'identity', this.budget);
-    if (this.budget !== undefined) this.onClosed(() => reader.release());
-    const take = (message: Buffer): void => this.sink?.message(message);
+    const reader = new MessageReader(this.messageBytesMax, this.metadata('grpc-encoding') ?? 'identity');
+    const take = (message: Buffer): void => {
+      this.partial?.fits(0);
+      this.sink?.message(message);
+    };
     this.stream.receive({
       data: (chunk) => {
         if (this.sink === undefined) return; // A unary call has only one message.
         try {
           reader.push(chunk, take);
-          // A message may have closed the call before the reader kept the rest of the chunk.
-          if (this.closed) reader.release();
+          if (reader.partial) this.count(reader);
         } catch (error) {
           if (!(error instanceof StatusError)) throw error;
           this.breakOff({ code: error.code, details: error.details, metadata: ENCODINGS });
@@ -166,7 +178,8 @@ export class Http2IncomingCall implements IncomingCall {
   answer(message: Uint8Array, metadata: FinalStatus['metadata']): void {
     if (this.isOver) return;
     this.respond();
-    this.stream.write(framed(message));
+    if (message.length < COPIED_BYTES_MAX) this.stream.write(framed(message));
+    else this.write(message, () => undefined);
     this.end(headerBlock({ 'grpc-status': status.OK, ...metadata }));
   }
 
@@ -177,6 +190,22 @@ export class Http2IncomingCall implements IncomingCall {
     if (lastRefusal?.final !== final)
       lastRefusal = { final, block: Buffer.concat([RESPONSE_HEADERS, trailersOf(final)]) };
     this.end(lastRefusal.block);
+  }
+
+  reset(): void {
+    this.stream.reset(ErrorCode.internal);
+  }
+
+  /** Counts a partly received message, and ends the call if it has no room. Pausing would save little: a client may send 1 MiB ahead. */
+  private count(reader: MessageReader): void {
+    if (this.route === undefined) return;
+    const { memory, requestStream } = this.route;
+    this.partial ??= new PartialRequest(memory.requests, this);
+    if (this.partial.fits(reader.partialBytes)) return;
+    reader.release();
+    // A unary call that has its message is running already.
+    if (requestStream || this.sink === undefined) this.reset();
+    else this.breakOff(failedStatus(memory.full, ''));
   }
 
   private get isOver(): boolean {

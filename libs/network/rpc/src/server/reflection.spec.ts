@@ -69,10 +69,14 @@ describe('Reflection', () => {
     const questions = async function* () {
       for (const request of requests) yield info().requestDeserialize(info().requestSerialize(request));
     };
-    await reflection.serve(questions(), {
-      send: (answer) => answers.push(answer) > 0,
-      drained: () => Promise.resolve(),
-    });
+    await reflection.serve(
+      questions(),
+      {
+        send: (answer) => answers.push(answer) > 0,
+        drained: () => Promise.resolve(),
+      },
+      { aborted: false },
+    );
     return answers;
   }
 

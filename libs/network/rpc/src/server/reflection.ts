@@ -1,5 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import type { FileDescriptor, reflectionV1 } from '@synod/messages';
+import type { CallContext } from './call-context';
 import type { ResponseWriter } from './handlers';
 
 type Question = reflectionV1.ServerReflectionRequest__Output;
@@ -28,11 +29,14 @@ export class Reflection {
   }
 
   /** Serves a stream of gRPC reflection requests. An invalid request gets an error response, and the stream stays open. */
-  async serve(questions: AsyncIterable<Question>, answers: ResponseWriter<Answer>): Promise<void> {
+  async serve(
+    questions: AsyncIterable<Question>,
+    answers: ResponseWriter<Answer>,
+    context: Pick<CallContext, 'aborted'>,
+  ): Promise<void> {
     for await (const question of questions) {
-      if (!answers.send({ validHost: question.host, originalRequest: question, ...this.answer(question) })) {
-        await answers.drained();
-      }
+      const answer = { validHost: question.host, originalRequest: question, ...this.answer(question) };
+      while (!context.aborted && !answers.send(answer)) await answers.drained();
     }
   }
 

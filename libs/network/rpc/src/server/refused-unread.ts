@@ -14,7 +14,7 @@ const FLOOD_PATIENCE_US = 500_000;
 export interface UnreadRules {
   /** Lanes in which the calls may wait, by `/package.Service/Method`. */
   readonly lanes: ReadonlyMap<string, readonly Lane[]>;
-  readonly error: unknown;
+  readonly error: Error;
 }
 
 /**

@@ -1,6 +1,9 @@
 import { status } from '@grpc/grpc-js';
 import { type MessageShape, type MethodDefinition, WireError } from '@synod/messages';
 import { type Identify, SynodError } from '@synod/runtime';
+import { CallMemory } from '../memory/call-memory';
+import { CountedSink } from '../memory/counted-sink';
+import type { PortMemory } from '../memory/port-memory';
 import type { CallContext } from './call-context';
 import type { CallGate, Outcome } from './call-gate';
 import { type CallPolicy, checkEntries } from './call-policy';
@@ -39,6 +42,7 @@ export class ServedMethod {
     private readonly policy: CallPolicy,
     private readonly definition: Definition,
     private readonly limits: RpcLimits,
+    private readonly memory: PortMemory,
     private readonly undecodable: Undecodable,
     private readonly identify?: Identify,
   ) {}
@@ -47,12 +51,13 @@ export class ServedMethod {
     return (call) => {
       if (this.gate.shed(call, this.policy)) return;
       call.receiveOne((request) => {
+        const memory = new CallMemory(this.memory, call, request.length);
         void this.gate
-          .run(call, this.policy, async (context) => {
-            if (this.identify && request.length > UNIDENTIFIED_BYTES_MAX) await this.identify(context);
-            return this.definition.responseSerialize(await handler(this.decode(request), context));
-          })
-          .then((outcome) => answer(outcome, call));
+          .run(call, this.policy, (context) => this.answerTo(request, handler, context, memory))
+          .then((outcome) => {
+            answer(outcome, call);
+            memory.done(outcome.kind === 'done' ? outcome.value.length : 0);
+          });
       });
     };
   }
@@ -70,16 +75,25 @@ export class ServedMethod {
   serverStream(handler: AnyServerStreamHandler): ServeCall {
     return (call) => {
       call.receiveOne((request) => {
+        const memory = new CallMemory(this.memory, call, request.length);
         void this.gate
           .run(call, this.policy, async (context) => {
             if (this.identify && request.length > UNIDENTIFIED_BYTES_MAX) await this.identify(context);
-            const responses = this.responses(call, context);
+            const sink = new CountedSink(this.memory.answers, call);
+            const responses = this.responses(sink, context);
+            await sink.reserve(this.policy.reservedBytes ?? 0);
+            if (context.aborted) return;
             for await (const response of handler(this.decode(request), context)) {
               while (!context.aborted && !responses.send(response)) await responses.drained();
+              // The next response would wait outside the budget.
+              await responses.drained();
               if (context.aborted) return;
             }
           })
-          .then((outcome) => finish(outcome, call));
+          .then((outcome) => {
+            finish(outcome, call);
+            memory.done(0);
+          });
       });
     };
   }
@@ -87,9 +101,45 @@ export class ServedMethod {
   bidi(handler: AnyBidiHandler): ServeCall {
     return (call) => {
       void this.gate
-        .run(call, this.policy, (context) => handler(this.requests(call), this.responses(call, context), context))
+        .run(call, this.policy, (context) =>
+          handler(this.requests(call), this.responses(new CountedSink(this.memory.answers, call), context), context),
+        )
         .then((outcome) => finish(outcome, call));
     };
+  }
+
+  /** Returns the encoded answer of a unary call. If the answer to a read finds no room, the call drops it, waits for room, and reads again. */
+  private async answerTo(
+    request: Buffer,
+    handler: AnyUnaryHandler,
+    context: CallContext,
+    memory: CallMemory,
+  ): Promise<Buffer> {
+    const { reservedBytes, isReadOnly } = this.policy;
+    context.memory = memory;
+    if (this.identify && request.length > UNIDENTIFIED_BYTES_MAX) await this.identify(context);
+    if (reservedBytes !== undefined) return this.answerWithin(reservedBytes, request, handler, context, memory);
+    // A read that was refused halfway does not know its size, and waits for the largest part that a call can get.
+    let wantedBytes = Infinity;
+    try {
+      const bytes = this.definition.responseSerialize(await handler(this.decode(request), context));
+      if (isReadOnly !== true || memory.tryReserve(bytes.length)) return bytes;
+      wantedBytes = bytes.length;
+    } catch (error) {
+      if (isReadOnly !== true || !memory.wasRefused) throw error;
+    }
+    return this.answerWithin(wantedBytes, request, handler, context, memory);
+  }
+
+  private async answerWithin(
+    bytes: number,
+    request: Buffer,
+    handler: AnyUnaryHandler,
+    context: CallContext,
+    memory: CallMemory,
+  ): Promise<Buffer> {
+    await memory.reserve(bytes, context);
+    return this.definition.responseSerialize(await handler(this.decode(request), context));
   }
 
   private decode(bytes: Buffer): unknown {
@@ -107,16 +157,19 @@ export class ServedMethod {
     for await (const bytes of call.messages()) yield this.decode(bytes);
   }
 
-  private responses(call: IncomingCall, context: CallContext): ResponseWriter<unknown> {
-    const queue = new OutgoingQueue(call, this.limits);
+  private responses(sink: CountedSink, context: CallContext): ResponseWriter<unknown> {
+    const queue = new OutgoingQueue(sink, this.limits);
     context.signal.addEventListener('abort', () => queue.close(), { once: true });
     return {
       send: (message) => {
         if (!queue.hasRoom) return false;
-        queue.push(this.definition.responseSerialize(message), 1);
+        const bytes = this.definition.responseSerialize(message);
+        if (!sink.admits(bytes.length)) return false;
+        queue.push(bytes, 1);
         return true;
       },
-      drained: () => queue.drained(),
+      drained: () => queue.drained().then(() => sink.room()),
+      backlog: sink,
     };
   }
 }

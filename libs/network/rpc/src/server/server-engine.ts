@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { MessageShape, MethodDefinition, ServiceName } from '@synod/messages';
+import type { PortMemory } from '../memory/port-memory';
 import type { ServeCall } from './served-method';
 
 /** HTTP/2 implementations that can serve gRPC: the layer in `http2/`, or the library @grpc/grpc-js. */
@@ -10,6 +11,12 @@ export type GrpcEngine = (typeof GRPC_ENGINES)[number];
 export interface Route {
   readonly serve: ServeCall;
   readonly messageBytesMax: number;
+  readonly memory: PortMemory;
+  /**
+   * Whether the client sends a stream of messages. If one finds no room, the call is reset: a refusal would claim that the earlier ones had
+   * no effect.
+   */
+  readonly requestStream: boolean;
 }
 
 export type AnyMethod = MethodDefinition<MessageShape, MessageShape>;
@@ -24,11 +31,8 @@ export interface ServerEngine {
   addService(routes: ReadonlyMap<AnyMethod, Route>): void;
   /** Adds a bidirectional method that has codecs of its own. @param path `/package.Service/Method` */
   addRoute(path: string, route: Route): void;
-  /**
-   * Serves a new connection, after any TLS handshake has finished.
-   * @param secure whether the port belongs to a secure cluster
-   */
-  serve(socket: Socket, secure: boolean): void;
+  /** Serves a new connection, after any TLS handshake has finished. */
+  serve(socket: Socket): void;
   /** Asks all clients to disconnect. Each connection closes after its last call. */
   close(): void;
 }

@@ -1,18 +1,15 @@
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { connect as connectHttp2 } from 'node:http2';
 import { type AddressInfo, connect as connectPlain } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { connect, type ConnectionOptions, createServer, type TLSSocket } from 'node:tls';
-import { status } from '@grpc/grpc-js';
 import { type CertificateFiles, CertsFolder, DAY_MS, type Holder, validFor } from '@synod/certificates';
 import { serviceDefinition } from '@synod/messages';
 import { type CertifiedNode, type LogFields, silentLog } from '@synod/runtime';
 import { parseAddress } from '../address';
 import { GrpcChannels } from '../channels';
 import { GrpcServer } from '../grpc-server';
-import { framed } from '../message-reader';
 import { GRPC_ENGINES, type GrpcEngine } from '../server/server-engine';
 import { clientTlsFiles, nodeTlsFiles } from './certs-folder';
 import { channelTls } from './channel-tls';
@@ -83,7 +80,6 @@ async function serve(tls: TlsMaterial, engine: GrpcEngine = 'built-in'): Promise
     fault: () => undefined,
     engine,
     pages,
-    limits: { partialBytesMax: 10_000 },
   });
   server.addService('etcdserverpb.KV', {
     Range: (_, { node, commonName }) => ({ kvs: [{ value: Buffer.from(JSON.stringify({ node, commonName })) }] }),
@@ -145,29 +141,6 @@ const INVALID = [
     advice: 'not signed by a valid authority',
   },
 ];
-
-it('the unfinished messages of a connection share a budget, and a call returns its share', async () => {
-  const address = await serve(asNode(MEMBER));
-  const session = connectHttp2(`https://${address}`, { createConnection: () => rawSocket(address, ALICE) });
-  cleanups.push(() => session.destroy());
-  const message = framed(Range.requestSerialize({ key: Buffer.alloc(6_000) }));
-  const begin = async () => {
-    const stream = session.request({ ':method': 'POST', ':path': Range.path, 'content-type': 'application/grpc' });
-    const response = new Promise((resolve) =>
-      stream.once('response', (headers) => resolve(headers['grpc-status'] ?? 'served')),
-    );
-    await new Promise((resolve) => stream.write(message.subarray(0, -1), resolve));
-    return (rest = message.subarray(-1)) => {
-      stream.end(rest);
-      return response;
-    };
-  };
-  const [finishFirst, finishSecond] = [await begin(), await begin()];
-  expect(await finishSecond()).toBe(String(status.RESOURCE_EXHAUSTED));
-  expect(await finishFirst()).toBe('served');
-  expect(await (await begin())(Buffer.alloc(0))).toBe(String(status.INTERNAL));
-  expect(await (await begin())()).toBe('served');
-});
 
 describe.each(GRPC_ENGINES)('with the %s engine', (engine) => {
   it('a client port tells nodes, users and callers without a certificate apart', async () => {

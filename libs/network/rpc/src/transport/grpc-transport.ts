@@ -48,7 +48,7 @@ export function grpcTransport(options: GrpcTransportOptions): Transport {
         throw new Error(`${protocol.name} cannot be served: this transport has no server`);
       options.server.addStream(
         protocol.name,
-        (call, context, policy) => serve(serving, observer, protocol, accept, identify, { call, context, policy }),
+        (stream) => serve(serving, observer, protocol, accept, identify, stream),
         protocol.upBytesMax,
       );
     },
@@ -109,12 +109,12 @@ function serve<Up, Down>(
   protocol: Protocol<Up, Down>,
   accept: (connection: Connection<Down>) => ConnectionHandler<Up>,
   identify: Identify | undefined,
-  { call, context, policy }: ServedStream,
+  { call, context, policy, sink: responses }: ServedStream,
 ): Promise<void> {
   const { name } = protocol;
   return new Promise<void>((resolve, reject) => {
     const stream: BatchStream = {
-      write: (bytes, left) => call.write(bytes, left),
+      write: (bytes, left) => responses.write(bytes, left),
       end: resolve,
       breakOff: (reason) => {
         refusals.note('broken-stream', { protocol: name, peer: context.peer, reason });

@@ -10,6 +10,14 @@ const WANTED_MB: Readonly<Record<Service, number>> = {
   'mapreduce-master': 256,
   'mapreduce-worker': 0,
 };
+/** Size of each budget of a client port, in MiB. A counted byte takes several, because a node decodes and copies its messages. */
+const PORT_BUDGET_MB: Readonly<Record<Service, { readonly requests: number; readonly answers: number }>> = {
+  consensus: { requests: 64, answers: 32 },
+  'storage-shard': { requests: 64, answers: 96 },
+  'txn-coordinator': { requests: 4, answers: 16 },
+  'mapreduce-master': { requests: 16, answers: 16 },
+  'mapreduce-worker': { requests: 16, answers: 64 },
+};
 /** Memory for the launcher and the operating system, in MiB. */
 const SYSTEM_MB = 384;
 /** Part of the memory that workers get even if the other nodes want more. */
@@ -42,4 +50,10 @@ export function nodeMemoryMb(service: Service, env: ConfigSources['env']): numbe
 export function cacheScale(service: Service, env: ConfigSources['env']): number {
   const fullMb = service === 'mapreduce-worker' ? SMALL_WORKER_MB : WANTED_MB[service];
   return Math.min(1, Math.max(1 / 8, nodeMemoryMb(service, env) / fullMb));
+}
+
+/** Returns the size of each budget of a node's client port. It is the same on every machine, so that programs meet the same limits. */
+export function portBudgets(service: Service): { requestBudgetBytes: number; answerBudgetBytes: number } {
+  const { requests, answers } = PORT_BUDGET_MB[service];
+  return { requestBudgetBytes: requests << 20, answerBudgetBytes: answers << 20 };
 }

@@ -30,6 +30,7 @@ import {
 import type { SpanTracer } from '@synod/tracing';
 import type { DataFolder } from '../data-folder';
 import { exposeSpace } from '../disk-metrics';
+import { portBudgets } from '../machine/memory-shares';
 import type { Metrics } from '../metrics';
 import { type NodeParts, nodeService } from '../node-service';
 import type { NodeTls } from '../node-tls';
@@ -46,6 +47,8 @@ import type { Shutdown, Stage, StopStep } from './shutdown';
 
 /** Default time for calls in progress to finish when a node stops. */
 const DRAIN_MS = 1_000;
+/** Size of the unsent responses of a client's stream at which its handler waits. */
+const STREAM_QUEUE_BYTES = 1 << 20;
 
 const CALLERS: Readonly<Record<keyof Listeners, Callers>> = {
   clients: 'clients',
@@ -162,7 +165,22 @@ export class OpenNode {
 
   /** Creates the server for clients. When the node stops, calls in progress have `drainMs` to finish. */
   clientServer({ drainMs = DRAIN_MS, ...options }: ServerOptions & { readonly drainMs?: number } = {}): GrpcServer {
-    const server = this.server(options);
+    const limits = {
+      ...portBudgets(this.options.service),
+      queueBytesMax: STREAM_QUEUE_BYTES,
+      ...options.limits,
+    };
+    const server = this.server({ ...options, limits });
+    this.metrics.gauge(
+      'synod_client_port_bytes',
+      'Memory that requests and answers hold at the client port.',
+      ['of'],
+      () =>
+        (['requests', 'answers'] as const).map((of) => ({
+          labels: { of },
+          value: server.memory.calls[of].load.bytes + server.memory.batches[of].load.bytes,
+        })),
+    );
     this.onStop('clients', () => server.stop({ drainMs }));
     return server;
   }

@@ -1,6 +1,6 @@
 import { type Cancel, SynodError } from '@synod/runtime';
 
-/** Budget of the calls in progress. Each user may use half of it, which leaves room for the others. */
+/** Budget of a coordinator. Each user may use half of it, which leaves room for the others. */
 export class Shares {
   private used = 0;
   private readonly byUser = new Map<string | undefined, number>();
@@ -21,7 +21,11 @@ export class Shares {
     if (user !== undefined && (this.byUser.get(user) ?? 0) + amount > this.max / 2)
       throw this.overloaded(`user ${user}`);
     this.add(user, amount);
-    return () => this.add(user, -amount);
+    return () => this.leave(user, amount);
+  }
+
+  leave(user: string | undefined, amount: number): void {
+    this.add(user, -amount);
   }
 
   private add(user: string | undefined, amount: number): void {

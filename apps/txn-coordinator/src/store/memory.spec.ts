@@ -1,0 +1,47 @@
+import { SHED } from '@synod/runtime';
+import { onBench, refusal } from './testing/store-bench';
+
+const LARGE = 'x'.repeat(100_000);
+const nearlyFull = {
+  reserveNow(bytes: number): void {
+    if (bytes >= LARGE.length) throw SHED;
+  },
+};
+
+it(
+  'a call whose reads find no room has no effect',
+  onBench(async ({ call, synod }) => {
+    await synod.kv.put('large', LARGE);
+    await synod.queues.enqueue('mail', LARGE);
+    const then = [{ put: { key: 'written', text: '1' } }, { get: 'large' }];
+    expect(await refusal(call('Execute', { then }, { memory: nearlyFull }))).toMatch(/^overloaded/);
+    expect(await synod.kv.get('written')).toBeUndefined();
+    const take = { queue: 'mail', waitMs: 20_000 };
+    expect(await refusal(call('Take', take, { memory: nearlyFull }))).toMatch(/^overloaded/);
+    expect((await call('Take', take)).messages).toMatchObject([{ attempt: 1 }]);
+  }),
+);
+
+it(
+  'the values of JSON are counted before they are parsed, and text is not taken for them',
+  onBench(async ({ call }) => {
+    await call('DeclareCollection', { collection: 'books', key: ['id'] });
+    const put = (json: string) => ({ writeRecord: { collection: 'books', put: json } });
+    const objects = '{},'.repeat(210_000);
+    const outcomes = [];
+    for (const then of [
+      [put(objects), put(objects)],
+      [put('1,'.repeat(600_000))],
+      [
+        put(JSON.stringify({ id: 1, text: `"${'['.repeat(500_000)}` })),
+        { put: { key: 'a', text: '['.repeat(500_000) } },
+      ],
+    ])
+      outcomes.push(await refusal(call('Execute', { then })));
+    expect(outcomes).toEqual([
+      expect.stringContaining('420000 objects and arrays'),
+      expect.stringContaining('more values than fit'),
+      'no error',
+    ]);
+  }),
+);

@@ -1,0 +1,29 @@
+import { backgroundTimers, SynodError, systemClock } from '@synod/runtime';
+import type { RpcLimits } from '../limits';
+import { ByteBudget } from './byte-budget';
+
+/** Budgets that the calls of a port share. */
+export interface PortMemory {
+  /** Requests, from their first byte until their calls end. A message of a stream counts until it is complete. */
+  readonly requests: ByteBudget;
+  /** Answers, while they are collected and until they are sent. */
+  readonly answers: ByteBudget;
+  /** Error of a call that finds no room. */
+  readonly full: Error;
+}
+
+const FULL = new SynodError('overloaded', 'the node has too many large requests or unread answers in memory; back off');
+
+export function portMemory(
+  { requestBudgetBytes, answerBudgetBytes }: RpcLimits,
+  onLargeMessage?: () => void,
+  full: Error = FULL,
+): PortMemory {
+  const ports = { clock: systemClock, timers: backgroundTimers, onLargeMessage };
+  return {
+    requests: new ByteBudget(requestBudgetBytes, ports),
+    // A range of etcd's API may exceed any budget. It counts as half, so that it shuts nobody out.
+    answers: new ByteBudget(answerBudgetBytes, ports, answerBudgetBytes / 2),
+    full,
+  };
+}
