@@ -63,6 +63,58 @@ describe('a cluster with two coordinators', () => {
     });
   });
 
+  it('records, watches and jobs follow the header of a namespace, and the services on stored keys refuse it', async () => {
+    const { List, Get, Find, Query } = serviceDefinition('synod.collections.v1.Collections');
+    const { Watch, Scan } = serviceDefinition('synod.storage.v1.Storage');
+    const { SubmitJob, ListJobs } = serviceDefinition('synod.mapreduce.v1.MapReduce');
+    const [storage = ''] = ready.storage;
+    const channels = new GrpcChannels();
+    const watched = async (request: object, options: object): Promise<string[]> => {
+      const shown: string[] = [];
+      for await (const { changes, partial } of channels.callServerStream(
+        storage,
+        Watch,
+        { ...request, snapshot: true },
+        options,
+      )) {
+        shown.push(...changes.map(({ key, value }) => `${String(key)}=${String(value)}`));
+        if (!partial) break;
+      }
+      return shown;
+    };
+    try {
+      // One of the masters is a standby, which forwards the calls.
+      for (const [index, master] of ready.masters.entries()) {
+        const namespace = ['red', 'blue'][index] ?? '';
+        const options = { ...OPTIONS, metadata: { 'synod-namespace': namespace } };
+        await using synod = await connect({ endpoints: [place.endpoint], namespace });
+        await synod.kv.put('colour', namespace);
+        await (await synod.collection('paints', { key: ['id'] })).put({ id: 1, namespace });
+        const [paints, record] = [{ collection: 'paints' }, { json: JSON.stringify({ id: 1, namespace }) }];
+        expect(await channels.callUnary(storage, List, {}, options)).toMatchObject({
+          collections: [{ name: 'paints' }],
+        });
+        expect(await channels.callUnary(storage, Get, { ...paints, key: '{"id":1}' }, options)).toMatchObject({
+          record,
+        });
+        expect(await channels.callUnary(storage, Find, paints, options)).toMatchObject({ records: [record] });
+        expect(await channels.callUnary(storage, Query, paints, options)).toMatchObject({ records: [record] });
+        for (const keys of [{}, { key: Buffer.from('colour') }])
+          expect(await watched(keys, options)).toEqual([`colour=${namespace}`]);
+        await expect(channels.callUnary(storage, Scan, {}, options)).rejects.toThrow('synod-namespace');
+
+        const spec = { builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', inputPrefix: 'colour', outputPrefix: 'words/' } as const;
+        const { jobId } = await channels.callUnary(master, SubmitJob, { requestId: 'the same', spec }, options);
+        await (await synod.jobs.get(jobId)).done();
+        expect(await synod.kv.get(`words/${namespace}`)).toBe('1');
+        expect(await channels.callUnary(master, ListJobs, {}, options)).toMatchObject({ jobs: [{ jobId }] });
+      }
+      expect((await watched({}, OPTIONS)).join()).not.toContain('colour');
+    } finally {
+      channels.close();
+    }
+  });
+
   it('after a kill of their coordinator, another one answers a repeat and acknowledges a taken message', async () => {
     const synod = await openClient({ endpoints: [place.endpoint] });
     const channels = new GrpcChannels();

@@ -1,4 +1,11 @@
-import { addsData, COORDINATOR_REQUESTS, type Footprint, type RequestOf, type Write } from '@synod/messages';
+import {
+  addsData,
+  COORDINATOR_REQUESTS,
+  type Footprint,
+  type RequestOf,
+  valueBytesOf,
+  type Write,
+} from '@synod/messages';
 import { divide, noSpace, type Routing } from '@synod/routing';
 import { SynodError, UNLIMITED } from '@synod/runtime';
 import type { AttemptOutcome } from '@synod/store-client';
@@ -13,10 +20,17 @@ import {
 import { checkCommit, checkOutcomeRequest } from './commit-check';
 import { CommitDriver, type DriverPorts } from './commit-driver';
 import type { CoordinatorOptions } from './options';
+import { Shares } from './shares';
+
+/** Most that the values of one commit count for the scheduler. A few commits must not fill its lane, because they may wait for locks. */
+export const SMALL_COMMIT_BYTES = 64 << 10;
+/** Size of the values of all larger commits in progress. */
+const LARGE_COMMITS_BYTES_MAX = 16 << 20;
 
 /** Runs the commits of this coordinator, and answers queries for the outcomes of transactions. */
 export class Commits {
   private readonly drivers = new Map<string, CommitDriver>();
+  private readonly large = new Shares(LARGE_COMMITS_BYTES_MAX, 'large commits in progress');
   private draining: (() => void) | undefined;
 
   constructor(
@@ -95,7 +109,12 @@ export class Commits {
     const name = nameOf(attempt.txn, attempt.attempt);
     const work = divide(this.ports.routing.map, footprint);
     for (const [shard, { writes }] of work) this.checkSpace(shard, writes);
-    const driver = new CommitDriver(this.ports, attempt, work, this.options, () => this.ended(name));
+    const bytes = valueBytesOf(footprint);
+    const leave = this.large.enter(undefined, bytes > SMALL_COMMIT_BYTES ? bytes : 0);
+    const driver = new CommitDriver(this.ports, attempt, work, this.options, () => {
+      leave();
+      this.ended(name);
+    });
     this.drivers.set(name, driver);
     driver.start();
     return driver;

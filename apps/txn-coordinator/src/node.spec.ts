@@ -406,6 +406,35 @@ describe('a coordinator', () => {
     expect(all.asked).toEqual([]);
   });
 
+  it('refuses a large commit while others hold its memory, and admits a small one', async () => {
+    const all = bench(1);
+    const { cluster, state } = all;
+    await cluster.time.until(all.client.routing.ready());
+    const { road } = state;
+    const commit = (id: string, valueBytes: number): Promise<unknown> =>
+      ask(all, {
+        kind: 'commit',
+        attempt: { txn: { id: id.repeat(32), anchor: first }, attempt: 1, priority: 1n },
+        reads: [],
+        ranges: [],
+        writes: [
+          write(firstKey),
+          ...Array.from({ length: 7 }, (_, at) => ({ key: Buffer.from(`~${at}`), value: Buffer.alloc(valueBytes) })),
+        ],
+      }).then(
+        () => 'answered',
+        (error: { kind: string }) => error.kind,
+      );
+    state.road = () => 'lost';
+    const outcomes = await cluster.time.until(
+      Promise.all([commit('a', 1 << 20), commit('b', 1 << 20), commit('c', 1 << 20), commit('d', 1)]),
+    );
+    expect(outcomes.map((kind) => kind === 'overloaded')).toEqual([false, false, true, false]);
+    state.road = road;
+    await cluster.time.advance(60_000_000);
+    expect(await cluster.time.until(commit('e', 1 << 20))).toBe('answered');
+  });
+
   it('refuses more commits than it may have open', async () => {
     const all = bench(1, { commitsMax: 1 });
     const { cluster, state } = all;

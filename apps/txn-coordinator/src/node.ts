@@ -19,7 +19,7 @@ import {
   type Transport,
 } from '@synod/runtime';
 import { SnapshotReader, TransactionClient } from '@synod/store-client';
-import { Commits } from './commits';
+import { Commits, SMALL_COMMIT_BYTES } from './commits';
 import { Lockstep } from './lockstep';
 import { COORDINATOR_DEFAULTS, type CoordinatorOptions } from './options';
 import { AUDIENCES, authorizeOutcome } from './request-access';
@@ -200,13 +200,10 @@ export class CoordinatorNode {
   }
 }
 
-/** Most that the values of one commit count. A few commits must not fill the lane, because they may wait for locks. */
-const COUNTED_VALUE_BYTES_MAX = 64 << 10;
-
 /** Returns the needs of a request for the scheduler. A commit that has started is never dropped, because its locks would stay. */
 function demandOf(request: CoordinatorRequest): Demand | undefined {
   if (request.kind !== 'commit') return undefined;
-  const valueBytes = Math.min(valueBytesOf(request), COUNTED_VALUE_BYTES_MAX);
+  const valueBytes = Math.min(valueBytesOf(request), SMALL_COMMIT_BYTES);
   return {
     lane: 'write',
     bytes: (request.reads.length + request.writes.length) * KEY_COST_BYTES + valueBytes,

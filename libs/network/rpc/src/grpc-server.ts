@@ -99,8 +99,9 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.limits = { ...DEFAULT_RPC_LIMITS, ...options.limits };
     const { log, observer = noObserver, fault, tracing = 'ambient', pacesReads } = options;
-    // A stream without room may be reset with all its requests, so several of the largest batches must fit.
-    const requestBudgetBytes = Math.max(this.limits.requestBudgetBytes, 2 * this.limits.messageBytesMax);
+    // The built-in engine resets a stream without room, with all its requests. So several of the largest batches must fit.
+    const leastBytes = options.engine === 'grpc-js' ? 0 : 2 * this.limits.messageBytesMax;
+    const requestBudgetBytes = Math.max(this.limits.requestBudgetBytes, leastBytes);
     this.memory = {
       calls: portMemory(this.limits, options.onLargeMessage, options.refusedUnread?.error),
       batches: portMemory({ ...this.limits, requestBudgetBytes }, options.onLargeMessage),

@@ -44,10 +44,10 @@ describe.each(GRPC_ENGINES)('with the %s engine', (engine) => {
       const ListKeys = jest.fn(() => opened.then(() => ({})));
       server.addService('synod.store.v1.Store', { ListKeys });
       const calls = times(5, () => new RawCall(session, '/synod.store.v1.Store/ListKeys').send(EMPTY).end());
-      await reaches(server.memory.calls.answers, 1_000_000, 3);
+      await reaches(server.memory.calls.answers, 1_500_000, 3);
       expect(ListKeys).toHaveBeenCalledTimes(2);
       calls.pop()?.stream.close(8);
-      await reaches(server.memory.calls.answers, 1_000_000, 2);
+      await reaches(server.memory.calls.answers, 1_500_000, 2);
       open();
       expect(await readAll(calls)).toEqual(times(4, () => status.OK));
       expect(ListKeys).toHaveBeenCalledTimes(4);
@@ -75,7 +75,7 @@ describe.each(GRPC_ENGINES)('with the %s engine', (engine) => {
       server.addService('etcdserverpb.KV', { Put: handler });
       const calls = times(6, () => new RawCall(session, Put.path).send(EMPTY).end());
       await Promise.all(calls.map(({ begun }) => begun));
-      expect(await readAll(calls)).toEqual(['reset', ...times(5, () => status.OK)]);
+      expect(await readAll(calls)).toEqual(['reset', 'reset', ...times(4, () => status.OK)]);
       expect(handler).toHaveBeenCalledTimes(6);
       await reaches(server.memory.calls.answers, 0);
     }));
@@ -88,7 +88,8 @@ describe.each(GRPC_ENGINES)('with the %s engine', (engine) => {
         },
       });
       const calls = times(5, () => new RawCall(session, '/etcdserverpb.Maintenance/Snapshot').send(EMPTY).end());
-      await reaches(server.memory.calls.answers, 1_000_000, 3);
+      await eventually('three waiting streams', () => server.memory.calls.answers.load.waiting >= 3);
+      expect(server.memory.calls.answers.load.bytes).toBeLessThanOrEqual(1_500_000);
       expect(await readAll(calls)).toEqual(times(5, () => status.OK));
       expect(calls.map(({ receivedBytes }) => Math.floor(receivedBytes / value.length))).toEqual(times(5, () => 3));
       await reaches(server.memory.calls.answers, 0);

@@ -22,8 +22,8 @@ export function portMemory(
   const ports = { clock: systemClock, timers: backgroundTimers, onLargeMessage };
   return {
     requests: new ByteBudget(requestBudgetBytes, ports),
-    // A range of etcd's API may exceed any budget. It counts as half, so that it shuts nobody out.
-    answers: new ByteBudget(answerBudgetBytes, ports, answerBudgetBytes / 2),
+    // A range of etcd's API may exceed any budget. It counts as three quarters, so that it shuts nobody out.
+    answers: new ByteBudget(answerBudgetBytes, ports, answerBudgetBytes * 0.75),
     full,
   };
 }

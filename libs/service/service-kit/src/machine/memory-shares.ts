@@ -15,7 +15,7 @@ const PORT_BUDGET_MB: Readonly<Record<Service, { readonly requests: number; read
   consensus: { requests: 64, answers: 32 },
   'storage-shard': { requests: 64, answers: 96 },
   'txn-coordinator': { requests: 4, answers: 16 },
-  'mapreduce-master': { requests: 16, answers: 16 },
+  'mapreduce-master': { requests: 8, answers: 16 },
   'mapreduce-worker': { requests: 16, answers: 64 },
 };
 /** Memory for the launcher and the operating system, in MiB. */
