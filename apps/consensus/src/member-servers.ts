@@ -82,6 +82,7 @@ export class MemberServers {
         ...config.clientKeepalive,
       },
       demands: DEMANDS,
+      limitsGarbage: true,
       pacesReads: 'calls',
       refusedUnread: { lanes: REFUSED_UNREAD, error: TOO_MANY },
       pages: node.status.answer,

@@ -3,15 +3,7 @@ import { workerSessionProtocol } from '@synod/messages';
 import { guardedService, identifyWith, openGuard } from '@synod/access';
 import { filesOf } from '@synod/files';
 import { FORMATS } from '@synod/runtime';
-import {
-  ClusterLink,
-  commonOptions,
-  garbageLimit,
-  nodeMemoryMb,
-  openNode,
-  type Running,
-  type ServiceContext,
-} from '@synod/service-kit';
+import { ClusterLink, commonOptions, openNode, type Running, type ServiceContext } from '@synod/service-kit';
 import { clientService } from './clients/client-service';
 import { ClusterMembership } from './cluster';
 import { readConfig } from './config';
@@ -38,7 +30,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     const channels = node.channels();
     const server = node.clientServer({
       engine: config.grpcEngine,
-      onLargeMessage: garbageLimit(nodeMemoryMb(FOLDER.service, context.env) * 2 ** 20),
+      limitsGarbage: true,
       drainMs: DRAIN_MS,
     });
     const transport = node.transport(channels, server);

@@ -4,9 +4,7 @@ import { FORMATS } from '@synod/runtime';
 import {
   ClusterLink,
   commonOptions,
-  garbageLimit,
   type Metrics,
-  nodeMemoryMb,
   openNode,
   type Running,
   type ServiceContext,
@@ -28,7 +26,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     const channels = node.channels();
     const server = node.clientServer({
       engine: config.grpcEngine,
-      onLargeMessage: garbageLimit(nodeMemoryMb(FOLDER.service, context.env) * 2 ** 20),
+      limitsGarbage: true,
       tracing: 'explicit',
       pacesReads: 'batches',
     });

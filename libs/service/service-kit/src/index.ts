@@ -52,4 +52,3 @@ export { ServiceLog } from './service-log';
 export { HTTP_IDLE_MS } from './status-server';
 export { Vitals } from './vitals';
 export { readStaticFiles, type StaticFiles } from './static-files';
-export { garbageLimit } from './machine/garbage-limit';

@@ -69,6 +69,8 @@ interface Start extends WatchPosition {
 
 const START_TIMEOUT_US = 30_000_000;
 const PAGE_ROWS = 1_000;
+/** Size at which a page of the snapshot ends. A watch keeps its page for as long as its reader pauses. */
+const PAGE_BYTES = 1 << 20;
 
 /** Opens the watches of one client. They end when the router is closed. */
 export class StoreWatches {
@@ -177,7 +179,7 @@ class Watch {
       const rest = lastKey === undefined ? whole : rangeAfter(whole, lastKey, { reverse: false });
       const { rows, more } = await this.persist(async (call) => {
         // A scan that has failed may have lost rows.
-        const used = scan ?? new MergedScan(router, rest, { limit, keysOnly, readTs: ts });
+        const used = scan ?? new MergedScan(router, rest, { limit, pageBytes: PAGE_BYTES, keysOnly, readTs: ts });
         scan = undefined;
         const page = await used.nextPage(call);
         scan = used;

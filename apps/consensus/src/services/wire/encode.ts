@@ -12,8 +12,9 @@ export type MakeHeader = (revision: Revision) => etcdserverpb.ResponseHeader;
 
 export const ALARM_NAMES = { none: 'NONE', 'no-space': 'NOSPACE', corrupt: 'CORRUPT' } as const;
 
-/** Number of entries that one slice encodes. */
+/** Number of entries, and size of their values, that one slice encodes. */
 const SLICE_ENTRIES = 1_024;
+const SLICE_BYTES = 1 << 20;
 /** Encodings of batches of events. Equal watches receive the same batch. */
 const encodedEvents = new WeakMap<readonly WatchedEvent[], Buffer>();
 
@@ -44,14 +45,22 @@ export async function encodeRangeInSlices(
   work: Work,
 ): Promise<etcdserverpb.RangeResponse> {
   const { entries } = result;
-  if (entries.length <= SLICE_ENTRIES) return encodeRange(result, header);
+  if (sliceEnd(entries, 0) === entries.length) return encodeRange(result, header);
   const pieces: Buffer[] = [];
-  for (let from = 0; from < entries.length; from += SLICE_ENTRIES) {
+  for (let from = 0, end; from < entries.length; from = end) {
     await work.slice('long');
-    const kvs = entries.slice(from, from + SLICE_ENTRIES).map(encodeEntry);
+    end = sliceEnd(entries, from);
+    const kvs = entries.slice(from, end).map(encodeEntry);
     pieces.push(messageCodec('etcdserverpb.RangeResponse').encode({ kvs }));
   }
   return withEncoded(encodeRange({ ...result, entries: [] }, header), pieces);
+}
+
+function sliceEnd(entries: RangeResult['entries'], from: number): number {
+  const last = Math.min(entries.length, from + SLICE_ENTRIES);
+  let end = from;
+  for (let bytes = 0; end < last && bytes < SLICE_BYTES; end++) bytes += entries[end]?.value.length ?? 0;
+  return end;
 }
 
 export function encodePut(result: PutResult, header: MakeHeader): etcdserverpb.PutResponse {

@@ -36,7 +36,7 @@ export interface Holder {
 export interface BudgetPorts {
   readonly clock: Pick<Clock, 'monotonicUs'>;
   readonly timers: Timers;
-  /** Called whenever a hold changes, which means that a large message is passing. */
+  /** Called whenever a hold of over 128 KiB changes, or a message is put off. */
   readonly onLargeMessage?: (() => void) | undefined;
 }
 
@@ -92,6 +92,7 @@ export class ByteBudget {
   }
 
   enqueue(hold: Hold, waiter: Waiter): void {
+    this.ports.onLargeMessage?.();
     this.waiting.set(hold.peer, (this.waiting.get(hold.peer) ?? new Map<Hold, Waiter>()).set(hold, waiter));
     this.waiterCount++;
   }
@@ -116,7 +117,7 @@ export class ByteBudget {
     addTo(this.ofPeers, hold.peer, change);
     if (bytes === 0) this.atClients.delete(hold);
     this.sweepLater();
-    this.ports.onLargeMessage?.();
+    if (Math.max(before, after) > MODEST_BYTES) this.ports.onLargeMessage?.();
     return change;
   }
 

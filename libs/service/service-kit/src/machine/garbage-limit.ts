@@ -5,12 +5,14 @@ import { runInNewContext } from 'node:vm';
 const GARBAGE_PART = 1 / 8;
 /** Part of its share below which a node leaves its garbage to V8. */
 const PRESSURE_PART = 0.6;
+/** Size of the heap above which a collection would stop the process for too long. */
+const HEAP_BYTES_MAX = 128 << 20;
 
 type Collect = (options?: { readonly type: 'minor' }) => void;
 
 /**
  * Returns a function that collects garbage if too much has piled up. V8 sizes its heap by the machine, so after a few large messages,
- * their dead copies alone would exceed a small node's share. A collection stops the process, so only nodes without replicas use this.
+ * their dead copies alone would exceed a small node's share.
  */
 export function garbageLimit(shareBytes: number): () => void {
   let leastBytes = Infinity;
@@ -18,8 +20,7 @@ export function garbageLimit(shareBytes: number): () => void {
   return () => {
     const { heapBytes, bytes } = usage();
     leastBytes = Math.min(leastBytes, bytes);
-    // With a large heap, as in a process that runs several nodes, collections would be long.
-    if (bytes - leastBytes < shareBytes * GARBAGE_PART || heapBytes > shareBytes) return;
+    if (bytes - leastBytes < shareBytes * GARBAGE_PART || heapBytes > HEAP_BYTES_MAX) return;
     if (process.memoryUsage.rss() < shareBytes * PRESSURE_PART) return;
     collect ??= collector();
     // Most copies die young, and collecting those takes a tenth of the time.

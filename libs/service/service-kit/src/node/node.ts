@@ -30,7 +30,8 @@ import {
 import type { SpanTracer } from '@synod/tracing';
 import type { DataFolder } from '../data-folder';
 import { exposeSpace } from '../disk-metrics';
-import { portBudgets } from '../machine/memory-shares';
+import { garbageLimit } from '../machine/garbage-limit';
+import { nodeMemoryMb, portBudgets } from '../machine/memory-shares';
 import type { Metrics } from '../metrics';
 import { type NodeParts, nodeService } from '../node-service';
 import type { NodeTls } from '../node-tls';
@@ -79,6 +80,12 @@ export interface Telemetry {
 
 type ServerOptions = Partial<Omit<GrpcServerOptions, 'log' | 'fault' | 'tracer'>>;
 
+interface ClientServerOptions extends ServerOptions {
+  readonly drainMs?: number;
+  /** Whether the node's share of memory is so small that it needs a `garbageLimit`. */
+  readonly limitsGarbage?: boolean;
+}
+
 /** Node with its data folder locked, to which a service adds its parts. The node closes every server and channel that it creates. */
 export class OpenNode {
   readonly log: ServiceLog;
@@ -96,7 +103,7 @@ export class OpenNode {
   private readonly bound: Record<keyof Listeners, Listener[]> = { clients: [], peers: [], http: [], pages: [] };
 
   constructor(
-    context: ServiceContext,
+    private readonly context: ServiceContext,
     readonly options: NodeOptions,
     parts: Telemetry & { readonly tls: NodeTls; readonly data: DataFolder },
     private readonly shutdown: Shutdown,
@@ -164,13 +171,18 @@ export class OpenNode {
   }
 
   /** Creates the server for clients. When the node stops, calls in progress have `drainMs` to finish. */
-  clientServer({ drainMs = DRAIN_MS, ...options }: ServerOptions & { readonly drainMs?: number } = {}): GrpcServer {
+  clientServer({ drainMs = DRAIN_MS, limitsGarbage = false, ...options }: ClientServerOptions = {}): GrpcServer {
     const limits = {
       ...portBudgets(this.options.service),
       queueBytesMax: STREAM_QUEUE_BYTES,
       ...options.limits,
     };
-    const server = this.server({ ...options, limits });
+    const shareBytes = nodeMemoryMb(this.options.service, this.context.env) * 2 ** 20;
+    const server = this.server({
+      ...options,
+      limits,
+      ...(limitsGarbage && { onLargeMessage: garbageLimit(shareBytes) }),
+    });
     this.metrics.gauge(
       'synod_client_port_bytes',
       'Memory that requests and answers hold at the client port.',
