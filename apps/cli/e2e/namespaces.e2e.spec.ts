@@ -20,7 +20,7 @@ const JOB = `import { defineJob } from 'synod/jobs';
 const COPY_JOB = `import { defineJob } from 'synod/jobs';
   export default defineJob({ input: { collection: 'orders' }, map: ({ data, emit }) => emit(data.id, data) });`;
 const ENDLESS_JOB = `import { defineJob } from 'synod/jobs';
-  export default defineJob({ map: () => new Promise(() => setInterval(() => {}, 1000)) });`;
+  export default defineJob({ map: async () => new Promise(() => setInterval(() => {}, 1000)) });`;
 
 class Cluster {
   private readonly opened: Synod[] = [];
@@ -237,7 +237,7 @@ it('a drop is refused under a running job, also for a user who cannot see that j
   expect(await reports.kv.get('in/1')).toBe('text');
   expect(await cluster.printed('namespace drop idle --yes')).toContain('Dropped');
 
-  await job.cancel();
+  expect(await job.cancel()).toBe(true);
   expect(await cluster.printed('namespace drop reports --yes --user tess')).toContain('Dropped');
 });
 
