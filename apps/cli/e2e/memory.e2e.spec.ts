@@ -49,6 +49,11 @@ beforeAll(async () => {
   await articles.put({ id: 1_000, text: MEGABYTE });
   for (const key of BIG_KEYS) await Promise.all([synod.kv.put(key, MEGABYTE), synod.coordination.put(key, MEGABYTE)]);
   for (let count = 0; count < 100; count++) await synod.queues.enqueue('large', MEGABYTE);
+  const scans = await synod.collection('scans', { key: ['id'] });
+  for (let id = 0; id < 40; id++) await scans.put({ id, rank: -id, text: MEGABYTE });
+  const clicks = await synod.collection('clicks', { key: ['id'] });
+  for (let first = 0; first < 50_000; first += 5_000)
+    await clicks.insertMany(Array.from({ length: 5_000 }, (_, at) => ({ id: first + at })));
   await synod.close();
 });
 afterAll(() => place.remove());
@@ -139,6 +144,20 @@ const gets = BIG_KEYS.slice(0, 4);
 it.each<[Node, number, string, Request, status]>([
   ['coordinators', 30, 'large transactions', request(STORE.Execute, { then: puts }), status.OK],
   ['coordinators', 200, 'pages', request(STORE.QueryRecords, { query: { collection: 'articles' } }), status.OK],
+  [
+    'coordinators',
+    12,
+    'sorts in memory',
+    request(STORE.QueryRecords, { query: { collection: 'scans' }, sort: [{ field: 'rank' }] }),
+    status.OK,
+  ],
+  [
+    'coordinators',
+    12,
+    'totals with many groups',
+    request(STORE.AggregateRecords, { query: { collection: 'clicks', scan: true }, by: ['id'] }),
+    status.OK,
+  ],
   ['coordinators', 60, 'lists', request(STORE.ListKeys, { prefix: 'big/' }), status.OK],
   [
     'coordinators',

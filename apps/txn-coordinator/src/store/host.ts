@@ -73,15 +73,16 @@ export class StoreHost {
       signal,
       timeoutMs: Math.max(0, whole.deadlineUs - clock.monotonicUs()) / 1_000,
     });
+    const reserve: StoreCall['reserve'] = (size) => memory?.reserveNow(size);
     this.callCount++;
     try {
       return await this.clients.use(namespace, (synod, queues) => {
         const transaction: StoreCall['transaction'] = (work) =>
           queues.transaction((tx) => {
-            tx.buffered.admitReads = (readBytes) => memory?.reserveNow(readBytes);
+            tx.buffered.admitReads = reserve;
             return work(tx);
           }, limits());
-        return plan({ synod, queues, limits, whole, transaction, collection: opener(synod, limits) });
+        return plan({ synod, queues, limits, whole, reserve, transaction, collection: opener(synod, limits) });
       });
     } finally {
       leave();

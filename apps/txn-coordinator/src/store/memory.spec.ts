@@ -45,3 +45,15 @@ it(
     ]);
   }),
 );
+
+it(
+  'the groups of totals count while they are collected',
+  onBench(async ({ call, synod }) => {
+    await (
+      await synod.collection('books', { key: ['id'] })
+    ).insertMany(Array.from({ length: 300 }, (_, id) => ({ id })));
+    const totals = (by: string[]) =>
+      refusal(call('AggregateRecords', { query: { collection: 'books' }, by }, { memory: nearlyFull }));
+    expect([await totals([]), await totals(['id'])]).toEqual(['no error', expect.stringMatching(/^overloaded/)]);
+  }),
+);

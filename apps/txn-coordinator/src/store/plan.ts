@@ -20,6 +20,8 @@ export interface StoreCall {
   readonly limits: () => Required<CallOptions>;
   /** Signal and deadline of the whole call, for the parts below the public client. */
   readonly whole: Call;
+  /** Reserves the size of all that the call has collected in the port's budget. @throws {SynodError} `overloaded` */
+  readonly reserve: (bytes: number) => void;
   /** Runs a transaction whose reads count in the port's budget. Without room, it fails as `overloaded` before it commits. */
   readonly transaction: <T>(work: (tx: StoreTransaction) => Promise<T>) => Promise<T>;
   /** Opens a collection, once for each call. */

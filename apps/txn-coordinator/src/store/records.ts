@@ -15,6 +15,7 @@ import {
   withFields,
 } from '@synod/records';
 import {
+  ANSWER_BYTES_MAX,
   expiryToWire,
   invalid,
   PAGE_BYTES_MAX,
@@ -25,7 +26,13 @@ import {
   type StoreCall,
   ttlOf,
 } from './plan';
+import { answerTooLarge } from './request-ids';
 import type { CallRights } from './rights';
+
+/** Least size of a group of totals in an answer, and the memory for its objects. */
+const GROUP_BYTES = { text: 28, memory: 512 };
+/** Estimated size of totals above which their answer is too large in any case. */
+const TOTALS_BYTES_MAX = 6 * ANSWER_BYTES_MAX;
 
 type WriteKind = NonNullable<storeV1.RecordWrite__Output['kind']>;
 
@@ -186,23 +193,27 @@ export function aggregateRecords(
   rights: CallRights,
 ): Plan<storeV1.AggregateRecordsResponse> {
   const totals = Object.fromEntries(Object.entries({ by, sum, min, max }).filter(([, fields]) => fields.length > 0));
-  return querying(query, rights, {}, async (found, limits) => ({
-    groups: (await found.aggregate({ ...totals, ...limits })).map(stringifyRecord),
-  }));
+  return querying(query, rights, {}, async (found, limits, call) => {
+    const admit = (groupCount: number, bytes: number): void => {
+      if (groupCount * GROUP_BYTES.text > ANSWER_BYTES_MAX || bytes > TOTALS_BYTES_MAX) throw answerTooLarge();
+      call.reserve(groupCount * GROUP_BYTES.memory + bytes);
+    };
+    return { groups: (await found.boundedAggregate({ ...totals, ...limits }, admit)).map(stringifyRecord) };
+  });
 }
 
 function querying<Response>(
   query: storeV1.Query__Output | null,
   rights: CallRights,
   shape: object,
-  read: (found: StoredQuery, limits: CallOptions) => Promise<Response>,
+  read: (found: StoredQuery, limits: CallOptions, call: StoreCall) => Promise<Response>,
 ): Plan<Response> {
   const { collection, condition, scan, index } = required(query, 'query');
   rights.checkCollection('read', collection);
   const operators = parseOperators(condition || '{}');
   return async (call) => {
     const found = (await call.collection(collection)).find(operators, { ...shape, scan, index: index || undefined });
-    return withAdviceIn(REQUEST_FIELDS, read(found, call.limits()));
+    return withAdviceIn(REQUEST_FIELDS, read(found, call.limits(), call));
   };
 }
 

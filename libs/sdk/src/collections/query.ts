@@ -99,10 +99,15 @@ export class ScopedQuery implements RecordQuery<Fields> {
   }
 
   aggregate(options: object = {}): Promise<never[]> {
+    return this.boundedAggregate(options);
+  }
+
+  /** Returns totals as `aggregate` does, for a server that must bound their memory. */
+  boundedAggregate(options: object, admit?: (groupCount: number, bytes: number) => void): Promise<never[]> {
     return this.read(options, ['by', 'sum', 'min', 'max'], async (view) => {
       const aggregation = naming(this.context.layout.name, () => aggregationOf({ ...options }));
       return runQuery(this.context, view, this.unsorted, (scope, plan) =>
-        totalsOf(scope, plan, aggregation),
+        totalsOf(scope, plan, aggregation, admit),
       ) as Promise<never[]>;
     });
   }

@@ -227,3 +227,17 @@ describe('a cursor', () => {
     expect([empty.ids, (await page(shorter, {}, {}, { before: empty.previous })).ids]).toEqual([[], [0, 1, 2]]);
   });
 });
+
+it('a sort in memory fails above 256 MiB, but a page that ends by size keeps only what it returns', async () => {
+  const text = 'x'.repeat(1_000_000);
+  const things = new ArrayCollection(
+    {},
+    records(275, (id) => ({ n: id, text })),
+  );
+  const options = { sort: { n: 'desc' } };
+  await expect(page(things, {}, options, { limit: 300 })).rejects.toThrow('over 256 MiB');
+  const bySize = { limit: 300, bytesMax: 2 << 20 };
+  const first = await page(things, {}, options, bySize);
+  const second = await page(things, {}, options, { ...bySize, after: first.cursor });
+  expect([...first.ids, ...second.ids]).toEqual([274, 273, 272, 271, 270, 269]);
+});

@@ -33,14 +33,23 @@ export async function countMatches(scope: QueryScope, plan: Plan, limit = Infini
   return count;
 }
 
-/** Returns the totals of the matches. The plan must have no `sort`. */
-export async function totalsOf(scope: QueryScope, plan: Plan, aggregation: Aggregation): Promise<Total[]> {
+/**
+ * Returns the totals of the matches. The plan must have no `sort`.
+ * @param admit called with the size of the totals after each step; it may throw
+ */
+export async function totalsOf(
+  scope: QueryScope,
+  plan: Plan,
+  aggregation: Aggregation,
+  admit?: (groupCount: number, bytes: number) => void,
+): Promise<Total[]> {
   const { layout } = scope;
   const execution = new Execution(scope, plan, { output: aggregation, reverse: false });
   const totals = new Totals(aggregation, plan.query.scan ? Infinity : SORTED_BYTES_MAX);
   while (execution.goesOn()) {
     const { subtotals } = await execution.step(NO_LIMIT);
     naming(layout.name, () => subtotals.forEach((subtotal) => totals.merge(subtotal)));
+    admit?.(totals.size, totals.bytes);
     if (totals.size > WASTE.max && !plan.query.scan)
       throw layout.error(
         'failed-precondition',
@@ -81,6 +90,8 @@ export class Execution {
     private readonly scope: QueryScope,
     private readonly plan: Plan,
     private readonly goal: Goal,
+    /** Size of the records at which the caller's page is full. A sort keeps only one match beyond it. */
+    private readonly pageBytes = Infinity,
   ) {
     this.steps = stepsOf(scope, plan, goal);
   }
@@ -104,7 +115,7 @@ export class Execution {
     if (!sortsInMemory(this.plan)) return matches;
     for (;;) {
       if (!this.plan.query.scan) await this.checkSorted(sorted, matches);
-      if (!isGroupOpen || this.goal.keep !== undefined) sortMatches(matches, this.goal);
+      if (!isGroupOpen || this.goal.keep !== undefined) this.keepBest(matches);
       if (!isGroupOpen || !this.goesOn()) return matches;
       const rest = await this.step(0);
       [matches, sorted, isGroupOpen] = [matches.concat(rest.matches), sorted + rest.sorted, rest.isGroupOpen];
@@ -120,6 +131,13 @@ export class Execution {
     if (this.hasRejectedTooMany) this.refusal = await this.tooMuch('filter');
     else if (this.rejected >= WASTE.warning) await this.warn('filter');
     return result;
+  }
+
+  private keepBest(matches: Match[]): void {
+    sortMatches(matches, this.goal);
+    let bytes = 0;
+    const last = matches.findIndex(({ row }) => (bytes += row.value.length) >= this.pageBytes);
+    if (last >= 0) matches.splice(last + 2);
   }
 
   private async checkSorted(count: number, matches: readonly Match[]): Promise<void> {

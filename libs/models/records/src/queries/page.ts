@@ -37,7 +37,7 @@ export async function readPage(scope: QueryScope, best: Plan, request: PageReque
   const { plan, position: after } =
     given === undefined ? { plan: best, position: undefined } : readCursor(layout, best, request, given, side);
   const reverse = request.reverse !== (side === 'before');
-  const execution = new Execution(scope, plan, { output: 'records', reverse, after, keep: limit + 1 });
+  const execution = new Execution(scope, plan, { output: 'records', reverse, after, keep: limit + 1 }, bytesMax);
   const matches: Match[] = [];
   let beyond: Match | undefined;
   let bytes = 0;
