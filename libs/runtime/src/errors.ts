@@ -60,6 +60,7 @@ export const ERROR_REASONS = [
   'inexact-value',
   'reserved-key',
   'too-large',
+  'value-too-large',
   'time-limit',
   'request-id-reused',
   'lease-lost',

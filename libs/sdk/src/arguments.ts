@@ -12,7 +12,9 @@ export function bytesOf(given: unknown, name: string, bytesMax = Infinity): Buff
   if (typeof given !== 'string' && !isUint8Array(given)) throw wrong(given, name, 'a string or a Uint8Array');
   // UTF-8 has at most three bytes for each code unit.
   if (given.length * 3 > bytesMax && Buffer.byteLength(given) > bytesMax)
-    throw invalid(`${name} has ${Buffer.byteLength(given)} bytes: at most ${bytesMax}`);
+    throw new SynodError('invalid-argument', `${name} has ${Buffer.byteLength(given)} bytes: at most ${bytesMax}`, {
+      reason: 'value-too-large',
+    });
   if (typeof given === 'string') checkText(given, name);
   return Buffer.from(given);
 }

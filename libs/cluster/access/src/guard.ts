@@ -79,7 +79,12 @@ export class SecureGuard implements Guard {
       token === undefined ? { certifiedUser: commonName ?? unauthenticated(NO_CREDENTIAL) } : { token };
     const follow: Follow = (permit, end) => {
       const refusalFor = (user: User | undefined): SynodError | undefined =>
-        errorOf(() => permit.renew(permitFor(user ?? unauthenticated(INVALID_CREDENTIAL))));
+        errorOf(() => {
+          const present = user ?? unauthenticated(INVALID_CREDENTIAL);
+          // The keys come first, because their refusal names the right that is missing.
+          permit.renew(new Permit(present, refused));
+          permitFor(present);
+        });
       return this.open.add(credential, peer, { refusalFor, end });
     };
     const cached = this.users.peek(credential);

@@ -40,10 +40,12 @@ async function openCalls(startUs = 0) {
   };
   const sent: unknown[] = [];
   const kinds = [...OPEN];
+  const messages: string[] = [];
   const outcomes = [Get!, Mutate!, watch].map(async (handle, index) => {
     const ending = new AbortController();
     const abort = (reason: SynodError): void => {
       kinds[index] = reason.kind;
+      messages.push(reason.message);
       ending.abort(reason);
     };
     const context = { peer: 'a:1', token: 'secret', signal: ending.signal, abort } as unknown as CallContext;
@@ -57,7 +59,7 @@ async function openCalls(startUs = 0) {
     finish();
     return Promise.all(outcomes);
   };
-  return { time, resolve, kinds, sent, finish: finishAll };
+  return { time, resolve, kinds, messages, sent, finish: finishAll };
 }
 
 it.each([
@@ -73,6 +75,13 @@ it.each([
   expect(kinds).toEqual([kind, 'outcome-unknown', kind]);
   expect(await finish()).toEqual(kinds);
   expect(sent).toEqual([]);
+});
+
+it('a call whose user loses all rights learns which one it needs', async () => {
+  const { time, resolve, messages } = await openCalls();
+  resolve.mockResolvedValue({ ...tenant('ada'), rights: new Rights([]) });
+  await time.advance(2 * SECOND_US);
+  expect(messages).toEqual(OPEN.map(() => expect.stringContaining('may not read the key "r/1"')));
 });
 
 it('calls outlast a change that leaves their keys, share one lookup a second, and cause none after their end', async () => {

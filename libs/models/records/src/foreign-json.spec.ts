@@ -56,3 +56,12 @@ it.each([
 ])('the value %s is refused: %s', (json, problem) => {
   expect(() => read(json)).toThrow(problem);
 });
+
+it.each([
+  '{"$gt":{"$date":"2027-01-01T00:00:00.123456Z"}}',
+  '{"$gt":9007199254740993}',
+  '{"$bigint":1152921504606846976}',
+  '[{"other":1},9007199254740993]',
+])('the error for %s names the field, and no operator or neighbour', (json) => {
+  expect(() => read(json)).toThrow('the field "v"');
+});

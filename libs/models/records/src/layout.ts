@@ -148,7 +148,7 @@ export class Layout {
     for (const tuple of naming(this.name, () => tuplesOf(index, record))) {
       const isUnique = index.unique && !tuple.includes(NULL);
       const own = indexPlace(index.id) + tuple.join('') + (isUnique ? '' : place.slice(RECORDS.length));
-      this.checkSize(own, `an entry of the index ${index.name}`, index.fields);
+      this.checkSize(own, `an entry of the index ${index.name}`, index.fields, index.name);
       entries.push({ index, place: own, value: pointer + (entries.at(-1)?.place ?? ''), isUnique });
     }
     return entries;
@@ -163,19 +163,22 @@ export class Layout {
     const value = Buffer.concat([encodeDependents(dependents.map((place) => this.keyAt(place))), Buffer.from(json)]);
     if (value.length <= VALUE_BYTES_MAX) return value;
     const parts = dependents.length === 0 ? '' : ' with the index entries that expire with it';
-    throw this.error('invalid-argument', `the record has ${value.length} bytes${parts}: at most ${VALUE_BYTES_MAX}`);
+    throw this.error('invalid-argument', `the record has ${value.length} bytes${parts}: at most ${VALUE_BYTES_MAX}`, {
+      reason: 'value-too-large',
+    });
   }
 
   dependentsOf(row: { readonly key: Buffer; readonly value: Buffer }): Place[] {
     return decodeDependents(row.key, row.value).keys.map((key) => this.placeOf(key));
   }
 
-  checkSize(place: Place, what: string, fields: readonly string[]): Place {
+  checkSize(place: Place, what: string, fields: readonly string[], index?: string): Place {
     const bytesMax = KEY_BYTES_MAX - this.prefix.length;
     if (place.length <= bytesMax) return place;
     throw this.error(
       'invalid-argument',
       `${what} (${fields.join(', ')}) has ${place.length} bytes: at most ${bytesMax}`,
+      { reason: 'value-too-large', ...(index && { index }) },
     );
   }
 

@@ -2,7 +2,7 @@
 // application whose name looks like a tag gets one more dollar sign. The store, exports and gRPC all use this text.
 import { isDate, isUint8Array } from 'node:util/types';
 import { AMOUNTS_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
-import { SynodError, tooLarge } from '@synod/runtime';
+import { SynodError } from '@synod/runtime';
 import { describe, FieldError } from './field-error';
 import { dateOf, inexactNumber, isBase64, isInteger, parseJson, survivesParsing } from './foreign-json';
 import { jsonSizeOf } from './json-size';
@@ -89,7 +89,9 @@ function parseChecked(text: string, name: string, digitsMax: number): Fields {
 function checkValueCount(text: string, name: string): void {
   const { containers, commas } = jsonSizeOf(text);
   if (2 * Math.max(containers, commas) > VALUE_BYTES_MAX)
-    throw tooLarge(`${name} has more values than fit into ${VALUE_BYTES_MAX} bytes`);
+    throw new SynodError('invalid-argument', `${name} has more values than fit into ${VALUE_BYTES_MAX} bytes`, {
+      reason: 'value-too-large',
+    });
 }
 
 function stringify(value: unknown, path: (string | number)[]): string {
@@ -139,10 +141,15 @@ function revive(value: unknown, field: string, convert: Untag): unknown {
       if (name[1] !== '$') return convert(name, fields, field);
       hasEscapes = true;
     }
-    if (typeof fields[name] === 'object') fields[name] = revive(fields[name], name, convert);
+    if (typeof fields[name] === 'object') fields[name] = revive(fields[name], fieldAt(name, field), convert);
   }
   if (!hasEscapes) return fields;
   return Object.fromEntries(Object.entries(fields).map(([name, item]) => [isTag(name) ? name.slice(1) : name, item]));
+}
+
+/** Returns the field that an error names. A tag or an operator stands for the field around it. */
+function fieldAt(name: string, outer: string): string {
+  return name.startsWith('$') && outer !== '' ? outer : name;
 }
 
 function untag(tag: string, tagged: Fields): unknown {
@@ -169,15 +176,16 @@ function untagChecked(tag: string, tagged: Fields, field: string, digitsMax: num
 
 /** Refuses valid JSON of which `JSON.parse` drops a part: a field that occurs twice, or the last digits of a long number. */
 function checkTokens(json: string): void {
-  const open: Set<string>[] = [];
+  const open: { readonly names: Set<string>; readonly field: string }[] = [];
   let field = '';
   for (const [token, text, colon] of json.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")\s*(:)?|[{}[\]]|-?\d[\d.eE+-]*/g)) {
-    if (token === '{' || token === '[') open.push(new Set());
-    else if (token === '}' || token === ']') open.pop();
+    if (token === '{' || token === '[') open.push({ names: new Set(), field });
+    else if (token === '}' || token === ']') field = open.pop()?.field ?? '';
     else if (text !== undefined && colon !== undefined) {
-      field = JSON.parse(text) as string;
-      if (open.at(-1)?.has(field) === true) throw new FieldError(field, 'occurs twice');
-      open.at(-1)?.add(field);
+      const [name, outer] = [JSON.parse(text) as string, open.at(-1)];
+      if (outer?.names.has(name) === true) throw new FieldError(name, 'occurs twice');
+      outer?.names.add(name);
+      field = fieldAt(name, outer?.field ?? '');
     } else if (text === undefined && !survivesParsing(token)) throw inexactNumber(field, token);
     if (open.length > DEPTH_MAX + 1) throw new FieldError('', `has over ${DEPTH_MAX} levels`);
   }

@@ -64,11 +64,9 @@ export function checkNamespace({ method, namespace }: CallPolicy, context: CallC
   if (context.metadata(NAMESPACE_HEADER) === undefined) return;
   Namespace.ofCall(context);
   if (namespace !== 'refused') return;
-  throw new SynodError(
-    'invalid-argument',
-    `${method.slice(1)} cannot work in the namespace of the header ${NAMESPACE_HEADER}; ` +
-      'leave the header out, or call synod.store.v1.Store for the keys of a namespace',
-  );
+  const hasTwin = /^\/synod\.(storage|txn)\./.test(method);
+  const advice = `without it, the call works outside that namespace${hasTwin ? '; synod.store.v1.Store works inside' : ''}`;
+  throw new SynodError('invalid-argument', `${method.slice(1)} refuses the header ${NAMESPACE_HEADER}; ${advice}`);
 }
 
 /** @throws {SynodError} `invalid-argument` if decoding the request would build too many objects */
