@@ -11,7 +11,6 @@ import { peerAddress } from '../address';
 import { asBuffer } from '../as-buffer';
 import type { FinalStatus, IncomingCall, MessageSink } from '../server/incoming-call';
 import { type CertifiedIdentity, identityIn } from '../tls/certified-identity';
-import type { Intake } from './intake';
 
 type Duplex = ServerDuplexStream<Buffer, Buffer>;
 
@@ -36,7 +35,8 @@ export class GrpcJsIncomingCall implements IncomingCall {
     /** Callback that ends a call with a single response. */
     private readonly callback: sendUnaryData<Buffer> | undefined,
     private readonly messageBytesMax: number,
-    private readonly intake: Pick<Intake, 'delivered' | 'reset'>,
+    /** The call's `Intake`. */
+    private readonly intake: { delivered(): void; reset(): void },
   ) {
     this.stream = call as Duplex;
     // grpc-js emits `cancelled` at the end of every call, also after a success.

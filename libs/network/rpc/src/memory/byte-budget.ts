@@ -33,6 +33,12 @@ export interface Holder {
   reset(): void;
 }
 
+/** Holder that reports its end. */
+export interface HeldCall extends Holder {
+  /** Calls `listener` when the call has ended, or immediately if the call has ended already. */
+  onClosed(listener: () => void): void;
+}
+
 export interface BudgetPorts {
   readonly clock: Pick<Clock, 'monotonicUs'>;
   readonly timers: Timers;

@@ -1,6 +1,4 @@
-import type { CallContext } from '../server/call-context';
-import type { IncomingCall } from '../server/incoming-call';
-import { Hold, UNCOUNTED_BYTES } from './byte-budget';
+import { type HeldCall, Hold, UNCOUNTED_BYTES } from './byte-budget';
 import type { PortMemory } from './port-memory';
 
 /** Longest wait for room. It outlasts a stalled reader, whose call is reset meanwhile. */
@@ -17,7 +15,7 @@ export class CallMemory {
 
   constructor(
     private readonly port: PortMemory,
-    private readonly call: IncomingCall,
+    private readonly call: HeldCall,
     requestBytes: number,
   ) {
     this.request = requestBytes > UNCOUNTED_BYTES ? new Hold(port.requests, call) : undefined;
@@ -41,7 +39,7 @@ export class CallMemory {
   }
 
   /** @throws `overloaded` if there is no room within a third of the call's remaining time */
-  async reserve(bytes: number, context: CallContext): Promise<void> {
+  async reserve(bytes: number, remainingMs: number): Promise<void> {
     if (this.tryReserve(bytes)) return;
     if (this.isDone) throw this.port.full;
     const hold = this.answerHold();
@@ -51,7 +49,7 @@ export class CallMemory {
       state = 'refused';
       hold.release();
     };
-    const timer = setTimeout(giveUp, Math.min(WAIT_MS_MAX, context.remainingMs / 3));
+    const timer = setTimeout(giveUp, Math.min(WAIT_MS_MAX, remainingMs / 3));
     this.call.onClosed(giveUp);
     // Calls that kept their parts could wait for each other.
     hold.resize(0);

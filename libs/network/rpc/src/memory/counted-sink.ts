@@ -1,6 +1,5 @@
 import type { ByteSink } from '../outgoing-queue';
-import type { IncomingCall } from '../server/incoming-call';
-import { type ByteBudget, Hold, UNCOUNTED_BYTES } from './byte-budget';
+import { type ByteBudget, type HeldCall, Hold, UNCOUNTED_BYTES } from './byte-budget';
 
 /** Writes the responses of a stream, and counts the unsent ones in a budget. */
 export class CountedSink implements ByteSink {
@@ -18,7 +17,7 @@ export class CountedSink implements ByteSink {
 
   constructor(
     budget: ByteBudget,
-    private readonly call: IncomingCall,
+    private readonly call: HeldCall & ByteSink,
   ) {
     this.hold = new Hold(budget, call);
     call.onClosed(() => this.hold.release());

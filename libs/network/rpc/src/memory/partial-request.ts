@@ -1,12 +1,11 @@
-import type { IncomingCall } from '../server/incoming-call';
-import { type ByteBudget, Hold, UNCOUNTED_BYTES } from './byte-budget';
+import { type ByteBudget, type HeldCall, Hold, UNCOUNTED_BYTES } from './byte-budget';
 
 /** Counts the received part of a call's next message. */
 export class PartialRequest {
   private readonly hold: Hold;
   private bytes = 0;
 
-  constructor(budget: ByteBudget, call: IncomingCall) {
+  constructor(budget: ByteBudget, call: HeldCall) {
     this.hold = new Hold(budget, call);
     call.onClosed(() => this.hold.release());
   }

@@ -12,6 +12,16 @@ export interface PortMemory {
   readonly full: Error;
 }
 
+/** Facts about a method that an engine needs to count its requests. */
+export interface RouteMemory {
+  readonly memory: PortMemory;
+  /**
+   * Whether the client sends a stream of messages. If one finds no room, the call is reset: a refusal would claim that the earlier ones had
+   * no effect.
+   */
+  readonly requestStream: boolean;
+}
+
 const FULL = new SynodError('overloaded', 'the node has too many large requests or unread answers in memory; back off');
 
 export function portMemory(

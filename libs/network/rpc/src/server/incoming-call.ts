@@ -4,11 +4,11 @@ import { failedStatus, StatusError } from '../error-table';
 import { ErrorCode, headerBlock } from '../http2/frames';
 import type { Http2Stream } from '../http2/stream';
 import { asBuffer } from '../as-buffer';
-import type { Holder } from '../memory/byte-budget';
+import type { HeldCall } from '../memory/byte-budget';
 import { PartialRequest } from '../memory/partial-request';
+import type { RouteMemory } from '../memory/port-memory';
 import { framed, headerOf, MessageReader } from '../message-reader';
 import type { CertifiedIdentity } from '../tls/certified-identity';
-import type { Route } from './server-engine';
 
 /** Size threshold for messages, in bytes. A large message and its gRPC header are written separately, to avoid copying the message. */
 const COPIED_BYTES_MAX = 64 * 1024;
@@ -41,7 +41,7 @@ let lastRefusal: { readonly final: FinalStatus; readonly block: Buffer } | undef
  * Server side of one gRPC call: receives complete request messages, sends responses, and ends with a status. Each HTTP/2 engine has its own
  * implementation.
  */
-export interface IncomingCall extends Holder {
+export interface IncomingCall extends HeldCall {
   /** Client's deadline as Unix time in milliseconds; Infinity if there is none. */
   readonly deadlineAtMs: number;
   /** Whether the call was closed before the server had sent the final status. */
@@ -50,8 +50,6 @@ export interface IncomingCall extends Holder {
   readonly certified: CertifiedIdentity;
   /** Returns the value of a metadata key. The key must be in lower case. */
   metadata(key: string): string | undefined;
-  /** Calls `listener` when the call has ended, or immediately if the call has ended already. */
-  onClosed(listener: () => void): void;
   /** Starts to deliver messages to `sink` as they arrive. Must be called exactly once. */
   receive(sink: MessageSink): void;
   /** Waits for the single message of a unary request and passes it to `run`. Only grpc-js also waits for the end of the client's stream. */
@@ -84,7 +82,7 @@ export class Http2IncomingCall implements IncomingCall {
     private readonly stream: Http2Stream,
     private readonly messageBytesMax: number,
     readonly deadlineAtMs: number,
-    private readonly route?: Route,
+    private readonly route?: RouteMemory,
   ) {
     stream.onClosed(() => this.close());
   }

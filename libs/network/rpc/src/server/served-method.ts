@@ -138,7 +138,7 @@ export class ServedMethod {
     context: CallContext,
     memory: CallMemory,
   ): Promise<Buffer> {
-    await memory.reserve(bytes, context);
+    await memory.reserve(bytes, context.remainingMs);
     return this.definition.responseSerialize(await handler(this.decode(request), context));
   }
 

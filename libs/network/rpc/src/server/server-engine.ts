@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { MessageShape, MethodDefinition, ServiceName } from '@synod/messages';
-import type { PortMemory } from '../memory/port-memory';
+import type { RouteMemory } from '../memory/port-memory';
 import type { ServeCall } from './served-method';
 
 /** HTTP/2 implementations that can serve gRPC: the layer in `http2/`, or the library @grpc/grpc-js. */
@@ -8,15 +8,9 @@ export const GRPC_ENGINES = ['built-in', 'grpc-js'] as const;
 export type GrpcEngine = (typeof GRPC_ENGINES)[number];
 
 /** Handler and limits for the calls of one method. */
-export interface Route {
+export interface Route extends RouteMemory {
   readonly serve: ServeCall;
   readonly messageBytesMax: number;
-  readonly memory: PortMemory;
-  /**
-   * Whether the client sends a stream of messages. If one finds no room, the call is reset: a refusal would claim that the earlier ones had
-   * no effect.
-   */
-  readonly requestStream: boolean;
 }
 
 export type AnyMethod = MethodDefinition<MessageShape, MessageShape>;
