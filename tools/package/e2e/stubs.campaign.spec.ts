@@ -1,6 +1,6 @@
 // Runs the commands of docs/develop/stubs.md on the installed package, compiles the stubs, and calls a cluster with the examples.
 // The libraries of Go and Java are Debian's.
-import { cpSync, existsSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { PYTHON, where, whereInstalled, wherePythonHas, WORKSPACE } from '@synod/harness';
 import { codeIn, InstalledPackage } from './installed-package';
@@ -84,12 +84,27 @@ whereInstalled(['protoc', 'go', 'protoc-gen-go', 'protoc-gen-go-grpc'], 'Go', ()
 
 whereInstalled(['protoc', 'javac', 'grpc_java_plugin'], 'Java', () => {
   where(JARS.every(existsSync), 'the Java libraries of .ci/tools.sh', 'its stubs', () => {
-    it('the example runs, and the stubs of all protos compile', async () => {
-      const [sh, [generate = '']] = [project('java', { CLASSPATH: ['.', ...JARS].join(':') }), commandsFor('Java')];
+    const env = { CLASSPATH: ['.', ...JARS].join(':') };
+
+    it('the example runs', async () => {
+      const [sh, [generate = '']] = [project('java', env), commandsFor('Java')];
       // Debian's googleapis is older than ErrorInfo.
       await sh(`protoc -I '${WORKSPACE}/tools/contracts/reflected' --java_out=. google/rpc/error_details.proto`);
       expectVisit(await sh(`${generate}javac -encoding UTF-8 Client.java\njava Client ${coordinator}`), 'java');
-      await sh(`${generate.replace(STORE, ALL_PROTOS)}javac -encoding UTF-8 $(find synod -name '*.java')`);
+    });
+
+    describe('all protos', () => {
+      const areas = readdirSync(path.join(WORKSPACE, 'protos/synod')).filter((name) => !name.includes('.'));
+      let sh: ReturnType<typeof project>;
+
+      beforeAll(async () => {
+        sh = project('all-java', env);
+        await sh(commandsFor('Java').join('').replace(STORE, ALL_PROTOS));
+      });
+
+      it.each(areas)('the stubs of %s compile', async (area) => {
+        await sh(`javac -J-XX:TieredStopAtLevel=1 -encoding UTF-8 synod/${area}/v1/*.java`);
+      });
     });
   });
 });
