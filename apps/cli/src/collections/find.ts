@@ -10,6 +10,7 @@ import {
   stringifyValue,
   withAdviceIn,
 } from '@synod/records';
+import { SynodError } from '@synod/runtime';
 import type { Collection, QueryPlan, RecordCondition, RecordQuery } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
@@ -114,10 +115,13 @@ function parseQuery(
 }
 
 function exactly<T>(json: string, parse: (json: string) => T): T {
-  const parsed = parse(json);
-  const loss = lossIn(json);
-  if (loss !== undefined) throw new UsageError(`in the condition, ${loss}`);
-  return parsed;
+  try {
+    return parse(json);
+  } catch (error) {
+    if (!(error instanceof SynodError) || error.details.reason !== 'inexact-value') throw error;
+    const loss = lossIn(json);
+    throw new UsageError(`in the condition, ${loss === undefined ? '' : `${loss}; `}${error.message}`);
+  }
 }
 
 async function printResult(query: RecordQuery<Fields>, options: FindOptions): Promise<void> {
