@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { openClient } from '@synod/client';
 import { eventually, LoggedProcess, PYTHON, whereInstalled, wherePythonHas, WORKSPACE } from '@synod/harness';
-import { NAMESPACED_KEYS, serviceDefinition } from '@synod/messages';
+import { serviceDefinition } from '@synod/messages';
+import { rangeOf } from '@synod/routing';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
 import { connect, timeOf } from '@synod/sdk';
@@ -137,7 +138,7 @@ describe('a cluster with two coordinators', () => {
       await channels.callUnary(second, STORE.Acknowledge, attempt, OPTIONS);
       expect([await synod.kv.get('kills'), await synod.queues.peek('kills')]).toEqual(['1', []]);
 
-      const { rows } = await synod.store.firstPage(NAMESPACED_KEYS, { limit: 100 });
+      const { rows } = await synod.store.firstPage(rangeOf({ prefix: '\0synod/n/.requests/' }), { limit: 100 });
       const lifetimes = rows.map(({ version, deadline = 0n }) => timeOf(deadline) - timeOf(version));
       expect(new Set(lifetimes)).toEqual(new Set([3_600_000]));
       const keys = (await synod.kv.entries().toArray()).map(({ key }) => key);

@@ -2,7 +2,14 @@ import { type Guard, guardedService } from '@synod/access';
 import { expiryFromWire, recordToWire, type txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError, UNLIMITED } from '@synod/runtime';
-import { type BufferedTransaction, type Condition, formatHandle, oneShot, type Operation, type TransactionRow } from '@synod/store-client';
+import {
+  type BufferedTransaction,
+  type Condition,
+  formatHandle,
+  oneShot,
+  type Operation,
+  type TransactionRow,
+} from '@synod/store-client';
 import type { CoordinatorNode } from './node';
 import { authorizeOneShot } from './request-access';
 

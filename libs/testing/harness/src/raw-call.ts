@@ -18,7 +18,10 @@ export class RawCall {
     const note = ({ 'grpc-status': status, 'grpc-message': message = '' }: IncomingHttpHeaders): void => {
       if (status !== undefined) [this.status, this.message] = [Number(status), decodeURIComponent(String(message))];
     };
-    stream.on('response', note).on('trailers', note).on('error', () => undefined);
+    stream
+      .on('response', note)
+      .on('trailers', note)
+      .on('error', () => undefined);
     this.closed = new Promise((resolve) => stream.once('close', resolve).once('end', resolve));
     this.begun = Promise.race([this.closed, new Promise<void>((resolve) => stream.once('response', () => resolve()))]);
   }

@@ -67,7 +67,7 @@ describe('records', () => {
       await fails(() => issues.insert({ ...issue(1), number: 2 }), 'already-exists', /issues.*byTitle/);
       expect([await issues.delete(issue(1)), await issues.delete(issue(1))]).toEqual([true, false]);
       await fails(() => issues.update(issue(1), {}), 'not-found', /"number":1/);
-      expect(await issues.check()).toEqual({ records: 0, entries: 0, problems: [] });
+      expect(await issues.check()).toEqual({ records: 0, entries: 0, problems: [], invalid: [], invalidCount: 0 });
     }),
   );
 
