@@ -27,8 +27,6 @@ breaking:
       - synod
     FILE_SAME_JAVA_PACKAGE:
       - synod
-    # The Java stubs of this file did not compile in 0.4.0, so Entry.key_bytes is now raw_key. FIELD_SAME_JSON_NAME still holds all names.
-    FIELD_SAME_NAME:
-      - synod/store/v1/store.proto
+    # The Java stubs of this file did not compile in 0.4.0.
     FILE_SAME_JAVA_MULTIPLE_FILES:
       - synod/store/v1/store.proto

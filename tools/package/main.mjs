@@ -98,8 +98,20 @@ await addAdapters(TARGET);
 await addTracing(TARGET, EMBEDDABLE);
 for (const file of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'LICENSE', 'protos', 'docs', 'deploy', 'examples'])
   copy(file);
+addJavaProtos();
 writeFileSync(path.join(TARGET, 'package.json'), `${JSON.stringify(manifest(), undefined, 2)}\n`);
 pack();
+
+/** Copies the protos for Java. There the getter of `Entry.key_bytes` clashes with one of `key`, and programs in other languages use that name. */
+function addJavaProtos() {
+  const folder = path.join(TARGET, 'protos-java');
+  cpSync(path.join(TARGET, 'protos'), folder, { recursive: true, filter: (file) => !/\.(md|yaml)$/.test(file) });
+  const store = path.join(folder, 'synod/store/v1/store.proto');
+  writeFileSync(
+    store,
+    readFileSync(store, 'utf8').replace(' key_bytes = 2;', ' raw_key = 2 [json_name = "keyBytes"];'),
+  );
+}
 
 /** Bundles one entry point as CommonJS. Also writes an ES module that re-exports the same objects. */
 async function addEntry(name, { file, source, names, types }) {

@@ -94,7 +94,7 @@ it(
     const odd = Buffer.of(0x61, 0xff);
     await synod.kv.put(odd, odd);
     const [entry] = (await call('ListKeys', { prefix: 'a' })).entries;
-    expect(entry).toMatchObject({ name: 'rawKey', rawKey: odd, value: 'bytes', bytes: odd });
+    expect(entry).toMatchObject({ name: 'keyBytes', keyBytes: odd, value: 'bytes', bytes: odd });
     for (const key of ['b1', 'b2', 'b3']) await synod.kv.put(key, 'x'.repeat(1 << 20));
     const first = await call('ListKeys', { prefix: 'b' });
     const second = await call('ListKeys', { prefix: 'b', after: first.cursor });

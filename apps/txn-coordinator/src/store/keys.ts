@@ -90,7 +90,7 @@ async function sizeOf(tx: StoreTransaction, key: string): Promise<number> {
 
 function entryToWire({ key, keyBytes, value, bytes, version, expiresAt }: Entry): storeV1.Entry {
   return {
-    ...(isUtf8(keyBytes) ? { key } : { rawKey: keyBytes }),
+    ...(isUtf8(keyBytes) ? { key } : { keyBytes }),
     ...(isUtf8(bytes) ? { text: value } : { bytes }),
     version: String(version),
     ...expiryToWire(expiresAt),

@@ -9,7 +9,7 @@ const MEMBER_BYTES = 16;
 /** Largest estimate. With it, every request still fits into one user's share. */
 const PARSED_BYTES_MAX = 22 << 20;
 /** Fields that hold the value of a key, which is never parsed. */
-const OPAQUE_FIELDS: ReadonlySet<string> = new Set(['text', 'equals', 'bytes', 'keyBytes']);
+const OPAQUE_FIELDS: ReadonlySet<string> = new Set(['text', 'equals', 'bytes', 'rawKey']);
 
 /**
  * Estimates the memory for the JSON texts of a request once they are parsed, which can be twenty times their length.

@@ -71,12 +71,13 @@ describe('stubs for other languages', () => {
     expect(files.filter((file) => /^(package |import ")google/m.test(textOf(file)))).toEqual([]);
   });
 
-  it('no field has the name of the getter that Java adds for the bytes of a string', () => {
+  it('no new field has the name of the getter that Java adds for the bytes of a string', () => {
     const messages = own.flatMap((file) => textOf(file).split(/^message /m));
     const clashes = messages.flatMap((message) =>
       (message.match(/(?<= string )\w+(?= = )/g) ?? []).filter((name) => message.includes(` ${name}_bytes = `)),
     );
-    expect(clashes).toEqual([]);
+    // `Entry.key_bytes` is released, so the package renames it in its copy for Java.
+    expect(clashes).toEqual(['key']);
   });
 
   it('only the fields that the manual names are keywords of Python', () => {
