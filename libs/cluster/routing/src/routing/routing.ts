@@ -166,9 +166,8 @@ export class Routing {
 
   /** Returns the id of a node that has a replica of the shard and a full disk; undefined if there is none. */
   fullNodeOf(shard: ShardId): string | undefined {
-    this.fullNodes ??= this.directory
-      .candidates('storage-shard')
-      .flatMap(({ nodeId, full }) => (full === true ? nodeId : []));
+    this.fullNodes ??= this.findFullNodes();
+    if (this.fullNodes.length === 0) return undefined;
     return this.fullNodes.find((full) => this.membersOf(shard).some(({ nodeId }) => nodeId === full));
   }
 
@@ -219,6 +218,10 @@ export class Routing {
     this.directory.close();
     this.view.close();
     this.store.close();
+  }
+
+  private findFullNodes(): string[] {
+    return this.directory.candidates('storage-shard').flatMap(({ nodeId, full }) => (full === true ? nodeId : []));
   }
 
   private async learnCluster(): Promise<ClusterRecord> {
