@@ -81,7 +81,8 @@ it('a call whose user loses all rights learns which one it needs', async () => {
   const { time, resolve, messages } = await openCalls();
   resolve.mockResolvedValue({ ...tenant('ada'), rights: new Rights([]) });
   await time.advance(2 * SECOND_US);
-  expect(messages).toEqual(OPEN.map(() => expect.stringContaining('may not read the key "r/1"')));
+  expect(messages).toHaveLength(OPEN.length);
+  for (const message of messages) expect(message).toContain('may not read the key "r/1"');
 });
 
 it('calls outlast a change that leaves their keys, share one lookup a second, and cause none after their end', async () => {
