@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
+import { brotliCompressSync } from 'node:zlib';
 import { buf, PROTOS, WORKSPACE } from './buf.mjs';
 import { fastCodecs } from './fast-codecs.mjs';
 import { typeIndex } from './type-index.mjs';
@@ -100,8 +101,8 @@ function schemaModule(root) {
     '// Generated from protos/ by tools/contracts/generate.mjs.',
     '/** The schema in protobufjs JSON. Text, because parsing it takes a fraction of what an object literal does. */',
     `export const SCHEMA_JSON = ${JSON.stringify(JSON.stringify(root.toJSON()))};`,
-    '/** A google.protobuf.FileDescriptorSet of every file and all its imports, in base64. */',
-    `export const DESCRIPTOR_SET_BASE64 = '${descriptorSet.toString('base64')}';`,
+    '/** A google.protobuf.FileDescriptorSet of every file and all its imports, in Brotli and base64. Each program has a copy. */',
+    `export const COMPRESSED_DESCRIPTOR_SET = '${brotliCompressSync(descriptorSet).toString('base64')}';`,
     '',
   ].join('\n');
 }

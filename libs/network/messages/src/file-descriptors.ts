@@ -1,6 +1,7 @@
+import { brotliDecompressSync } from 'node:zlib';
 import protobuf from 'protobufjs';
 import descriptorSchema from 'protobufjs/google/protobuf/descriptor.json';
-import { DESCRIPTOR_SET_BASE64 } from './gen/schema';
+import { COMPRESSED_DESCRIPTOR_SET } from './gen/schema';
 
 /** Descriptor of a .proto file, with the data that a gRPC reflection service needs. */
 export interface FileDescriptor {
@@ -19,7 +20,7 @@ let files: readonly FileDescriptor[] | undefined;
 
 /** Returns the descriptors of all files in protos/, of the details of errors, and of the files that they import. */
 export function fileDescriptors(): readonly FileDescriptor[] {
-  files ??= [...entriesOf(Buffer.from(DESCRIPTOR_SET_BASE64, 'base64'))].map(describe);
+  files ??= [...entriesOf(brotliDecompressSync(Buffer.from(COMPRESSED_DESCRIPTOR_SET, 'base64')))].map(describe);
   return files;
 }
 
