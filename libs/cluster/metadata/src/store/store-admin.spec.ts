@@ -1,5 +1,6 @@
 import { PlannerBench } from '../testing/planner-bench';
 import { DEFAULT_SETTINGS, STORE_VERSION } from '../store-records';
+import { spanCodec, spanKey } from './spans';
 import { publishSplit } from './split-orders';
 import { readStoreState } from './store-state';
 
@@ -130,5 +131,14 @@ describe('split', () => {
   ])('is refused for shard %i at slot %i', async (shard, slot, message) => {
     const bench = await PlannerBench.bootstrapped(3);
     await expectRefusal(bench, bench.admin.split(shard, slot), message);
+  });
+
+  it('is refused in a cluster of 65,536 shards', async () => {
+    const bench = await PlannerBench.bootstrapped(3);
+    await bench.admin.split(0, 100);
+    const { descriptors, shards } = await readStoreState(bench.coordination);
+    for (let shard = shards.length; shard < 65_536; shard++)
+      bench.coordination.put(spanKey(shard), spanCodec.encode({ ...descriptors[0]!, shard }));
+    await expectRefusal(bench, bench.admin.split(1, 3_000), /at most 65536 shards/);
   });
 });

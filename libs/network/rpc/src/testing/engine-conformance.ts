@@ -138,6 +138,16 @@ export function describeEngine(engine: GrpcEngine): void {
       });
     });
 
+    it('fails a call whose answer exceeds 16 MiB, and serves the next one', async () => {
+      const value = Buffer.alloc(16 << 20, 'x');
+      const handlers: ServiceHandlers<'etcdserverpb.KV'> = { Put: () => ({ prevKv: { value } }), Range: () => ({}) };
+      await withServer({}, kv(handlers), async (bench) => {
+        const call = bench.channels.callUnary(bench.address, Put, { key }, { deadlineMs: DEADLINE_MS });
+        await expect(call).rejects.toThrow(/16777216/);
+        await expect(range(bench)).resolves.toMatchObject({ kvs: [] });
+      });
+    });
+
     it('answers bytes that are no request with INVALID_ARGUMENT, naming the method', async () => {
       await withServer({}, kv({ Range: () => ({}) }), async ({ channels, address }) => {
         const broken: typeof Range = { ...Range, requestSerialize: () => Buffer.from([0x0a, 0x7f]) };
