@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Story, StoryStep } from '../../src/api';
 import { type PageProps, useWords } from '../context';
 import { durationText, numberText } from '../format';
@@ -19,7 +19,8 @@ export function Traces({ query }: PageProps) {
   const id = query['id'] ?? '';
   const [typed, setTyped] = useState(id);
   const [version, setVersion] = useState(0);
-  useEffect(() => setTyped(id), [id]);
+  // An effect after the paint would erase what was typed meanwhile.
+  useLayoutEffect(() => setTyped(id), [id]);
   const submit = (event: Event): void => {
     event.preventDefault();
     if (typed.trim() === id) setVersion(version + 1);

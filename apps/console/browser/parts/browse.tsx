@@ -1,11 +1,12 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { useWords } from '../context';
 import { linkTo, type PageName, type Place } from '../place';
 
 export function PrefixField({ page, prefix }: { page: PageName; prefix: string }) {
   const words = useWords();
   const [typed, setTyped] = useState(prefix);
-  useEffect(() => setTyped(prefix), [prefix]);
+  // An effect after the paint would erase what was typed meanwhile.
+  useLayoutEffect(() => setTyped(prefix), [prefix]);
   const submit = (event: Event): void => {
     event.preventDefault();
     location.hash = linkTo(page, { prefix: typed });

@@ -1,4 +1,4 @@
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { SLOT_COUNT } from '@synod/consistent-hashing';
 import { type ClusterView, type Location, type Sought, SOUGHT_KINDS } from '../../src/api';
 import { type PageProps, useWords } from '../context';
@@ -31,7 +31,8 @@ export function LocateField({ sought = { kind: 'key', name: '', scope: '' } }: {
   const words = useWords().locate;
   const { kind } = sought;
   const form = useRef<HTMLFormElement>(null);
-  useEffect(() => form.current?.reset(), [sought.name, sought.scope]);
+  // An effect after the paint would erase what was typed meanwhile.
+  useLayoutEffect(() => form.current?.reset(), [sought.name, sought.scope]);
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const fields = Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Record<string, string>;
