@@ -1,7 +1,7 @@
 import { type Client, createClient, type Ports, type StoredCollection } from '@synod/client';
 import type { EtcdCoordination } from '@synod/metadata';
 import type { CallContext } from '@synod/rpc';
-import { callWithin, pause, SynodError, UNLIMITED } from '@synod/runtime';
+import { callWithin, type Cancel, pause, SynodError, UNLIMITED } from '@synod/runtime';
 import { Shares } from '../shares';
 import { Clients } from './clients';
 import type { Plan, StoreCall } from './plan';
@@ -42,6 +42,7 @@ export class StoreHost {
   private readonly clients: Clients;
   private readonly inflight = new Shares(INFLIGHT_BYTES_MAX, 'requests in progress');
   private readonly waiting = new Shares(WAITING_BYTES_MAX, 'calls that wait');
+  private readonly largeTotals = new Shares(1, 'large totals in progress');
   private callCount = 0;
   private onIdle: (() => void) | undefined;
 
@@ -74,6 +75,10 @@ export class StoreHost {
       timeoutMs: Math.max(0, whole.deadlineUs - clock.monotonicUs()) / 1_000,
     });
     const reserve: StoreCall['reserve'] = (size) => memory?.reserveNow(size);
+    let leaveTotals: Cancel | undefined;
+    const claimLargeTotals = (): void => {
+      leaveTotals ??= this.largeTotals.enter(undefined, 1);
+    };
     this.callCount++;
     try {
       return await this.clients.use(namespace, (synod, queues) => {
@@ -82,10 +87,12 @@ export class StoreHost {
             tx.buffered.admitReads = reserve;
             return work(tx);
           }, limits());
-        return plan({ synod, queues, limits, whole, reserve, transaction, collection: opener(synod, limits) });
+        const collection = opener(synod, limits);
+        return plan({ synod, queues, limits, whole, reserve, claimLargeTotals, transaction, collection });
       });
     } finally {
       leave();
+      leaveTotals?.();
       if (--this.callCount === 0) this.onIdle?.();
     }
   }

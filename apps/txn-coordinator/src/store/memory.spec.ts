@@ -57,3 +57,28 @@ it(
     expect([await totals([]), await totals(['id'])]).toEqual(['no error', expect.stringMatching(/^overloaded/)]);
   }),
 );
+
+it(
+  'a page needs room only for the records that it reads',
+  onBench(async ({ call, synod }) => {
+    const books = await synod.collection('books', { key: ['id'] });
+    await books.insertMany([{ id: 1 }, { id: 2 }, { id: 3, text: LARGE }]);
+    const page = (limit: number) =>
+      refusal(call('QueryRecords', { query: { collection: 'books' }, limit }, { memory: nearlyFull }));
+    expect([await page(1), await page(3)]).toEqual(['no error', expect.stringMatching(/^overloaded/)]);
+  }),
+);
+
+it(
+  'large totals are collected for one call at a time',
+  onBench(async ({ call, synod }) => {
+    const books = await synod.collection('books', { key: ['id'] });
+    const tagsOf = (id: number) => Array.from({ length: 1_000 }, (_, at) => 1_000 * id + at);
+    await books.insertMany(Array.from({ length: 70 }, (_, id) => ({ id, tags: tagsOf(id) })));
+    const totals = (by: string) =>
+      refusal(call('AggregateRecords', { query: { collection: 'books', scan: true }, by: [by] }, { at: 0 }));
+    const [small, ...large] = await Promise.all(['id', 'tags', 'tags'].map(totals));
+    expect(large.sort()).toEqual(['no error', expect.stringMatching(/^overloaded.*large totals/)]);
+    expect([small, await totals('tags')]).toEqual(['no error', 'no error']);
+  }),
+);

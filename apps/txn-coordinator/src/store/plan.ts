@@ -22,6 +22,8 @@ export interface StoreCall {
   readonly whole: Call;
   /** Reserves the size of all that the call has collected in the port's budget. @throws {SynodError} `overloaded` */
   readonly reserve: (bytes: number) => void;
+  /** Makes this call the only one with large totals, until it ends. @throws {SynodError} `overloaded` if another call has some */
+  readonly claimLargeTotals: () => void;
   /** Runs a transaction whose reads count in the port's budget. Without room, it fails as `overloaded` before it commits. */
   readonly transaction: <T>(work: (tx: StoreTransaction) => Promise<T>) => Promise<T>;
   /** Opens a collection, once for each call. */

@@ -31,6 +31,10 @@ import type { CallRights } from './rights';
 
 /** Least size of a group of totals in an answer, and the memory for its objects. */
 const GROUP_BYTES = { text: 28, memory: 512 };
+/** Most that one call counts in the port's budget. That budget cannot bound larger totals, so they run one at a time. */
+const LARGE_TOTALS_BYTES = 12 << 20;
+/** Size of a step's answer that decodes to such totals. */
+const LARGE_STEP_BYTES = 1 << 20;
 /** Estimated size of totals above which their answer is too large in any case. */
 const TOTALS_BYTES_MAX = 6 * ANSWER_BYTES_MAX;
 
@@ -165,8 +169,12 @@ export function queryRecords(
     select: select.length > 0 ? select : undefined,
   };
   const paging = { limit: pageLimitOf(limit), reverse, after, before };
-  return querying(query, rights, shape, async (found, limits) => {
-    const { records, cursor = '', previous = '' } = await found.textPage({ ...paging, ...limits }, PAGE_BYTES_MAX);
+  return querying(query, rights, shape, async (found, limits, call) => {
+    const {
+      records,
+      cursor = '',
+      previous = '',
+    } = await found.textPage({ ...paging, ...limits }, PAGE_BYTES_MAX, stepReserver(call));
     return {
       records: records.map(({ record, version, expiresAt }) => ({
         json: record,
@@ -196,10 +204,24 @@ export function aggregateRecords(
   return querying(query, rights, {}, async (found, limits, call) => {
     const admit = (groupCount: number, bytes: number): void => {
       if (groupCount * GROUP_BYTES.text > ANSWER_BYTES_MAX || bytes > TOTALS_BYTES_MAX) throw answerTooLarge();
-      call.reserve(groupCount * GROUP_BYTES.memory + bytes);
+      const memoryBytes = groupCount * GROUP_BYTES.memory + bytes;
+      call.reserve(memoryBytes);
+      if (memoryBytes > LARGE_TOTALS_BYTES) call.claimLargeTotals();
     };
-    return { groups: (await found.boundedAggregate({ ...totals, ...limits }, admit)).map(stringifyRecord) };
+    const reserveStep = stepReserver(call);
+    const admitStep = (bytes?: number): void => {
+      reserveStep(bytes);
+      if ((bytes ?? 0) > LARGE_STEP_BYTES) call.claimLargeTotals();
+    };
+    const groups = await found.boundedAggregate({ ...totals, ...limits }, admit, admitStep);
+    return { groups: groups.map(stringifyRecord) };
   });
+}
+
+/** Returns a function that reserves the answers of a query's steps as they arrive. They add up, because a kept row keeps its whole answer in memory. */
+function stepReserver(call: StoreCall): (stepBytes?: number) => void {
+  let bytes = 0;
+  return (stepBytes = PAGE_BYTES_MAX) => call.reserve((bytes += stepBytes));
 }
 
 function querying<Response>(

@@ -62,12 +62,16 @@ export class ScopedQuery implements RecordQuery<Fields> {
   }
 
   /** Returns a page as `page` does, for a server that passes it on: each record as its stored JSON, and with its version. */
-  textPage(options: object, bytesMax: number): Promise<RecordPage<RecordEntry<string>>> {
+  textPage(
+    options: object,
+    bytesMax: number,
+    admitStep?: QueryScope['admitStep'],
+  ): Promise<RecordPage<RecordEntry<string>>> {
     return this.read(options, PAGE_OPTIONS, async (view) => {
       const request = { ...pageRequestOf(options), bytesMax };
       const { rows, cursor, previous } = await runQuery(this.context, view, this.query, (scope, plan) =>
         readPage(
-          scope,
+          { ...scope, admitStep },
           plan,
           sortsInMemory(plan) ? { ...request, limit: Math.min(request.limit, SORTED_TEXTS_MAX) } : request,
         ),
@@ -103,11 +107,15 @@ export class ScopedQuery implements RecordQuery<Fields> {
   }
 
   /** Returns totals as `aggregate` does, for a server that must bound their memory. */
-  boundedAggregate(options: object, admit?: (groupCount: number, bytes: number) => void): Promise<never[]> {
+  boundedAggregate(
+    options: object,
+    admit?: (groupCount: number, bytes: number) => void,
+    admitStep?: QueryScope['admitStep'],
+  ): Promise<never[]> {
     return this.read(options, ['by', 'sum', 'min', 'max'], async (view) => {
       const aggregation = naming(this.context.layout.name, () => aggregationOf({ ...options }));
       return runQuery(this.context, view, this.unsorted, (scope, plan) =>
-        totalsOf(scope, plan, aggregation, admit),
+        totalsOf(admitStep ? { ...scope, admitStep } : scope, plan, aggregation, admit),
       ) as Promise<never[]>;
     });
   }

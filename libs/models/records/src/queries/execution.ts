@@ -188,5 +188,7 @@ function stepsOf(scope: QueryScope, plan: Plan, goal: Goal): Steps {
   const narrow = chosenPlan(plan.definition, plan.query, plan.choice, STEP_RUNS_MAX);
   if (narrow?.presortedCount === plan.presortedCount) return new PlanSteps(scope, narrow, goal);
   const parts = scope.view.delegate && partsOf(plan);
-  return parts === undefined ? new PlanSteps(scope, plan, goal) : new MergedSteps(scope, parts, goal);
+  if (parts === undefined) return new PlanSteps(scope, plan, goal);
+  scope.admitStep?.();
+  return new MergedSteps(scope, parts, goal);
 }

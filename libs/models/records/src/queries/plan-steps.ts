@@ -15,6 +15,11 @@ export interface QueryScope {
   /** Version of the plan's definition, if it is only a guess. The first step then checks it. */
   readonly guess?: Timestamp | undefined;
   readonly warn?: ((problem: string) => void) | undefined;
+  /**
+   * Called with the size of each step's answer, before it is decoded. Called without a size before steps that read many ranges at once, or
+   * run in this process. It may throw, which ends the query.
+   */
+  readonly admitStep?: ((bytes?: number) => void) | undefined;
 }
 
 /** Signal that the snapshot has another definition than the guessed one. */
@@ -57,12 +62,16 @@ export class PlanSteps implements Steps {
   /** Sends a step to the node with its first rows. Runs it here if the view or the node cannot do that. */
   private async delegate(limits: StepLimits): Promise<StepResult> {
     const { plan, goal, mark } = this;
-    const { view, layout, guess } = this.scope;
+    const { view, layout, guess, admitStep } = this.scope;
     const answer = fitsOneStep(plan)
       ? await view.delegate?.(this.firstKey(), encodeStep(plan, guess, { goal, limits, mark }))
       : undefined;
-    if (answer !== undefined && answer.length > 0) return decodeResult(answer);
+    if (answer !== undefined && answer.length > 0) {
+      admitStep?.(answer.length);
+      return decodeResult(answer);
+    }
     if (guess !== undefined) throw new WrongGuess();
+    admitStep?.();
     this.walk = new Walk(view, layout, plan, goal, mark);
     return this.walk.step(limits);
   }

@@ -204,9 +204,9 @@ export const CLIENT_METHODS: {
     DeclareCollection: row(STORE_USERS, 'chosen', STORE),
     WriteRecord: row(STORE_USERS, 'chosen', STORE),
     GetRecord: row(STORE_USERS, 'chosen', read(STORE)),
-    QueryRecords: row(STORE_USERS, 'chosen', page(STORE)),
+    QueryRecords: row(STORE_USERS, 'chosen', read(STORE)),
     CountRecords: row(STORE_USERS, 'chosen', read(STORE)),
-    AggregateRecords: row(STORE_USERS, 'chosen', page(STORE)),
+    AggregateRecords: row(STORE_USERS, 'chosen', read(STORE)),
     Enqueue: row(STORE_USERS, 'chosen', STORE),
     // Idle workers must not keep out an acknowledgement.
     Take: row(STORE_USERS, 'chosen', apart(STORE)),

@@ -42,7 +42,7 @@ export interface HeldCall extends Holder {
 export interface BudgetPorts {
   readonly clock: Pick<Clock, 'monotonicUs'>;
   readonly timers: Timers;
-  /** Called whenever a hold of over 128 KiB changes, or a message is put off. */
+  /** Called whenever a call works on over 128 KiB, or a message is put off. */
   readonly onLargeMessage?: (() => void) | undefined;
 }
 
@@ -73,6 +73,11 @@ export class ByteBudget {
 
   get load(): { readonly bytes: number; readonly waiting: number } {
     return { bytes: this.used, waiting: this.waiterCount };
+  }
+
+  /** Notes that a call has worked on data of this size, whether or not its hold changes. */
+  noteMessage(bytes: number): void {
+    if (bytes > MODEST_BYTES) this.ports.onLargeMessage?.();
   }
 
   // `Hold` calls the methods below, and describes them.
@@ -123,7 +128,7 @@ export class ByteBudget {
     addTo(this.ofPeers, hold.peer, change);
     if (bytes === 0) this.atClients.delete(hold);
     this.sweepLater();
-    if (Math.max(before, after) > MODEST_BYTES) this.ports.onLargeMessage?.();
+    this.noteMessage(Math.max(before, after));
     return change;
   }
 

@@ -33,6 +33,8 @@ export class CallMemory {
 
   /** @throws `overloaded` if there is no room now */
   reserveNow(bytes: number): void {
+    // A query may read step after step within one reservation, and each step leaves garbage.
+    this.port.answers.noteMessage(bytes);
     if (this.tryReserve(bytes)) return;
     this.wasRefused = true;
     throw this.port.full;

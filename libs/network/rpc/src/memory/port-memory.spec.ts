@@ -53,6 +53,18 @@ describe.each(GRPC_ENGINES)('with the %s engine', (engine) => {
       expect(ListKeys).toHaveBeenCalledTimes(4);
     }));
 
+  it.each(['QueryRecords', 'AggregateRecords'])('small calls of %s all run at once', (name) =>
+    withSession(engine, LIMITS, async (server, session) => {
+      const { opened, open } = gate();
+      const handler = jest.fn(() => opened.then(() => ({})));
+      server.addService('synod.store.v1.Store', { [name]: handler });
+      const calls = times(64, () => new RawCall(session, `/synod.store.v1.Store/${name}`).send(EMPTY).end());
+      await eventually('the start of all calls', () => handler.mock.calls.length === 64);
+      open();
+      expect(await readAll(calls)).toEqual(times(64, () => status.OK));
+    }),
+  );
+
   it('without room for what it collects, a read starts again later, and any other call is refused', () =>
     withSession(engine, LIMITS, async (server, session) => {
       const { opened, open } = gate();
