@@ -34,6 +34,7 @@ export {
   type PlacedReplica,
   type Service,
   type ShardPlacement,
+  type UnreachableNode,
 } from './metadata';
 export { createJobToken, isJobToken, jobTokenKey } from './job-token';
 export { jobKeys, leaderCodec, type LeaderRecord } from './job-keys';

@@ -69,6 +69,18 @@ export interface NodeRegistration {
   readonly corrupt?: boolean | undefined;
   /** Highest store version that the node's program understands. Absent for version 1. */
   readonly storeVersion?: number | undefined;
+  /** Nodes to which this node has no working link, at most `UNREACHABLE_MAX`. A consensus member also lists members that are down. */
+  readonly unreachable?: readonly UnreachableNode[] | undefined;
+}
+
+export const UNREACHABLE_MAX = 32;
+
+/** Other end of a broken link. */
+export interface UnreachableNode {
+  readonly service: Service;
+  readonly nodeId: string;
+  /** Id of the consensus member that relays the requests to this node; absent if none does. */
+  readonly via?: string | undefined;
 }
 
 /** Initial member of a shard. */
@@ -177,6 +189,10 @@ export const nodeCodec: MetadataCodec<NodeRegistration> = codec(
     full: z.boolean().optional(),
     corrupt: z.boolean().optional(),
     storeVersion: z.int().min(1).optional(),
+    unreachable: z
+      .array(z.object({ service: z.enum(SERVICES), nodeId: name, via: name.optional() }))
+      .max(UNREACHABLE_MAX)
+      .optional(),
   }),
 );
 
