@@ -9,6 +9,8 @@ const TAKEOVER_US = 2_000_000;
 /** Current leader, as seen by a standby master. */
 export interface RemoteLeader {
   readonly address: string;
+  /** False if this master cannot connect to the leader, and so cannot forward a call. */
+  readonly reachable: boolean;
   /** Signal that aborts when this master stops regarding the master at `address` as the leader. */
   readonly ended: AbortSignal;
 }
@@ -16,6 +18,7 @@ export interface RemoteLeader {
 /** MapReduce master. Tracks which master is the leader, and creates a new `Leader` object each time this master is elected. */
 export class Master implements Candidate {
   private known: Leader | string | undefined;
+  private reachable = true;
   private unchanged = sharedController();
 
   constructor(private readonly parts: LeaderParts) {}
@@ -25,10 +28,14 @@ export class Master implements Candidate {
     return this.known instanceof Leader ? this.known : undefined;
   }
 
+  get hasWorkers(): boolean {
+    return this.parts.sessions.size > 0;
+  }
+
   /** Returns the reason why a job submitted to this master would not start; undefined if it would start. */
   obstacle(): string | undefined {
     if (this.known === undefined) return 'no master leads';
-    return this.parts.sessions.size === 0 ? 'no worker is connected' : this.leader?.term.writer?.obstacle;
+    return this.hasWorkers ? this.leader?.term.writer?.obstacle : 'no worker is connected';
   }
 
   lead(term: Term, entries: ReadonlyMap<string, string>): void {
@@ -45,17 +52,22 @@ export class Master implements Candidate {
     if (address !== this.known) this.change(address);
   }
 
+  leaderBecame(reach: 'reachable' | 'unreachable'): void {
+    this.reachable = reach === 'reachable';
+  }
+
   /** Returns the leader, and waits briefly if there is none. @throws {SynodError} `unavailable` */
   async findLeader(signal: AbortSignal): Promise<Leader | RemoteLeader> {
     if (this.known === undefined) await pause(this.parts.timers, TAKEOVER_US, this.unchanged.signal, signal);
-    const { known } = this;
+    const { known, reachable } = this;
     if (known === undefined)
       throw new SynodError('unavailable', 'no master leads; check that the coordination service has a quorum');
-    return known instanceof Leader ? known : { address: known, ended: this.unchanged.signal };
+    return known instanceof Leader ? known : { address: known, reachable, ended: this.unchanged.signal };
   }
 
   private change(known: Leader | string | undefined): void {
     this.known = known;
+    this.reachable = true;
     this.unchanged.abort();
     this.unchanged = sharedController();
   }

@@ -57,7 +57,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     const inside = node.nodeService(() => master.leader && { sinceMs: master.leader.sinceMs });
     const relaying = withWorkerRelay(inside, channels, async (id) => cluster?.workerAddress(id));
     server.addService('synod.mapreduce.v1.MapReduce', clientService({ ...parts, master, nodeId, channels }), guarded);
-    server.addService('synod.mapreduce.v1.Master', masterService(master, guard, ports.timers), guarded);
+    server.addService('synod.mapreduce.v1.Master', masterService(master, guard), guarded);
     server.addService('synod.node.v1.Node', guardedService(guard, 'synod.node.v1.Node', relaying), guarded);
     node.serveSteps(server, certsDir === undefined ? 'anybody' : 'members');
     transport.serve(workerSessionProtocol(), (connection) =>

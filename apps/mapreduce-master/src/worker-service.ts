@@ -1,29 +1,22 @@
 import { type Guard, guardedService } from '@synod/access';
 import type { ServiceHandlers } from '@synod/rpc';
-import { type Connection, type ConnectionHandler, type RefusalLog, SynodError, type Timers } from '@synod/runtime';
+import { type Connection, type ConnectionHandler, type RefusalLog, SynodError } from '@synod/runtime';
 import type { Leader } from './leader/leader';
 import type { Master } from './master';
-import { pause } from './waiting';
 import type { MasterMessage, WorkerMessage } from './workers/session-protocol';
 import type { WorkerSessions } from './workers/worker-sessions';
 
 const PIECE_BYTES = 256 * 1024;
 
 /** Returns the gRPC service that workers and standby masters call. Worker sessions are handled separately. */
-export function masterService(
-  master: Master,
-  guard: Guard,
-  timers: Timers,
-): ServiceHandlers<'synod.mapreduce.v1.Master'> {
+export function masterService(master: Master, guard: Guard): ServiceHandlers<'synod.mapreduce.v1.Master'> {
   const leader = (): Leader => {
     if (master.leader === undefined) throw new SynodError('unavailable', 'this master does not lead');
     return master.leader;
   };
   return guardedService(guard, 'synod.mapreduce.v1.Master', {
     async *FollowLeader(_, { signal }) {
-      const { epoch, ended } = leader().term;
-      yield { epoch };
-      await pause(timers, Infinity, ended, signal);
+      yield* leader().announcements(signal);
     },
     async *GetBundle({ sha256 }) {
       const hash = sha256.toString('hex');

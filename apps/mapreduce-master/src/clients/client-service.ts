@@ -31,8 +31,8 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
     const call = { ...callWithin(parts.clock, remainingMs * 1_000), signal };
     const leader = await master.findLeader(signal);
     if (leader instanceof Leader) return new JobRequests(parts, leader, submissions, permit, call);
-    if (permit.user === undefined) return leader;
-    // A standby cannot present the user's certificate, so the user must call the leader.
+    if (permit.user === undefined && leader.reachable) return leader;
+    // A standby cannot present the user's certificate, so the user must call the leader. So must any client if the link is broken.
     throw new SynodError('not-leader', `the master at ${leader.address} leads`, { hint: leader.address });
   }
 

@@ -33,6 +33,8 @@ const SCHEDULER = 'scheduler/';
 const SURVEY_US = 2_000_000;
 /** Interval between two ticks while no job runs. These ticks only find the workers that have fallen silent. */
 const IDLE_TICK_MS = 500;
+/** Time for which jobs wait without any worker before the standbys are notified. Workers that can connect do so much sooner. */
+const WITHOUT_WORKERS_MS = 10_000;
 
 export interface LeaderParts extends ResourcePorts {
   readonly guard: Guard;
@@ -75,6 +77,10 @@ export class Leader {
   private unflushed: number | undefined;
   private readonly ticker: Ticker;
   private tickedMs: number;
+  /** Time for which jobs have waited without any worker, since the standbys were last notified. */
+  private withoutWorkersMs = 0;
+  /** Controller that is aborted to notify the standbys that workers are lacking. */
+  private lacksWorkers = sharedController();
 
   /** Resumes all jobs from the entries of the journal. */
   constructor(
@@ -159,6 +165,18 @@ export class Leader {
     if (this.term.ended.aborted) throw deposed();
   }
 
+  /** Yields the messages for a standby, until the term ends or the standby leaves. */
+  async *announcements(left: AbortSignal): AsyncGenerator<{ epoch: string; lacksWorkers?: true }> {
+    const { ended } = this.term;
+    const epoch = String(this.term.epoch);
+    yield { epoch };
+    for (;;) {
+      await pause(this.parts.timers, Infinity, ended, left, this.lacksWorkers.signal);
+      if (ended.aborted || left.aborted) return;
+      yield { epoch, lacksWorkers: true };
+    }
+  }
+
   /** Returns the error that currently blocks a job. */
   obstacleOf(id: JobId): string | undefined {
     const running = this.running.get(id);
@@ -236,10 +254,20 @@ export class Leader {
     const elapsedMs = Math.min(gapMs, this.running.size > 0 ? TICK_MS : IDLE_TICK_MS);
     sessions.tick(elapsedMs, gapMs - elapsedMs);
     this.tickedMs = this.nowMs;
+    this.checkForWorkers(elapsedMs);
     this.step({ kind: 'tick', graceMs: sessions.graceMs });
     this.timelines.sweep((attempt) => this.fateOf(attempt), this.nowMs);
     this.flush();
     return this.running.size > 0;
+  }
+
+  private checkForWorkers(elapsedMs: number): void {
+    const isLacking = this.running.size > 0 && this.parts.sessions.size === 0;
+    this.withoutWorkersMs = isLacking ? this.withoutWorkersMs + elapsedMs : 0;
+    if (this.withoutWorkersMs < WITHOUT_WORKERS_MS) return;
+    this.withoutWorkersMs = 0;
+    this.lacksWorkers.abort();
+    this.lacksWorkers = sharedController();
   }
 
   /** Infers the state of a task attempt that has not sent a final report. */

@@ -17,20 +17,31 @@ import type { Candidate } from './term';
 
 /** Time in which a leader must answer again after its stream has broken. The port of a dead process refuses at once. */
 const SECOND_LOOK_US = 200_000;
+/** Time without a stream to the leader after which a standby stops forwarding calls. A new leader needs a moment to read the journal. */
+const UNREACHABLE_US = 1_000_000;
+/** Time without a stream to the leader after which a standby takes over, although the leader renews its lease. */
+const CHALLENGE_US = 10_000_000;
 /** Time limit for giving up the lease when the master stops. */
 const FAREWELL_US = 500_000;
 
 export interface ElectionPorts extends Ports {
   readonly coordination: Coordination;
   /** Opens a stream to another master. The stream yields that master's epoch, and stays open while that master leads. */
-  readonly followLeader: (address: string, signal: AbortSignal) => AsyncIterable<{ readonly epoch: string }>;
+  readonly followLeader: (
+    address: string,
+    signal: AbortSignal,
+  ) => AsyncIterable<{ readonly epoch: string; readonly lacksWorkers?: boolean }>;
 }
 
 /**
  * Elects the leading master. Safety depends only on the epoch number, so an unnecessary takeover only costs time.
  *
- * A standby takes over if the leader's lease expires, or if an established stream to the leader breaks and cannot be opened again. A
- * stream that never opened does not trigger a takeover. Otherwise, two masters that cannot reach each other would depose each other forever.
+ * A standby takes over if the leader's lease expires, or if an established stream to the leader breaks and cannot be opened again.
+ *
+ * A leader can also keep its lease and yet be of no use, so a standby takes over in two more cases (invariant `a-useful-master-leads`):
+ * - No stream to the leader opens, so clients may not reach the leader either. This rule does not apply to a master that has reached no
+ *   leader since its own term. Otherwise, two masters that cannot reach each other would depose each other forever.
+ * - The leader has jobs and no worker, and the standby has a worker.
  */
 export class Election {
   private readonly mirror: RangeMirror;
@@ -40,6 +51,10 @@ export class Election {
   /** Latest term that this master has won. */
   private won = { epoch: 0, term: new AbortController() };
   private readonly lease: LeaderLease;
+  /** Whether this master has won a term, and has not reached another leader since. */
+  private hadItsTurn = false;
+  /** Start of the failed tries to open a stream to the leader of an epoch. */
+  private unreached: { readonly epoch: number; readonly sinceUs: number } | undefined;
 
   constructor(
     private readonly ports: ElectionPorts,
@@ -94,13 +109,25 @@ export class Election {
     if (leader === undefined || leader.incarnation === this.self.incarnation) return true;
     this.candidate.follow(leader.address === this.self.address ? undefined : leader.address);
     let established = false;
+    if (this.unreached?.epoch !== epoch) this.unreached = { epoch, sinceUs: this.ports.clock.monotonicUs() };
+    const { sinceUs } = this.unreached;
     try {
-      for await (const answer of this.ports.followLeader(leader.address, changed))
+      for await (const answer of this.ports.followLeader(leader.address, changed)) {
         established = Number(answer.epoch) === epoch;
+        if (!established) continue;
+        this.unreached = undefined;
+        this.hadItsTurn = false;
+        this.candidate.leaderBecame('reachable');
+        if (answer.lacksWorkers === true && this.candidate.hasWorkers) return true;
+      }
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
     }
-    return established && !changed.aborted && (await this.failsToAnswer(leader, epoch, changed)) && !changed.aborted;
+    if (changed.aborted) return false;
+    if (established) return (await this.failsToAnswer(leader, epoch, changed)) && !changed.aborted;
+    const unreachedUs = this.ports.clock.monotonicUs() - sinceUs;
+    if (unreachedUs >= UNREACHABLE_US) this.candidate.leaderBecame('unreachable');
+    return unreachedUs >= CHALLENGE_US && !this.hadItsTurn && leader.slow !== true;
   }
 
   /** Asks a leader again whose stream has broken. A missed ping also breaks the stream, after a pause of either master. */
@@ -145,6 +172,7 @@ export class Election {
       });
       if (!succeeded || this.stopping.signal.aborted || this.epoch > epoch) return;
       this.won = { epoch, term };
+      this.hadItsTurn = true;
       const sequence = ranges[0]?.[0]?.version ?? 0n;
       const writer = new FencedWriter(this.ports, epoch, sequence, term, this.lease);
       await Promise.all([this.openTerm(writer, term.signal), this.holdLease(epoch, kept, term.signal)]);

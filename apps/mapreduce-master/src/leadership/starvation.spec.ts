@@ -79,7 +79,7 @@ class PausableMaster {
     new Election(
       { ...ports, coordination: this.coordination(), followLeader: this.followLeader.bind(this) },
       { nodeId: name, incarnation: name, address: name },
-      { lead: (term) => (this.term = term), follow: () => undefined },
+      { lead: (term) => (this.term = term), follow: () => undefined, leaderBecame: () => undefined, hasWorkers: true },
     );
   }
 

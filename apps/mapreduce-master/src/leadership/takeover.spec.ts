@@ -1,6 +1,7 @@
 import { jobKeys } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { type BenchMaster, MasterBench, SECOND_US } from '../testing/master-bench';
+import { ScriptedWorker } from '../testing/scripted-worker';
 
 let bench: MasterBench;
 let first: BenchMaster;
@@ -35,6 +36,42 @@ describe('a standby', () => {
     await standby.election.stop();
     await bench.time.settle();
     expect(first.epoch).toBe(3);
+  });
+
+  it('takes over once from a leader that it has never reached', async () => {
+    bench.link.abort();
+    const standby = await bench.addMaster('master2');
+    await bench.time.advance(9 * SECOND_US);
+    expect([first.epoch, standby.epoch]).toEqual([1, undefined]);
+    await bench.time.advance(60 * SECOND_US);
+    expect([first.epoch, standby.epoch]).toEqual([undefined, 2]);
+  });
+
+  it('names a leader that it cannot reach, and forwards no call', async () => {
+    bench.link.abort();
+    const standby = await bench.addMaster('master2');
+    await bench.time.advance(2 * SECOND_US);
+    await expect(standby.submit()).rejects.toMatchObject({ kind: 'not-leader', details: { hint: 'master1' } });
+  });
+
+  it('takes over if a job waits and the workers reach only the standby', async () => {
+    const standby = await bench.addMaster('master2');
+    const worker = new ScriptedWorker('w1', bench.time);
+    worker.connect(standby.sessions);
+    await bench.time.advance(60 * SECOND_US);
+    expect(first.epoch).toBe(1);
+    const id = await first.submit();
+    await bench.time.advance(11 * SECOND_US);
+    expect([first.epoch, standby.epoch]).toEqual([undefined, 2]);
+    await standby.runToEnd(id, () => worker.finish());
+    expect(await standby.job(id)).toMatchObject({ state: 'JOB_STATE_SUCCEEDED' });
+  });
+
+  it('leaves the lead alone if no master has a worker', async () => {
+    const standby = await bench.addMaster('master2');
+    await first.submit();
+    await bench.time.advance(60 * SECOND_US);
+    expect([first.epoch, standby.epoch]).toEqual([1, undefined]);
   });
 });
 

@@ -28,6 +28,10 @@ export interface Candidate {
   lead(term: Term, entries: ReadonlyMap<string, string>): void;
   /** Called with the address of the other master that now leads; undefined if no other leader is known. */
   follow(address: string | undefined): void;
+  /** Called when the stream to the followed leader opens, and when it has failed to open for a while. */
+  leaderBecame(reach: 'reachable' | 'unreachable'): void;
+  /** Whether any worker is connected to this master. */
+  readonly hasWorkers: boolean;
 }
 
 /**

@@ -15,7 +15,7 @@ import { JobFolders } from '../files/job-folders';
 import { Election } from '../leadership/election';
 import { Master } from '../master';
 import type { JobStore } from '../store/job-store';
-import { pause } from '../waiting';
+import { either } from '../waiting';
 import { WorkerSessions } from '../workers/worker-sessions';
 import { ScriptedWorker } from './scripted-worker';
 
@@ -218,11 +218,10 @@ export class BenchMaster {
   }
 
   private async *followLeader(address: string, signal: AbortSignal) {
-    const { masters, link, time } = this.bench;
-    const term = masters.get(address)?.master.leader?.term;
-    if (term === undefined || link.signal.aborted) throw new SynodError('unavailable', 'no connection');
-    yield { epoch: String(term.epoch) };
-    await pause(time, Infinity, term.ended, link.signal, signal);
+    const { masters, link } = this.bench;
+    const leader = masters.get(address)?.master.leader;
+    if (leader === undefined || link.signal.aborted) throw new SynodError('unavailable', 'no connection');
+    yield* leader.announcements(either(link.signal, signal).signal);
   }
 
   private coordination(): Coordination {

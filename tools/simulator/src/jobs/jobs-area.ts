@@ -3,6 +3,7 @@ import { type AttemptId, parseAttemptId } from '@synod/mapreduce';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { runSeed, type SeedOptions } from '../seed-run';
 import { JobWorld, promise } from './job-world';
+import { LastingFault } from './lasting-fault';
 import { SimJob } from './sim-job';
 import { SimJournal, SimMaster } from './sim-master';
 import type { SimSession } from './sim-session';
@@ -28,10 +29,18 @@ export const JOBS_STATES: readonly string[] = [
   'fence-refused',
   'fence-written',
   'task-resumed',
+  'lasting-fault-met',
 ];
 
 /** Time within which all jobs must end after the last fault. */
 const PATIENCE_MS = 60_000;
+/**
+ * Time within which a job must end under a fault that stays: the job's time on a single slot, plus this many times the delay with
+ * which the hosts notice the fault.
+ */
+const LASTING_DELAYS_MAX = 5;
+/** One seed in this many ends with a fault that stays. */
+const LASTING_EVERY = 4;
 /** Interval at which a client repeats its request. */
 const RETRY_MS = 300;
 
@@ -43,6 +52,7 @@ export function runJobsSeed(options: SeedOptions): Promise<SeedResult> {
 class JobsArea implements Site {
   readonly world: JobWorld;
   readonly workers = new Map<string, SimWorker>();
+  lasting: LastingFault | undefined;
   private readonly jobs: SimJob[];
   private readonly journal = new SimJournal();
   private readonly masters: SimMaster[] = [];
@@ -93,17 +103,14 @@ class JobsArea implements Site {
     for (const job of jobs) world.later(world.random.below(500), () => this.submit(job));
     this.scheduleFaults();
     world.runUntil('jobs-end', PATIENCE_MS, () => jobs.every(({ outcome }) => outcome !== undefined));
-    world.runUntil(
-      'nothing-left-behind',
-      PATIENCE_MS,
-      () => journal.values.size === jobs.length + 1 && [...workers.values()].every(({ clean }) => clean),
-    );
+    this.awaitCleanup();
     // Calls in flight arrive within a second. A last master must then show the same outcomes.
     world.stormy = false;
     for (const { process } of this.masters) process.state = 'dead';
     const { epoch } = journal;
     world.later(1_000, () => this.elect());
     world.runUntil('last-takeover', PATIENCE_MS, () => journal.epoch > epoch);
+    if (world.seed % LASTING_EVERY === 0) this.runUnderLastingFault();
     return Promise.resolve();
   }
 
@@ -124,6 +131,41 @@ class JobsArea implements Site {
       fault,
       trace: fault === undefined ? [] : world.trace.lines(),
     };
+  }
+
+  private awaitCleanup(): void {
+    const { world, jobs, workers, journal } = this;
+    world.runUntil(
+      'nothing-left-behind',
+      PATIENCE_MS,
+      () => journal.values.size === jobs.length + 1 && [...workers.values()].every(({ clean }) => clean),
+    );
+  }
+
+  /** Runs one more job, on two to five workers. A fault begins before the job or in its course, and stays until the job has ended. */
+  private runUnderLastingFault(): void {
+    const { world, workers } = this;
+    const { random } = world;
+    for (const count = random.between(2, 5); workers.size < count;) this.startWorker(`w${workers.size + 1}`);
+    world.runUntil('workers-joined', PATIENCE_MS, () =>
+      [...workers.values()].every(({ id }) => this.leader.scheduler.workers().some(({ worker }) => worker === id)),
+    );
+    const job = new SimJob(world, 'last', 'lasting');
+    const fault = new LastingFault(world, [...workers.keys()]);
+    this.jobs.push(job);
+    const begin = (): void => {
+      if (job.outcome !== undefined) return;
+      world.log('nemesis', 'lasting', fault);
+      this.faultCounts[`lasting-${fault.kind}`] = 1;
+      this.lasting = fault;
+    };
+    if (random.chance(1, 2)) begin();
+    else world.later(random.below(1 + Math.floor(job.sequentialMs / (2 * workers.size))), begin);
+    this.submit(job);
+    const limitMs = job.sequentialMs + LASTING_DELAYS_MAX * fault.delayMs;
+    world.runUntil('jobs-outlast-a-fault', limitMs, () => job.outcome !== undefined);
+    this.lasting = undefined;
+    this.awaitCleanup();
   }
 
   private elect(): SimMaster {

@@ -2,11 +2,14 @@ import type { AttemptId, FenceRow, JobOutcome, JobPlan, JobView, TaskKind } from
 import { type JobWorld, promise } from './job-world';
 
 const SPLIT_RECORDS = 3;
+/** Time for the messages and the transaction that one record may need. */
+const RECORD_OVERHEAD_MS = 40;
 /**
  * Index of the input split whose map task can get stuck. The test needs the scheduler to queue tasks on workers, which it does only after
  * it has timed the first tasks. The stuck split is therefore not among the first.
  */
 const STUCK_SPLIT = 8;
+const LASTING_SPLITS_MAX = 16;
 
 /** Progress of a task. */
 export interface Checkpoint {
@@ -57,20 +60,24 @@ export class SimJob {
   private executions = 0;
   private flawless: boolean;
 
-  /** @param climate `gentle` if only masters, sessions and mounts fail, so that no task may run twice */
+  /**
+   * @param climate `gentle` if only masters, sessions and mounts fail, so that no task may run twice; `lasting` for a larger job
+   *   without bugs, which meets a fault that stays
+   */
   constructor(
     private readonly world: JobWorld,
     readonly id: string,
-    readonly climate: 'gentle' | 'harsh',
+    readonly climate: 'gentle' | 'harsh' | 'lasting',
   ) {
     const { random } = world;
     const harsh = climate === 'harsh';
+    const lasting = climate === 'lasting';
     this.target = random.pick(['files', 'store']);
-    const tiny = !harsh && id === 'j0' && random.chance(1, 2);
-    this.recordMsMax = tiny ? 2 : 100;
-    const earlyReduce = !tiny && this.target === 'files' && random.chance(1, 4);
-    const splits = earlyReduce ? 1 : tiny ? 2 * STUCK_SPLIT : random.between(0, 6);
-    const partitions = earlyReduce ? 1 : random.pick([0, 2, 4]);
+    const tiny = climate === 'gentle' && id === 'j0' && random.chance(1, 2);
+    this.recordMsMax = lasting ? random.pick([10, 100, 1_000]) : tiny ? 2 : 100;
+    const earlyReduce = !tiny && !lasting && this.target === 'files' && random.chance(1, 4);
+    const splits = earlyReduce ? 1 : tiny ? 2 * STUCK_SPLIT : random.between(0, lasting ? LASTING_SPLITS_MAX : 6);
+    const partitions = earlyReduce ? 1 : random.pick(lasting ? [0, 2, 4, 8] : [0, 2, 4]);
     this.nondeterministic = harsh && partitions > 1 && random.chance(1, 5);
     if (harsh && splits > 0 && random.chance(1, 2)) {
       const task = partitions > 0 && random.chance(1, 3) ? 'reduce' : 'map';
@@ -82,6 +89,7 @@ export class SimJob {
     }
     this.flawless = this.bug === undefined;
     const toFiles = this.target === 'files';
+    const backups = harsh || (lasting && random.chance(1, 2));
     this.plan = {
       input: id,
       splitBytes: new Array<number>(splits).fill(100),
@@ -89,10 +97,16 @@ export class SimJob {
       earlyReduce,
       reduceStarts: earlyReduce || random.chance(1, 2) ? 'by-size' : [0, 1],
       deterministic: true,
-      backups: { map: harsh && (toFiles || partitions > 0), reduce: harsh && toFiles },
+      backups: { map: backups && (toFiles || partitions > 0), reduce: backups && toFiles },
       skipsMax: !this.flawless && this.bug?.kind !== 'hiccup' && random.chance(3, 4) ? 1 : 0,
       mapsRunningMax: random.chance(1, 8) ? 1 : undefined,
     };
+  }
+
+  /** Longest time that one slot would need for all tasks, without faults. */
+  get sequentialMs(): number {
+    const phases = this.plan.partitions > 0 ? 2 : 1;
+    return phases * this.plan.splitBytes.length * SPLIT_RECORDS * (this.recordMsMax + RECORD_OVERHEAD_MS);
   }
 
   split(index: number): number[] {
@@ -115,7 +129,12 @@ export class SimJob {
    */
   isStuck(split: number): boolean {
     const { splitBytes, mapsRunningMax } = this.plan;
-    return mapsRunningMax === undefined && split === STUCK_SPLIT && this.executions < splitBytes.length;
+    return (
+      this.climate === 'gentle' &&
+      mapsRunningMax === undefined &&
+      split === STUCK_SPLIT &&
+      this.executions < splitBytes.length
+    );
   }
 
   /** Adds records to the job's output, which makes them visible to the user. */
@@ -178,7 +197,7 @@ export class SimJob {
       exact,
     ]);
     const repeats = this.executions - view.maps.total - view.reduces.total;
-    promise(this.climate === 'harsh' || repeats === 0, 'finished-work-is-kept', { job: this.id, repeats });
+    promise(this.climate !== 'gentle' || repeats === 0, 'finished-work-is-kept', { job: this.id, repeats });
     if (view.backupCount > 0) this.world.probes.sometimes('backup-started');
     if (view.mapsRerun > 0) this.world.probes.sometimes('map-output-lost');
     if (bug?.kind === 'crash') this.world.probes.sometimes('crashing-record-skipped');

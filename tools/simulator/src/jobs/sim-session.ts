@@ -11,6 +11,7 @@ export interface MasterEnd {
 /** Stream between a master and a worker. Delivers messages in order, and loses the messages in flight when it breaks. */
 export class SimSession {
   broken = false;
+  private blocked = false;
   private readonly arrivalMs = new Map<SimProcess, number>();
 
   constructor(
@@ -24,7 +25,15 @@ export class SimSession {
   }
 
   toWorker(receive: () => void): void {
-    this.send(this.worker, receive);
+    this.send(this.worker, () => {
+      if (!this.blocked) receive();
+    });
+  }
+
+  /** Delivers no further message to the worker, and breaks the session after a while. */
+  block(forMs: number): void {
+    this.blocked = true;
+    this.world.later(forMs, () => (this.broken = true));
   }
 
   /** Delays the next messages to the worker. */

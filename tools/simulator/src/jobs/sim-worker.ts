@@ -1,6 +1,7 @@
 import { invariant, unreachable } from '@synod/invariant';
 import { type AttemptId, type AttemptReport, type WorkerEffect, WorkerLedger } from '@synod/mapreduce';
 import { type JobWorld, SimProcess } from './job-world';
+import { GIVE_UP_MS, type LastingFault, type LastingKind } from './lasting-fault';
 import { type Order, type Partitions, SimAttempt } from './sim-attempt';
 import type { SimJob } from './sim-job';
 import type { SimSession } from './sim-session';
@@ -16,6 +17,8 @@ export interface Site {
   readonly world: JobWorld;
   /** Latest worker of each node. */
   readonly workers: Map<string, SimWorker>;
+  /** Fault that stays, if one has begun. */
+  readonly lasting: LastingFault | undefined;
   job(id: string): SimJob;
   /** Notifies the run that a master starts a commit, so that the run can inject a fault at that moment. */
   committing(job: SimJob): void;
@@ -49,7 +52,7 @@ export class SimWorker {
 
   /** Whether masters can reach this worker. A worker that is cut off from the masters keeps running its attempts. */
   get responsive(): boolean {
-    return this.process.state === 'running' && !this.suffers('cut-off');
+    return this.process.state === 'running' && !this.suffers('cut-off') && !this.suffersForGood('no-master');
   }
 
   get clean(): boolean {
@@ -76,6 +79,8 @@ export class SimWorker {
     if (session !== this.ledger.session) return;
     invariant(session.master.epoch >= this.obeyedEpoch, 'workers-obey-the-newest-master');
     this.obeyedEpoch = session.master.epoch;
+    if (order.kind === 'assign-reduce' && this.suffersForGood('no-large-orders'))
+      return session.block(GIVE_UP_MS.session);
     switch (order.kind) {
       case 'assign-map':
       case 'assign-reduce':
@@ -120,6 +125,9 @@ export class SimWorker {
     job.taskStarted();
     this.queue.delete(attempt);
     this.running.add(attempt);
+    if (this.suffersForGood('no-bundles'))
+      return this.endAfter(GIVE_UP_MS.bundle, { kind: 'machine-fault', attempt, reason: 'no program' });
+    if (this.stalls(attempt)) return;
     const input = order.kind === 'assign-map' ? job.split(order.index) : this.fetch(order);
     if (input === undefined) return;
     const straggles = job.climate === 'harsh' && this.site.world.strikes(12) && input.length <= STRAGGLER_RECORDS_MAX;
@@ -131,6 +139,12 @@ export class SimWorker {
 
   /** Returns the sorted input of a reduce attempt. Ends the attempt and returns undefined if a map output is missing. */
   private fetch({ attempt, sources, partitions }: Order & { kind: 'assign-reduce' }): number[] | undefined {
+    const { lasting } = this.site;
+    const blocked = sources.find(({ address }) => lasting?.blocksFetch(this.node, address));
+    if (lasting !== undefined && blocked !== undefined) {
+      this.endAfter(lasting.fetchMs, { kind: 'fetch-failed', attempt, sources: blocked.attempts, reason: 'no route' });
+      return undefined;
+    }
     const records: number[] = [];
     const missing: AttemptId[] = [];
     for (const { address, attempts } of sources) {
@@ -154,7 +168,7 @@ export class SimWorker {
     const job = this.site.job(order.job);
     const slow = straggles || this.suffers('slow');
     const resume = (): void => {
-      if (!this.running.has(attempt)) return;
+      if (!this.running.has(attempt) || this.stalls(attempt)) return;
       if (this.suffers('full-disk')) return this.end({ kind: 'machine-fault', attempt, reason: 'no space left' });
       if (slow) this.ledger.session?.toMaster({ kind: 'progress', worker: this.id, attempt, fraction });
       if (workers.size > 1 && job.isStuck(order.index)) return world.later(100, resume, this.process);
@@ -163,12 +177,28 @@ export class SimWorker {
     world.later(world.random.between(1, slow ? 3_000 : job.recordMsMax), resume, this.process);
   }
 
+  /** Returns true if an attempt hangs on the disk. The supervisor then ends the attempt much later. */
+  private stalls(attempt: AttemptId): boolean {
+    if (!this.suffersForGood('hung-disk')) return false;
+    this.endAfter(GIVE_UP_MS.stall, { kind: 'machine-fault', attempt, reason: 'no progress' });
+    return true;
+  }
+
+  private endAfter(delayMs: number, report: AttemptReport): void {
+    this.site.world.probes.sometimes('lasting-fault-met');
+    this.site.world.later(delayMs, () => this.end(report), this.process);
+  }
+
   private end(report: AttemptReport, output?: Partitions): void {
     this.remove(report.attempt);
     if (!this.ledger.ended(report.attempt, report, output === undefined ? 'nothing' : 'map-output')) return;
     if (output !== undefined) this.outputs.set(report.attempt, output);
     this.ledger.session?.toMaster({ kind: 'report', worker: this.id, report });
     this.fillSlots();
+  }
+
+  private suffersForGood(kind: LastingKind): boolean {
+    return this.site.lasting?.hits(this.node, kind) === true;
   }
 
   private suffers(ailment: SimWorker['ailment']): boolean {

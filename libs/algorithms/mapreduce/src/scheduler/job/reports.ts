@@ -4,6 +4,7 @@ import { compareRanks, parseAttemptId } from '../attempt-id';
 import type { Completion, WorkerName } from '../journal';
 import type { AttemptReport, AttemptResult, Payloads } from '../model';
 import { packSizes } from '../policies/partition-sizes';
+import type { Failure } from '../policies/penalties';
 import { blameAfterError, SKIP_LIST_MAX } from '../policies/user-errors';
 import { SKIPPED_LISTED_MAX } from '../views';
 import type { Job } from './job';
@@ -23,19 +24,20 @@ export function applyReport<P extends Payloads>(job: Job<P>, from: WorkerName, r
     return finish(job, task, from, report);
   }
   if (task.done) return;
+  const failure = { startedMs: attempt?.startedMs ?? nowMs, nowMs };
   switch (report.kind) {
     case 'user-error':
       return blameUser(job, task, report);
     case 'input-error':
       return job.decide({ kind: 'failed', cause: 'input', reason: report.reason, attempt: report.attempt });
     case 'path-error':
-      return blamePath(job, from, report);
+      return blamePath(job, from, report, failure);
     case 'machine-fault':
-      job.penalties.faulted(from.worker, nowMs);
+      job.penalties.faulted(from.worker, failure);
       return job.noteFault(from.node, report.reason);
     case 'fetch-failed':
       job.penalties.fetchFailed(from.worker, nowMs);
-      for (const source of report.sources) loseSource(job, source);
+      for (const source of report.sources) loseSource(job, source, from, failure);
       return job.noteFault(from.node, `cannot fetch from ${holdersOf(job, report.sources)}: ${report.reason}`);
     case 'stopped':
       return;
@@ -146,9 +148,10 @@ function blamePath<P extends Payloads>(
   job: Job<P>,
   from: WorkerName,
   { attempt, reason }: AttemptReport<P> & { kind: 'path-error' },
+  failure: Failure,
 ): void {
-  const { roster, nowMs } = job.context;
-  job.penalties.pathFailed(from.worker, nowMs);
+  const { roster } = job.context;
+  job.penalties.pathFailed(from.worker, failure);
   // Workers that may still reconnect count too, because the faulty worker may be the first to reach a new master.
   if (job.penalties.withAccess(roster.names()).length > 0) job.noteFault(from.node, reason);
   else job.decide({ kind: 'failed', cause: 'input', reason, attempt });
@@ -167,11 +170,11 @@ function holdersOf<P extends Payloads>(job: Job<P>, sources: readonly AttemptId[
 }
 
 /** Marks a map output as lost after a reduce task failed to fetch it, so that the map task runs again. */
-function loseSource<P extends Payloads>(job: Job<P>, source: AttemptId): void {
+function loseSource<P extends Payloads>(job: Job<P>, source: AttemptId, reducer: WorkerName, failure: Failure): void {
   const map = currentTask(job, source);
   if (map?.kind !== 'map' || !map.done || map.completion?.attempt !== source) return;
   job.state.maps.loseOutput(map);
-  job.penalties.unreachable(map.completion.worker, job.context.nowMs);
+  job.penalties.unreachable(map.completion.worker, reducer.worker, failure);
   discardIfUnused(job, map.completion, source);
 }
 
