@@ -35,5 +35,6 @@ const options = bundleOptions({
   plugins: [plant],
 });
 await build(/** @type {import('esbuild').BuildOptions} */ (options));
-const [stray] = unplanted;
+// A directed test plants its mutant itself, and so can also cover code that is not simulated.
+const stray = [...unplanted].find((mutant) => !('test' in mutant));
 if (stray !== undefined) throw new Error(`mutant ${stray.name} patches ${stray.file}, which is not simulated`);
