@@ -13,7 +13,7 @@ function eligibleAt(penalties: Penalties, nowMs: number): string {
 }
 
 it('a job with long maps loses two rounds of fetches to a broken link', () => {
-  const master = new TestMaster().register('a').register('b').submit(4, NO_BACKUPS);
+  const master = new TestMaster().register('a').register('b').submit(16, NO_BACKUPS);
   let failures = 0;
   for (let round = 0; round < 100 && master.view()?.phase !== 'ended'; round++) {
     master.tick(30_000);
