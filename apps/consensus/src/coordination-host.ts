@@ -90,6 +90,7 @@ export interface CoordinationHostOptions {
   readonly members: Pick<Membership, 'numberOf' | 'includes' | 'progressOf' | 'change' | 'allSpeak'>;
   /** Link for forwarding requests to the leader. Used only while another member is the leader. */
   readonly link: LeaderLink;
+  readonly hasHungDisk?: () => boolean;
   /** Returns the measured round trip to the other members; 0 if absent. */
   readonly roundTripUs?: () => number;
   /** Provider that issues and checks login tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
@@ -254,8 +255,13 @@ export class CoordinationHost {
     return this.options.tasks.leads;
   }
 
+  /**
+   * Whether this member knows a leader, and can work with it. A member that cannot forward requests, or apply what the leader has chosen,
+   * says that it has none, so that its clients go to another member.
+   */
   get hasLeader(): boolean {
-    return this.group.status().leader !== undefined;
+    const { leader } = this.group.status();
+    return leader !== undefined && !this.options.link.cannotCall(leader) && this.options.hasHungDisk?.() !== true;
   }
 
   /** Waits until this member has applied all changes that the cluster acknowledged before the call. */

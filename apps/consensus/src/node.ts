@@ -1,4 +1,4 @@
-import { NodeDirectory, Registration } from '@synod/metadata';
+import { LinkReport, NodeDirectory, Registration } from '@synod/metadata';
 import { type Cancel, NodeRemoved, type Traffic } from '@synod/runtime';
 import {
   type GroupConfiguration,
@@ -42,6 +42,7 @@ export class ConsensusNode {
   readonly coordination: LocalCoordination;
   readonly timestamps: TimestampService;
   private readonly links: LeaderLinks;
+  readonly linkReport: LinkReport;
   private readonly registration: Registration;
   private readonly directory: NodeDirectory;
   private readonly rejoin: Rejoin;
@@ -90,6 +91,7 @@ export class ConsensusNode {
       { ...ports, transport: peerTransport, urgentTransport },
       membership.addresses,
       (member) => replicas.versionOf(member),
+      (member) => replicas.isResponsive(member),
     );
     const tokens = options.tokens?.(clusterId);
     this.host = new CoordinationHost({
@@ -100,6 +102,7 @@ export class ConsensusNode {
       tasks,
       members: membership,
       link: this.links,
+      hasHungDisk: () => replicas.hasHungDisk,
       roundTripUs: () => replicas.roundTripUs,
     });
     this.coordination = new LocalCoordination(this.host);
@@ -120,15 +123,22 @@ export class ConsensusNode {
     });
     const peerAddress = ownPeerAddress(options);
     const self = { service: 'consensus', nodeId, incarnation, peerAddress, ...options.advertised } as const;
-    this.registration = new Registration({ ...ports, coordination }, self);
+    this.linkReport = new LinkReport(ports.clock, () =>
+      membership.members.flatMap(({ nodeId: member = nodeId }) =>
+        member === nodeId || (replicas.isResponsive(member) && !this.links.cannotCall(member))
+          ? []
+          : { service: 'consensus', nodeId: member },
+      ),
+    );
+    this.registration = new Registration({ ...ports, coordination }, self, undefined, this.linkReport);
     this.directory = new NodeDirectory({ ...ports, coordination }, 'consensus');
     this.rejoin = new Rejoin(ports, incarnation, membership, (action, operation) =>
       this.changeMembers(action, operation),
     );
-    const isResponsive = (member: NodeId): boolean => replicas.isResponsive(member);
+    const mayLead = (member: NodeId): boolean => replicas.isResponsive(member) && replicas.isFit(member);
     const leaderZone = new LeaderZone(
       { ...ports, coordination },
-      { nodeId, group, directory: this.directory, isResponsive },
+      { nodeId, group, directory: this.directory, mayLead },
     );
     tasks.add(this.timestamps, this.rejoin, leaderZone);
   }
@@ -159,10 +169,11 @@ export class ConsensusNode {
       peerProtocol: peerProtocol(),
       walFolder: WAL_FOLDER,
       flushing: 'lazy',
+      service: { cannotCall: (member) => node.links.cannotCall(member), diskChanged: () => node.tasks.leaderChanged() },
     });
     if (options.joined && replicas.loggedGroups().length === 0)
       throw lostLogError(`${nodeId} has been a member of consensus`);
-    const node = new ConsensusNode(options, bootstrap, cluster, replicas);
+    const node: ConsensusNode = new ConsensusNode(options, bootstrap, cluster, replicas);
     node.serve();
     replicas.start();
     await replicas.synced();

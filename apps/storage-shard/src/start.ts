@@ -64,7 +64,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       recordStoreVersion: (storeVersion) => storage.recordStoreVersion(storeVersion),
       recordOrderedShard: (shard) => data.recordOrderedShard(shard),
       advertised,
-      ports,
+      ports: { ...ports, channels },
       store,
       space: storage,
       checkPeriodUs: config.checkPeriodUs,

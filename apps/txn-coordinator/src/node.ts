@@ -1,9 +1,10 @@
 import { identifyWith, type Guard, Permit } from '@synod/access';
-import { type Coordination, Registration } from '@synod/metadata';
+import { type Coordination, LinkReport, Registration } from '@synod/metadata';
 import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse, valueBytesOf } from '@synod/messages';
 import { DirectClient, Routing, ShardRouter, SnapshotHolds, TimestampClient } from '@synod/routing';
 import {
   type Caller,
+  type Channels,
   type Clock,
   type Demand,
   KEY_COST_BYTES,
@@ -41,6 +42,7 @@ export interface CoordinatorParts {
     readonly timers: Timers;
     readonly random: Random;
     readonly transport: Transport;
+    readonly channels?: Channels | undefined;
     readonly coordination: Coordination;
     readonly log: Log;
     readonly probes: Probes;
@@ -68,6 +70,7 @@ export class CoordinatorNode {
   /** Transaction client that the coordinator uses to run one-shot (single-request) transactions on behalf of its callers. */
   readonly transactions: TransactionClient;
   readonly routing: Routing;
+  readonly links: LinkReport;
   private readonly router: ShardRouter;
   private readonly timestamps: TimestampClient;
   private readonly holds: SnapshotHolds;
@@ -111,10 +114,12 @@ export class CoordinatorNode {
       { ...ports, routing, router, reader, timestamps, commits: this.undated, holds },
       this.options,
     );
+    this.links = new LinkReport(ports.clock, () => routing.routes.broken());
     this.registration = new Registration(
       ports,
       { service: 'txn-coordinator', ...identity, zone: ports.zone },
       parts.readinessChanged,
+      this.links,
     );
   }
 

@@ -4,6 +4,7 @@ import { FORMATS } from '@synod/runtime';
 import {
   ClusterLink,
   commonOptions,
+  exposeLinks,
   type Metrics,
   openNode,
   type Running,
@@ -36,7 +37,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
 
     const coordinator = new CoordinatorNode({
       identity: cluster.self,
-      ports: { ...ports, coordination },
+      ports: { ...ports, channels, coordination },
       guard,
       oracle: config.consensus,
       options: { inflightMax: config.inflightMax, sessionsMax: config.sessionsMax },
@@ -55,6 +56,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     node.onStop('work', () => coordinator.stop());
     node.readiness.follow(() => coordinator.obstacle());
     exposeLoad(node.metrics, coordinator, store);
+    exposeLinks(node.metrics, coordinator.links);
 
     server.addService(GRPC_SERVICE, coordinatorService(coordinator, guard), {
       identify: identifyWith(guard, GRPC_SERVICE),

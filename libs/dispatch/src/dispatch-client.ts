@@ -69,7 +69,11 @@ export class DispatchClient {
     if (routing.cluster === undefined) await router.ready({ call, timeoutUs: TIMEOUT_US });
     router.closed.throwIfAborted();
     this.own.stopAll();
-    this.failover ??= new FailoverClient(this.ports, dispatchProtocol(), () => routing.cluster?.clusterId);
+    this.failover ??= new FailoverClient(
+      { ...this.ports, routes: routing.routes },
+      dispatchProtocol(),
+      () => routing.cluster?.clusterId,
+    );
     const leader = routing.shard(routing.shardOf(Buffer.from(keys.settings)));
     return this.failover.ask(leader, request, orWithin(call, this.ports.clock, TIMEOUT_US), RULES);
   }

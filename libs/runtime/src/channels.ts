@@ -23,6 +23,8 @@ export interface CallOptions {
    * calls, so their answers say nothing about it.
    */
   readonly frequent?: boolean;
+  /** Whether a unary call opens a connection of its own, and closes it afterwards. */
+  readonly travelsAlone?: boolean;
 }
 
 /** Client callbacks for a stream's message and end events. */
@@ -46,7 +48,7 @@ export interface ClientStream<T> {
   close(): void;
 }
 
-/** Interface for gRPC calls to other nodes. */
+/** Interface for gRPC calls to other nodes. An address is `host:port`, or a `relayedAddress`. */
 export interface Channels {
   /**
    * Calls a unary method once, without retries.

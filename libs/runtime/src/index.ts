@@ -25,6 +25,7 @@ export { posesAs, type Caller, type Identify, type TokenSource } from './caller'
 export type { CalledMethod, CallOptions, Channels, ClientStream, StreamHandler } from './channels';
 export { silentLog, type Log, type LogFields } from './log';
 export { RefusalLog } from './refusal-log';
+export { parseRelayed, type Relayed, relayedAddress } from './relayed-address';
 export { NODE_ROLES, type CertifiedNode, type NodeRole } from './certified-node';
 export { noProbes, type Probes } from './probes';
 export {

@@ -1,3 +1,5 @@
+import { parseRelayed } from './relayed-address';
+
 /** Attributes of a span. They may contain ids and numbers, but never secrets, keys or values. */
 export type SpanAttributes = Readonly<Record<string, string | number | undefined>>;
 
@@ -86,7 +88,7 @@ export function partsOfContext(context: string): { readonly traceparent: string;
 
 /** Returns the attributes that name the server of a call. OpenTelemetry wants the port apart, and an IPv6 address without brackets. */
 export function serverAttributes(address: string): SpanAttributes {
-  const [, ipv6, host, port] = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(address) ?? [];
+  const [, ipv6, host, port] = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(parseRelayed(address)?.node ?? address) ?? [];
   if (port === undefined) return { 'server.address': address };
   return { 'server.address': ipv6 ?? host, 'server.port': Number(port) };
 }

@@ -69,8 +69,8 @@ export interface ConnectionHandler<In> {
 /** Interface to the network. A transport never reconnects by itself; the owner of the connection decides whether to connect again. */
 export interface Transport {
   /**
-   * Starts connecting to the node at `address` (`host:port`), and returns immediately. Messages wait in a bounded queue until the
-   * connection is open. If the node cannot be reached, the transport calls `closed`.
+   * Starts connecting to the node at `address` (`host:port`, or a `relayedAddress`), and returns immediately. Messages wait in a bounded
+   * queue until the connection is open. If the node cannot be reached, the transport calls `closed`.
    * @param token access token to present to the other node
    */
   connect<Up, Down>(

@@ -86,7 +86,11 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     { ...ports, onWrites: (writes) => outside.note(writes) },
     { cacheBytes },
   );
-  const masters = new Masters(ports, () => store.routing.candidates('mapreduce-master'), namespace);
+  const masters = new Masters(
+    { ...ports, routes: store.routing.routes },
+    () => store.routing.candidates('mapreduce-master'),
+    namespace,
+  );
   const losses = new JsonLosses('putJson', warn);
   const keysIn = ({ keys }: Namespace): { kv: StoredKeyValues; transactions: Transactions } => ({
     kv: new StoredKeyValues(store, calls, pageRows, losses, keys),

@@ -18,6 +18,9 @@ import { QUEUE_STATES, runQueuesSeed } from './queues/queues-area';
 import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
 import { IDLE_STATES, runIdleSeed } from './idle/idle-area';
+import { drawnCase } from './lasting/drawn-cases';
+import { LASTING_STATES, runLastingSeed } from './lasting/lasting-area';
+import { SMALL_CASES, smallCase } from './lasting/small-cases';
 import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
 import { runOverloadSeed } from './overload/overload-area';
 import { WATCHES_STATES, watchesScenario } from './watches/watches-scenario';
@@ -29,6 +32,8 @@ import { runSplitsSeed, SPLITS_STATES } from './splits/splits-area';
 /** Part of the system that a simulation tests. The simulator's README describes each area. */
 export type AreaName =
   | 'cluster'
+  | 'links'
+  | 'lasting'
   | 'store'
   | 'contention'
   | 'watches'
@@ -60,6 +65,8 @@ export type Size = (typeof SIZES)[number];
  * A campaign is expected to reach every rare state, and to catch every mutant that has no directed test.
  */
 export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> = {
+  links: { few: 1, gate: SMALL_CASES, many: SMALL_CASES, campaign: 6 * SMALL_CASES },
+  lasting: { few: 1, gate: 12, many: 60, campaign: 1_000 },
   growth: { few: 1, gate: 8, many: 16, campaign: 200 },
   splits: { few: 1, gate: 56, many: 56, campaign: 1_000 },
   spans: { few: 1, gate: 32, many: 32, campaign: 500 },
@@ -99,6 +106,16 @@ function runVaried(scenarioOf: (seed: number) => Scenario, options: SeedOptions)
 }
 
 export const AREAS: Readonly<Record<AreaName, Area>> = {
+  links: {
+    runSeed: (options) => runLastingSeed(smallCase(options.seed), options),
+    rareStates: LASTING_STATES,
+    rareStatesFromSeeds: SMALL_CASES,
+  },
+  lasting: {
+    runSeed: (options) => runLastingSeed(drawnCase(options.seed), options),
+    rareStates: LASTING_STATES,
+    rareStatesFromSeeds: 200,
+  },
   store: {
     runSeed: (options) => runVaried(storeScenario, options),
     rareStates: [...STORE_STATES, ...UPGRADE_STATES],

@@ -136,7 +136,7 @@ class ClusterArea {
   }
 }
 
-function serversOf({ consensus, storage, spares = 0, coordinators }: ClusterShape): string[] {
+export function serversOf({ consensus, storage, spares = 0, coordinators }: ClusterShape): string[] {
   const named = (service: string, count: number): string[] =>
     Array.from({ length: count }, (_, index) => `${service}-${index + 1}`);
   return [

@@ -48,6 +48,8 @@ export class ReplicaWatcher implements ReplicationObserver {
   private readonly terms = new Map<string, Ballot>();
   private readonly tolerance: ToleranceCheck;
   leaderChanges = 0;
+  /** Number of campaigns for a new ballot, by group. */
+  readonly campaigns = new Map<string, number>();
   listener: LogListener | undefined;
 
   constructor(facts: ClusterFacts = { isDestroyed: () => false, mayShrink: () => false }) {
@@ -152,6 +154,7 @@ export class ReplicaWatcher implements ReplicationObserver {
     if (this.leaders.get(group) === name) return;
     if (this.leaders.has(group)) this.leaderChanges++;
     this.leaders.set(group, name);
+    this.campaigns.set(group, (this.campaigns.get(group) ?? 0) + 1);
   }
 }
 

@@ -59,6 +59,10 @@ function prefixOfGroup(group: string): Buffer {
   return shard === undefined ? Buffer.of(1) : prefixOf(shard);
 }
 
+function serveEcho(ports: NodePorts): void {
+  simulatedServer(ports).addService('synod.node.v1.Node', { Echo: ({ padding }) => ({ padding }) });
+}
+
 /** Rows that a client fetches at a time. The pages are small, so that most iterations have several. */
 const PAGE_ROWS = 16;
 /** Process that the clients name as the holder of their locks. The real one differs between runs, and a browser has none. */
@@ -265,11 +269,13 @@ export class SimulatedCluster {
     node.tasks.add(new ClusterPlanner({ ...ports, coordination }, shape));
     this.joined.set(name, node.cluster.clusterId);
     addEtcdServices(simulatedServer(ports), node, new Passwords(4));
+    serveEcho(ports);
     return node;
   }
 
   private async startStorage(name: string, ports: NodePorts): Promise<StorageNode> {
     if (this.absent.has(name)) return new Promise<never>(() => undefined);
+    serveEcho(ports);
     const transport = withLag(ports, () => this.lagging && this.idleFollower() === name);
     const options: Omit<StorageNodeOptions, 'store'> = {
       nodeId: name,
@@ -277,7 +283,7 @@ export class SimulatedCluster {
       clusterId: this.joined.get(name),
       join: (clusterId) => Promise.resolve(void this.joined.set(name, clusterId)),
       advertised: { address: addressOf(name), peerAddress: addressOf(name), zone: this.zoneOf(name) },
-      ports,
+      ports: { ...ports, channels: simulatedChannels(ports) },
       peerTransport: transport,
       clientTransport: withLateTimestamps({ ...ports, transport }, () => this.turbulent),
       coordination: this.coordination(ports, 'service'),
@@ -321,12 +327,19 @@ export class SimulatedCluster {
     const transport = withSecondCoordinator(ports, other, () => this.turbulent && node.obstacle() === undefined);
     const node: CoordinatorNode = new CoordinatorNode({
       identity: { nodeId: name, incarnation: `${name}-disk`, address: addressOf(name) },
-      ports: { ...ports, transport, coordination: this.coordination(ports, 'service'), zone: this.zoneOf(name) },
+      ports: {
+        ...ports,
+        transport,
+        channels: simulatedChannels(ports),
+        coordination: this.coordination(ports, 'service'),
+        zone: this.zoneOf(name),
+      },
       guard: this.users?.guard(ports) ?? openGuard,
       oracle: this.consensusAddresses,
       fault: (error) => this.world.fail(error),
     });
     node.start();
+    serveEcho(ports);
     return node;
   }
 

@@ -31,6 +31,7 @@ type ProbeTable = {
 
 const USERS = ['userWithoutRights', 'ann', 'operator', 'root'] as const;
 const TRUSTED_NODES = ['storage', 'coordinator', 'master'] as const;
+const ROUTERS = [...USERS, 'jobOfAnn', ...TRUSTED_NODES] as const;
 const JOB_VIEWERS = ['ann', 'operator', 'root'] as const;
 const STORE_USERS = ['ann', 'jobOfAnn', 'root'] as const;
 
@@ -62,7 +63,12 @@ export function probeTable(fixtures: Fixtures): ProbeTable {
     'grpc.reflection.v1alpha.ServerReflection': reflection,
     'synod.node.v1.Node': {
       at: 'every node',
-      methods: { GetVitals: inside(['operator', 'root']), GetLog: inside(['root']), GetSettings: inside(['root']) },
+      methods: {
+        GetVitals: inside(['operator', 'root']),
+        GetLog: inside(['root']),
+        GetSettings: inside(['root']),
+        Echo: inside(ROUTERS),
+      },
     },
     'synod.trace.v1.Trace': { at: 'consensus', methods: { GetStory: only(USERS, { traceId: absent }) } },
     'synod.trace.v1.TraceSteps': {
@@ -152,7 +158,7 @@ function coordinationProbes() {
         GetTimestamp: only([...USERS, ...TRUSTED_NODES, 'jobOfAnn'], {}),
       },
     },
-    'synod.consensus.v1.Tunnel': { at, methods: { ListNodes: only(USERS, {}), Relay: only(USERS, { node: {} }) } },
+    'synod.consensus.v1.Tunnel': { at, methods: { ListNodes: only(ROUTERS, {}), Relay: only(ROUTERS, { node: {} }) } },
     'synod.consensus.v1.Watchers': { at, methods: { ListWatches: root({}) } },
     'synod.consensus.v1.Access': { at, methods: { Resolve: only(TRUSTED_NODES, { certifiedUser: 'ann' }) } },
   } satisfies Partial<ProbeTable>;

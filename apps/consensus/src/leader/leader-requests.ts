@@ -26,7 +26,7 @@ export type LeaderRequest =
   /** Appends several commands to the log: all of them, or none. */
   | { readonly kind: 'propose-all'; readonly commands: readonly Buffer[] }
   /** Request for the leader's log position. Once a member has applied the log up to that position, it can serve a linearizable read. */
-  | { readonly kind: 'barrier' }
+  | { readonly kind: 'barrier'; readonly padding?: Buffer }
   | { readonly kind: 'keep-alive'; readonly lease: LeaseId }
   | { readonly kind: 'time-to-live'; readonly lease: LeaseId }
   | { readonly kind: 'change-members'; readonly operation: MemberOperation }
@@ -74,7 +74,7 @@ export function forwardProtocol(): ForwardProtocol {
 const requestToWire = toWireByKind<LeaderRequest, consensusV1.LeaderRequest>({
   propose: ({ command }) => ({ propose: { command } }),
   'propose-all': ({ commands }) => ({ proposeAll: { commands: [...commands] } }),
-  barrier: () => ({ barrier: {} }),
+  barrier: ({ padding }) => ({ barrier: padding === undefined ? {} : { padding } }),
   'keep-alive': ({ lease }) => ({ keepAlive: { lease: lease.toString() } }),
   'time-to-live': ({ lease }) => ({ timeToLive: { lease: lease.toString() } }),
   'change-members': ({ operation }) => ({ changeMembers: operationToWire(operation) }),

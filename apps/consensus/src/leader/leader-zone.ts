@@ -12,7 +12,8 @@ interface LeaderZoneParts {
   readonly nodeId: NodeId;
   readonly group: Pick<ReconfigurableGroup<unknown>, 'transferLeadership'>;
   readonly directory: NodeDirectory;
-  readonly isResponsive: (member: NodeId) => boolean;
+  /** Reports whether a member answers, and is fit to lead. */
+  readonly mayLead: (member: NodeId) => boolean;
 }
 
 /** Transfers the leadership, and with it the oracle, to a member in the store's leader zone. If none runs there, any member leads. */
@@ -60,7 +61,7 @@ export class LeaderZone implements BackgroundTask {
     this.cancelTransfer = this.ports.timers.after(delayUs, () => {
       this.cancelTransfer = undefined;
       this.transferAfter(RETRY_US);
-      const successors = this.successors().filter(this.parts.isResponsive);
+      const successors = this.successors().filter(this.parts.mayLead);
       if (successors.length === 0) return;
       // The first one might be a learner, which cannot lead.
       const to = successors[this.ports.random.below(successors.length)] as NodeId;

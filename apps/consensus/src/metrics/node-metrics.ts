@@ -1,4 +1,4 @@
-import type { Metrics } from '@synod/service-kit';
+import { exposeLinks, type Metrics } from '@synod/service-kit';
 import type { SelfRepair } from '@synod/membership';
 import type { ConsensusNode } from '../node';
 
@@ -36,6 +36,7 @@ export function exposeNode(metrics: Metrics, node: ConsensusNode, repair: SelfRe
     'Number of alarms that are raised in the cluster.',
     () => host.alarms.raised.length,
   );
+  exposeLinks(metrics, node.linkReport);
   metrics.gauge('synod_harm_found', 'Whether this process has found corruption in its data folder.', [], () => [
     { labels: {}, value: repair.corruption === undefined ? 0 : 1 },
   ]);

@@ -24,6 +24,8 @@ const RETRY_SPREAD_US = 20_000;
  * old leader's response.
  */
 const LOOK_US = 200_000;
+/** Number of those intervals after which a pending request has the link to the leader checked. */
+const SUSPECT_LOOKS = 5;
 
 type ResponseTo<R extends LeaderRequest> = Extract<
   LeaderResponse,
@@ -235,7 +237,9 @@ export class LeaderAccess {
     const { timers } = this.ports;
     return new Promise((resolve, reject) => {
       let wasReplaced = false;
+      let looks = 0;
       const look = (): void => {
+        if (++looks === SUSPECT_LOOKS) this.link.suspect(leader);
         const isReplaced = (this.group.status().leader ?? leader) !== leader;
         if (!wasReplaced || !isReplaced) cancel = timers.after(LOOK_US, look);
         else reject(new SynodError('outcome-unknown', `${leader} no longer leads and has not answered`));

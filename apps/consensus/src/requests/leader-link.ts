@@ -12,6 +12,7 @@ import {
 import { type NodeId, VALUE_BYTES_MAX } from '@synod/groups';
 import type { LeaderOperations } from '../leader/leader-operations';
 import { forwardProtocol, type LeaderRequest, type LeaderResponse } from '../leader/leader-requests';
+import { CallCheck } from './call-check';
 import { addsData } from '../state/alarm';
 import { decodeCommand } from '../state/command-codec';
 
@@ -39,6 +40,10 @@ export interface LeaderLink {
   ask(leader: NodeId, request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse>;
   /** Reports whether a member knows the request `propose-all`. */
   takesBatches(member: NodeId): boolean;
+  /** Reports whether requests do not reach a member, although its heartbeats arrive. */
+  cannotCall(member: NodeId): boolean;
+  /** Checks the link to a member in the background, because an answer is late. */
+  suspect(member: NodeId): void;
 }
 
 interface LinkPorts {
@@ -54,6 +59,8 @@ interface LinkPorts {
 
 /** Timeout for the probe request that verifies each new connection to the leader. */
 const PROOF_TIMEOUT_US = 1_000_000;
+/** Request that checks a link. Its padding exceeds a jumbo frame. */
+const LINK_CHECK = { request: { kind: 'barrier', padding: Buffer.alloc(10 << 10) }, timeoutUs: 3_000_000 } as const;
 
 /** Connection to one member, with the state of its connectivity probe. */
 interface Link {
@@ -73,6 +80,7 @@ export class LeaderLinks implements LeaderLink {
   private readonly spares = new Map<NodeId, Link>();
   /** Connections for renewals and read barriers. */
   private readonly urgent = new Map<NodeId, Link>();
+  private readonly checks: CallCheck;
 
   constructor(
     private readonly ports: LinkPorts,
@@ -80,20 +88,35 @@ export class LeaderLinks implements LeaderLink {
     private readonly addresses: ReadonlyMap<NodeId, string>,
     /** Returns the version of the peer protocol that a member speaks; undefined if the member is not connected. */
     private readonly versionOf: (member: NodeId) => number | undefined = () => undefined,
-  ) {}
+    isResponsive: (member: NodeId) => boolean = () => false,
+  ) {
+    this.checks = new CallCheck(ports.timers, { answers: (member) => this.answers(member), isResponsive });
+  }
+
+  cannotCall(member: NodeId): boolean {
+    return this.checks.cannotCall(member);
+  }
+
+  suspect(member: NodeId): void {
+    this.checks.suspect(member);
+  }
 
   takesBatches(member: NodeId): boolean {
     return (this.versionOf(member) ?? 0) >= BATCHES_VERSION;
   }
 
   async ask(leader: NodeId, request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse> {
-    // An urgent request may be repeated, so it need not wait for a probe.
-    if (isUrgent(request))
-      return this.linkTo(leader, this.urgent, this.ports.urgentTransport).stream.request(request, { timeoutUs });
     try {
+      // An urgent request may be repeated, so it need not wait for a probe.
+      if (isUrgent(request))
+        return await this.linkTo(leader, this.urgent, this.ports.urgentTransport).stream.request(request, {
+          timeoutUs,
+        });
       return await this.askOn(this.linkTo(leader, this.links), request, timeoutUs);
     } catch (error) {
-      if (!isDisplaced(request, error)) throw error;
+      if (error instanceof SynodError && (error.kind === 'unavailable' || error.kind === 'outcome-unknown'))
+        this.checks.suspect(leader);
+      if (isUrgent(request) || !isDisplaced(request, error)) throw error;
       return this.askOn(this.linkTo(leader, this.spares), request, timeoutUs);
     }
   }
@@ -137,6 +160,18 @@ export class LeaderLinks implements LeaderLink {
     }
   }
 
+  /** Reports whether a large request gets any sign of life from a member, on a connection of its own. */
+  private async answers(member: NodeId): Promise<boolean> {
+    const address = this.addresses.get(member);
+    if (address === undefined) return false;
+    const stream = new RequestStream(this.ports, { ...this.protocol, travelsAlone: true }, address, false);
+    const asked = stream.request(LINK_CHECK.request, LINK_CHECK);
+    const openedUs = stream.quietSinceUs;
+    await Promise.allSettled([asked]);
+    stream.close();
+    return stream.quietSinceUs > openedUs;
+  }
+
   /** Serves the requests that other members forward to this one. */
   serve(leaderOperations: LeaderOperations): void {
     serveRequests(this.ports, this.protocol, async (request) => leaderOperations.answer(validated(request)), {
@@ -146,6 +181,7 @@ export class LeaderLinks implements LeaderLink {
   }
 
   close(): void {
+    this.checks.stop();
     for (const { stream } of [...this.links.values(), ...this.spares.values(), ...this.urgent.values()]) stream.close();
   }
 }

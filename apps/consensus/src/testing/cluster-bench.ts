@@ -184,6 +184,8 @@ export class ClusterBench {
     const random: Random = { below: () => 0, bytes: (size) => Buffer.alloc(size, ++this.seed) };
     const link: LeaderLink = {
       takesBatches: () => true,
+      cannotCall: () => false,
+      suspect: () => undefined,
       ask: async (leader, request) => {
         const answer = await this.member(leader).host.leaderOperations.answer(request);
         if (!this.loseNextForwardedAnswer) return answer;

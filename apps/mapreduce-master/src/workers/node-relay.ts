@@ -32,6 +32,7 @@ export function withWorkerRelay(
       return channels.callUnary(address, method, { ...request, worker: '' }, options);
     };
   return {
+    Echo: own.Echo,
     GetLog: relayed(NODE.GetLog, own.GetLog),
     GetVitals: relayed(NODE.GetVitals, own.GetVitals),
     GetSettings: relayed(NODE.GetSettings, own.GetSettings),

@@ -15,5 +15,10 @@ export function mastersOnly(node: NodeHandlers, refusals: Pick<RefusalLog, 'note
       refusals.note('permission-denied', { method: context.method, peer: context.peer });
       throw new SynodError('permission-denied', 'a worker answers only masters; ask a master, and name this worker');
     };
-  return { GetLog: checked(node.GetLog), GetVitals: checked(node.GetVitals), GetSettings: checked(node.GetSettings) };
+  return {
+    Echo: checked(node.Echo),
+    GetLog: checked(node.GetLog),
+    GetVitals: checked(node.GetVitals),
+    GetSettings: checked(node.GetSettings),
+  };
 }

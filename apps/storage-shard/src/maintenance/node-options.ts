@@ -3,6 +3,7 @@ import type { Budget } from '@synod/dispatch';
 import type { LogLimits, NodeId, ReplicationObserver, ReplicationTimes } from '@synod/groups';
 import type { Coordination } from '@synod/metadata';
 import type {
+  Channels,
   Clock,
   Disk,
   Log,
@@ -42,6 +43,8 @@ export interface StorageNodeOptions {
     readonly weight?: number;
   };
   readonly ports: {
+    /** Channels on which a broken link is probed. Without them, no connection is relayed. */
+    readonly channels?: Channels | undefined;
     readonly clock: Clock;
     readonly timers: Timers;
     readonly random: Random;

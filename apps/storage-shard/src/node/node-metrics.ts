@@ -7,7 +7,7 @@ import {
   underReplicated,
   withAge,
 } from '@synod/metadata';
-import type { Metrics } from '@synod/service-kit';
+import { exposeLinks, type Metrics } from '@synod/service-kit';
 import type { StorageNode } from './storage-node';
 
 /** Registers the metrics of a storage node and its shards. */
@@ -57,6 +57,7 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
       })),
   );
   exposeQueues(metrics, node);
+  exposeLinks(metrics, node.reach.links);
   type Status = ReturnType<StorageNode['statuses']>[number];
   const perGroup = (name: string, help: string, value: (status: Status) => number): void =>
     metrics.gauge(name, help, ['group'], () =>

@@ -46,6 +46,7 @@ import { declarationOf } from '../requests/table';
 import { NodeWatches } from '../requests/watches/node-watches';
 import { DispatchService } from './dispatch-service';
 import { Notifier } from './notifier';
+import { StorageReach } from './storage-reach';
 
 /** Maximum number of requests that this node handles at the same time. */
 const REQUESTS_INFLIGHT_MAX = 8_192;
@@ -69,6 +70,7 @@ export class StorageNode implements RequestNode {
   readonly admission: Admission;
   readonly tasks: BackgroundTasks;
   readonly vacancies: Vacancies;
+  readonly reach: StorageReach;
   readonly recentGets = { answered: 0, redirected: 0 };
   private readonly holds: SnapshotHolds;
   private readonly safePoints: SafePointDriver;
@@ -105,9 +107,13 @@ export class StorageNode implements RequestNode {
     this.routing.onChange(() => this.tasks.wake());
     this.routing.store.onChange((change) => this.metadataChanged(change));
     const throttle = new Throttle(options, this.routing);
-    this.replicas = new ShardReplicas(options, this.tasks, throttle, (shard) => this.createHost(shard));
+    const silentPeers = (): NodeId[] => (this.hosting ? this.replicas.replication.silentPeers() : []);
+    this.reach = new StorageReach(ports.clock, { routing: this.routing, timestamps, silentPeers });
+    this.replicas = new ShardReplicas({ ...options, service: this.reach }, this.tasks, throttle, (shard) =>
+      this.createHost(shard),
+    );
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
-    this.registration = new Registration({ ...ports, coordination }, self);
+    this.registration = new Registration({ ...ports, coordination }, self, undefined, this.reach.links);
     this.admission = new Admission({ ...ports, coordination }, options);
     this.space = new DiskSpace(options, this.routing, this.registration);
     this.digests = new ConsistencyChecks(ports, this, options.checkPeriodUs);
@@ -190,6 +196,7 @@ export class StorageNode implements RequestNode {
   get obstacle(): string | undefined {
     if (this.withdrawal.obstacle !== undefined) return this.withdrawal.obstacle;
     if (!this.hosting) return 'waiting to learn which shards are placed here';
+    if (this.replicas.replication.hasHungDisk) return 'the disk hangs: a write to the log has not ended for seconds';
     const vacant = this.vacancies.count();
     return vacant === 0 ? undefined : `${vacant} of ${this.replicas.hosts.size} shards have no leader`;
   }
@@ -242,6 +249,9 @@ export class StorageNode implements RequestNode {
       if (writes !== undefined && host.leads) this.space.check(request.shard, writes);
       return await runAtShard(host, request, work);
     } catch (error) {
+      // A client may have come here because it cannot reach the leader. If this node cannot either, the leader must learn that.
+      const hint = error instanceof SynodError && request.kind !== 'get-recent' ? error.details.hint : undefined;
+      if (hint !== undefined) this.routing.routes.suspect(hint);
       throw this.withdrawal.explain(error);
     }
   }

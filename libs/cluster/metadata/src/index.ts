@@ -36,6 +36,7 @@ export {
   type ShardPlacement,
   type UnreachableNode,
 } from './metadata';
+export { LinkReport } from './link-report';
 export { createJobToken, isJobToken, jobTokenKey } from './job-token';
 export { jobKeys, leaderCodec, type LeaderRecord } from './job-keys';
 export { DEFAULT_SHARDS, type InitialShards, initialShardsOf, SHARDS_WANTED } from './initial-shards';

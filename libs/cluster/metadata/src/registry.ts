@@ -1,4 +1,5 @@
 import { type Cancel, type Clock, type Log, type Random, SynodError, type Timers, untilNextTick } from '@synod/runtime';
+import type { LinkReport } from './link-report';
 import { nodeCodec, nodeKey, nodesPrefix, prefixRange, type NodeRegistration, type Service } from './metadata';
 import type { Coordination, CoordinationEntry } from './port';
 import { RangeMirror } from './range-mirror';
@@ -37,6 +38,8 @@ export class Registration {
     node: NodeRegistration,
     /** Called when `registered` may have changed. */
     private readonly changed: () => void = () => undefined,
+    /** Source of the field `unreachable`, which is read at each renewal. */
+    private readonly links?: LinkReport,
   ) {
     this.current = { storeVersion: STORE_VERSION, ...withReachableHttp(node) };
   }
@@ -87,6 +90,7 @@ export class Registration {
     try {
       if (this.lease !== undefined && (await this.ports.coordination.keepLeaseAlive(this.lease)) <= 0) this.loseLease();
       this.lease ??= await this.ports.coordination.grantLease(REGISTRATION_TTL_SECONDS);
+      this.reportLinks();
       if (!this.announced) this.announced = await this.announce(this.lease, this.current);
       this.soon(this.announced ? untilNextTick(this.ports.clock, KEEP_ALIVE_US) : RETRY_US);
     } catch (error) {
@@ -97,6 +101,13 @@ export class Registration {
       this.ports.log.debug('the node could not be registered; trying again', { error: error.message });
       this.soon(RETRY_US);
     }
+  }
+
+  private reportLinks(): void {
+    const unreachable = this.links?.unreachable() ?? [];
+    if (JSON.stringify(unreachable) === JSON.stringify(this.current.unreachable ?? [])) return;
+    this.current = { ...this.current, unreachable: unreachable.length > 0 ? unreachable : undefined };
+    this.announced = false;
   }
 
   private loseLease(): void {

@@ -100,6 +100,7 @@ export function linkTo(options: DialOptions): ClusterLink {
     { ...system, tracer },
     { endpoints, identity: 'client', credentials },
   );
+  channels.relayTokens = etcd;
   // Outside a secure cluster the store's connections are not encrypted, and must not carry the token.
   const tokens = material?.isCluster === true ? etcd : undefined;
   const transport = grpcTransport({ channels, log, fault: crash });

@@ -31,3 +31,4 @@ export { MergedScan, type ScanLimits, scanRoot, scanShards } from './key-value/s
 export { surveyRoot } from './key-value/survey';
 export { checkScanBounds, limitOf, rangeOf, type RangeOptions } from './key-value/scan-range';
 export { grownLimit, isOverdue } from './key-value/overdue';
+export type { Routes } from './routing/routes';

@@ -1,4 +1,4 @@
-import type { Clock, Log, Random, Reach, Timers, TokenSource, Tracer, Transport } from '@synod/runtime';
+import type { Channels, Clock, Log, Random, Reach, Timers, TokenSource, Tracer, Transport } from '@synod/runtime';
 
 /** Interfaces through which the client uses the clock, timers, random numbers, network and log. The simulation provides its own implementations. */
 export interface ClientPorts {
@@ -7,6 +7,8 @@ export interface ClientPorts {
   readonly random: Random;
   readonly transport: Transport;
   readonly log: Log;
+  /** Channels on which a broken link is probed. Without them, no connection is relayed. */
+  readonly channels?: Channels | undefined;
   /** Provider of access tokens. Always set for a user of a secure cluster, even if the user authenticates with a certificate. */
   readonly tokens?: TokenSource | undefined;
   /** Whether all nodes are called through the endpoints. An endpoint is then no name of a particular node. */

@@ -57,6 +57,8 @@ export class TimestampClient {
   private waiting: Waiter[] = [];
   private inflight = 0;
   private cancelFlush: Cancel | undefined;
+  /** Start of the first request since the latest timestamp arrived. */
+  private askedAtUs: number | undefined;
 
   /**
    * Creates a client for the timestamp oracle.
@@ -66,9 +68,9 @@ export class TimestampClient {
   constructor(
     private readonly ports: ClientPorts,
     endpoints: () => readonly string[],
-    routing?: Pick<Routing, 'service' | 'zones'>,
+    routing?: Pick<Routing, 'service' | 'zones' | 'routes'>,
   ) {
-    this.failover = new FailoverClient(ports, oracleProtocol());
+    this.failover = new FailoverClient({ ...ports, routes: routing?.routes }, oracleProtocol());
     const members = (this.members = routing?.service('consensus', 0));
     // A forwarded port may have the address that another member has registered, and a hint to that member would then never be followed.
     const candidates = ports.isTunnelled === true && members !== undefined ? () => members.candidates() : endpoints;
@@ -82,6 +84,11 @@ export class TimestampClient {
   /** Measured time that a confirmed timestamp takes; 0 while it is unknown. */
   get roundTripUs(): number {
     return this.attesters.roundTrip.us;
+  }
+
+  /** Time for which this client has asked for timestamps in vain; 0 if its latest request was answered. */
+  get waitUs(): number {
+    return this.askedAtUs === undefined ? 0 : this.ports.clock.monotonicUs() - this.askedAtUs;
   }
 
   /**
@@ -167,6 +174,7 @@ export class TimestampClient {
     const { attesters, oracle } = this;
     const { clock } = this.ports;
     const sentUs = clock.monotonicUs();
+    this.askedAtUs ??= sentUs;
     const call = callWithin(clock, TIMEOUT_US);
     const { leader } = oracle;
     const attester = leader && attesters.choose(this.members?.candidates() ?? [], leader);
@@ -183,6 +191,7 @@ export class TimestampClient {
       issued = await this.ask(count, call);
     }
     attesters.roundTrip.record(sentUs, clock.monotonicUs());
+    this.askedAtUs = undefined;
     return issued.first;
   }
 

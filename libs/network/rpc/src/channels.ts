@@ -12,15 +12,17 @@ import {
   type Channels,
   type ClientStream,
   type NodeRole,
+  parseRelayed,
   serverAttributes,
   type Span,
   type StreamHandler,
   SynodError,
   systemTimers,
+  type TokenSource,
   type Tracer,
 } from '@synod/runtime';
 import { asBuffer } from './as-buffer';
-import { type Destination, DEADLINE_MS_MAX, errorOf, type TimedOptions } from './client/built-in-calls';
+import { BuiltInCalls, type Destination, DEADLINE_MS_MAX, errorOf, type TimedOptions } from './client/built-in-calls';
 import { callError, type CallKind } from './error-table';
 import { ClientConnection } from './grpc-js/client-connection';
 import { GrpcJsOutgoingCall } from './grpc-js/outgoing-call';
@@ -38,17 +40,23 @@ import { Tunnel, type TunnelOptions } from './tunnel/tunnel';
 
 const untouched = (bytes: Buffer): Buffer => bytes;
 const ignore = (): void => undefined;
+const NO_TOKENS: TokenSource = { token: undefined, renewToken: () => Promise.resolve(undefined) };
 
 /** Manages the connections to other nodes. A broken connection opens again automatically. */
 export class GrpcChannels implements Channels {
   readonly limits: RpcLimits;
   /** Way to all nodes but the endpoints; undefined if nodes are called directly. */
   readonly tunnel: Tunnel | undefined;
+  /** Provider of the token that a member wants for a relayed address. */
+  relayTokens = NO_TOKENS;
+  /** Tunnels for relayed addresses, by the address of their member. */
+  private readonly relays = new Map<string, Tunnel>();
   /** Connections of grpc-js that take the next calls, by URL and role. */
   private readonly current = new Map<string, ClientConnection>();
   /** All connections of grpc-js, including the spent ones that still have calls. */
   private readonly connections = new Set<ClientConnection>();
   private readonly dialler: Http2Dialler;
+  private readonly loneCalls: BuiltInCalls;
   private closed = false;
 
   /**
@@ -68,6 +76,7 @@ export class GrpcChannels implements Channels {
     quietGrpc();
     this.limits = { ...DEFAULT_RPC_LIMITS, ...limits };
     this.dialler = new Http2Dialler(this.limits);
+    this.loneCalls = new BuiltInCalls(new Http2Dialler(this.limits));
     this.tunnel = tunnel && new Tunnel(tunnel, this.limits, tls?.material);
   }
 
@@ -102,9 +111,10 @@ export class GrpcChannels implements Channels {
   ): Promise<Response> {
     this.checkWanted(address, options);
     const bytes = encoded(method, request);
-    if (this.tunnel?.carries(address, method.path, options) === true) {
+    const calls = this.tunnelFor(address, method.path, options)?.calls ?? (options.travelsAlone && this.loneCalls);
+    if (calls) {
       const to = this.destinationOf(address, method.path, options);
-      return decoded(method, await this.tunnel.calls.unary(to, bytes, options), address);
+      return decoded(method, await calls.unary(to, bytes, options), address);
     }
     const connection = this.connectionTo(address, method.path, options.serverRole);
     const deadline = deadlineOf(options);
@@ -137,9 +147,10 @@ export class GrpcChannels implements Channels {
     options: CallOptions & { readonly deadlineMs?: number },
   ): AsyncGenerator<Response, void, undefined> {
     this.checkWanted(address, options);
-    if (this.tunnel?.carries(address, method.path, options) === true) {
+    const tunnel = this.tunnelFor(address, method.path, options);
+    if (tunnel !== undefined) {
       const to = this.destinationOf(address, method.path, options);
-      for await (const bytes of this.tunnel.calls.serverStream(to, encoded(method, request), options))
+      for await (const bytes of tunnel.calls.serverStream(to, encoded(method, request), options))
         yield decoded(method, bytes, address);
       return;
     }
@@ -191,7 +202,7 @@ export class GrpcChannels implements Channels {
     };
     const isBuiltIn = options.frequent === true && options.signal === undefined && this.engine === 'built-in';
     const call =
-      isBuiltIn || this.tunnel?.carries(address, method.path, options) === true
+      isBuiltIn || this.tunnelFor(address, method.path, options) !== undefined
         ? this.streamOnBuiltIn(address, method.path, options, { receive, closed: end })
         : this.streamOnGrpcJs(address, method.path, options, { receive, closed: end });
     const queue = new OutgoingQueue(call, this.limits);
@@ -232,8 +243,8 @@ export class GrpcChannels implements Channels {
   ): OutgoingCall {
     const ended = (end: CallEnd): void => to.closed(errorOf(end, address, options));
     const events = { answered: () => undefined, message: (bytes: Buffer) => to.receive(bytes), ended };
-    if (this.tunnel?.carries(address, path, options) === true)
-      return this.tunnel.calls.open(this.destinationOf(address, path, options), options, events);
+    const tunnel = this.tunnelFor(address, path, options);
+    if (tunnel !== undefined) return tunnel.calls.open(this.destinationOf(address, path, options), options, events);
     return this.dialler.open(address, path, this.materialFor(path), events, options.metadata);
   }
 
@@ -252,8 +263,9 @@ export class GrpcChannels implements Channels {
     pool?: string,
   ): OutgoingCall {
     this.checkWanted(address, {});
-    if (this.tunnel !== undefined)
-      return this.tunnel.streams.open(address, path, this.materialFor(path), events, metadata, pool);
+    const tunnel = this.relayFor(address) ?? this.tunnel;
+    if (tunnel !== undefined)
+      return tunnel.streams.open(nodeIn(address), path, this.materialFor(path), events, metadata, pool);
     if (this.engine === 'grpc-js')
       return new GrpcJsOutgoingCall(this.openBytes(address, path, Metadata.fromHttp2Headers(metadata)), events);
     return this.dialler.open(address, path, this.materialFor(path), events, metadata, pool);
@@ -284,7 +296,22 @@ export class GrpcChannels implements Channels {
     this.connections.clear();
     this.current.clear();
     this.dialler.close();
-    this.tunnel?.close();
+    this.loneCalls.dialler.close();
+    for (const tunnel of [this.tunnel, ...this.relays.values()]) tunnel?.close();
+  }
+
+  /** Returns the tunnel that carries a call; undefined if the call goes directly. */
+  private tunnelFor(address: string, path: string, options: CallOptions): Tunnel | undefined {
+    return this.relayFor(address) ?? (this.tunnel?.carries(address, path, options) === true ? this.tunnel : undefined);
+  }
+
+  private relayFor(address: string): Tunnel | undefined {
+    const member = parseRelayed(address)?.member;
+    if (member === undefined) return undefined;
+    const options = { endpoints: [member], tokens: (): TokenSource => this.relayTokens };
+    const tunnel = this.relays.get(member) ?? new Tunnel(options, this.limits, this.tls?.material);
+    this.relays.set(member, tunnel);
+    return tunnel;
   }
 
   /** Throws `unavailable` instead of sending a call that has already ended. */
@@ -295,7 +322,7 @@ export class GrpcChannels implements Channels {
   }
 
   private destinationOf(address: string, path: string, { serverRole }: CallOptions): Destination {
-    return { address, path, serverRole, tls: this.materialFor(path, serverRole) };
+    return { address: nodeIn(address), path, serverRole, tls: this.materialFor(path, serverRole) };
   }
 
   private materialFor(path: string, serverRole?: NodeRole): TlsMaterial | undefined {
@@ -321,6 +348,10 @@ export class GrpcChannels implements Channels {
     if (this.current.get(url)?.isSpent !== false) this.current.set(url, connection);
     return connection;
   }
+}
+
+function nodeIn(address: string): string {
+  return parseRelayed(address)?.node ?? address;
 }
 
 function encoded<Request>(method: CalledMethod<Request, unknown>, request: Request): Buffer {

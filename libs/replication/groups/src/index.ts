@@ -38,3 +38,4 @@ export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from '.
 export { StoppedLog, survivingLog, type SurvivingLog } from './disk/stopped-logs';
 export type { Identity } from './links/peer-link';
 export { peerProtocol } from './links/peer-codec';
+export type { ServiceReach } from './options';

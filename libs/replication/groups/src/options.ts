@@ -11,7 +11,7 @@ import {
   type Replica,
 } from '@synod/paxos';
 import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
-import type { GroupId, Member, GroupConfiguration } from './api';
+import type { GroupId, Member, GroupConfiguration, NodeId } from './api';
 import type { Identity, PeerProtocol } from './links/peer-link';
 import type { PeerRelease } from './links/peer-messages';
 
@@ -134,6 +134,18 @@ export interface MoveOptions {
   readonly spareBytes: () => Promise<number>;
 }
 
+/** Facts about what a node's service reaches besides the connections of Paxos. Each heartbeat asks for them. */
+export interface ServiceReach {
+  /** Returns the name of something that every leader needs, and that this node cannot get at present. */
+  lacks?(): string | undefined;
+  /** Reports whether this node's calls do not reach a peer directly. */
+  cannotCall(nodeId: NodeId): boolean;
+  /** Called when a peer begins to say that it is unfit, and may soon hand over to this node. */
+  peerBecameUnfit?(): void;
+  /** Called when `ReplicaHost.hasHungDisk` has changed. */
+  diskChanged?(): void;
+}
+
 export interface ReplicaHostOptions {
   readonly identity: Identity;
   readonly ports: ReplicaHostPorts;
@@ -158,6 +170,7 @@ export interface ReplicaHostOptions {
    * that an absent member or the receiver of a snapshot will need.
    */
   readonly moves?: MoveOptions;
+  readonly service?: ServiceReach;
   readonly observer?: ReplicationObserver;
   /** Called once on a fatal log or store error. The process must then exit, because Paxos promises and votes may have been lost. */
   readonly failed: (error: unknown) => void;

@@ -300,6 +300,21 @@ export class ReplicaHost {
     return this.peers.isResponsive(nodeId, incarnation);
   }
 
+  /** Reports whether a node could serve as a leader, as far as its heartbeats tell; see `Fitness`. */
+  isFit(nodeId: NodeId): boolean {
+    return this.peers.fitness.isPeerFit(nodeId);
+  }
+
+  /** Whether a write to the log has not ended for seconds. The node then applies nothing, so its state falls behind. */
+  get hasHungDisk(): boolean {
+    return this.peers.fitness.hasHungDisk;
+  }
+
+  /** Returns the peers whose heartbeats do not arrive. */
+  silentPeers(): NodeId[] {
+    return this.peers.silent();
+  }
+
   /** Returns the time for which a move should yield to clients after a step of work. A group that lacks a voter does not yield. */
   movePauseUs(id: GroupId, workUs: number): number {
     const group = this.groups_.get(id);

@@ -1,4 +1,5 @@
 import { jobRequestIdIn, type mapreduceV1, Namespace, serviceDefinition } from '@synod/messages';
+import type { Routes } from '@synod/routing';
 import {
   type Call,
   type CalledMethod,
@@ -10,6 +11,7 @@ import {
   mayResend,
   onAbort,
   orWithin,
+  parseRelayed,
   pause,
   SynodError,
   type Target,
@@ -58,7 +60,7 @@ export class Masters {
 
   /** @param addresses returns the addresses of the running masters */
   constructor(
-    private readonly ports: FailoverPorts & { readonly channels: Channels },
+    private readonly ports: FailoverPorts & { readonly channels: Channels; readonly routes?: Routes },
     addresses: () => readonly string[],
     private readonly namespace: Namespace = Namespace.DEFAULT,
   ) {
@@ -245,12 +247,13 @@ export class Masters {
 
   /** Returns the answer of the leading master. The default time limit starts again after the first failure, which may have used it up. */
   private async search<T>(rules: Rules, call: Call, ask: (address: string) => Promise<T>): Promise<T> {
-    const { clock } = this.ports;
+    const { clock, routes } = this.ports;
     const search = { ...orWithin(call, clock, rules.patienceUs) };
     let failures = 0;
     try {
       return await this.failover.run(this.target, search, rules, (address) =>
-        ask(address).catch((error: unknown) => {
+        ask(routes?.to(address) ?? address).catch((error: unknown) => {
+          if (error instanceof SynodError && isSilence(error)) routes?.suspect(address);
           if (failures++ === 0) search.deadlineUs = orWithin(call, clock, rules.patienceUs).deadlineUs;
           throw error;
         }),
@@ -259,7 +262,9 @@ export class Masters {
       if (!(cause instanceof SynodError) || mayResend(cause, { idempotent: true }) || cause === call.signal?.reason)
         throw cause;
       // A refusal does not depend on which master has answered, so its message names none.
-      const parts = cause.message.split(': ').filter((part) => !this.target.candidates().includes(part));
+      const parts = cause.message
+        .split(': ')
+        .filter((part) => !this.target.candidates().includes(parseRelayed(part)?.node ?? part));
       throw new SynodError(cause.kind, parts.join(': '), { ...cause.details, cause });
     }
   }
@@ -274,6 +279,10 @@ export class Masters {
     const token = this.ports.tokens?.token;
     return token === undefined ? {} : { token };
   }
+}
+
+function isSilence({ kind }: SynodError): boolean {
+  return kind === 'unavailable' || kind === 'outcome-unknown';
 }
 
 /** Waits for the end of a job. Returns its last state. */

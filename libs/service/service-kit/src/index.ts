@@ -52,3 +52,4 @@ export { ServiceLog } from './service-log';
 export { HTTP_IDLE_MS } from './status-server';
 export { Vitals } from './vitals';
 export { readStaticFiles, type StaticFiles } from './static-files';
+export { exposeLinks } from './link-metric';

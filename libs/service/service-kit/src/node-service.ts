@@ -33,6 +33,7 @@ export function nodeService(parts: NodeParts): Required<ServiceHandlers<'synod.n
       obstacle: obstacle() ?? '',
       leadership: leadership?.() ?? null,
     }),
+    Echo: ({ padding }) => ({ padding }),
     GetLog: ({ limit }) => ({ lines: log.tail.newest(limit) }),
     GetSettings: () => ({
       release: RELEASE,

@@ -38,7 +38,11 @@ export class Committer {
     private readonly router: ShardRouter,
   ) {
     const { routing } = router;
-    this.failover = new FailoverClient(ports, coordinatorProtocol(), () => routing.cluster?.clusterId);
+    this.failover = new FailoverClient(
+      { ...ports, routes: routing.routes },
+      coordinatorProtocol(),
+      () => routing.cluster?.clusterId,
+    );
     this.stopFollowing = routing.onRestart(({ address }) => this.failover.reconnect(address));
     this.coordinators = routing.service('txn-coordinator', ports.random.below(1 << 16));
   }

@@ -60,7 +60,7 @@ export class Notices {
   /** Addresses of each shard that has a part in `addresses`. */
   private readonly voters = new Map<ShardId, readonly string[]>();
   /** Timers and listeners. They exist only while there are watches. */
-  private readonly running = new Map<'routing' | 'store' | 'refresh' | 'reconnect' | 'refused', Cancel>();
+  private readonly running = new Map<'routing' | 'routes' | 'store' | 'refresh' | 'reconnect' | 'refused', Cancel>();
   /** Latest attempt to reconnect. */
   private reconnect: { readonly backoff: Backoff; readonly atUs: number } | undefined;
   private refreshUs = 0;
@@ -97,6 +97,7 @@ export class Notices {
     this.addresses.clear();
     this.voters.clear();
     this.running.set('routing', this.routing.onChange(this.routingChanged));
+    this.running.set('routes', this.routing.routes.onChange(this.routeChanged));
     this.running.set('store', this.routing.store.onChange(this.storeChanged));
     this.refreshLater();
   }
@@ -152,6 +153,11 @@ export class Notices {
     if (this.wantedRefreshUs() < this.refreshUs) this.refresh();
   };
 
+  private readonly routeChanged = (address: string): void => {
+    this.disconnect(address);
+    this.subscribeAll();
+  };
+
   private addressesOf(shard: ShardId | undefined): readonly string[] {
     let known = this.addresses.get(shard);
     if (known === undefined) {
@@ -172,7 +178,7 @@ export class Notices {
     const owes = new Map<number, Timestamp | undefined>();
     const connection = this.ports.transport.connect(
       this.protocol,
-      address,
+      this.routing.routes.to(address),
       {
         receive: ({ id, ts }) => {
           if (owes.has(id)) owes.set(id, undefined);
@@ -182,6 +188,7 @@ export class Notices {
         closed: (_reason, _refused, rejection) => {
           // A read renews an expired token, or reports the rejection.
           if (rejection !== undefined) for (const id of owes.keys()) this.wakeLater(id);
+          else this.routing.routes.suspect(address);
           this.reconnectLater(address);
         },
       },

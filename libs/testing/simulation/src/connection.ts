@@ -24,6 +24,8 @@ export interface ConnectionContext {
   readonly faults: MessageFaults;
   /** Removes a connection from the network's list once it is broken or closed at both ends. */
   readonly forget: (connection: SimConnection) => void;
+  /** Called when a link has lost a packet for its size, so that one direction of the connection delivers nothing more. */
+  readonly stalled: (connection: SimConnection) => void;
 }
 
 /** Simulated connection between two processes. */
@@ -93,6 +95,7 @@ export class End implements Connection<unknown> {
   private greeted = false;
   private greetingArrived = false;
   private flushing = false;
+  private isStalled = false;
 
   constructor(
     private readonly connection: SimConnection,
@@ -165,6 +168,12 @@ export class End implements Connection<unknown> {
     if (this.outbox.length === 0 || this.connection.broken) return;
     const messages = this.outbox;
     this.outbox = [];
+    if (this.isStalled) return;
+    if (this.link.packetBytesMax < Infinity && this.codec.encode(messages).length > this.link.packetBytesMax) {
+      this.isStalled = true;
+      this.connection.context.stalled(this.connection);
+      return;
+    }
     if (!this.connection.datagrams) {
       this.dispatch(this.pack(messages));
       return;
@@ -186,7 +195,7 @@ export class End implements Connection<unknown> {
   /** Sends a packet on a stream. Packets arrive in order, unless the connection breaks. */
   private dispatch(packet: Packet): void {
     const { peer } = this;
-    if (peer === undefined) return;
+    if (peer === undefined || this.isStalled) return;
     this.inTransit.push(packet);
     this.link.carry(peer.inc, this.arrive);
   }

@@ -13,6 +13,10 @@ export class Link {
   readonly draws: Draws;
   private readonly delayMinUs: number;
   private readonly delayMeanUs: number;
+  /** Whether a firewall drops the connections that `from` opens. Those that `to` opens still work in both directions. */
+  dropsDials = false;
+  /** Size of the largest packet that arrives. A larger one stalls its connection for good, as after a wrong MTU. */
+  packetBytesMax = Infinity;
   private cuts = 0;
   private clogs = 0;
   private held: Held[] = [];
@@ -80,6 +84,8 @@ export class Link {
   clear(): void {
     this.cuts = 0;
     this.clogs = 0;
+    this.dropsDials = false;
+    this.packetBytesMax = Infinity;
     this.release();
   }
 

@@ -47,6 +47,7 @@ export class Nemesis {
       if (only !== undefined && !only.has(node.name)) continue;
       node.disk.slow(0);
       node.disk.mend();
+      node.disk.resume();
       node.resume();
       node.start();
     }

@@ -1,4 +1,4 @@
-import type { Connection, ConnectionHandler, Protocol, Transport } from '@synod/runtime';
+import { type Connection, type ConnectionHandler, parseRelayed, type Protocol, type Transport } from '@synod/runtime';
 import { SimConnection, type AnyProtocol, type ConnectionContext } from './connection';
 import type { Draws } from './draw';
 import type { Owner } from './event-heap';
@@ -28,6 +28,7 @@ export interface Machine {
 
 /** Error message for a refused connection: the target process is down, or a firewall rejects the connection. */
 const REFUSED = 'connection refused';
+const NO_SIGN_OF_LIFE = 'no sign of life from the other end';
 
 /** Owner of events that belong to the network, not to a machine. */
 const WIRE: Owner = { id: 0, node: 'world', state: 'running' };
@@ -53,7 +54,8 @@ export class Network {
     this.draws = time.draws('net', 'connections');
     this.faults = new MessageFaults(time.shape.network);
     const forget = (connection: SimConnection): void => void this.connections.delete(connection);
-    this.context = { time, faults: this.faults, forget };
+    const stalled = (connection: SimConnection): void => this.breakAfterStall(connection);
+    this.context = { time, faults: this.faults, forget, stalled };
   }
 
   /** Returns the interface to the network for one process. */
@@ -102,6 +104,22 @@ export class Network {
     for (const { from, to } of directions) if (from !== to) this.link(from, to).removeCut();
   }
 
+  /** Drops the open and the future connections that `from` dials to `to`, until `clear` is called. */
+  firewall(directions: readonly Direction[]): void {
+    const { silenceMinUs, silenceMaxUs } = this.time.shape.network;
+    for (const { from, to } of directions) {
+      const link = this.link(from, to);
+      link.dropsDials = true;
+      for (const connection of [...this.connections])
+        if (connection.up === link) this.breakSoon(connection, NO_SIGN_OF_LIFE, silenceMinUs, silenceMaxUs);
+    }
+  }
+
+  /** Lets only packets of up to `packetBytesMax` pass some links, until `clear` is called. */
+  narrow(directions: readonly Direction[], packetBytesMax: number): void {
+    for (const { from, to } of directions) this.link(from, to).packetBytesMax = packetBytesMax;
+  }
+
   /** Delays messages on some links until `unclog` is called. */
   clog(directions: readonly Direction[]): void {
     for (const { from, to } of directions) this.link(from, to).addClog();
@@ -112,7 +130,7 @@ export class Network {
   }
 
   /**
-   * Restores all network links that are cut or that delay their messages (`clog`).
+   * Ends all faults of the network's links.
    * @param among if given, only the links between these machines are restored
    */
   clear(among?: ReadonlySet<string>): void {
@@ -164,7 +182,9 @@ export class Network {
     handler: ConnectionHandler<unknown>,
     token: string | undefined,
   ): Connection<unknown> {
-    const target = address.slice(0, address.lastIndexOf(':'));
+    const relayed = parseRelayed(address);
+    const first = relayed?.member ?? address;
+    const target = first.slice(0, first.lastIndexOf(':'));
     const [up, down] = [this.link(inc.node, target), this.link(target, inc.node)];
     const id = ++this.connectionCount;
     const connection = new SimConnection(this.context, id, protocol, inc, up, down, handler, token);
@@ -174,16 +194,23 @@ export class Network {
       if (connection.dialler.state === 'dialling') this.failDial(connection, 'no answer');
     });
     const dial = (): void => {
-      if (up.cut && up.draws.chance(this.time.shape.network.rejectPermille, 1000))
+      if ((up.cut || up.dropsDials) && up.draws.chance(this.time.shape.network.rejectPermille, 1000))
         this.time.schedule(up.drawDelayUs(), inc, () => this.failDial(connection, REFUSED));
-      else if (!up.holds(WIRE, dial)) this.answer(connection, target);
+      else if (!up.dropsDials && !up.holds(WIRE, dial)) this.answer(connection, target, relay);
     };
+    const relay =
+      relayed &&
+      ((member: Incarnation): Accept =>
+        spliced((onward) => this.connect(member, protocol, relayed.node, onward, token)));
     up.carry(WIRE, dial);
     return connection.dialler;
   }
 
-  /** Handles a connection request that arrives at a machine. */
-  private answer(connection: SimConnection, target: string): void {
+  /**
+   * Handles a connection request that arrives at a machine.
+   * @param relay present if the machine's process must carry the connection on to another machine
+   */
+  private answer(connection: SimConnection, target: string, relay?: (member: Incarnation) => Accept): void {
     if (connection.broken || connection.dialler.state !== 'dialling' || connection.dialler.inc.state === 'dead') return;
     const node = this.machineOf(target);
     if (node === undefined || !node.powered) return; // The dialler times out.
@@ -194,7 +221,7 @@ export class Network {
     }
     inc.deliver(() => {
       if (connection.broken || connection.dialler.state !== 'dialling') return;
-      const accept = this.servers.get(inc)?.get(connection.protocol.name);
+      const accept = relay?.(inc) ?? this.servers.get(inc)?.get(connection.protocol.name);
       if (accept === undefined) {
         this.reply(connection, () => this.failDial(connection, `${connection.protocol.name} is not served there`));
         return;
@@ -228,7 +255,15 @@ export class Network {
     const { silenceMinUs, silenceMaxUs } = this.time.shape.network;
     this.time.schedule(this.draws.between(silenceMinUs, silenceMaxUs), WIRE, () => {
       if (!link.cut || connection.broken) return;
-      this.breakSoon(connection, 'no sign of life from the other end', 0, silenceMaxUs - silenceMinUs);
+      this.breakSoon(connection, NO_SIGN_OF_LIFE, 0, silenceMaxUs - silenceMinUs);
+    });
+  }
+
+  private breakAfterStall(connection: SimConnection): void {
+    const { silenceMinUs, silenceMaxUs } = this.time.shape.network;
+    this.faults.count('large-packet-lost');
+    this.time.schedule(this.draws.between(silenceMinUs, silenceMaxUs), WIRE, () => {
+      if (!connection.broken) this.breakSoon(connection, NO_SIGN_OF_LIFE, 0, silenceMaxUs - silenceMinUs);
     });
   }
 
@@ -239,6 +274,24 @@ export class Network {
     });
     connection.breakOff(reason, after(), after());
   }
+}
+
+/** Returns a server that copies the messages of each connection to and from another one, as a member's tunnel copies bytes. */
+function spliced(dial: (handler: ConnectionHandler<unknown>) => Connection<unknown>): Accept {
+  return (inner) => {
+    const close = (): void => {
+      inner.close();
+      onward.close();
+    };
+    const copyTo = (other: () => Connection<unknown>): ConnectionHandler<unknown> => ({
+      receive: (message) => {
+        if (!other().send(message)) close();
+      },
+      closed: close,
+    });
+    const onward = dial(copyTo(() => inner));
+    return copyTo(() => onward);
+  };
 }
 
 function crosses(connection: SimConnection, link: Link): boolean {

@@ -12,6 +12,7 @@ import { HEALING_MUTANTS } from './healing';
 import { IDLE_MUTANTS } from './idle';
 import { JOBS_MUTANTS } from './jobs';
 import { JOINT_MUTANTS } from './joint';
+import { LASTING_MUTANTS } from './lasting';
 import { LIVE_QUERY_MUTANTS } from './live-queries';
 import type { Mutant } from './mutant';
 import { OVERLOAD_MUTANTS } from './overload';
@@ -39,6 +40,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...USERS_MUTANTS,
   ...HEALING_MUTANTS,
   ...IDLE_MUTANTS,
+  ...LASTING_MUTANTS,
   ...OVERLOAD_MUTANTS,
   ...ELASTIC_MUTANTS,
   ...JOINT_MUTANTS,
@@ -60,6 +62,8 @@ export const MUTANTS: readonly Mutant[] = [
 /** Mutant of each area that many seeds catch. The gate plants these, to show that the area's checks are alive. */
 export const EASY_MUTANTS: Readonly<Record<AreaName, string>> = {
   cluster: 'ignore-an-intent',
+  links: 'relay-is-never-left',
+  lasting: 'leaders-keep-moving',
   store: 'range-not-validated',
   contention: 'intent-loses-its-ttl',
   watches: 'watch-follows-the-fastest-shard',

@@ -36,7 +36,10 @@ export class DigestExchange {
     /** Reports whether a shard's learner counts as a voter here, because it is about to replace one. */
     private readonly includesLearner: (shard: ShardId) => boolean,
   ) {
-    this.nodes = new FailoverClient<StorageRequest, StorageResponse>(ports, storageProtocol());
+    this.nodes = new FailoverClient<StorageRequest, StorageResponse>(
+      { ...ports, routes: node.routing.routes },
+      storageProtocol(),
+    );
   }
 
   /**

@@ -182,10 +182,10 @@ export class Mover implements BackgroundTask {
     return group.transferLeadership(to);
   }
 
-  /** Returns the nodes that may become a group's next leader. Excludes unregistered nodes, because clients cannot find them. */
+  /** Returns the nodes that may become a group's next leader. Excludes unfit nodes, and unregistered ones, which clients cannot find. */
   private successors(group: Group): NodeId[] {
     const ready = successors(leaderView(group, this.node.replicas.replication), group.status().replicaId);
-    return ready.filter((nodeId) => this.node.routing.serves(nodeId));
+    return ready.filter((nodeId) => this.node.routing.serves(nodeId) && this.node.replicas.replication.isFit(nodeId));
   }
 
   private pollLater(): void {

@@ -9,6 +9,7 @@ import {
   type ReconfigurableGroup,
   ReplicaHost,
   type GroupMember,
+  type ServiceReach,
 } from '@synod/groups';
 import { type BootstrappedCluster, isSameFolder, type ShardPlacement } from '@synod/metadata';
 import { STORE_VERSION, storagePeerProtocol } from '@synod/runtime';
@@ -63,7 +64,7 @@ export class ShardReplicas {
   private stopped = false;
 
   constructor(
-    private readonly options: StorageNodeOptions,
+    private readonly options: StorageNodeOptions & { readonly service: ServiceReach },
     private readonly tasks: BackgroundTasks,
     private readonly throttle: Throttle,
     private readonly createHost: (shard: ShardId) => ShardHost,
@@ -93,6 +94,7 @@ export class ShardReplicas {
         bytesPerSecond: (group) => this.throttle.limitOf(shardOfGroup(group) as ShardId),
         spareBytes: async () => (space ? (await space.freeBytes().catch(() => 0)) - space.reserveBytes : Infinity),
       },
+      service: this.options.service,
       walFolder: WAL_FOLDER,
       failed,
       ...(times === undefined ? {} : { times }),

@@ -66,7 +66,12 @@ export class ShardRouter {
     private readonly ports: ClientPorts,
     readonly routing: Routing,
   ) {
-    this.failover = new FailoverClient(ports, storageProtocol(), () => routing.cluster?.clusterId, emptyRead(0));
+    this.failover = new FailoverClient(
+      { ...ports, routes: routing.routes },
+      storageProtocol(),
+      () => routing.cluster?.clusterId,
+      emptyRead(0),
+    );
     this.stopFollowing = routing.onRestart(({ address }) => this.failover.reconnect(address));
     this.waits = { clock: ports.clock, timers: ports.timers, random: ports.random, closed: this.closed };
     this.pages = new Turnstile(this.waits, PAGES_MAX);

@@ -17,8 +17,9 @@ import {
   storeStateOf,
   StoreView,
 } from '@synod/metadata';
-import { type Cancel, type Log, type Random, SynodError, type Target, type Timers } from '@synod/runtime';
+import { type Cancel, type Random, SynodError, type Target } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
+import { type RoutePorts, Routes } from './routes';
 import { Zones } from './zones';
 import { ShardMap } from './shard-map';
 
@@ -26,6 +27,7 @@ import { ShardMap } from './shard-map';
 export class Routing {
   readonly store: StoreView;
   readonly zones: Zones;
+  readonly routes: Routes;
   private readonly directory: NodeDirectory;
   private readonly view: PlacementView;
   private readonly shards = new Map<ShardId, Target>();
@@ -41,16 +43,17 @@ export class Routing {
   private knownMap: ShardMap | undefined;
   private mapChange: AbortController | undefined;
 
-  constructor(ports: {
-    readonly coordination: Coordination;
-    readonly timers: Timers;
-    readonly random: Random;
-    readonly log: Log;
-    readonly zone?: string | undefined;
-  }) {
+  constructor(
+    ports: RoutePorts & {
+      readonly coordination: Coordination;
+      readonly random: Random;
+      readonly zone?: string | undefined;
+    },
+  ) {
     this.directory = new NodeDirectory(ports);
     this.directory.onChange(() => (this.fullNodes = undefined));
     this.zones = new Zones(this.directory, ports.zone);
+    this.routes = new Routes(ports, this.directory);
     this.view = new PlacementView(ports);
     this.store = new StoreView(ports);
     for (const source of [this.directory, this.view]) source.onChange(() => this.voters.clear());
@@ -215,6 +218,7 @@ export class Routing {
   }
 
   close(): void {
+    this.routes.close();
     this.directory.close();
     this.view.close();
     this.store.close();

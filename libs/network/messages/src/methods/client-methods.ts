@@ -38,6 +38,8 @@ const READERS = ['job', ...WRITERS] as const;
 const STORE_NODES = ['storage-shard', 'txn-coordinator'] as const;
 /** Workers are absent: their jobs call with tokens. */
 const TRUSTED_NODES = [...STORE_NODES, 'mapreduce-master'] as const;
+/** Callers that route requests to the store, and so may need a relay. */
+const ROUTERS = ['user', 'job', ...TRUSTED_NODES] as const;
 const TIMESTAMP_CALLERS = ['user', 'job', 'consensus', ...TRUSTED_NODES] as const;
 
 function row(
@@ -67,6 +69,7 @@ export const CLIENT_METHODS: {
     // Log lines can contain keys or the input of a job.
     GetLog: row(ROOT, 'shared', read(SMALL), 'administrator'),
     GetSettings: row(ROOT, 'shared', read(SMALL), 'administrator'),
+    Echo: row(ROUTERS, 'shared', read(SMALL), 'open'),
   },
   'synod.trace.v1.TraceSteps': { GetSteps: row(['consensus'], 'shared', read({ ...SMALL, requestBytesMax: 1_024 })) },
 
@@ -157,8 +160,8 @@ export const CLIENT_METHODS: {
   },
   // The node at the other end checks the caller again. It never sees the headers of the relay.
   'synod.consensus.v1.Tunnel': {
-    ListNodes: row(USERS, 'shared', SMALL, 'user'),
-    Relay: row(USERS, 'refused', apart(SMALL), 'user'),
+    ListNodes: row(ROUTERS, 'shared', SMALL, 'user'),
+    Relay: row(ROUTERS, 'refused', apart(SMALL), 'user'),
   },
   'synod.consensus.v1.Watchers': { ListWatches: row(ROOT, 'refused', read(SMALL), 'administrator') },
   // A user sees only the steps of their own calls.

@@ -5,6 +5,7 @@ import {
   type ConnectionHandler,
   type Identify,
   type Log,
+  parseRelayed,
   type Protocol,
   RefusalLog,
   SynodError,
@@ -81,10 +82,14 @@ function dial<Up, Down>(
   let call: OutgoingCall | undefined;
   try {
     // Without this timeout, a call to a silent address would wait for minutes, until the operating system gives up.
-    cancelLimit = limitDial(parseAddress(address).host, channels.limits.dialTimeoutMs, () => {
-      call?.cancel();
-      connection.ended(`no answer within ${channels.limits.dialTimeoutMs} ms`);
-    });
+    cancelLimit = limitDial(
+      parseAddress(parseRelayed(address)?.member ?? address).host,
+      channels.limits.dialTimeoutMs,
+      () => {
+        call?.cancel();
+        connection.ended(`no answer within ${channels.limits.dialTimeoutMs} ms`);
+      },
+    );
     const events: CallEvents = {
       answered: cancelLimit,
       message: (bytes) => connection.arrived(bytes),

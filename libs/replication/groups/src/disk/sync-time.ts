@@ -15,6 +15,11 @@ export class SyncTime {
     return Math.max(nowUs - (this.runningSinceUs ?? nowUs), nowUs < this.latest.untilUs ? this.latest.us : 0);
   }
 
+  /** Time for which the append that is being followed has run; 0 if there is none. */
+  get runningUs(): number {
+    return this.runningSinceUs === undefined ? 0 : this.clock.monotonicUs() - this.runningSinceUs;
+  }
+
   observe(durable: Promise<void>): void {
     if (this.runningSinceUs !== undefined) return;
     this.runningSinceUs = this.clock.monotonicUs();

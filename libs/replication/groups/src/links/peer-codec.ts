@@ -62,9 +62,10 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
       };
     }
     case 'heartbeat': {
-      const { ledVersion, sentUs, echoUs, sentBytes, receivedBytes } = message;
+      const { ledVersion, sentUs, echoUs, sentBytes, receivedBytes, unfit, cannotCall } = message;
+      const flags = { ...(unfit && { unfit }), ...(cannotCall && { cannotCall }) };
       const receipt = { ...(sentBytes && { sentBytes }), ...(receivedBytes && { receivedBytes }) };
-      return { heartbeat: { ledVersion, ...(sentUs && { sentUs }), ...(echoUs && { echoUs }), ...receipt } };
+      return { heartbeat: { ledVersion, ...(sentUs && { sentUs }), ...(echoUs && { echoUs }), ...receipt, ...flags } };
     }
     case 'led-groups':
       return { ledGroups: { version: message.version, groups: message.groups.map(ledGroupToWire) } };
@@ -95,10 +96,11 @@ const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the 
     ...(address === '' ? {} : { address }),
     ...(hasExpress && { hasExpress }),
   }),
-  heartbeat: ({ ledVersion, sentUs, echoUs, sentBytes, receivedBytes }) => {
+  heartbeat: ({ ledVersion, sentUs, echoUs, sentBytes, receivedBytes, unfit, cannotCall }) => {
+    const flags = { ...(unfit && { unfit }), ...(cannotCall && { cannotCall }) };
     const receipt = { sentBytes: Number(sentBytes) || undefined, receivedBytes: Number(receivedBytes) || undefined };
     const echo = { sentUs: Number(sentUs) || undefined, echoUs: Number(echoUs) || undefined };
-    return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo, ...receipt };
+    return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo, ...receipt, ...flags };
   },
   ledGroups: ({ version, groups }) => ({
     kind: 'led-groups',

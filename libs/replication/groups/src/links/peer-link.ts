@@ -178,6 +178,11 @@ export class PeerLinks {
     return this.open.get(nodeId)?.peer;
   }
 
+  /** Returns the peers whose address is set. */
+  knownNodes(): NodeId[] {
+    return [...this.addresses.keys()];
+  }
+
   connectedNodes(): NodeId[] {
     return [...this.open].filter(([, open]) => open.peer !== undefined).map(([nodeId]) => nodeId);
   }

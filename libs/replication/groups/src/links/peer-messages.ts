@@ -30,6 +30,13 @@ export interface Receipt {
   readonly receivedBytes?: number | undefined;
 }
 
+/** Facts by which nodes decide who should not lead; see `Fitness`. Absent in the heartbeats of earlier releases. */
+export interface FitnessFlags {
+  readonly unfit?: true | undefined;
+  /** Whether the sender's calls do not reach the receiver. */
+  readonly cannotCall?: true | undefined;
+}
+
 export type GroupMessage = Extract<PeerMessage, { kind: 'group' }>;
 
 /** Message between two nodes that share groups. See protos/synod/peer/v1/peer.proto. */
@@ -46,7 +53,7 @@ export type PeerMessage =
       readonly hasExpress?: true;
     } & PeerRelease)
   /** Heartbeat, which shows that the sender is running. `ledVersion` changes whenever the sender starts or stops leading a group. */
-  | ({ readonly kind: 'heartbeat'; readonly ledVersion: number } & Echo & Receipt)
+  | ({ readonly kind: 'heartbeat'; readonly ledVersion: number } & Echo & Receipt & FitnessFlags)
   | { readonly kind: 'led-groups'; readonly version: number; readonly groups: readonly LedGroup[] }
   /** Request for the list of groups that a peer leads. Sent when the cached list is missing or stale. */
   | { readonly kind: 'led-groups-request' }

@@ -3,6 +3,7 @@ import type { Envelope, Message, ReplicaId } from '@synod/paxos';
 import type { GroupId, NodeId } from '../api';
 import { ActiveGroups } from './active-groups';
 import { FailureDetector } from './failure-detector';
+import { Fitness } from './fitness';
 import { LocalHealth } from './local-health';
 import { PeerRoundTrips } from './peer-round-trips';
 import type { HostedGroup } from '../hosted-group';
@@ -15,7 +16,7 @@ import type { LedGroup, PeerMessage } from '../links/peer-messages';
 interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
   readonly archives: Pick<LogArchives, 'page' | 'isDoneWith'>;
-  readonly syncTime: { readonly us: number };
+  readonly syncTime: { readonly us: number; readonly runningUs: number };
   /** Reports whether the backlog of disk writes is small enough to accept more log entries. */
   hasRoom(): boolean;
   /** Permanently stops a replica that was removed from its group. */
@@ -28,6 +29,7 @@ interface Node {
  */
 export class Peers {
   readonly roundTrips: PeerRoundTrips;
+  readonly fitness: Fitness;
   readonly active = new ActiveGroups((group) => this.failures.postpone(group, this.ports.clock.monotonicUs()));
   private readonly ports: ReplicaHostPorts;
   private readonly links: PeerLinks;
@@ -41,12 +43,13 @@ export class Peers {
   private stopped = false;
 
   constructor(
-    { identity, peerProtocol, ports, release }: ReplicaHostOptions,
+    { identity, peerProtocol, ports, release, service }: ReplicaHostOptions,
     private readonly times: ReplicationTimes,
     private readonly node: Node,
   ) {
     this.ports = ports;
     this.roundTrips = new PeerRoundTrips(ports.clock);
+    this.fitness = new Fitness(ports, { ...node, isResponsive: this.isResponsive.bind(this) }, service);
     const events: PeerEvents = {
       connected: (peer) => this.connected(peer),
       received: (peer, message) => this.received(peer, message),
@@ -108,6 +111,11 @@ export class Peers {
     return incarnation === undefined || incarnation === peer.incarnation;
   }
 
+  /** Returns the peers whose heartbeats do not arrive. */
+  silent(): NodeId[] {
+    return this.links.knownNodes().filter((nodeId) => !this.isResponsive(nodeId));
+  }
+
   /** Returns the factor by which a replica stretches its time limits for slow peers; at least 1. */
   slowness(group: HostedGroup<unknown>): number {
     return this.failures.slowness(group);
@@ -148,9 +156,15 @@ export class Peers {
   private heartbeat(): boolean {
     const connected = this.links.connectedNodes();
     this.roundTrips.update(connected);
+    this.fitness.update(connected);
     for (const nodeId of connected) {
       if (this.sentLedVersion.get(nodeId) !== this.ledVersion) this.sendLedGroups(nodeId);
-      this.links.send(nodeId, { kind: 'heartbeat', ledVersion: this.ledVersion, ...this.roundTrips.echoFor(nodeId) });
+      this.links.send(nodeId, {
+        kind: 'heartbeat',
+        ledVersion: this.ledVersion,
+        ...this.roundTrips.echoFor(nodeId),
+        ...this.fitness.flagsFor(nodeId),
+      });
     }
     const nowUs = this.ports.clock.monotonicUs();
     this.health.recordHeartbeat(nowUs);
@@ -200,6 +214,7 @@ export class Peers {
         return;
       case 'heartbeat':
         this.roundTrips.received(peer.nodeId, message);
+        this.fitness.received(peer.nodeId, message);
         if (!this.failures.hasLedGroups(peer.nodeId, message.ledVersion)) {
           this.links.send(peer.nodeId, { kind: 'led-groups-request' });
         }

@@ -27,6 +27,7 @@ export class ClusterLink {
     const { ports, refusals } = node;
     const coordination = new EtcdCoordination({ ...ports, channels }, { endpoints, identity: 'service', credentials });
     node.onStop('connections', () => coordination.close());
+    channels.relayTokens = coordination;
     this.coordination = coordination;
     this.guard = certsDir === undefined ? openGuard : clusterGuard({ ...ports, coordination, refusals });
   }

@@ -5,8 +5,17 @@ import {
   type Message,
   type RequestDeclaration,
 } from '@synod/messages';
-import { type Call, type Delivery, Failover, type FailoverRules, RequestStream, type Target } from '@synod/runtime';
+import {
+  type Call,
+  type Cancel,
+  type Delivery,
+  Failover,
+  type FailoverRules,
+  RequestStream,
+  type Target,
+} from '@synod/runtime';
 import type { ClientPorts } from '../../ports';
+import type { Routes } from '../../routing/routes';
 
 /** Time limit of a probe. It outlasts the stream's check for silence. */
 const PROBE_TIMEOUT_US = 2_000_000;
@@ -26,9 +35,10 @@ export class FailoverClient<Req extends Message, Res extends Message> {
   private readonly retired = new Set<RequestStream<Req, Res>>();
   /** Addresses with a probe in flight. */
   private readonly probed = new Set<string>();
+  private readonly stopFollowing: Cancel | undefined;
 
   constructor(
-    private readonly ports: ClientPorts,
+    private readonly ports: ClientPorts & { readonly routes?: Routes | undefined },
     private readonly protocol: DeclaredProtocol<Req, Res>,
     /** Returns the id of the cluster that this client belongs to. Nodes of other clusters must not execute the client's requests. */
     private readonly clusterId?: () => string | undefined,
@@ -36,6 +46,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
     probe?: Req,
   ) {
     this.failover = new Failover(ports, probe === undefined ? undefined : (address) => void this.probe(address, probe));
+    this.stopFollowing = ports.routes?.onChange((address) => this.reroute(address));
   }
 
   get closed(): AbortSignal {
@@ -78,7 +89,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
       return answer as Message as AnswerTo<R>;
     } finally {
       if (stream.isOpen) this.failover.markUp(address);
-      else if (this.streams.get(address) === stream) this.failover.markDown(address);
+      else if (this.streams.get(address) === stream) this.markDown(address);
       if (stream.inflight === 0 && this.retired.delete(stream)) stream.close();
     }
   }
@@ -97,8 +108,23 @@ export class FailoverClient<Req extends Message, Res extends Message> {
 
   /** Closes all connections. Writes in progress fail with `outcome-unknown`, and reads with `unavailable`. */
   close(): void {
+    this.stopFollowing?.();
     this.failover.close();
     for (const stream of [...this.streams.values(), ...this.retired]) stream.close();
+  }
+
+  private markDown(address: string): void {
+    this.failover.markDown(address);
+    this.ports.routes?.suspect(address);
+  }
+
+  /** Sends further requests to a node on its new route. A relay may still answer those in progress, but a broken link will not. */
+  private reroute(address: string): void {
+    const stream = this.streams.get(address);
+    this.streams.delete(address);
+    this.failover.markUp(address);
+    if (stream?.address === address) stream.close();
+    else if (stream !== undefined) this.retire(stream);
   }
 
   private declarationOf(request: Req): RequestDeclaration<Req, Res> {
@@ -124,7 +150,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
       if (known.token === this.ports.tokens?.token) return known;
       this.retire(known);
     }
-    const stream = new RequestStream(this.ports, this.protocol, address);
+    const stream = new RequestStream(this.ports, this.protocol, this.ports.routes?.to(address) ?? address);
     this.streams.set(address, stream);
     return stream;
   }
