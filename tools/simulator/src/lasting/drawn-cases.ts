@@ -25,7 +25,7 @@ export function drawnCase(seed: number): LastingCase {
     core,
     faults: rest.length === 0 ? [processCut(draws, consensus)] : rest.flatMap((machine) => faultsOf(machine, draws)),
     drains: replicas === 3 && draws.chance(1, 2) ? core[0] : undefined,
-    limitUs: 30_000_000,
+    limitUs: 20_000_000,
   };
 }
 

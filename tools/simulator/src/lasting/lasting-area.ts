@@ -1,4 +1,4 @@
-import { readStoreState, remainingMoves, type StoreState, type UnreachableNode } from '@synod/metadata';
+import { remainingMoves, type StoreState, type UnreachableNode } from '@synod/metadata';
 import { drawFaultPlan, Nemesis, type SimNode, World } from '@synod/simulation';
 import { Broken } from '../broken';
 import { DATAGRAM_PROTOCOLS, serversOf } from '../cluster-area';
@@ -16,8 +16,8 @@ import { inject, type LastingFault, machineOf, widenToMachines } from './lasting
 const SECOND_US = 1_000_000;
 /** Time for which calls go on after the limit, and must all succeed. */
 const STEADY_US = 3 * SECOND_US;
-/** Time without calls afterwards. It spans the expiry of a registration, and several tries of the balancer. */
-const REST_US = 30 * SECOND_US;
+/** Time without calls afterwards. It spans the expiry of a registration, and two tries of the balancer. */
+const REST_US = 20 * SECOND_US;
 /** Most changes of its leader that a group may have after the limit. */
 const LEADER_CHANGES_MAX = 2;
 const POLL_US = 500_000;
@@ -159,7 +159,7 @@ class LastingArea {
     await this.cluster.admin.changeSettings({ replicas });
     const isWhole = (state: StoreState): boolean =>
       remainingMoves(state).length === 0 && state.shards.every(({ report }) => report.members.length === replicas);
-    while (!isWhole(await readStoreState(host.coordination))) await sleep(host, POLL_US);
+    await untilStore(host, isWhole);
   }
 
   private async place(): Promise<void> {
@@ -199,7 +199,8 @@ class LastingArea {
         const members = state.shards[shard]?.report.members.map(({ nodeId }) => nodeId) ?? [];
         return [...members, to ?? []].flat().every(isSound);
       });
-    while (isLeft(await insist(host, () => readStoreState(host.coordination)))) await sleep(host, POLL_US);
+    const isDraining = (state: StoreState): boolean => state.nodes.some((node) => node.state === 'draining');
+    await untilStore(host, (state) => isDraining(state) && !isLeft(state));
   }
 
   /** Returns the number of transactions that the leaders on working machines hold in doubt. */
@@ -223,5 +224,13 @@ class LastingArea {
       ...clients.map(({ host }) => host?.client.store.routing),
     ];
     return routings.flatMap((routing) => routing?.routes.broken() ?? []);
+  }
+}
+
+/** Waits until the client's copy of the store's metadata meets a condition. */
+async function untilStore(host: ClientHost, holds: (state: StoreState) => boolean): Promise<void> {
+  for (; ; await sleep(host, POLL_US)) {
+    const state = host.client.store.routing.storeState();
+    if (state !== undefined && holds(state)) return;
   }
 }
