@@ -135,7 +135,8 @@ export class ConsensusNode {
     this.rejoin = new Rejoin(ports, incarnation, membership, (action, operation) =>
       this.changeMembers(action, operation),
     );
-    const mayLead = (member: NodeId): boolean => replicas.isResponsive(member) && replicas.isFit(member);
+    const mayLead = (member: NodeId): boolean =>
+      replicas.isResponsive(member) && replicas.mayLead(member, group.configuration);
     const leaderZone = new LeaderZone(
       { ...ports, coordination },
       { nodeId, group, directory: this.directory, mayLead },

@@ -300,9 +300,9 @@ export class ReplicaHost {
     return this.peers.isResponsive(nodeId, incarnation);
   }
 
-  /** Reports whether a node could serve as a leader, as far as its heartbeats tell; see `Fitness`. */
-  isFit(nodeId: NodeId): boolean {
-    return this.peers.fitness.isPeerFit(nodeId);
+  /** Reports whether a peer could serve as the leader of a group, as far as its heartbeats tell; see `Fitness`. */
+  mayLead(nodeId: NodeId, configuration: GroupConfiguration): boolean {
+    return this.peers.fitness.mayLead(nodeId, configuration);
   }
 
   /** Whether a write to the log has not ended for seconds. The node then applies nothing, so its state falls behind. */

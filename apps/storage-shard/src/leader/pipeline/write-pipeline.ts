@@ -12,6 +12,7 @@
 //   `prep-ts-after-locks`   Stage 5 keeps its order. A read that finds no latch then has a lower timestamp than the write.
 //   `latch-until-applied`   A latch ends only with its batch or with the leadership, never at a time limit.
 //   `proposed-in-its-term`  A timestamp is used only under the leadership that asked for it.
+//   `deposed-leader-holds-no-write`  The end of the leadership answers every write that is not yet proposed.
 //   `backlog-is-bounded`    Stage 1 bounds the bytes in all later queues.
 import { type Probes, type Span, SynodError, type Traced, type Tracer } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
@@ -103,9 +104,15 @@ export class WritePipeline implements ReadyShard {
     });
   }
 
-  /** Wakes the reads that wait for batches in flight. */
+  /**
+   * Wakes the reads that wait for batches in flight, and refuses the batches that still wait for timestamps. A node that has lost the
+   * leadership may not reach the oracle either, and would keep its clients from the new leader.
+   */
   releaseLatches(): void {
-    for (const latch of this.latches) latch.release();
+    for (const latch of this.latches) {
+      if (latch.stage === 'stamping') this.fail(latch, this.leadership.notLeader());
+      else latch.release();
+    }
     this.latches = [];
   }
 
@@ -151,6 +158,7 @@ export class WritePipeline implements ReadyShard {
 
   private proposeBatch(latch: BatchLatch, firstTs: Timestamp, term: Term, ended: () => void): void {
     const { writes } = latch;
+    if (latch.stage === 'stamping') latch.stage = 'proposed';
     let open = writes.length;
     const writeEnded = (): void => {
       if (--open > 0) return;
@@ -210,6 +218,8 @@ export class WritePipeline implements ReadyShard {
   }
 
   private endBatch(latch: BatchLatch): void {
+    if (latch.stage === 'ended') return;
+    latch.stage = 'ended';
     latch.release();
     const index = this.latches.indexOf(latch);
     if (index >= 0) this.latches = this.latches.toSpliced(index, 1);
@@ -223,6 +233,7 @@ export class WritePipeline implements ReadyShard {
  * are made on demand.
  */
 class BatchLatch {
+  stage: 'stamping' | 'proposed' | 'ended' = 'stamping';
   private keySet: Set<Key> | undefined;
   private promise: Promise<void> | undefined;
   private resolve: (() => void) | undefined;

@@ -185,7 +185,10 @@ export class Mover implements BackgroundTask {
   /** Returns the nodes that may become a group's next leader. Excludes unfit nodes, and unregistered ones, which clients cannot find. */
   private successors(group: Group): NodeId[] {
     const ready = successors(leaderView(group, this.node.replicas.replication), group.status().replicaId);
-    return ready.filter((nodeId) => this.node.routing.serves(nodeId) && this.node.replicas.replication.isFit(nodeId));
+    return ready.filter(
+      (nodeId) =>
+        this.node.routing.serves(nodeId) && this.node.replicas.replication.mayLead(nodeId, group.configuration),
+    );
   }
 
   private pollLater(): void {

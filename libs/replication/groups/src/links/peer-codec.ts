@@ -62,8 +62,12 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
       };
     }
     case 'heartbeat': {
-      const { ledVersion, sentUs, echoUs, sentBytes, receivedBytes, unfit, cannotCall } = message;
-      const flags = { ...(unfit && { unfit }), ...(cannotCall && { cannotCall }) };
+      const { ledVersion, sentUs, echoUs, sentBytes, receivedBytes, unfit, cannotCall, cutOff } = message;
+      const flags = {
+        ...(unfit && { unfit }),
+        ...(cannotCall && { cannotCall }),
+        ...(cutOff && { cutOff: [...cutOff] }),
+      };
       const receipt = { ...(sentBytes && { sentBytes }), ...(receivedBytes && { receivedBytes }) };
       return { heartbeat: { ledVersion, ...(sentUs && { sentUs }), ...(echoUs && { echoUs }), ...receipt, ...flags } };
     }
@@ -96,8 +100,8 @@ const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the 
     ...(address === '' ? {} : { address }),
     ...(hasExpress && { hasExpress }),
   }),
-  heartbeat: ({ ledVersion, sentUs, echoUs, sentBytes, receivedBytes, unfit, cannotCall }) => {
-    const flags = { ...(unfit && { unfit }), ...(cannotCall && { cannotCall }) };
+  heartbeat: ({ ledVersion, sentUs, echoUs, sentBytes, receivedBytes, unfit, cannotCall, cutOff }) => {
+    const flags = { ...(unfit && { unfit }), ...(cannotCall && { cannotCall }), ...(cutOff.length > 0 && { cutOff }) };
     const receipt = { sentBytes: Number(sentBytes) || undefined, receivedBytes: Number(receivedBytes) || undefined };
     const echo = { sentUs: Number(sentUs) || undefined, echoUs: Number(echoUs) || undefined };
     return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo, ...receipt, ...flags };

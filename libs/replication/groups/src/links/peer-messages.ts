@@ -35,6 +35,8 @@ export interface FitnessFlags {
   readonly unfit?: true | undefined;
   /** Whether the sender's calls do not reach the receiver. */
   readonly cannotCall?: true | undefined;
+  /** Peers that the sender does not hear, or cannot exchange calls with. */
+  readonly cutOff?: readonly NodeId[] | undefined;
 }
 
 export type GroupMessage = Extract<PeerMessage, { kind: 'group' }>;

@@ -1,18 +1,17 @@
-import { voters } from '@synod/paxos';
 import type { Clock, Log, Probes } from '@synod/runtime';
-import type { NodeId } from '../api';
+import type { GroupConfiguration, GroupMember, NodeId } from '../api';
 import type { HostedGroup } from '../hosted-group';
 import type { FitnessFlags } from '../links/peer-messages';
 import type { ServiceReach } from '../options';
 
 /**
- * Time for which a node is unfit before it hands over, and between two tries. Meanwhile a relay may be found, or the peers may find that
- * they are unfit too.
+ * Time for which a leader cannot serve before it hands over, and between two tries. Meanwhile a relay may be found, or the peers may find
+ * that they cannot serve either.
  */
 const HAND_OVER_US = 3_000_000;
-
 /** Duration of a write to the log after which the disk counts as hung. A disk that is merely slow is quicker. */
 const HUNG_US = 5_000_000;
+const CUT_OFF_MAX = 32;
 
 const NO_FLAGS: FitnessFlags = {};
 
@@ -22,21 +21,25 @@ interface Node {
   readonly groups: ReadonlyMap<string, Group>;
   readonly syncTime: { readonly runningUs: number };
   isResponsive(nodeId: NodeId, incarnation?: string): boolean;
+  /** Returns the peers whose heartbeats do not arrive. */
+  silent(): NodeId[];
 }
 
 /**
- * Keeps leaderships away from a node that Paxos takes for healthy, but that could serve nobody. A node is _unfit_ if its service lacks
- * something that every leader needs, if it hears a majority of a group but cannot exchange calls with one, or if its disk hangs. Heartbeats
- * tell the peers.
+ * Keeps leaderships away from a node that Paxos takes for healthy, but that could serve nobody. A node is _unfit_ to lead
+ * - any group, if its service lacks something that every leader needs, or if its disk hangs
+ * - one group, if it cannot exchange calls with a majority of that group's voters
  *
- * Invariant `unfit-leader-hands-over`: an unfit node transfers its leaderships to fit voters. Invariant `unfit-node-gets-nothing-back`:
- * nobody transfers one to an unfit node. If all nodes are unfit, as while the oracle is down, no leadership moves.
+ * Invariant `unfit-leader-hands-over`: an unfit leader transfers the leadership to a fit voter. Invariant `unfit-node-gets-nothing-back`:
+ * nobody transfers one to an unfit node, which heartbeats reveal. If all voters are unfit, as while the oracle is down, no leadership moves.
  */
 export class Fitness {
-  /** Flags in the latest heartbeat of each peer that has set any. */
-  private readonly flags = new Map<NodeId, FitnessFlags>();
   /** Whether the disk hung at the latest heartbeat. A leader with such a disk steps down by the rule of the Paxos core. */
   hasHungDisk = false;
+  /** Flags in the latest heartbeat of each peer that has set any. */
+  private readonly flags = new Map<NodeId, FitnessFlags>();
+  /** Flags that this node sends to all peers. */
+  private own = NO_FLAGS;
   /** Time of the next hand-over; undefined while this node reaches all that it needs. */
   private handOverAtUs: number | undefined;
 
@@ -46,83 +49,94 @@ export class Fitness {
     private readonly service: ServiceReach | undefined,
   ) {}
 
-  get isFit(): boolean {
-    return this.handOverAtUs === undefined && !this.hasHungDisk;
-  }
-
-  /** Reports whether a peer takes itself for fit. A peer of an earlier release always does. */
-  isPeerFit(nodeId: NodeId): boolean {
-    return this.flags.get(nodeId)?.unfit !== true;
+  /** Reports whether a peer is fit to lead a group. A peer of an earlier release always is. */
+  mayLead(nodeId: NodeId, configuration: GroupConfiguration): boolean {
+    const { unfit, cutOff = [] } = this.flags.get(nodeId) ?? NO_FLAGS;
+    return unfit !== true && hasMajority(configuration, (voter) => !cutOff.includes(voter));
   }
 
   /** Returns the flags for a heartbeat to a peer. */
   flagsFor(nodeId: NodeId): FitnessFlags {
-    const cannotCall = this.service?.cannotCall(nodeId) === true;
-    if (this.isFit && !cannotCall) return NO_FLAGS;
-    return { ...(!this.isFit && { unfit: true }), ...(cannotCall && { cannotCall }) };
+    return this.service?.cannotCall(nodeId) === true ? { ...this.own, cannotCall: true } : this.own;
   }
 
-  received(nodeId: NodeId, { unfit, cannotCall }: FitnessFlags): void {
-    if (unfit && this.isPeerFit(nodeId)) this.service?.peerBecameUnfit?.();
-    if (unfit ?? cannotCall) this.flags.set(nodeId, { unfit, cannotCall });
+  received(nodeId: NodeId, { unfit, cannotCall, cutOff }: FitnessFlags): void {
+    if (unfit && this.flags.get(nodeId)?.unfit !== true) this.service?.peerBecameUnfit?.();
+    if (unfit ?? cannotCall ?? cutOff) this.flags.set(nodeId, { unfit, cannotCall, cutOff });
     else this.flags.delete(nodeId);
   }
 
   /** Decides whether this node is fit, and hands over if that is due. Called before each round of heartbeats. */
   update(connected: readonly NodeId[]): void {
-    const diskHangs = this.node.syncTime.runningUs >= HUNG_US;
-    if (diskHangs !== this.hasHungDisk) {
-      this.hasHungDisk = diskHangs;
-      if (diskHangs) this.ports.log.warn('the disk hangs: a write to the log has not ended', { ms: HUNG_US / 1_000 });
-      this.service?.diskChanged?.();
-    }
-    const reason = this.service?.lacks?.() ?? this.lacksCalls(connected);
-    if (reason === undefined) {
+    this.checkDisk();
+    const lacks = this.service?.lacks?.();
+    const oneWay = connected.filter(this.isOneWay);
+    const cutOff = [...new Set([...oneWay, ...this.node.silent()])].slice(0, CUT_OFF_MAX);
+    const unfit = lacks !== undefined || this.hasHungDisk;
+    this.own = { ...(unfit && { unfit }), ...(cutOff.length > 0 && { cutOff }) };
+    if (lacks === undefined && oneWay.length === 0) {
       this.handOverAtUs = undefined;
       return;
     }
     const nowUs = this.ports.clock.monotonicUs();
     if (nowUs < (this.handOverAtUs ??= nowUs + HAND_OVER_US)) return;
     this.handOverAtUs = nowUs + HAND_OVER_US;
-    this.handOver(reason);
+    const led = [...this.node.groups.values()].filter(({ leads }) => leads);
+    const unserved = lacks === undefined ? led.filter((group) => !this.reachesMajority(group, cutOff)) : led;
+    this.handOver(unserved, lacks ?? 'calls to and from a majority');
   }
 
-  private lacksCalls(connected: readonly NodeId[]): string | undefined {
-    if (!connected.some(this.isOneWay)) return undefined;
-    for (const group of this.node.groups.values()) {
-      const heard = this.heardVoters(group).map(({ nodeId = '' }) => nodeId);
-      const peersNeeded = voters(group.configuration).length >> 1;
-      const callable = heard.filter((nodeId) => !this.isOneWay(nodeId));
-      if (heard.length >= peersNeeded && callable.length < peersNeeded) return 'calls to and from a majority';
-    }
-    return undefined;
+  private checkDisk(): void {
+    const hangs = this.node.syncTime.runningUs >= HUNG_US;
+    if (hangs === this.hasHungDisk) return;
+    this.hasHungDisk = hangs;
+    if (hangs) this.ports.log.warn('the disk hangs: a write to the log has not ended', { ms: HUNG_US / 1_000 });
+    this.service?.diskChanged?.();
   }
 
+  /** Reports whether the calls between this node and a peer fail in either direction. */
   private readonly isOneWay = (nodeId: NodeId): boolean =>
-    this.flags.get(nodeId)?.cannotCall === true || this.service?.cannotCall(nodeId) === true;
+    this.node.isResponsive(nodeId) &&
+    (this.flags.get(nodeId)?.cannotCall === true || this.service?.cannotCall(nodeId) === true);
 
-  private handOver(lacks: string): void {
+  private reachesMajority({ configuration }: Group, cutOff: readonly NodeId[]): boolean {
+    return hasMajority(configuration, (voter) => !cutOff.includes(voter));
+  }
+
+  private handOver(groups: readonly Group[], lacks: string): void {
     let count = 0;
-    for (const group of this.node.groups.values()) {
-      if (!group.leads) continue;
-      const progressOf = ({ replicaId }: { replicaId: number }): number => group.progressOf(replicaId) ?? 0;
-      const fit = this.heardVoters(group).filter(({ nodeId = '' }) => this.isPeerFit(nodeId));
-      const best = Math.max(...fit.map(progressOf));
-      const ready = fit.filter((voter) => progressOf(voter) === best);
-      const to = ready[count % ready.length]?.nodeId;
-      if (to === undefined) continue;
-      void group.transferLeadership(to);
-      count++;
+    for (const group of groups) {
+      const successors = this.successors(group);
+      const to = successors[count % successors.length]?.nodeId;
+      if (to !== undefined) {
+        void group.transferLeadership(to);
+        count++;
+      }
+      // A leader without timestamps proposes nothing, and so would never notice that it has lost its majority.
+      else if (!this.reachesMajority(group, this.node.silent())) void group.quorumBarrier();
     }
     if (count === 0) return;
     this.ports.log.warn('this node cannot serve as a leader, and hands over', { lacks, groups: count });
     this.ports.probes.sometimes('unfit-leader-handed-over');
   }
 
-  private heardVoters({ configuration, self }: Group): Group['configuration']['members'] {
-    return configuration.members.filter(
+  /** Returns the fit voters that have the longest log. */
+  private successors(group: Group): GroupMember[] {
+    const { configuration, self } = group;
+    const fit = configuration.members.filter(
       ({ replicaId, learner, nodeId = '', incarnation }) =>
-        !learner && replicaId !== self.replicaId && this.node.isResponsive(nodeId, incarnation),
+        !learner &&
+        replicaId !== self.replicaId &&
+        this.node.isResponsive(nodeId, incarnation) &&
+        this.mayLead(nodeId, configuration),
     );
+    const progressOf = ({ replicaId }: GroupMember): number => group.progressOf(replicaId) ?? 0;
+    const longest = Math.max(...fit.map(progressOf));
+    return fit.filter((voter) => progressOf(voter) === longest);
   }
+}
+
+function hasMajority({ members }: GroupConfiguration, counts: (voter: NodeId) => boolean): boolean {
+  const voters = members.filter(({ learner }) => !learner);
+  return 2 * voters.filter(({ nodeId = '' }) => counts(nodeId)).length > voters.length;
 }

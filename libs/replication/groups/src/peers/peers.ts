@@ -49,7 +49,11 @@ export class Peers {
   ) {
     this.ports = ports;
     this.roundTrips = new PeerRoundTrips(ports.clock);
-    this.fitness = new Fitness(ports, { ...node, isResponsive: this.isResponsive.bind(this) }, service);
+    this.fitness = new Fitness(
+      ports,
+      { ...node, isResponsive: this.isResponsive.bind(this), silent: () => this.silent() },
+      service,
+    );
     const events: PeerEvents = {
       connected: (peer) => this.connected(peer),
       received: (peer, message) => this.received(peer, message),
