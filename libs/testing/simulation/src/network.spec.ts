@@ -1,3 +1,4 @@
+import { relayedAddress } from '@synod/runtime';
 import type { NetworkShape } from './shape';
 import { CALM, calmBut } from './shape';
 import type { SimNode } from './sim-node';
@@ -327,5 +328,42 @@ describe('messages', () => {
     await world.run(() => texts(down()).length === 2);
     expect(Object.isFrozen(note)).toBe(false);
     expect(a.state).toBe('running');
+  });
+});
+
+describe.each(SEEDS)('a lasting fault (seed %i)', (seed) => {
+  it('a firewall drops the connections of one direction, and leaves those of the other', async () => {
+    const { world, a, b, up } = await pair(seed);
+    world.network.firewall([{ from: 'a', to: 'b' }]);
+    const [again, back] = [hostOf(a).dial('b:1'), hostOf(b).dial('a:1')];
+    back.connection.send({ text: 'back' });
+    await world.run(world.now + 20 * SECOND);
+    expect([up, again, back].map(({ closed }) => closed.length)).toEqual([1, 1, 0]);
+    expect(hostOf(a).accepted.map(texts)).toEqual([['back']]);
+  });
+
+  it('a narrow link stalls a connection at its first large packet, and a new connection works', async () => {
+    const { world, a, b, up } = await pair(seed);
+    world.network.narrow([{ from: 'a', to: 'b' }], 100);
+    for (const [turn, text] of ['small', 'x'.repeat(100), 'late'].entries())
+      world.after(turn * 1_000, () => up.connection.send({ text }));
+    await world.run(() => up.closed.length > 0);
+    hostOf(a).dial('b:1').connection.send({ text: 'anew' });
+    await world.run(world.now + SECOND);
+    expect(hostOf(b).accepted.map(texts)).toEqual([['hello', 'small'], ['anew']]);
+  });
+
+  it('a relayed connection passes a cut link, and ends with its relay', async () => {
+    const { world, a, b } = await pair(seed);
+    const relay = addNoteNode(world, 'c', false);
+    world.network.cut(both);
+    const relayed = hostOf(a).dial(relayedAddress({ node: 'b:1', member: 'c:1' }));
+    relayed.connection.send({ text: 'there' });
+    await world.run(() => hostOf(b).accepted[1]?.received.length === 1);
+    hostOf(b).accepted[1]?.connection.send({ text: 'back' });
+    await world.run(world.now + SECOND);
+    relay.kill('process');
+    await world.run(world.now + SECOND);
+    expect([texts(relayed), relayed.closed.length, hostOf(b).accepted[1]?.closed.length]).toEqual([['back'], 1, 1]);
   });
 });

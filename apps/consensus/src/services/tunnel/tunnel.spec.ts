@@ -18,7 +18,15 @@ import {
   type TlsFiles,
   TlsMaterial,
 } from '@synod/rpc';
-import { type NodeRole, silentLog, SynodError, type TokenSource, URGENT, type Work } from '@synod/runtime';
+import {
+  type NodeRole,
+  relayedAddress,
+  silentLog,
+  SynodError,
+  type TokenSource,
+  URGENT,
+  type Work,
+} from '@synod/runtime';
 import { SteppedTime } from '@synod/runtime/testing';
 import { type TunnelPorts, tunnelService } from './tunnel';
 
@@ -432,5 +440,19 @@ describe('a member', () => {
     for (let turn = 0; turn < 10_000; turn++) await new Promise(setImmediate);
     // The kernel's buffers take some megabytes of the 256.
     expect([offers, piecesTaken < 2_048, sockets[0]?.writableLength !== 0]).toEqual([2, true, true]);
+  });
+});
+
+it('channels without a tunnel relay only the calls to a relayed address, through the member that it names', async () => {
+  const { address } = await aNode('far');
+  const [member, stranger] = [await aMember(), await aMember({ nodes: () => Promise.resolve([]) })];
+  const channels = new GrpcChannels();
+  cleanups.push(() => channels.close());
+  await channels.callUnary(address, Put, { key }, { ...WRITE, travelsAlone: true });
+  expect(relays.size).toBe(0);
+  expect(await answererAt(channels, relayedAddress({ node: address, member }))).toBe('far');
+  expect(relays.size).toBe(1);
+  await expect(answererAt(channels, relayedAddress({ node: address, member: stranger }))).rejects.toMatchObject({
+    kind: 'unavailable',
   });
 });

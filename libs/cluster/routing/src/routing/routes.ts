@@ -82,12 +82,6 @@ export class Routes {
     return member === undefined ? address : relayedAddress({ node: address, member: member.address });
   }
 
-  /** Reports whether the latest check has reached a node neither directly nor through a member. */
-  hasNone(address: string): boolean {
-    const link = this.brokenLinks.get(address);
-    return link !== undefined && link.member === undefined;
-  }
-
   /** Reports whether a node has failed the latest check of its direct link. */
   isBroken(service: Service, nodeId: string): boolean {
     for (const { node } of this.brokenLinks.values())
@@ -106,7 +100,14 @@ export class Routes {
 
   /** Checks the way to a node in the background, because a call may have failed on it. */
   suspect(address: string): void {
-    this.start(address, (node) => this.search(node));
+    const { channels, isTunnelled } = this.ports;
+    if (channels === undefined || isTunnelled === true || this.closing.signal.aborted) return;
+    if (this.checking.has(address)) return;
+    // A member relays only to registered nodes.
+    const node = this.registeredAt(address);
+    if (node === undefined) return this.adopt(address, undefined);
+    this.checking.add(address);
+    void this.search(node).then((link) => this.checked(address, link));
   }
 
   /** Calls `listener` when `to` gives another answer for an address. */
@@ -120,29 +121,27 @@ export class Routes {
     for (const cancel of this.timers.values()) cancel();
   }
 
-  private start(address: string, check: (node: NodeRegistration) => Promise<BrokenLink | undefined>): void {
-    const { channels, isTunnelled } = this.ports;
-    if (channels === undefined || isTunnelled === true || this.closing.signal.aborted) return;
-    if (this.checking.has(address)) return;
-    // A member relays only to registered nodes.
-    const node = this.directory.candidates().find((each) => each.address === address);
-    if (node === undefined) return this.adopt(address, undefined);
-    this.checking.add(address);
-    void check(node).then((link) => {
-      if (this.closing.signal.aborted) return;
-      this.adopt(address, link);
-      this.after(address, PAUSE_US, () => {
-        this.checking.delete(address);
-        if (link !== undefined) this.after(address, RECHECK_US - PAUSE_US, () => this.recheck(address));
-      });
+  /** Checks a broken link again. A relay that works is kept, because a change of the route breaks connections. */
+  private async recheck(address: string): Promise<void> {
+    const link = this.brokenLinks.get(address);
+    if (link?.member === undefined || this.registeredAt(address) === undefined) return this.suspect(address);
+    const isDirect = await this.probe(link.node, undefined, PROBE_US);
+    // A failure of the relay may have started another check meanwhile.
+    if (this.brokenLinks.get(address) === link && !this.checking.has(address))
+      this.checked(address, isDirect ? undefined : link);
+  }
+
+  private checked(address: string, link: BrokenLink | undefined): void {
+    if (this.closing.signal.aborted) return;
+    this.adopt(address, link);
+    this.after(address, PAUSE_US, () => {
+      this.checking.delete(address);
+      if (link !== undefined) this.after(address, RECHECK_US - PAUSE_US, () => void this.recheck(address));
     });
   }
 
-  /** Checks a broken link again. A relay that works is kept, because a change of the route breaks connections. */
-  private recheck(address: string): void {
-    const link = this.brokenLinks.get(address);
-    if (link?.member === undefined) this.suspect(address);
-    else this.start(address, async (node) => ((await this.probe(node, undefined, PROBE_US)) ? undefined : link));
+  private registeredAt(address: string): NodeRegistration | undefined {
+    return this.directory.candidates().find((node) => node.address === address);
   }
 
   /** Returns undefined if the node answers directly. */

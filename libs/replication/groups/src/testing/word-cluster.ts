@@ -9,6 +9,7 @@ import {
   type LogLimits,
   type ReplicationTimes,
   type ReplicationObserver,
+  type ServiceReach,
 } from '../options';
 import { ReplicaHost } from '../replica-host';
 
@@ -76,12 +77,14 @@ export class WordCluster {
       times = DEFAULT_TIMES,
       leases,
       transportOf = ({ transport }) => transport,
+      serviceOf,
     }: {
       readonly network?: Partial<NetworkShape>;
       readonly logLimits?: LogLimits;
       readonly times?: ReplicationTimes;
       readonly leases?: LeaseOptions;
       readonly transportOf?: (ports: NodePorts, name: string) => Transport;
+      readonly serviceOf?: (name: string) => ServiceReach;
     } = {},
   ) {
     this.logLimits = logLimits;
@@ -90,13 +93,13 @@ export class WordCluster {
     this.world = new World({ seed, shape: calmBut(network) });
     this.nodes = NODES.map((name) =>
       this.world.addNode<TestHost>(name, (ports) =>
-        this.makeHost(name, { ...ports, transport: transportOf(ports, name) }),
+        this.makeHost(name, { ...ports, transport: transportOf(ports, name) }, serviceOf?.(name)),
       ),
     );
     for (const node of this.nodes) node.start();
   }
 
-  private async makeHost(name: string, ports: NodePorts): Promise<TestHost> {
+  private async makeHost(name: string, ports: NodePorts, service?: ServiceReach): Promise<TestHost> {
     const host = await ReplicaHost.open({
       identity: { clusterId: 'test', nodeId: name, incarnation: `${name}-disk` },
       ports,
@@ -105,6 +108,7 @@ export class WordCluster {
       walFolder: 'wal',
       logLimits: this.logLimits,
       times: this.times,
+      ...(service && { service }),
       ...(this.leases === undefined ? {} : { leases: this.leases }),
       failed: (error) => this.failed(name, error),
       observer: {

@@ -1,0 +1,97 @@
+import { GROUPS, NODES, WordCluster } from '../testing/word-cluster';
+
+const SECOND_US = 1_000_000;
+
+/** Three nodes whose services lack what the test says. */
+async function bench() {
+  const lacking = new Set<string>();
+  /** Links as `from>to`. */
+  const blocked = new Set<string>();
+  const told: string[] = [];
+  const cluster = new WordCluster(1, {
+    serviceOf: (name) => ({
+      lacks: () => (lacking.has(name) ? 'timestamps' : undefined),
+      cannotCall: (peer) => blocked.has(`${name}>${peer}`),
+      peerBecameUnfit: () => void told.push(name),
+    }),
+  });
+  await cluster.awaitLeaders();
+  const leadersAfter = async (seconds: number): Promise<(string | undefined)[]> => {
+    await cluster.world.run(cluster.world.now + seconds * SECOND_US);
+    return Array.from({ length: GROUPS }, (_, index) => cluster.leaderOf(index)?.status().leader);
+  };
+  const mayLead = (node: string, asker = 1): boolean | undefined =>
+    cluster.nodes[asker]?.host?.host.mayLead(node, {
+      version: 0,
+      highestId: 3,
+      members: NODES.map((nodeId, index) => ({ replicaId: index + 1, nodeId, learner: false })),
+    });
+  expect(await leadersAfter(1)).toEqual(['n1', 'n2', 'n3', 'n1']);
+  return { cluster, lacking, blocked, told, leadersAfter, mayLead };
+}
+
+it('a leader that lacks something spreads its groups over the other nodes, and may lead again afterwards', async () => {
+  const { lacking, told, leadersAfter, mayLead } = await bench();
+  lacking.add('n1');
+  expect(await leadersAfter(2)).toEqual(['n1', 'n2', 'n3', 'n1']);
+  expect([told.sort(), mayLead('n1')]).toEqual([['n2', 'n3'], false]);
+  expect(await leadersAfter(2)).toEqual(['n2', 'n2', 'n3', 'n3']);
+  lacking.clear();
+  await leadersAfter(1);
+  expect(mayLead('n1')).toBe(true);
+});
+
+it('no leadership moves while all nodes lack the same', async () => {
+  const { lacking, leadersAfter } = await bench();
+  for (const name of NODES) lacking.add(name);
+  for (let round = 0; round < 10; round++) expect(await leadersAfter(1)).toEqual(['n1', 'n2', 'n3', 'n1']);
+});
+
+it.each([
+  ['nobody can call', ['n2>n1', 'n3>n1']],
+  ['can call nobody', ['n1>n2', 'n1>n3']],
+])('a leader that %s hands over', async (_, links) => {
+  const { blocked, leadersAfter, mayLead } = await bench();
+  for (const link of links) blocked.add(link);
+  expect(await leadersAfter(5)).toEqual(['n2', 'n2', 'n3', 'n3']);
+  expect(mayLead('n1')).toBe(false);
+});
+
+it('a leader that exchanges calls with a majority stays', async () => {
+  const { blocked, leadersAfter } = await bench();
+  blocked.add('n2>n1');
+  expect(await leadersAfter(10)).toEqual(['n1', 'n2', 'n3', 'n1']);
+});
+
+it('a node that hears too few voters of a group may not lead it', async () => {
+  const { cluster, leadersAfter } = await bench();
+  cluster.nodes[2]?.kill('power');
+  await leadersAfter(3);
+  const members = ['n1', 'n3'].map((nodeId, index) => ({ replicaId: index + 1, nodeId, learner: false }));
+  expect(cluster.nodes[1]?.host?.host.mayLead('n1', { version: 0, highestId: 2, members })).toBe(false);
+});
+
+it('an idle leader that lacks something and is cut off steps down', async () => {
+  const { cluster, lacking, leadersAfter } = await bench();
+  lacking.add('n1');
+  cluster.world.network.cut(
+    ['n2', 'n3'].flatMap((name) => [
+      { from: 'n1', to: name },
+      { from: name, to: 'n1' },
+    ]),
+  );
+  await leadersAfter(6);
+  expect(cluster.nodes[0]?.host?.groups.filter((group) => group.status().role === 'leader')).toEqual([]);
+});
+
+it('a node whose disk hangs may not lead until the disk works', async () => {
+  const { cluster, leadersAfter, mayLead } = await bench();
+  const [, , third] = cluster.nodes;
+  third?.disk.stop();
+  await cluster.write(0, 'word');
+  await leadersAfter(6);
+  expect([third?.host?.host.hasHungDisk, mayLead('n3')]).toEqual([true, false]);
+  third?.disk.resume();
+  await leadersAfter(2);
+  expect([third?.host?.host.hasHungDisk, mayLead('n3')]).toEqual([false, true]);
+});
