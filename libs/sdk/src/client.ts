@@ -83,7 +83,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const store = new StoreClient(
     etcd,
     () => endpoints,
-    { ...ports, onWrites: (writes) => outside.note(writes) },
+    { ...ports, warn: (text) => calls.warnOnce(text), onWrites: (writes) => outside.note(writes) },
     { cacheBytes },
   );
   const masters = new Masters(

@@ -358,7 +358,7 @@ export class SimulatedCluster {
           process: PROCESS,
           zone: this.zoneOf(name),
         },
-        { endpoints: this.consensusAddresses, etcd: coordination, pageRows: PAGE_ROWS },
+        { endpoints: this.consensusAddresses, etcd: coordination, pageRows: PAGE_ROWS, warn: () => undefined },
       );
     const client = connectAs('root', users?.tapped(transport));
     const security = users && { users, connectAs };

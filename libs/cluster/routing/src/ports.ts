@@ -13,6 +13,8 @@ export interface ClientPorts {
   readonly tokens?: TokenSource | undefined;
   /** Whether all nodes are called through the endpoints. An endpoint is then no name of a particular node. */
   readonly isTunnelled?: boolean | undefined;
+  /** Tells an application about a broken link. */
+  readonly warn?: ((text: string) => void) | undefined;
   readonly reach?: Reach | undefined;
   /** Zone in which this process runs. Where several nodes could answer, it prefers those of this zone. */
   readonly zone?: string | undefined;

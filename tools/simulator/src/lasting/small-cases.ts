@@ -23,12 +23,13 @@ function casesFor([a, b, c]: Order): Pick<LastingCase, 'faults' | 'placement'>[]
     { kind: 'narrow', from: a, to: 'client' },
     ...MACHINE_FAULTS.map((kind) => ({ kind, at: a })),
   ];
-  const place = (faults: readonly LastingFault[], placements: readonly LastingCase['placement'][]) =>
-    faults.flatMap((fault) => placements.map((placement) => ({ faults: [fault], placement })));
-  const all = [a, b, c].flatMap((oracle) => [undefined, a, b, c].map((leaders) => ({ oracle, leaders })));
-  // A fault of `a` alone treats `b` and `c` alike.
-  const distinct = all.filter(({ oracle, leaders }) => oracle === b || (oracle === a && leaders !== c));
-  return [...place(betweenMachines, all), ...place(ofOneMachine, distinct)];
+  const placements = [a, b, c].flatMap((oracle) => [undefined, a, b, c].map((leaders) => ({ oracle, leaders })));
+  // The faults vary first, so that a few seeds already have every kind.
+  return placements.flatMap((placement) => {
+    // A fault of `a` alone treats `b` and `c` alike.
+    const isMirrored = placement.oracle === c || (placement.oracle === a && placement.leaders === c);
+    return [...betweenMachines, ...(isMirrored ? [] : ofOneMachine)].map((fault) => ({ faults: [fault], placement }));
+  });
 }
 
 export const SMALL_CASES = casesFor([1, 2, 3]).length;

@@ -62,8 +62,8 @@ export const MUTANTS: readonly Mutant[] = [
 /** Mutant of each area that many seeds catch. The gate plants these, to show that the area's checks are alive. */
 export const EASY_MUTANTS: Readonly<Record<AreaName, string>> = {
   cluster: 'ignore-an-intent',
-  links: 'relay-is-never-left',
-  lasting: 'leaders-keep-moving',
+  links: 'nothing-is-relayed',
+  lasting: 'relay-is-never-left',
   store: 'range-not-validated',
   contention: 'intent-loses-its-ttl',
   watches: 'watch-follows-the-fastest-shard',

@@ -66,6 +66,12 @@ it.each([undefined, 'unavailable'] as const)('a node whose direct probe ends as 
   expect(routes.broken()).toEqual([{ service: 'storage-shard', nodeId: 's1', via: 'c2' }]);
 });
 
+it('an application is told both ends of a relay', async () => {
+  const warnings: string[] = [];
+  await bench({ [VIA.c2]: 'ok' }, { warn: (text) => void warnings.push(text) }).check();
+  expect(warnings).toEqual([expect.stringMatching(/^s1 at s1:1 cannot be reached directly, so c2 relays/)]);
+});
+
 it('a node that starts during the check is not relayed', async () => {
   const answers: Record<string, 'ok' | ErrorKind> = { [NODE]: 'unavailable', [VIA.c1]: 'ok' };
   const { routes, time, changes } = bench(answers);

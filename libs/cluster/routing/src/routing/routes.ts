@@ -34,6 +34,8 @@ export interface RoutePorts {
   readonly tokens?: TokenSource | undefined;
   readonly probes?: Probes | undefined;
   readonly isTunnelled?: boolean | undefined;
+  /** Tells an application, which has no log, about a relay. */
+  readonly warn?: ((text: string) => void) | undefined;
 }
 
 type Member = Pick<NodeRegistration, 'nodeId' | 'address'>;
@@ -193,13 +195,16 @@ export class Routes {
     if (link === undefined) this.brokenLinks.delete(address);
     else this.brokenLinks.set(address, link);
     if (before?.member?.address === link?.member?.address) return;
-    const { log, probes } = this.ports;
+    const { log, probes, warn } = this.ports;
     if (link?.member === undefined) {
       log.info('the connections to a node are no longer relayed', { to: before?.node.nodeId });
       probes?.sometimes('route-direct-again');
     } else {
       const fields = { to: link.node.nodeId, address, via: link.member.nodeId };
       log.warn('a node cannot be reached directly; a consensus member relays the connections', fields);
+      warn?.(
+        `${fields.to} at ${address} cannot be reached directly, so ${fields.via} relays the calls; check the network`,
+      );
       probes?.sometimes('route-relayed');
     }
     for (const listener of this.listeners) listener(address);
