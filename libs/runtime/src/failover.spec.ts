@@ -43,6 +43,23 @@ it.each<[Effect, (ErrorKind | 'ok')[], string, string]>([
   expect(await run(effect, kinds)).toMatchObject({ end, asked });
 });
 
+it("the error of a request names the leader's failure, and not the redirect of a follower", async () => {
+  const time = new SteppedTime();
+  const random = { below: (bound: number) => bound - 1, bytes: () => Buffer.alloc(0) };
+  const target = { name: 'the service', candidates: () => ['a', 'b'], led: true, leader: 'a' };
+  const errors = {
+    a: new SynodError('unavailable', 'a lacks a timestamp'),
+    b: new SynodError('not-leader', 'a leads', { hint: 'a' }),
+  };
+  const ended = new Failover({ ...time.ports, random })
+    .run(target, callWithin(time, 100_000), { effect: 'read', tryTimeoutUs: 50_000 }, (address) =>
+      Promise.reject(errors[address as 'a' | 'b']),
+    )
+    .catch((error: SynodError) => error.message);
+  await time.pass(200_000);
+  expect(await ended).toBe('the service did not answer in 100 ms: a lacks a timestamp');
+});
+
 it('a write that is always refused ends with a definite no, exactly at any deadline', async () => {
   for (let timeoutUs = 10_000; timeoutUs < 200_000; timeoutUs += 3_000)
     expect(await run('once', ['overloaded'], timeoutUs)).toMatchObject({ end: 'overloaded', nowUs: timeoutUs });

@@ -31,8 +31,10 @@ export interface Delivery {
   inDoubt: boolean;
   /** Whether an earlier try may have taken effect. `Failover` maintains it. */
   hasLostCopy?: boolean;
-  /** Error of the latest try. `Failover` maintains it. */
+  /** Error of the latest try, apart from a redirect to the node that has just failed. `Failover` maintains it. */
   failure: SynodError | undefined;
+  /** Sentence about what the request waits for, if that is known. It outranks `failure` in the error of a call that runs out of time. */
+  obstacle?: string | undefined;
   /** Reports whether the request should still be sent. Called before each try. */
   isWanted(): boolean;
 }
@@ -117,6 +119,8 @@ export class Failover {
     /** Error of a try that may have taken effect. A later rejection applies to a later copy only, so this error outranks it. */
     let lost: SynodError | undefined;
     let last: SynodError | undefined;
+    /** Latest error of each node that could not serve the request. */
+    let outages: Map<string, SynodError> | undefined;
     let logins = 0;
     let wasSlow = false;
     /** Time that the next try is expected to need. */
@@ -155,16 +159,21 @@ export class Failover {
         if (!(thrown instanceof SynodError)) throw thrown;
         const error = isAborted(call) || closed.aborted ? thrown : (reach?.failed(address, thrown) ?? thrown);
         if (error.kind === 'outcome-unknown' && effect !== 'read') lost = error;
+        if (error.kind === 'unavailable' || error.kind === 'outcome-unknown')
+          (outages ??= new Map()).set(address, error);
+        else outages?.delete(address);
+        // A redirect says less about the cause than the error of the leader that it names.
+        const cause = (error.kind === 'not-leader' && outages?.get(error.details.hint ?? '')) || error;
         if (delivery !== undefined) {
           delivery.inDoubt = lost !== undefined;
           if (delivery.inDoubt) delivery.hasLostCopy = true;
-          delivery.failure = error;
+          delivery.failure = cause;
         }
         // A shard looks for an earlier copy before it refuses a key, and never gets the key back. So no copy has run, and none will.
         if (error.kind === 'wrong-shard') throw error;
         if (isAborted(call)) continue;
         // A try that the deadline has cut short says less about the cause than the try before.
-        if (last === undefined || clock.monotonicUs() < call.deadlineUs - CUT_SHORT_US) last = error;
+        if (last === undefined || clock.monotonicUs() < call.deadlineUs - CUT_SHORT_US) last = cause;
         neededUs = Math.min(NEEDED_US_MAX, CUT_SHORT_US + 2 * (clock.monotonicUs() - startUs));
         wasSlow ||= clock.monotonicUs() - startUs >= tryTimeoutUs / 2;
         learnLeader(target, address, error);
@@ -255,9 +264,14 @@ function learnLeader(target: Target, address: string, { kind, details }: SynodEr
 }
 
 /** Returns the error of a request that had no effect until the end of its call. */
-export function gaveUp({ name }: Pick<Target, 'name'>, { timeoutUs }: Call, last: SynodError | undefined): SynodError {
+export function gaveUp(
+  { name }: Pick<Target, 'name'>,
+  { timeoutUs }: Call,
+  last: SynodError | undefined,
+  cause = last?.message,
+): SynodError {
   const reason = last?.details.reason;
-  const why = last === undefined ? '' : `: ${last.message}`;
+  const why = cause === undefined ? '' : `: ${cause}`;
   const kind = last?.kind === 'overloaded' ? 'overloaded' : 'unavailable';
   return new SynodError(kind, `${name} did not answer in ${timeoutUs / 1_000} ms${why}`, {
     cause: last,

@@ -59,6 +59,8 @@ interface ServerOptions<Req> {
   readonly identify?: Identify;
   /** Returns the id of this node's cluster, or undefined while the id is unknown. */
   readonly clusterId?: () => string | undefined;
+  /** Returns a sentence about what the node waits for, if anything. Heartbeats carry it, so that a client's error can name the cause. */
+  readonly obstacle?: () => string | undefined;
   /** Called with every thrown error that is not a `SynodError`. */
   readonly failed?: (error: unknown) => void;
 }
@@ -210,7 +212,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
       const creditBytes = this.creditBytes();
       const error: RemoteError = {
         kind: 'unavailable',
-        message: '',
+        message: this.server.obstacle?.() ?? '',
         ...(oldestId && { oldestId }),
         ...(creditBytes && { creditBytes }),
       };

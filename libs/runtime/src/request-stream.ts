@@ -63,6 +63,7 @@ interface Waiting<Res> {
   deadlineUs: number;
   readonly patientUntilUs: number;
   readonly cancelAbort: Cancel | undefined;
+  readonly delivery: Delivery | undefined;
 }
 
 /**
@@ -97,6 +98,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private cancelCheck: Cancel | undefined;
   /** Content and arrival of the latest heartbeat. */
   private progress = { oldestId: Infinity, atUs: -Infinity };
+  /** What the server waited for at its latest heartbeat, as a sentence; undefined if it named nothing. */
+  private obstacle: string | undefined;
   /** One timer for all time limits. It stays set after its request has ended, so that most requests set no timer. */
   private alarm: { readonly atUs: number; readonly cancel: Cancel } | undefined;
 
@@ -189,7 +192,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     const connection = this.connected();
     if (connection === undefined) return Promise.reject(this.unreachable(this.brokenReason));
     const id = this.nextId++;
-    const { timeoutUs, signal, clusterId } = options;
+    const { timeoutUs, signal, clusterId, delivery } = options;
     const sentUs = this.ports.clock.monotonicUs();
     const usualUs = sentUs + timeoutUs;
     const { patientUntilUs = usualUs } = options;
@@ -199,7 +202,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       return refuse('overloaded', `the queue to ${this.address} is full; back off`);
     return new Promise((resolve, reject) => {
       const cancelAbort = signal && onAbort(signal, () => this.giveUp(id, 'before the call was aborted'));
-      this.waiting.set(id, { resolve, reject, sentUs, deadlineUs, patientUntilUs, cancelAbort });
+      this.waiting.set(id, { resolve, reject, sentUs, deadlineUs, patientUntilUs, cancelAbort, delivery });
+      if (delivery !== undefined && this.obstacle !== undefined) delivery.obstacle = this.recentObstacle();
       this.setAlarm(deadlineUs);
       this.unanswered = true;
       if (this.endsAtSilence) this.cancelCheck ??= this.checkLater();
@@ -213,7 +217,19 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     // The server knows the time limit, so only an earlier end is news.
     if (body !== undefined && this.ports.clock.monotonicUs() < waiting.patientUntilUs)
       this.connection?.send({ id, body, cancels: true });
-    waiting.reject(new SynodError('outcome-unknown', `${this.address} did not answer ${why}`));
+    const obstacle = this.recentObstacle();
+    const message = `${this.address} did not answer ${why}${obstacle === undefined ? '' : `; ${obstacle}`}`;
+    waiting.reject(new SynodError('outcome-unknown', message));
+  }
+
+  private recentObstacle(): string | undefined {
+    return this.ports.clock.monotonicUs() - this.progress.atUs < PROGRESS_US ? this.obstacle : undefined;
+  }
+
+  private noteObstacle(reported: string): void {
+    if (reported === '' && this.obstacle === undefined) return;
+    this.obstacle = reported === '' ? undefined : `${this.address} reported that ${reported}`;
+    for (const { delivery } of this.waiting.values()) if (delivery !== undefined) delivery.obstacle = this.obstacle;
   }
 
   private setAlarm(atUs: number): void {
@@ -312,6 +328,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     if (isError(body) && body.error.oldestId !== undefined) {
       this.progress = { oldestId: body.error.oldestId, atUs: this.quietSinceUs };
       this.credit.renew(body.error.creditBytes);
+      this.noteObstacle(body.error.message);
     }
     const waiting = this.take(response.id);
     if (waiting === undefined) return; // The request has timed out, or the response is a sign of life.

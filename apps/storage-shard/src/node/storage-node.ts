@@ -152,6 +152,7 @@ export class StorageNode implements RequestNode {
       inflightMax: REQUESTS_INFLIGHT_MAX,
       schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf, refused },
       clusterId: () => this.routing.cluster?.clusterId,
+      obstacle: () => this.groupCommit.obstacle(),
       failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),
     });
   }

@@ -28,6 +28,9 @@ import type { Committed, SharedParts, TransactionOptions } from './parts';
 /** Default time limit for asking for an outcome. */
 export const SETTLE_US = 30_000_000;
 
+/** Time after the end of a call in which a request with the same time limit still reports its own failure. Timers are not exact. */
+const GRACE_US = 5_000;
+
 /** Result of one run of a transaction's function. */
 interface Run<T> {
   readonly value: T;
@@ -117,7 +120,7 @@ export class Attempts<T> {
     let failure: unknown;
     this.time.addRuns(1);
     try {
-      const value = await callFunction(router.waits, this.work, transaction);
+      const value = await callFunction(router.waits, this.work, transaction, () => this.time.isWaiting);
       run = { value, transaction, footprint: transaction.footprint(), workUs: ports.clock.monotonicUs() - startUs };
     } catch (error) {
       failure = error;
@@ -228,14 +231,34 @@ export class Attempts<T> {
   }
 }
 
-/** Calls the function of a transaction, and waits for it no longer than the transaction's call allows. */
-export function callFunction<T>(
+/**
+ * Calls the function of a transaction, and waits for it no longer than the transaction's call allows. If the function waits for the
+ * cluster at that time, the error is that of its request, which names the shard and the cause.
+ * @param mayWait reports whether the function may be waiting for the cluster
+ */
+export async function callFunction<T>(
   ports: WaitPorts,
   work: (transaction: BufferedTransaction) => Promise<T>,
   transaction: BufferedTransaction,
+  mayWait: () => boolean,
 ): Promise<T> {
-  transaction.call.signal?.throwIfAborted();
-  return waitFor(ports, transaction.call, Promise.resolve(work(transaction)), "the transaction's function");
+  const { call } = transaction;
+  call.signal?.throwIfAborted();
+  const running = Promise.resolve(work(transaction));
+  try {
+    return await waitFor(ports, call, running, "the transaction's function");
+  } catch (error) {
+    if (!isOutage(error) || ports.clock.monotonicUs() < call.deadlineUs - GRACE_US || !mayWait()) throw error;
+    const grace = { ...call, deadlineUs: call.deadlineUs + GRACE_US };
+    const cause = await waitFor(ports, grace, running, "the transaction's function").catch(
+      (failure: unknown) => failure,
+    );
+    throw isOutage(cause) ? cause : error;
+  }
+}
+
+function isOutage(error: unknown): boolean {
+  return error instanceof SynodError && (error.kind === 'unavailable' || error.kind === 'overloaded');
 }
 
 /** Returns the outcome of an attempt that was not sent to any shard. */

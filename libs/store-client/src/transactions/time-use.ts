@@ -19,6 +19,11 @@ export class TimeUse {
     this.startUs = this.retryUs = clock.monotonicUs();
   }
 
+  /** Whether a request of the function is unanswered. */
+  get isWaiting(): boolean {
+    return this.requestCount > 0;
+  }
+
   /** Notes that a run of the function begins or ends. */
   addRuns(by: 1 | -1): void {
     this.account();

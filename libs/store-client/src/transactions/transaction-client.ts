@@ -57,8 +57,10 @@ export class TransactionClient {
     const ts = await readTimestamp(timestamps, at, 'the read timestamp', call);
     const read: SnapshotReader['read'] = (...args) => traffic.send({ isContended: false }, () => reader.read(...args));
     const transaction = new BufferedTransaction({ read, scan: reader.scan.bind(reader) }, ts, { call, timeoutUs });
+    // The queries of a snapshot bypass its transaction, so their requests cannot be counted here.
+    const mayWait = (): boolean => true;
     const value = await holds
-      .during(ts, () => callFunction(router.waits, work, transaction))
+      .during(ts, () => callFunction(router.waits, work, transaction, mayWait))
       .finally(() => transaction.end());
     if (transaction.writes().length === 0) return { value, ts, attempts: 1, settled: 0 };
     throw new SynodError('failed-precondition', 'a read-only transaction cannot write; nothing was written');

@@ -28,6 +28,8 @@ const GROUP_COMMIT_TIMESTAMPS_MAX = 1 << 16;
 const LARGE_GROUP_COMMIT_BYTES = 128 << 10;
 /** Maximum time for which writes wait for the previous group commit, so that a shard without a majority does not block the others. */
 const GROUP_COMMIT_WAIT_US_MAX = 20_000;
+/** Time without a timestamp from which clients are told of the wait. It is shorter than the time until a request's first heartbeat. */
+const REPORTED_WAIT_US = 100_000;
 
 /**
  * Group commit for all shards that a node leads. It takes one batch from every shard with queued writes. The batches share one
@@ -44,6 +46,8 @@ export class GroupCommit {
   private scheduled = false;
   /** First timestamp of the group commit that was proposed last. */
   private proposedTs: Timestamp = 0n;
+  /** Number of unanswered requests for timestamps, and the time since which there have been some, but no answer. */
+  private readonly stamping = { count: 0, sinceUs: 0 };
   private readonly spacing: BatchSpacing;
 
   constructor(
@@ -58,6 +62,14 @@ export class GroupCommit {
   /** Number of batches that a shard may have in flight. */
   get depth(): number {
     return this.spacing.depth;
+  }
+
+  /** Returns a sentence for the errors of clients while writes wait for the oracle. */
+  obstacle(): string | undefined {
+    const { count, sinceUs } = this.stamping;
+    const waitedUs = this.ports.clock.monotonicUs() - sinceUs;
+    if (count === 0 || waitedUs < REPORTED_WAIT_US) return undefined;
+    return `its writes had waited ${Math.round(waitedUs / 1_000)} ms for a timestamp from the consensus leader`;
   }
 
   /** Adds a shard to the next group commit. The shard must not join again before its batch is taken. */
@@ -119,14 +131,18 @@ export class GroupCommit {
   /** Invariant `proposed-in-timestamp-order`: a group commit that another one has overtaken takes new timestamps. */
   private stampAndPropose(batches: readonly WriteBatch[], end: () => void): void {
     const proposedBefore = this.proposedTs;
+    const { stamping } = this;
+    if (stamping.count++ === 0) stamping.sinceUs = this.ports.clock.monotonicUs();
     this.stamp(batches).then(
       (firstTs) => {
+        if (--stamping.count > 0) stamping.sinceUs = this.ports.clock.monotonicUs();
         // A low timestamp that nothing has overtaken comes from an oracle that has gone back. The shards deal with that.
         if (firstTs < this.proposedTs && this.proposedTs !== proposedBefore) return this.stampAndPropose(batches, end);
         this.proposedTs = firstTs;
         propose(batches, firstTs, end);
       },
       (error: unknown) => {
+        stamping.count--;
         for (const batch of batches) batch.fail(error);
         end();
       },

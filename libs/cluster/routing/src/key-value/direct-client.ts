@@ -11,7 +11,7 @@ import {
   STORAGE_REQUESTS,
   VALUE_BYTES_MAX,
 } from '@synod/messages';
-import { type Call, orWithin, SynodError, UNLIMITED } from '@synod/runtime';
+import { type Call, type Delivery, orWithin, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import { type Batch, type Deferred, ShardBatcher } from '../pipeline/batch/shard-batcher';
@@ -143,7 +143,7 @@ export class DirectClient {
 
   /** Sends a batch as the next one of an idle session, and converts each result with its timestamp. */
   private async inSession<Answered, Result>(
-    { shard, call }: Batch<unknown>,
+    { shard, call, delivery }: Batch<unknown>,
     send: (
       session: Timestamp,
       sequence: number,
@@ -151,7 +151,7 @@ export class DirectClient {
     convert: (result: Answered, ts: Timestamp) => Result,
   ): Promise<Result[]> {
     const idle = this.idleSessionsOf(shard);
-    const session = idle.pop() ?? { id: await this.newSessionId(call), sequence: 0 };
+    const session = idle.pop() ?? { id: await this.newSessionId(call, delivery), sequence: 0 };
     const sequence = ++session.sequence;
     try {
       const answer = await send(session.id, sequence);
@@ -170,9 +170,12 @@ export class DirectClient {
     }
   }
 
-  private async newSessionId(call: Call): Promise<Timestamp> {
-    if (this.spareIds.count === 0)
+  private async newSessionId(call: Call, delivery: Delivery): Promise<Timestamp> {
+    if (this.spareIds.count === 0) {
+      delivery.obstacle = 'nothing was sent, because the client waited for a timestamp from the consensus leader';
       this.spareIds = { first: await this.timestamps.nextFor(call, SESSION_IDS), count: SESSION_IDS };
+      delivery.obstacle = undefined;
+    }
     this.spareIds.count--;
     return this.spareIds.first++;
   }

@@ -37,10 +37,14 @@ export class PendingCalls {
   /** One timer for all deadlines. It stays set after its call has ended, so that most calls set no timer. */
   private alarm: { readonly atUs: number; readonly cancel: Cancel } | undefined;
 
-  /** @param expired called after deadlines have passed, so that queues can free the ended calls */
+  /**
+   * @param expired called after deadlines have passed, so that queues can free the ended calls
+   * @param ahead returns the progress of the batch for which a queued call waits
+   */
   constructor(
     private readonly ports: WaitPorts,
     private readonly expired: () => void,
+    private readonly ahead: (pending: PendingCall) => Delivery | undefined,
     private readonly receiver?: string,
   ) {
     onAbort(ports.closed, () => this.alarm?.cancel());
@@ -65,7 +69,7 @@ export class PendingCalls {
   /** Reports whether the caller still waits. Fails the call if its deadline has passed. */
   isLive(pending: PendingCall, nowUs: number): boolean {
     if (pending.call.deadlineUs <= nowUs)
-      this.end(pending)?.reject(timedOut(pending, this.receiver ?? `shard ${pending.shard}`));
+      this.end(pending)?.reject(timedOut(pending, this.receiver ?? `shard ${pending.shard}`, this.ahead(pending)));
     return !pending.hasEnded;
   }
 
@@ -102,14 +106,20 @@ export class PendingCalls {
   }
 }
 
-function timedOut({ key, call, delivery, wasLocked }: PendingCall, name: string): SynodError {
+function timedOut(
+  { key, call, delivery, wasLocked }: PendingCall,
+  name: string,
+  ahead: Delivery | undefined,
+): SynodError {
+  const { obstacle, failure } = delivery ?? ahead ?? {};
+  const late = gaveUp({ name }, call, delivery?.failure, obstacle ?? failure?.message);
   const lock = `a transaction kept ${rowText(key) ?? JSON.stringify(key.toString())} locked until the time limit`;
   if (delivery?.inDoubt === true) {
-    const cause = wasLocked ? lock : gaveUp({ name }, call, delivery.failure).message;
+    const cause = wasLocked ? lock : late.message;
     return new SynodError('outcome-unknown', `${cause}; the call may have taken effect`);
   }
   if (wasLocked) return new SynodError('unavailable', `${lock}; the call had no effect, try again`);
-  return gaveUp({ name }, call, delivery?.failure);
+  return late;
 }
 
 function tooManyCalls(): SynodError {

@@ -64,6 +64,8 @@ interface Queue<Op, Result> {
   readonly isLocked: boolean;
   entries: Entry<Op, Result>[];
   inflight: number;
+  /** Progress of the batch that was sent last. It tells the queued calls what they wait for. */
+  delivery?: Delivery;
   /** Number of those batches for which the next does not wait. */
   late: number;
   /** Whether the next batch waits for the end of the event-loop turn, or for its wave. */
@@ -103,6 +105,7 @@ export class ShardBatcher<Op, Result> {
       () => {
         for (const queue of this.queues.values()) queue.entries = queue.entries.filter(({ hasEnded }) => !hasEnded);
       },
+      ({ shard }) => this.queues.get(shard)?.delivery,
       kind.receiver,
     );
   }
@@ -180,7 +183,7 @@ export class ShardBatcher<Op, Result> {
     queue.inflight++;
     this.formBatch(queue);
     const cancel = this.kind.lateAfterUs && this.overtakeAfter(this.kind.lateAfterUs(), queue);
-    const unsent = await this.exchange(queue.shard, taken, queue.isLocked);
+    const unsent = await this.exchange(queue, taken);
     cancel?.();
     queue.entries.unshift(...unsent);
     queue.inflight--;
@@ -223,7 +226,8 @@ export class ShardBatcher<Op, Result> {
    * Sends one batch and settles its calls.
    * @returns the operations that the shard did not execute; they must be sent again
    */
-  private async exchange(shard: ShardId, taken: Entry<Op, Result>[], wait: boolean): Promise<Entry<Op, Result>[]> {
+  private async exchange(queue: Queue<Op, Result>, taken: Entry<Op, Result>[]): Promise<Entry<Op, Result>[]> {
+    const { shard, isLocked: wait } = queue;
     const { pending, ports } = this;
     const startUs = ports.clock.monotonicUs();
     const entries = taken.filter((entry) => pending.isLive(entry, startUs));
@@ -240,6 +244,7 @@ export class ShardBatcher<Op, Result> {
         return !isWithdrawn;
       },
     };
+    queue.delivery = delivery;
     let [deadlineUs, timeoutUs, bytes] = [0, 0, 0];
     for (const entry of entries) {
       entry.delivery = delivery;
@@ -265,7 +270,7 @@ export class ShardBatcher<Op, Result> {
       const work = { call: { deadlineUs, timeoutUs }, startUs, load: this.window.size, bytes, wasRefused };
       if (!wait) this.window.record(work, ports.clock.monotonicUs());
     }
-    return isWithdrawn ? entries : this.afterFailure(failure, batch, entries);
+    return isWithdrawn ? entries : this.afterFailure(failure, queue, batch, entries);
   }
 
   private settle(entry: Entry<Op, Result>, result: Result | Deferred): void {
@@ -278,10 +283,11 @@ export class ShardBatcher<Op, Result> {
   /** Fails only the calls that the error concerns, although a shard rejects a batch as a whole. Returns the operations to send again. */
   private async afterFailure(
     error: unknown,
+    queue: Queue<Op, Result>,
     batch: Batch<Op>,
     entries: Entry<Op, Result>[],
   ): Promise<Entry<Op, Result>[]> {
-    const { shard, wait } = batch;
+    const { shard } = batch;
     const misplaced = this.router.divider.misplaced(error, batch, entries, (entry) => this.placeOf(entry) === shard);
     if (misplaced !== undefined) {
       const { operations, ready } = misplaced;
@@ -295,8 +301,8 @@ export class ShardBatcher<Op, Result> {
     // The shard does not say which key it has rejected. Sending halves is safe, because a rejected batch has no effect.
     if ((kind === 'permission-denied' || kind === 'disputed') && entries.length > 1) {
       const later = entries.splice(entries.length >>> 1);
-      const unsent = await this.exchange(shard, entries, wait);
-      return unsent.length > 0 ? [...unsent, ...later] : this.exchange(shard, later, wait);
+      const unsent = await this.exchange(queue, entries);
+      return unsent.length > 0 ? [...unsent, ...later] : this.exchange(queue, later);
     }
     // On a full disk, the deletions succeed when they travel alone.
     const mayPass = ({ operation }: Entry<Op, Result>): boolean =>
