@@ -1,5 +1,6 @@
 // All parts, assembled for one caller.
 export { StoreClient, type ClusterStatus, type ScanPage, type ShardStatus } from './store-client';
+export type { UnwritableShard } from './write-check';
 export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
 
 // Transactions.

@@ -32,6 +32,7 @@ import { SpreadWrites } from './spread/spread-writes';
 import { SnapshotReader } from './transactions/snapshot-reader';
 import { TransactionClient } from './transactions/transaction-client';
 import { StoreWatches } from './watches/store-watches';
+import { type UnwritableShard, unwritableShards } from './write-check';
 import { Writes } from './writes';
 
 /** Replicas and leader of one shard. */
@@ -182,6 +183,11 @@ export class StoreClient<C extends Coordination = Coordination> {
     const leader = await this.leaderOf(shard, this.halfOf(call, STATUS_TIMEOUT_US));
     const store = await readStoreState(this.coordination, call);
     return { ...(await this.statusIn(store, shard, leader, this.halfOf(call, POLL_TIMEOUT_US))), store };
+  }
+
+  /** Returns those of the shards that cannot write. Adds an entry to the log of each, so it is not meant for polling. */
+  unwritable(shards: readonly ShardId[]): Promise<UnwritableShard[]> {
+    return unwritableShards(this.router, shards);
   }
 
   /** Closes the client. Requests in progress fail. While a client is open, it keeps the Node process running. */

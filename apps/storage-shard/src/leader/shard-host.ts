@@ -23,6 +23,7 @@ import { ShardReads } from './reads/reads';
 import { Recovery } from './recovery/recovery';
 import { ReplicaReads, type RecentGetCounts } from './reads/replica-reads';
 import { WritePipeline } from './pipeline/write-pipeline';
+import { WriteProbe } from './pipeline/write-probe';
 import type { WriteFlow } from './pipeline/write-flow';
 import type { GroupCommit } from './pipeline/group-commit';
 
@@ -82,6 +83,7 @@ export class ShardHost {
   readonly changes: ShardChanges;
   readonly leadership: Leadership;
   readonly pipeline: WritePipeline;
+  readonly writeProbe: WriteProbe;
   readonly resolves: LazyResolves;
   readonly gate: Gate;
   readonly rows: GuardedRows;
@@ -107,6 +109,7 @@ export class ShardHost {
     const { stateMachine: state, leadership, options } = this;
     this.disputes = new DisputeKeeper(shard, state, this.digesting, leadership, ports);
     this.pipeline = new WritePipeline(leadership, parts, options.writesInflightMax, ports);
+    this.writeProbe = new WriteProbe(state, leadership, this.pipeline, parts);
     this.recovery = new Recovery(
       leadership,
       router,

@@ -33,6 +33,7 @@ const error = { kind: 'error', error: { kind: 'not-leader', message: 'ask n2', h
 
 const storageRequests: StorageRequest[] = [
   { kind: 'read', shard: 0, keys: [Buffer.from('a')], readTs: TS, newest: true },
+  { kind: 'read', shard: 0, keys: [], readTs: 0n, probesWrite: true },
   { kind: 'read', shard: 0, keys: [Buffer.from('a'), Buffer.from([0])], readTs: TS },
   {
     kind: 'survey',

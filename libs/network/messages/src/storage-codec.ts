@@ -114,6 +114,7 @@ const requestToWire = toWireByKind<StorageRequest, storageV1.Request>({
       readTs: wireInt64(body.readTs),
       ...attestedOf(body),
       ...(body.newest && { newest: true }),
+      ...(body.probesWrite && { probesWrite: true }),
     },
   }),
   scan: ({ shard, start, end, limit, readTs, packed = false }) => ({
@@ -189,6 +190,7 @@ const requestFromWire = fromWireByMember<storageV1.Request__Output, StorageReque
     readTs: BigInt(read.readTs),
     ...attestedOf(read),
     ...(read.newest && { newest: true }),
+    ...(read.probesWrite && { probesWrite: true }),
   }),
   scan: ({ shard, start, end, limit, readTs, packed }) => ({
     kind: 'scan',

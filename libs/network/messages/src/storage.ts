@@ -125,6 +125,8 @@ export type StorageRequest =
       readonly readTs: Timestamp;
       /** Whether to return the newest versions, also those above `readTs`. Only clients of 0.4.0 ask for that. */
       readonly newest?: true | undefined;
+      /** Whether the leader first shows that the shard can write. Nodes up to release 0.4 ignore this field. */
+      readonly probesWrite?: true | undefined;
     } & KeysRequest)
   /** Reads the keys in `[start, end)` that exist at the timestamp `readTs`, in byte order. Returns at most `limit` rows and about 1 MiB. */
   | {

@@ -34,7 +34,7 @@ export const readIndex: ShardRequest<'read-index'> = {
 };
 
 export const read: ShardRequest<'read'> = {
-  // A read of no keys finds the shard's leader for `synod status`, and needs no right.
+  // A read of no keys finds the shard's leader for `synod status`, or probes its writes, and needs no right.
   callers: ['user', 'job', 'txn-coordinator', 'storage-shard'],
   cost: 'read',
   countsAs: 'read',
@@ -45,6 +45,7 @@ export const read: ShardRequest<'read'> = {
   },
   run(host, request, work) {
     const answer = (): Promise<AnswerTo<'read'>> => host.reads.read(request, work);
+    if (request.probesWrite) return host.writeProbe.run().then(answer);
     return beginsOlderBackup(request) ? checkNoCollections(host).then(answer) : answer();
   },
 };

@@ -40,7 +40,9 @@ const MEASURE_PAUSE = { usMax: 1_000_000, roundTrips: 8 } as const;
 export function wantsAttester(request: StorageRequest): request is ReadRequest {
   // The watch of one shard asks only for a change that the shard has announced, which needs no confirmation at all.
   if (request.kind === 'changes') return request.otherShards.length > 0 && request.throughTs > 0n;
-  return request.kind === 'get' || request.kind === 'read' || request.kind === 'list' || request.kind === 'query';
+  // A probe of writes must show that the leader itself reaches a majority.
+  if (request.kind === 'read') return request.probesWrite === undefined;
+  return request.kind === 'get' || request.kind === 'list' || request.kind === 'query';
 }
 
 /**
