@@ -69,6 +69,34 @@ tests:
         eval_time: 6m
         exp_samples: [{ labels: '{node="a"}', value: 1 }]
 
+  - name: a link stays broken; another one recovers; a member is down, and has namesakes in another service and another cluster
+    interval: 1m
+    input_series:
+      - {
+          series: 'synod_unreachable_node{cluster="a", node="m1", peer_service="consensus", peer="m2"}',
+          values: _ 1x30,
+        }
+      - { series: 'synod_ready{cluster="a", service="consensus", node="m2"}', values: 1 0x30 }
+      - {
+          series: 'synod_unreachable_node{cluster="a", node="m1", peer_service="storage-shard", peer="s"}',
+          values: _ 1 stale,
+        }
+      - { series: 'synod_ready{cluster="a", service="storage-shard", node="s"}', values: 1x30 }
+      - {
+          series: 'synod_unreachable_node{cluster="a", node="m1", peer_service="consensus", peer="m3"}',
+          values: _ 1x30,
+        }
+      - { series: 'synod_ready{cluster="a", service="consensus", node="m3"}', values: 1 stale }
+      - { series: 'synod_ready{cluster="a", service="storage-shard", node="m3"}', values: 1x30 }
+      - { series: 'synod_ready{cluster="b", service="consensus", node="m3"}', values: 1x30 }
+    promql_expr_test:
+      - expr: &SynodLinkBroken sum by (node, peer) (ALERTS{alertname="SynodLinkBroken", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: *SynodLinkBroken
+        eval_time: 2m
+        exp_samples: [{ labels: '{node="m1", peer="m2"}', value: 1 }]
+
   - name: a node restarts three times; another one once
     interval: 1m
     input_series:

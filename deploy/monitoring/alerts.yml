@@ -46,6 +46,19 @@ groups:
           action: >-
             Read `/readyz` at {{ $labels.instance }}: the answer names the reason.
 
+      # A member also reports members that are down. So the other end must export metrics, whether it is ready or not.
+      - alert: SynodLinkBroken
+        expr: |
+          synod_unreachable_node == 1 and on (cluster, peer_service, peer)
+            label_replace(label_replace(synod_ready, "peer", "$1", "node", "(.*)"), "peer_service", "$1", "service", "(.*)")
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} cannot reach {{ $labels.peer }}, although both run.'
+          action: >-
+            Check the firewall, the routes and the name lookup between the two, in both directions. `synod doctor` lists
+            all broken links. See "Broken links" in docs/operate/operations.md.
+
       - alert: SynodNodeRestarts
         expr: changes(process_start_time_seconds{job="synod"}[15m]) >= 3
         labels: { severity: warning }
