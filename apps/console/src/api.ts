@@ -98,8 +98,17 @@ export interface ClusterView {
   backups: BackupView[];
   /** Whether the store is replicated and has data, but no backup. */
   lacksBackup: boolean;
+  brokenLinks: LinkGroupView[];
   /** Events of the last hour, newest first. */
   events: ClusterEvent[];
+}
+
+/** Broken links that probably have one cause. */
+export interface LinkGroupView {
+  /** Machines between which all the links run; absent for a single link. */
+  hosts?: readonly [string, string] | undefined;
+  /** Ids of the two nodes, and of the consensus members that relay their requests. */
+  links: { nodes: [string, string]; via: readonly string[] }[];
 }
 
 export interface BackupView {

@@ -1,6 +1,7 @@
 import { CONSOLE } from '@synod/certificates';
 import {
   disputedShards,
+  groupLinks,
   Roster,
   uncomparedShards,
   type Service,
@@ -12,6 +13,7 @@ import {
 } from '@synod/metadata';
 import { alarmText } from '../store/alarms';
 import { backupText } from '../store/backups';
+import { linksText } from '../store/links';
 import { SYNOD } from '../terminal';
 import { countText, durationText } from '../units';
 import { type Facts, type Finding, problem, warning } from './facts';
@@ -40,8 +42,10 @@ const NEEDED: readonly (readonly [Service, string])[] = [
 export const CLUSTER_RULES: readonly ((facts: Facts) => Finding[])[] = [
   coordinationService,
   nodesOutOfReach,
+  links,
   alarms,
   ofStore(shards),
+  ofStore(writes),
   ofStore(majoritiesOnOneMachine),
   ofStore(comparisons),
   ofStore(missingServices),
@@ -103,6 +107,36 @@ function nodesOutOfReach({ nodes }: Facts): Finding[] {
       'nodes-out-of-reach',
       `This machine cannot reach ${countText(hidden.length, 'running node')}: ${hidden.map(({ nodeId }) => nodeId).join(', ')} (${first.address}: ${first.outOfReach}).`,
       'Clients must reach every node directly. Behind a forwarded port, add --tunnel or set SYNOD_TUNNEL=1. Otherwise check the firewall and the --host of the nodes.',
+    ),
+  ];
+}
+
+function links({ brokenLinks = [] }: Facts): Finding[] {
+  return groupLinks(brokenLinks).map((group) => {
+    const where = group.hosts === undefined ? 'the two nodes' : 'the two machines';
+    return problem(
+      'link-broken',
+      `${linksText(group).replace(/^the/, 'The')}.`,
+      `Both ends run. Check the firewall, the routes and the name lookup between ${where}, in both directions. Until then, another failure may stop the cluster; see "Broken links" in docs/operate/operations.md.`,
+    );
+  });
+}
+
+function writes(store: StoreState, { unwritable = [], nodes }: Facts): Finding[] {
+  // A probe that this machine cannot deliver says nothing about its shard.
+  const hidden = new Set(
+    nodes
+      .filter(({ service, outOfReach }) => service === 'storage-shard' && outOfReach !== undefined)
+      .map(({ nodeId }) => nodeId),
+  );
+  const failed = unwritable.filter(({ shard }) => !hidden.has(store.shards[shard]?.report.leader ?? ''));
+  const [first] = failed;
+  if (first === undefined) return [];
+  return [
+    problem(
+      'shards-cannot-write',
+      `${failed.length} of ${store.shards.length} shards cannot write (${first.reason}).`,
+      `A write needs a timestamp from the consensus leader, and the disks of a majority of the replicas. "${SYNOD} shards" names their nodes; check their links and disks, and read their logs.`,
     ),
   ];
 }

@@ -2,14 +2,21 @@ import { CertsFolder } from '@synod/certificates';
 import { type Client, NodeClient, openClient, tlsMismatch } from '@synod/client';
 import { ORDERED_SPAN, serviceDefinition, slotsOf } from '@synod/messages';
 import {
+  type BrokenLink,
+  brokenLinks,
+  cutOffMembers,
   LOGICAL_BITS,
+  type NodeRegistration,
   nodeCodec,
   nodeKey,
   nodesPrefix,
   prefixRange,
   readBackups,
   readStoreState,
+  Roster,
   SERVICES,
+  type SpannedState,
+  votersOf,
   type SpanPlacement,
   type StoreState,
   withAge,
@@ -17,6 +24,7 @@ import {
 import { type Channels, SynodError } from '@synod/runtime';
 import { type Target, withChannels } from '../session';
 import { readAlarms } from '../store/alarms';
+import { splitsOf } from '../store/splits/split-progress';
 import { DEADLINE_MS, Examiner } from './examiner';
 import { rightFactsOf } from './excess-rights';
 import type { Coordination, Facts, KnownNode } from './facts';
@@ -28,7 +36,7 @@ const KV = serviceDefinition('etcdserverpb.KV');
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
 const ORACLE = serviceDefinition('synod.consensus.v1.TimestampOracle');
 
-/** Collects the facts of a cluster, as far as the cluster still answers. Changes nothing. */
+/** Collects the facts of a cluster, as far as the cluster still answers. Changes no data. */
 export function collect(target: Target, local: LocalCluster | undefined): Promise<Facts> {
   return withChannels(target, async (channels) => {
     const examiner = new Examiner(channels, target);
@@ -39,7 +47,7 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
       const view =
         member === undefined
           ? undefined
-          : await examiner.attempt({ nodeId: member }, 'list of nodes', () => viewOf(member, channels, token));
+          : await examiner.attempt({ nodeId: member }, 'list of nodes', () => viewOf(member, target, channels, token));
       const coordination = client === undefined ? failure : await readState(client);
       const timestampAheadMs =
         member === undefined || coordination.state !== 'available'
@@ -57,7 +65,7 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
           : await examiner.attempt({ nodeId: 'the cluster' }, 'roles', () => rightFactsOf(client.etcd));
       const known = distinct([
         ...(local === undefined ? [] : plannedNodes(local)),
-        ...(view ?? []),
+        ...(view?.nodes ?? []),
         ...(coordination.state === 'available' ? storageNodesOf(coordination.store) : []),
       ]);
       const inside = new NodeClient({
@@ -67,6 +75,12 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
         nodes: () => known.flatMap(({ address, ...node }) => (address === undefined ? [] : { ...node, address })),
         deadlineMs: DEADLINE_MS,
       });
+      const probing =
+        client === undefined || coordination.state !== 'available'
+          ? undefined
+          : examiner.attempt({ nodeId: 'the cluster' }, 'writes', () =>
+              client.store.unwritable(shardsToProbe(coordination.store)),
+            );
       const examined = await Promise.all(
         known.map(async (node) => ({
           ...(await examiner.examine(node, inside)),
@@ -86,6 +100,8 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
         backups,
         rights,
         nodes,
+        brokenLinks: view?.links,
+        unwritable: await probing,
         queues: client && (await queueFactsOf(client, coordination, nodes, examiner)),
         certificates: certificates ?? [],
         gaps: examiner.gaps,
@@ -123,24 +139,46 @@ async function reach(
 }
 
 /** Asks one member for the members and the registered nodes. The member answers from its own state, so it needs no majority. */
-async function viewOf(member: string, channels: Channels, token: string | undefined): Promise<KnownNode[]> {
+async function viewOf(
+  member: string,
+  { endpoints }: Target,
+  channels: Channels,
+  token: string | undefined,
+): Promise<{ nodes: KnownNode[]; links: BrokenLink[] }> {
   const options = { deadlineMs: DEADLINE_MS, idempotent: true, metadata: token === undefined ? {} : { token } };
   const { key, rangeEnd } = prefixRange(nodesPrefix());
   const [{ members }, { kvs }] = await Promise.all([
     channels.callUnary(member, CLUSTER.MemberList, {}, options),
     channels.callUnary(member, KV.Range, { key, rangeEnd, serializable: true }, options),
   ]);
-  const registered = kvs.flatMap((entry): KnownNode[] => {
+  const registered = kvs.flatMap((entry): NodeRegistration[] => {
     try {
-      const { service, nodeId, address, httpAddress } = nodeCodec.decode(entry);
+      const node = nodeCodec.decode(entry);
       // Permissions protect only the key. A worker that posed as another service in the value would receive the user's token.
-      return entry.key.equals(nodeKey(service, nodeId)) ? [{ service, nodeId, address, httpAddress }] : [];
+      return entry.key.equals(nodeKey(node.service, node.nodeId)) ? [node] : [];
     } catch {
       return []; // Every node logs a damaged registration, and the doctor reports those lines.
     }
   });
   const names = members.map(({ name, peerURLs }) => name || peerURLs.join(','));
-  return [...registered, ...names.map((nodeId) => ({ service: 'consensus', nodeId }) as const)];
+  const cutOff = await cutOffMembers(members, registered, { channels, endpoints, token });
+  const nodes = [
+    ...registered.map(({ service, nodeId, address, httpAddress }) => ({ service, nodeId, address, httpAddress })),
+    ...cutOff.map(({ service, nodeId, address, isPeerAddress }) =>
+      isPeerAddress ? { service, nodeId, answersPeers: true } : { service, nodeId, address },
+    ),
+    ...names.map((nodeId) => ({ service: 'consensus', nodeId }) as const),
+  ];
+  return { nodes, links: brokenLinks([...registered, ...cutOff]) };
+}
+
+/** Leaves out the shards without a running majority, which have a finding of their own, and the children of splits, which have no keys yet. */
+function shardsToProbe(store: SpannedState): number[] {
+  const roster = new Roster(store);
+  const children = new Set(splitsOf(store).map(({ child }) => child));
+  return store.shards
+    .filter(({ report }) => roster.hasMajority(votersOf(report)) && !children.has(report.shard))
+    .map(({ report }) => report.shard);
 }
 
 /** Takes a timestamp, and returns its distance from the time of the call on this machine's clock. */

@@ -69,6 +69,34 @@ it('the doctor names the tunnel for running nodes that it cannot reach, and advi
   expect(nodes).toEqual({ known: 15, answering: 9 });
 });
 
+it('the doctor names both ends of a broken link, and advises starting neither', () => {
+  const end = (number: number) =>
+    ({ service: 'consensus', nodeId: `consensus-${number}`, host: `m${number}` }) as const;
+  const facts = aCluster(/consensus-2/, { address: undefined, answersPeers: true, notReady: 'it is not registered' });
+  const findings = diagnose({ ...facts, brokenLinks: [{ ends: [end(1), end(2)], via: [] }] });
+  expect(findings.map(({ rule, what }) => `${rule}: ${what}`)).toEqual([
+    'link-broken: The link between consensus-1 and consensus-2 is broken.',
+    'node-not-ready: consensus-2 runs, but is not ready: it is not registered.',
+  ]);
+  expect(findings.map(({ advice }) => advice).join()).not.toMatch(/\bstart\b/i);
+});
+
+it('the doctor allows that a member whose address it does not know may run', () => {
+  const facts = aCluster(/consensus-2/, { address: undefined, down: 'its registration has expired' });
+  expect(diagnose(facts)).toMatchObject([
+    { rule: 'node-down', advice: expect.stringContaining('If it runs, check its link') as unknown },
+  ]);
+});
+
+it('the doctor reports a shard that cannot write, unless only this machine cannot reach its leader', () => {
+  const unwritable = [{ shard: 1, reason: 'no timestamp' }];
+  expect(summary({ ...aCluster(), unwritable })).toEqual([
+    'problem shards-cannot-write: 1 of 2 shards cannot write (no timestamp).',
+  ]);
+  const hidden = aCluster(/storage-shard-1/, { outOfReach: 'no answer' });
+  expect(diagnose({ ...hidden, unwritable })).toMatchObject([{ rule: 'nodes-out-of-reach' }]);
+});
+
 it('the doctor warns of a follower that is an hour behind, and only shows a saved backup of that age', () => {
   const backups = (['follow', 'save'] as const).map((kind) =>
     withAge({ kind, place: 's3://vault', host: 'm', momentMs: NOW_MS - 3_600_000 }, NOW_MS),

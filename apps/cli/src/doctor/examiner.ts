@@ -57,6 +57,7 @@ export class Examiner {
 
   async examine(node: KnownNode, inside: NodeClient): Promise<NodeFacts> {
     const { address } = node;
+    if (node.answersPeers === true) return { ...node, notReady: 'it is not registered' };
     if (address === undefined) return { ...node, down: 'its registration has expired' };
     const health = await this.health(address, node.service);
     if (health.down !== undefined) return { ...node, down: health.down };

@@ -1,6 +1,6 @@
 import type { ListedCertificate } from '@synod/certificates';
 import type { LogLine } from '@synod/client';
-import type { AgedBackup, Service, SpannedState } from '@synod/metadata';
+import type { AgedBackup, BrokenLink, Service, SpannedState } from '@synod/metadata';
 import type { QueueCounts } from '@synod/sdk';
 import type { RaisedAlarm } from '../store/alarms';
 import type { Sample } from './samples';
@@ -12,6 +12,8 @@ export interface KnownNode {
   /** Address for clients; absent for a member or storage node whose registration has expired. */
   readonly address?: string | undefined;
   readonly httpAddress?: string | undefined;
+  /** Whether this is a member without a registration that has answered at its peer port. */
+  readonly answersPeers?: boolean | undefined;
 }
 
 /** Answers of one node. A field is absent if the node did not give it. */
@@ -81,6 +83,9 @@ export interface Facts {
   /** Backups that the cluster knows; absent if they could not be read. */
   readonly backups?: readonly AgedBackup[] | undefined;
   readonly nodes: readonly NodeFacts[];
+  readonly brokenLinks?: readonly BrokenLink[] | undefined;
+  /** Shards that have a running majority, but have failed a probe of their writes. */
+  readonly unwritable?: readonly { readonly shard: number; readonly reason: string }[] | undefined;
   readonly queues?: QueueFacts | undefined;
   /** Facts about the roles of a secure cluster. */
   readonly rights?: RightFacts | undefined;

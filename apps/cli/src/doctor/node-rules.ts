@@ -41,7 +41,11 @@ function down({ service, nodeId, address, down, logFile }: NodeFacts, { coordina
   // One finding covers a stopped cluster.
   if (coordination.state === 'unreachable' && lastWords === undefined) return undefined;
   const what = `${nodeId} does not answer${address === undefined ? '' : ` at ${address}`}: ${down}.`;
-  const start = `Read ${logFile?.path ?? 'its log'}, and start the node.`;
+  // The doctor knows no client address of such a member, and a firewall may hide its peer port.
+  const start =
+    service === 'consensus' && address === undefined
+      ? 'Read its log. If it has stopped, start it. If it runs, check its link to the consensus leader.'
+      : `Read ${logFile?.path ?? 'its log'}, and start the node.`;
   const replace = { consensus: 'Members', 'storage-shard': 'Replace a node' }[service as string];
   return problem(
     'node-down',

@@ -133,6 +133,36 @@ describe('synod status', () => {
     expect(statusText(status, {})).toContain('1 of 2 shards have yet to compare their replicas after the upgrade');
   });
 
+  it('reports shards that have a leader, but cannot write', () => {
+    const unwritable = [{ shard: 1, reason: 'no timestamp\u001b' }];
+    expect(problemsOf({ ...statusOf(aStore(['a'])), unwritable })).toEqual([
+      '1 of 2 shards cannot write (no timestamp\\x1b)',
+    ]);
+  });
+
+  it('names the link to a member that is cut off, but not to one that is down', () => {
+    const status = statusOf(aStore(['a']));
+    const unreachable = [{ service: 'consensus', nodeId: 'n' }] as const;
+    const nodes = status.nodes.map((node) => (node.nodeId === 'm' ? { ...node, unreachable } : node));
+    expect(problemsOf({ ...status, nodes })).toEqual([]);
+    const cutOff = [{ ...unreachable[0], address: 'n:2379', isPeerAddress: false }];
+    expect(problemsOf({ ...status, nodes, cutOff })).toEqual(['the link between m and n is broken']);
+    expect(statusText({ ...status, nodes, cutOff }, {})).toMatch(
+      /^consensus +n +n:2379 +runs, but is not registered$/m,
+    );
+  });
+
+  it('gives the links between two machines one sentence', () => {
+    const status = statusOf(aStore(['a', 'b', 'c']));
+    const unreachable = [{ service: 'storage-shard', nodeId: 'b', via: 'm' }] as const;
+    const nodes = status.nodes.map((node) =>
+      ['a', 'c'].includes(node.nodeId) ? { ...node, address: 'left:1', unreachable } : node,
+    );
+    expect(problemsOf({ ...status, nodes })).toEqual([
+      '2 links between the machines b and left are broken: a and b (relayed by m), b and c (relayed by m)',
+    ]);
+  });
+
   it('reports a full disk', () => {
     const store = aStore(['a']);
     const full = { ...store, running: store.running.map((node) => ({ ...node, full: true })) };

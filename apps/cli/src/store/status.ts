@@ -1,8 +1,13 @@
 import type { Command } from 'commander';
-import type { ClusterStatus } from '@synod/client';
+import type { Client, ClusterStatus } from '@synod/client';
 import {
   type AgedBackup,
+  type BrokenLink,
+  brokenLinks,
+  type CutOffMember,
+  cutOffMembers,
   disputedShards,
+  groupLinks,
   readBackups,
   remainingMoves,
   SERVICES,
@@ -12,12 +17,14 @@ import {
   withAge,
 } from '@synod/metadata';
 import { escapeBytes, table } from '../format';
-import { withClient } from '../session';
+import { CLUSTER } from '../members/member-list';
+import { type Target, withChannels, withClient } from '../session';
 import { colorsOf, SYNOD, type TextStream } from '../terminal';
 import { countText } from '../units';
 import { show, viewCommand, type ViewOptions } from './admin-api';
 import { alarmText, type RaisedAlarm, readAlarms } from './alarms';
 import { backupHints, backupText } from './backups';
+import { linksText } from './links';
 import { haltOf, MoveProgress } from './move-progress';
 import { type NodeSummary, summarizeNodes } from './node-summary';
 import { type Release, withReleases } from './releases';
@@ -28,13 +35,17 @@ export interface Status extends ClusterStatus {
   readonly nodes: readonly (ClusterStatus['nodes'][number] & Release)[];
   readonly alarms: readonly RaisedAlarm[];
   readonly backups: readonly AgedBackup[];
+  /** Members that run, but are missing from `nodes`. */
+  readonly cutOff?: readonly CutOffMember[];
+  /** Shards that have a leader, but cannot write. Absent without `--check`. */
+  readonly unwritable?: Awaited<ReturnType<Client['store']['unwritable']>> | undefined;
 }
 
 export function statusCommand(): Command {
   return viewCommand('status', 'Show the nodes, and whether every shard has a leader and all its replicas.')
     .option(
       '--check',
-      'exit with 1 if a shard gives no answer, has no leader or too few replicas, rows are disputed, a disk is full, or an alarm is raised',
+      'exit with 1 if a shard gives no answer, cannot write, has no leader or too few replicas, a link is broken, rows are disputed, a disk is full, or an alarm is raised',
     )
     .action(status);
 }
@@ -42,17 +53,22 @@ export function statusCommand(): Command {
 async function status(options: ViewOptions & { readonly check?: boolean }): Promise<void> {
   const found = await withClient(options, async (client, target) => {
     const state = await client.store.status();
-    const [nodes, alarms, backups] = await Promise.all([
-      withReleases(state.nodes, target, client.etcd.token),
-      readAlarms(client.etcd),
-      readBackups(client.etcd),
-    ]);
     // The child of an unfinished split has no keys yet, so its first election is no problem.
     const children = new Set(splitsOf(state.store).map(({ child }) => child));
     const serving = state.shards.filter(({ shard, leader }) => leader !== undefined || !children.has(shard));
-    return { ...state, shards: serving, nodes, alarms, backups: backups.map((each) => withAge(each, Date.now())) };
+    const led = serving.filter(({ shard, leader }) => leader !== undefined && !children.has(shard));
+    const [nodes, alarms, backups, cutOff, unwritable] = await Promise.all([
+      withReleases(state.nodes, target, client.etcd.token),
+      readAlarms(client.etcd),
+      readBackups(client.etcd),
+      findCutOff(client, target, state),
+      options.check === true ? client.store.unwritable(led.map(({ shard }) => shard)) : undefined,
+    ]);
+    const aged = backups.map((each) => withAge(each, Date.now()));
+    return { ...state, shards: serving, nodes, alarms, backups: aged, cutOff, unwritable };
   });
-  const { cluster, nodes, store, alarms, backups } = found;
+  const { cluster, nodes, store, alarms, backups, unwritable } = found;
+  const links = linksOf(found);
   const hints = backupHints(store, backups);
   const problems = problemsOf(found);
   const shards = {
@@ -65,24 +81,38 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
     splitting: splitsOf(store).length,
   };
   const moves = remainingMoves(store).length;
-  show(options, { cluster, nodes, shards, moves, alarms, problems, backups, hints }, statusText(found, process.stdout));
-  const next = shards.disputed > 0 ? 'disputes' : alarms.length > 0 ? 'doctor' : 'node list';
+  const data = { cluster, nodes, shards, moves, alarms, problems, backups, hints, brokenLinks: links, unwritable };
+  show(options, data, statusText(found, process.stdout));
+  const needsDoctor = alarms.length + links.length + (unwritable?.length ?? 0) > 0;
+  const next = shards.disputed > 0 ? 'disputes' : needsDoctor ? 'doctor' : 'node list';
   if (options.check === true && problems.length > 0) throw new Error(`${problems.join('; ')}; see "${SYNOD} ${next}"`);
+}
+
+async function findCutOff({ etcd }: Client, target: Target, { nodes }: ClusterStatus): Promise<CutOffMember[]> {
+  const { members } = await etcd.read(CLUSTER.MemberList, {});
+  const { endpoints } = target;
+  return withChannels(target, (channels) => cutOffMembers(members, nodes, { channels, endpoints, token: etcd.token }));
+}
+
+function linksOf({ nodes, cutOff = [] }: Status): BrokenLink[] {
+  return brokenLinks([...nodes, ...cutOff]);
 }
 
 /** Returns one sentence for each problem that needs an operator's attention. */
 export function problemsOf(found: Status): string[] {
-  const { shards, store } = found;
+  const { shards, store, unwritable = [] } = found;
   const affecting = (count: number, problem: string): string[] =>
     count === 0 ? [] : [`${count} of ${shards.length} shards ${problem}`];
   return [
     ...affecting(shards.length - ledCount(found) - unansweredCount(found), 'have no leader'),
     ...affecting(unansweredCount(found), 'gave no answer in time'),
+    ...affecting(unwritable.length, `cannot write (${escapeBytes(Buffer.from(unwritable[0]?.reason ?? ''))})`),
     ...affecting(underReplicated(store).length, 'are under-replicated'),
     ...affecting(disputedShards(store).length, 'do not serve rows in which their replicas differ'),
     ...store.running.filter(({ corrupt }) => corrupt === true).map(({ nodeId }) => `the disk of ${nodeId} is corrupt`),
     ...store.running.filter(({ full }) => full === true).map(({ nodeId }) => `the disk of ${nodeId} is full`),
     ...found.alarms.map((alarm) => `the ${alarmText(alarm)}`),
+    ...groupLinks(linksOf(found)).map(linksText),
   ];
 }
 
@@ -119,13 +149,19 @@ export function statusText(found: Status, stream: TextStream): string {
     const notes = [countText(replicas, 'replica'), `leads ${leads}`, ...(state === 'active' ? [] : [state])];
     return ['storage-shard', node, address ?? red('not running'), releaseOf('storage-shard', node), notes.join(', ')];
   };
-  const sorted = nodes.toSorted((a, b) => a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true }));
+  const sorted = [...nodes, ...(found.cutOff ?? [])].sort((a, b) =>
+    a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true }),
+  );
   const rows = SERVICES.flatMap((service) =>
     service === 'storage-shard'
       ? summarizeNodes(store).map(storageRow)
       : sorted
           .filter((node) => node.service === service)
-          .map(({ nodeId, address }) => [service, nodeId, address, releaseOf(service, nodeId)]),
+          .map((node) =>
+            'isPeerAddress' in node
+              ? [service, node.nodeId, node.isPeerAddress ? '' : node.address, '', red('runs, but is not registered')]
+              : [service, node.nodeId, node.address, releaseOf(service, node.nodeId)],
+          ),
   );
   return [...summary, '', table([['service', 'node', 'address', 'release', ''].map(bold), ...rows])].join('\n');
 }

@@ -3,6 +3,7 @@ import { linearScale, logarithmicScale } from '../../src/scale';
 import { type PageProps, useWords } from '../context';
 import { durationText, numberText, timeText } from '../format';
 import { Backups } from '../parts/backups';
+import { BrokenLinks } from '../parts/broken-links';
 import { Axis, Plot, RangeChoice, rangeMsOf, usePointer } from '../parts/chart';
 import { LocateField } from '../parts/locator';
 import { NodeName, useNodeActions } from '../parts/node';
@@ -23,6 +24,7 @@ export function Overview({ cluster, query, refresh }: PageProps) {
   const events = sentencesOf(cluster.events, words).slice(0, EVENTS_SHOWN);
   return (
     <div class="grid overview">
+      <BrokenLinks cluster={cluster} />
       <Panel name="rates" title={words.rates} aside={<RangeChoice page="overview" query={query} />}>
         <Loaded live={rates}>
           {(all) => (

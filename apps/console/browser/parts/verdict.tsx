@@ -29,7 +29,10 @@ function judge(
   const silent = silentStorage(cluster);
   const unanswered = shards.filter(({ leader }) => silent.has(leader)).length;
   const weakened = shards.filter(({ voters }) => voters.some((id) => silent.has(id))).length;
+  const links = cluster.brokenLinks.flatMap((group) => group.links);
+  const [first] = links;
   const problems = [
+    first !== undefined && (links.length === 1 ? words.brokenLink(...first.nodes) : words.brokenLinks(links.length)),
     count('silent') > 0 && words.silent(count('silent'), nodes.length),
     count('not-ready') > 0 && words.notReady(count('not-ready')),
     unanswered > 0 && words.unanswered(unanswered),

@@ -66,9 +66,18 @@ export const EN = {
     notReady: (count: number) => `${counted(count, 'node is', 'nodes are')} not ready.`,
     unanswered: (count: number) => `No answer from the last known leader of ${counted(count, 'shard', 'shards')}.`,
     weakened: (count: number) => `${counted(count, 'shard lacks', 'shards lack')} a replica.`,
+    brokenLink: (first: string, second: string) => `The link between ${first} and ${second} is broken.`,
+    brokenLinks: (count: number) => `${count} links between nodes are broken.`,
     backupBehind: 'A backup is behind.',
     asking: 'Asking the nodes …',
     gone: 'The cluster does not answer.',
+  },
+  links: {
+    title: 'Broken links',
+    machines: (first: string, second: string) => `Between the machines ${first} and ${second}`,
+    pair: (first: string, second: string) => `${first} and ${second}`,
+    relayed: (members: readonly string[]) => `relayed by ${members.join(', ')}`,
+    advice: 'Both ends run. Check the firewall, the routes and the name lookup between them, in both directions.',
   },
   backups: {
     title: 'Backups',

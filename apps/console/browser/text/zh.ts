@@ -64,9 +64,18 @@ export const ZH: Words = {
     notReady: (count) => `${count} 个节点未就绪。`,
     unanswered: (count) => `${count} 个分片最近已知的领导者没有应答。`,
     weakened: (count) => `${count} 个分片缺少副本。`,
+    brokenLink: (first, second) => `${first} 与 ${second} 之间的链路已中断。`,
+    brokenLinks: (count) => `节点之间有 ${count} 条链路已中断。`,
     backupBehind: '有备份已滞后。',
     asking: '正在查询节点……',
     gone: '集群没有响应。',
+  },
+  links: {
+    title: '中断的链路',
+    machines: (first, second) => `机器 ${first} 与 ${second} 之间`,
+    pair: (first, second) => `${first} 与 ${second}`,
+    relayed: (members) => `由 ${members.join('、')} 中继`,
+    advice: '两端都在运行。请从两个方向检查它们之间的防火墙、路由和域名解析。',
   },
   backups: {
     title: '备份',

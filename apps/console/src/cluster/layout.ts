@@ -1,11 +1,12 @@
 import type { NodeAddress } from '@synod/client';
-import { serviceDefinition } from '@synod/messages';
+import { type etcdserverpb, serviceDefinition } from '@synod/messages';
 import {
   clusterCodec,
   clusterKey,
   type EtcdCoordination,
   type KnownBackup,
   lacksBackup,
+  type NodeRegistration,
   readBackups,
   readStoreState,
   remainingMoves,
@@ -20,7 +21,8 @@ const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
 export interface Layout {
   /** Id of the cluster; undefined until the first storage nodes have started. */
   readonly clusterId: string | undefined;
-  readonly registered: readonly NodeAddress[];
+  readonly registered: readonly NodeRegistration[];
+  readonly consensus: readonly etcdserverpb.Member__Output[];
   /** Consensus members and storage nodes, which belong to the cluster even while they are down. The address may be empty. */
   readonly members: readonly NodeAddress[];
   readonly shards: ShardView[];
@@ -42,6 +44,7 @@ export async function readLayout(coordination: EtcdCoordination): Promise<Layout
   return {
     clusterId: record && clusterCodec.decode(record).clusterId,
     registered: store.registrations,
+    consensus: members,
     members: [
       ...members
         .filter(({ name }) => name !== '')

@@ -1,16 +1,23 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { NodeAddress } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
-import { type PasswordCredentials, withAge } from '@synod/metadata';
+import {
+  brokenLinks,
+  type CutOffMember,
+  cutOffMembers,
+  groupLinks,
+  type PasswordCredentials,
+  withAge,
+} from '@synod/metadata';
 import type { GrpcChannels } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import type { ClusterView, Health } from '../api';
+import type { ClusterView, Health, LinkGroupView } from '../api';
 import { Connection, type Target } from '../connection';
 import { failureOf, isKind } from '../failure';
 import { Events } from './events';
 import { History } from './history';
 import { type Layout, readLayout } from './layout';
-import { type KnownNode, Roster } from './roster';
+import { type KnownNode, nameOf, Roster } from './roster';
 
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
 const NODE = serviceDefinition('synod.node.v1.Node');
@@ -33,6 +40,8 @@ export class Observer {
   private history = new History();
   private events = new Events();
   private layout: Layout | undefined;
+  /** Members that ran without a registration at the latest search. */
+  private cutOff: readonly CutOffMember[] = [];
   /** Error of the latest attempt to read the layout. */
   private failure: unknown;
   /** Result of the cluster's latest check of whether the visitor has the `operate` permission. */
@@ -45,7 +54,7 @@ export class Observer {
 
   /** @param planned returns the nodes of a development cluster, which the console knows even if the cluster is down */
   constructor(
-    target: Target,
+    private readonly target: Target,
     channels: GrpcChannels,
     private readonly credentials: PasswordCredentials | undefined,
     private readonly planned: () => readonly NodeAddress[],
@@ -76,6 +85,7 @@ export class Observer {
       ...{ user: this.credentials?.user, clusterId, shards, ring, moves, movesPaused },
       backups: (this.layout?.backups ?? []).map((backup) => withAge(backup, Date.now())),
       lacksBackup: this.layout?.lacksBackup ?? false,
+      brokenLinks: this.brokenLinks(),
       failure: this.failure === undefined ? undefined : failureOf(this.failure),
       restricted: typeof this.verdict === 'object',
       nodes: this.roster.list().map(({ name, service: role, nodeId: id, address, health, vitals }) => {
@@ -106,6 +116,18 @@ export class Observer {
     if (node === undefined) throw new SynodError('not-found', 'the cluster has no such node');
     if (node.address === '') throw new SynodError('unavailable', `${node.nodeId} does not run`);
     return node;
+  }
+
+  private brokenLinks(): LinkGroupView[] {
+    // An old layout may name links that work again.
+    if (this.layout === undefined || this.failure !== undefined) return [];
+    const { registered } = this.layout;
+    const isRegistered = (member: CutOffMember): boolean => registered.some((node) => nameOf(node) === nameOf(member));
+    const running = [...registered, ...this.cutOff.filter((member) => !isRegistered(member))];
+    return groupLinks(brokenLinks(running)).map(({ hosts, links }) => ({
+      hosts,
+      links: links.map(({ ends: [first, second], via }) => ({ nodes: [first.nodeId, second.nodeId], via })),
+    }));
   }
 
   private answering(): KnownNode[] {
@@ -142,13 +164,25 @@ export class Observer {
 
   private async readLayout(): Promise<void> {
     try {
-      const layout = await readLayout((await this.connection.client()).etcd);
+      const { etcd } = await this.connection.client();
+      const layout = await readLayout(etcd);
       if (this.layout?.clusterId !== undefined && this.layout.clusterId !== layout.clusterId) this.meetNewCluster();
       if (this.isComparable) this.events.shardsChanged(this.layout?.shards ?? [], layout.shards, Date.now());
       this.roster.update(layout, this.planned(), Date.now());
       [this.layout, this.failure, this.isComparable] = [layout, undefined, true];
+      // The search waits for members that are down, which must not delay the layout.
+      if (!this.asking.has('cut off')) void this.ask('cut off', () => this.findCutOff(layout, etcd.token));
     } catch (error) {
       this.failure = error;
+    }
+  }
+
+  private async findCutOff({ consensus, registered }: Layout, token: string | undefined): Promise<void> {
+    const search = { channels: this.connection.channels, endpoints: this.target.endpoints, token };
+    this.cutOff = await cutOffMembers(consensus, registered, search).catch(() => []);
+    for (const member of this.cutOff) {
+      const node = this.roster.find(nameOf(member));
+      if (node?.address === '' && !member.isPeerAddress) node.address = member.address;
     }
   }
 
@@ -172,11 +206,11 @@ export class Observer {
   }
 
   /** Requests a node's health. The request needs no permission, and works without a majority of consensus members. */
-  private healthOf({ address, service }: KnownNode): Promise<Health> {
+  private healthOf({ name, address, service }: KnownNode): Promise<Health> {
     const options = { deadlineMs: SILENCE_MS, serverRole: service };
     return this.connection.channels.callUnary(address, HEALTH.Check, {}, options).then(
       ({ status }) => (status === 'SERVING' ? 'up' : 'not-ready'),
-      () => 'silent',
+      () => (address === '' && this.cutOff.some((member) => nameOf(member) === name) ? 'not-ready' : 'silent'),
     );
   }
 

@@ -1,7 +1,6 @@
 import type { NodeAddress } from '@synod/client';
 import { SERVICES } from '@synod/metadata';
 import type { Health, NodeVitals } from '../api';
-import type { Layout } from './layout';
 
 /** Time for which a coordinator, master or worker stays in the list after its registration has ended. */
 const REMEMBERED_MS = 10 * 60_000;
@@ -49,7 +48,7 @@ export class Roster {
 
   /** Adds the nodes of a layout, and drops the nodes that have left the cluster. */
   update(
-    { members, registered }: Pick<Layout, 'members' | 'registered'>,
+    { members, registered }: Record<'members' | 'registered', readonly NodeAddress[]>,
     planned: readonly NodeAddress[],
     nowMs: number,
   ): void {

@@ -37,6 +37,8 @@ export {
   type UnreachableNode,
 } from './metadata';
 export { LinkReport } from './link-report';
+export { type BrokenLink, brokenLinks, groupLinks, type LinkGroup } from './broken-links';
+export { type CutOffMember, cutOffMembers } from './cut-off-members';
 export { createJobToken, isJobToken, jobTokenKey } from './job-token';
 export { jobKeys, leaderCodec, type LeaderRecord } from './job-keys';
 export { DEFAULT_SHARDS, type InitialShards, initialShardsOf, SHARDS_WANTED } from './initial-shards';
