@@ -54,7 +54,7 @@ export class OutageLog {
     // A node that starts without the consensus service does not learn the addresses of its peers.
     if (this.isDue('shards', shards > 0 && !isLost)) {
       log.error(
-        `shards have no majority; start the other storage nodes with their old data folders. If those are lost for good, ${RESCUE_ADVICE}`,
+        `shards have no majority; start the other storage nodes with their old data folders, or if they run, check the links to them. If the folders are lost for good, ${RESCUE_ADVICE}`,
         { shards },
       );
     }
