@@ -205,6 +205,13 @@ describe('dashboards and alerts', () => {
         ) && all
       );
     });
+    // A healthy cluster declares this gauge, but has no series of it.
+    expect(await scrape(cluster.processes[0]?.address ?? '', certsDir)).toContain(
+      '# TYPE synod_unreachable_node gauge',
+    );
+    series.push(
+      ...seriesIn('synod_unreachable_node{peer_service="consensus",peer="b",service="consensus",node="a"} 1'),
+    );
   });
 
   it('use only metrics and labels that the cluster exports', () => {

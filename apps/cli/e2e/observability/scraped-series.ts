@@ -17,6 +17,8 @@ const TARGET_LABELS = { job: 'synod', cluster: 'local', instance: 'node' };
 /** Pattern for a PromQL selector: a metric name with optional label matchers. It skips function names, which are followed by `(`. */
 const SELECTOR = /\b(up|[a-z]\w*_\w+)\b(?!\s*\()(?:\{([^}]*)\})?/g;
 const GROUPING = /\b(?:by|on) \(([^)]*)\)/g;
+/** Arguments of `label_replace` after the series. They are strings, and no selectors. */
+const RELABELLING = /(?:, "[^"]*"){4}/g;
 
 /** Returns the text of `/metrics` from a node of a secure cluster. @param address client address of the node */
 export async function scrape(address: string, certsDir: string): Promise<string> {
@@ -46,7 +48,10 @@ export function seriesIn(scraped: string): Series[] {
 export function unknownIn({ owner, expr, shown }: Query, all: readonly Series[]): string[] {
   const unknown: string[] = [];
   const selected: Series[] = [];
-  for (const [selector, name, matchers = ''] of expr.replaceAll(GROUPING, '').matchAll(SELECTOR)) {
+  for (const [selector, name, matchers = ''] of expr
+    .replaceAll(GROUPING, '')
+    .replaceAll(RELABELLING, '')
+    .matchAll(SELECTOR)) {
     const conditions = [...matchers.matchAll(/(\w+)(=~|!~|!=|=)"([^"]*)"/g)];
     // Only an exact value must occur. Patterns also name errors, which a healthy cluster does not have.
     const matches = ({ labels }: Series): boolean =>
