@@ -103,6 +103,17 @@ describe('synod doctor', () => {
     expect(facts.nodes.filter(({ log, settings }) => log ?? settings)).toEqual([]);
   });
 
+  it('probes the writes for a user without rights, as status does only with --check', async () => {
+    const flags = [...connection(), '--user', 'ann'];
+    await reportWhere('probes that pass', ({ facts }) => facts.unwritable?.length === 0, flags);
+    const checked = await eventually('a check that passes', async () => {
+      const { code, out } = await run('status', '--check', '--json', ...flags);
+      return code === 0 && out;
+    });
+    expect(JSON.parse(checked)).toMatchObject({ unwritable: [], brokenLinks: [] });
+    expect(JSON.parse((await run('status', '--json', ...flags)).out)).not.toHaveProperty('unwritable');
+  });
+
   it('tells a caller without certificates that the cluster needs them', async () => {
     const said = async () => (await place.synod(['doctor'])).output.includes(`${place.endpoint} requires TLS`);
     await eventually('the advice', said);

@@ -106,7 +106,7 @@ function nodesOutOfReach({ nodes }: Facts): Finding[] {
     problem(
       'nodes-out-of-reach',
       `This machine cannot reach ${countText(hidden.length, 'running node')}: ${hidden.map(({ nodeId }) => nodeId).join(', ')} (${first.address}: ${first.outOfReach}).`,
-      'Clients must reach every node directly. Behind a forwarded port, add --tunnel or set SYNOD_TUNNEL=1. Otherwise check the firewall and the --host of the nodes.',
+      'The cluster itself may be well. Clients on this machine need a consensus member as a relay, which is slower. Behind a forwarded port, add --tunnel or set SYNOD_TUNNEL=1. Otherwise check the firewall and the --host of the nodes.',
     ),
   ];
 }

@@ -163,6 +163,16 @@ describe('synod status', () => {
     ]);
   });
 
+  it('gives a hint, and finds no problem, if only this machine needs a relay to a node', () => {
+    const indirect = [
+      { service: 'storage-shard', nodeId: 'a', via: 'm' },
+      { service: 'txn-coordinator', nodeId: 'dead' },
+    ] as const;
+    const status = { ...statusOf(aStore(['a'])), indirect };
+    expect(problemsOf(status)).toEqual([]);
+    expect(statusText(status, {})).toContain('hint: this machine reaches a only through a consensus member');
+  });
+
   it('reports a full disk', () => {
     const store = aStore(['a']);
     const full = { ...store, running: store.running.map((node) => ({ ...node, full: true })) };

@@ -13,6 +13,7 @@ import {
   SERVICES,
   uncomparedShards,
   underReplicated,
+  type UnreachableNode,
   wantedReplicas,
   withAge,
 } from '@synod/metadata';
@@ -37,6 +38,8 @@ export interface Status extends ClusterStatus {
   readonly backups: readonly AgedBackup[];
   /** Members that run, but are missing from `nodes`. */
   readonly cutOff?: readonly CutOffMember[];
+  /** Nodes to which this machine has no direct link. */
+  readonly indirect?: readonly UnreachableNode[];
   /** Shards that have a leader, but cannot write. Absent without `--check`. */
   readonly unwritable?: Awaited<ReturnType<Client['store']['unwritable']>> | undefined;
 }
@@ -65,11 +68,20 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
       options.check === true ? client.store.unwritable(led.map(({ shard }) => shard)) : undefined,
     ]);
     const aged = backups.map((each) => withAge(each, Date.now()));
-    return { ...state, shards: serving, nodes, alarms, backups: aged, cutOff, unwritable };
+    return {
+      ...state,
+      shards: serving,
+      nodes,
+      alarms,
+      backups: aged,
+      cutOff,
+      unwritable,
+      indirect: client.store.routing.routes.broken(),
+    };
   });
   const { cluster, nodes, store, alarms, backups, unwritable } = found;
   const links = linksOf(found);
-  const hints = backupHints(store, backups);
+  const hints = hintsOf(found);
   const problems = problemsOf(found);
   const shards = {
     count: found.shards.length,
@@ -92,6 +104,13 @@ async function findCutOff({ etcd }: Client, target: Target, { nodes }: ClusterSt
   const { members } = await etcd.read(CLUSTER.MemberList, {});
   const { endpoints } = target;
   return withChannels(target, (channels) => cutOffMembers(members, nodes, { channels, endpoints, token: etcd.token }));
+}
+
+function hintsOf({ store, backups, indirect = [] }: Status): string[] {
+  // A node that no member relays to may simply be down.
+  const relayed = indirect.filter(({ via }) => via !== undefined).map(({ nodeId }) => escapeBytes(Buffer.from(nodeId)));
+  const hint = `this machine reaches ${relayed.sort().join(', ')} only through a consensus member`;
+  return [...backupHints(store, backups), ...(relayed.length === 0 ? [] : [hint])];
 }
 
 function linksOf({ nodes, cutOff = [] }: Status): BrokenLink[] {
@@ -138,7 +157,7 @@ export function statusText(found: Status, stream: TextStream): string {
     );
   for (const backup of found.backups)
     summary.push(backup.behind ? yellow(`backup is behind: ${backupText(backup)}`) : `backup: ${backupText(backup)}`);
-  for (const hint of backupHints(store, found.backups)) summary.push(`hint: ${hint}`);
+  for (const hint of hintsOf(found)) summary.push(`hint: ${hint}`);
 
   const releaseOf = (service: string, id: string): string => {
     const { release = '', commit } = nodes.find((node) => node.service === service && node.nodeId === id) ?? {};

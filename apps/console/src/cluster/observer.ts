@@ -210,7 +210,12 @@ export class Observer {
     const options = { deadlineMs: SILENCE_MS, serverRole: service };
     return this.connection.channels.callUnary(address, HEALTH.Check, {}, options).then(
       ({ status }) => (status === 'SERVING' ? 'up' : 'not-ready'),
-      () => (address === '' && this.cutOff.some((member) => nameOf(member) === name) ? 'not-ready' : 'silent'),
+      async (): Promise<Health> => {
+        if (service !== 'consensus' || address !== '') return 'silent';
+        // A member without a known address may run, which only the search shows.
+        await this.asking.get('cut off');
+        return this.cutOff.some((member) => nameOf(member) === name) ? 'not-ready' : 'silent';
+      },
     );
   }
 
