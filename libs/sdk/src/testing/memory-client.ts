@@ -35,7 +35,8 @@ export class MemoryClient {
     const ports = {
       ...cluster.ports(`client${namespace ?? ''}:0`),
       timers: this.countedTimers(),
-      channels: {} as Channels,
+      // Only the check of a link makes a unary call, and it passes.
+      channels: { callUnary: () => Promise.resolve({}) } as unknown as Channels,
     };
     const etcd = Object.assign(cluster.coordination, { close: () => undefined }) as unknown as EtcdCoordination;
     return createClient(
