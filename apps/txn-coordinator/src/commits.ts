@@ -27,6 +27,9 @@ export const SMALL_COMMIT_BYTES = 64 << 10;
 /** Size of the values of all larger commits in progress. */
 const LARGE_COMMITS_BYTES_MAX = 16 << 20;
 
+/** Time without a route to a shard's leader after which commits are refused. A leader that is down has been replaced by then. */
+const LEADER_LOST_US = 4_000_000;
+
 /** Runs the commits of this coordinator, and answers queries for the outcomes of transactions. */
 export class Commits {
   private readonly drivers = new Map<string, CommitDriver>();
@@ -109,6 +112,7 @@ export class Commits {
     const name = nameOf(attempt.txn, attempt.attempt);
     const work = divide(this.ports.routing.map, footprint);
     for (const [shard, { writes }] of work) this.checkSpace(shard, writes);
+    if (this.ports.routing.routes.hasBrokenLinks) for (const shard of work.keys()) this.checkRoute(shard);
     const bytes = valueBytesOf(footprint);
     const leave = this.large.enter(undefined, bytes > SMALL_COMMIT_BYTES ? bytes : 0);
     const driver = new CommitDriver(this.ports, attempt, work, this.options, () => {
@@ -127,6 +131,22 @@ export class Commits {
   private checkSpace(shard: ShardId, writes: readonly Write[]): void {
     const fullNode = this.ports.routing.fullNodeOf(shard);
     if (fullNode !== undefined && writes.some(addsData)) throw noSpace(shard, fullNode);
+  }
+
+  /**
+   * Invariant `cut-off-coordinator-refuses`: a coordinator without a route to a shard's leader starts no commit there. The commit would
+   * only abort, and the client would come back to the same coordinator.
+   */
+  private checkRoute(shard: ShardId): void {
+    const { routing } = this.ports;
+    const leader = routing.find('storage-shard', routing.reportOf(shard)?.leader ?? '');
+    if (leader === undefined || routing.routes.lostForUs(leader.address) < LEADER_LOST_US) return;
+    routing.routes.suspect(leader.address);
+    this.ports.probes.sometimes('cut-off-coordinator-refused');
+    throw new SynodError(
+      'unavailable',
+      `this coordinator cannot reach ${leader.nodeId}, which leads shard ${shard}; ask another one`,
+    );
   }
 
   private ended(name: string): void {

@@ -8,7 +8,7 @@ import {
   type StorageRequest,
 } from '@synod/messages';
 import { type MessageFate, ORACLE_NODES } from '@synod/routing/testing';
-import { noProbes, type Numbered, RequestStream } from '@synod/runtime';
+import { type Channels, noProbes, type Numbered, RequestStream, SynodError } from '@synod/runtime';
 import { formatHandle, OutcomeUnknownError } from '@synod/store-client';
 import { MemoryCluster, type TestClient } from '@synod/store-client/testing';
 import { CoordinatorNode } from './node';
@@ -29,14 +29,14 @@ const [[first, firstKey], [second, secondKey]] = [0, 1]
 
 type Road = (asked: StorageRequest, direction: 'up' | 'down') => MessageFate;
 
-function bench(count = 2, options: Partial<CoordinatorOptions> = {}) {
+function bench(count = 2, options: Partial<CoordinatorOptions> = {}, channels?: Channels) {
   const cluster = new MemoryCluster(SHARDS);
   const nodes = Array.from({ length: count }, (_, index) => {
     const nodeId = `txn-coordinator-${index + 1}`;
     const { log, ...ports } = cluster.ports(`${nodeId}:2700`);
     const node = new CoordinatorNode({
       identity: { nodeId, incarnation: `of-${nodeId}`, address: `${nodeId}:2700` },
-      ports: { ...ports, log, probes: noProbes, coordination: cluster.coordination },
+      ports: { ...ports, channels, log, probes: noProbes, coordination: cluster.coordination },
       guard: openGuard,
       oracle: ORACLE_NODES,
       options,
@@ -99,6 +99,24 @@ async function balances({ cluster, client }: ReturnType<typeof bench>): Promise<
 }
 
 describe('commit', () => {
+  it('is refused by a coordinator that has had no route to the leader for seconds, until it has one', async () => {
+    let isCut = true;
+    const callUnary = () => (isCut ? Promise.reject(new SynodError('unavailable', 'cut')) : Promise.resolve({}));
+    const { cluster, client, nodes, asked } = bench(1, {}, { callUnary } as unknown as Channels);
+    await cluster.time.until(transfer(client));
+    const { routing } = nodes[0]!;
+    routing.routes.suspect(routing.firstNodeOf(second));
+    // The leader may be down, and about to be replaced.
+    await cluster.time.advance(1_000_000);
+    expect(await cluster.time.until(transfer(client))).toBe(98);
+    await cluster.time.advance(5_000_000);
+    asked.length = 0;
+    await expect(cluster.time.until(transfer(client))).rejects.toThrow(/this coordinator cannot reach .* which leads/);
+    expect(asked).toEqual([]);
+    isCut = false;
+    expect(await cluster.time.until(transfer(client))).toBe(97);
+  });
+
   it('takes one round when the anchor shard holds every key', async () => {
     const { cluster, client, asked } = bench();
     await cluster.time.until(client.transaction(async (txn) => txn.put(firstKey, 'v')));

@@ -114,6 +114,18 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     test: { file: STORAGE_SPEC, title: 'a write that waits for a timestamp is refused when the leadership ends' },
   },
   {
+    name: 'cut-off-coordinator-commits',
+    area: 'lasting',
+    breaks: "A coordinator without a route to a shard's leader sends its clients elsewhere.",
+    file: 'apps/txn-coordinator/src/commits.ts',
+    find: 'this.checkRoute(shard);',
+    replace: 'void shard;',
+    test: {
+      file: 'apps/txn-coordinator/src/node.spec.ts',
+      title: 'is refused by a coordinator that has had no route to the leader for seconds, until it has one',
+    },
+  },
+  {
     name: 'member-keeps-clients-without-calls',
     area: 'links',
     breaks: 'A member that cannot forward to its leader sends its clients elsewhere.',

@@ -88,7 +88,7 @@ export class Application {
     const process = { host: this.name, pid: 1 };
     return createClient(
       { ...ports, channels, process },
-      { ...this.options, endpoints: this.endpoints, release: () => released.abort() },
+      { warn: () => undefined, ...this.options, endpoints: this.endpoints, release: () => released.abort() },
     );
   }
 }

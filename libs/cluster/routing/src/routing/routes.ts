@@ -45,6 +45,8 @@ interface BrokenLink {
   readonly node: NodeRegistration;
   /** Member that reaches the node; undefined if none does. */
   readonly member: Member | undefined;
+  /** Start of the first check in a row that has found no route, or of the check that has found the member. */
+  readonly sinceUs: number;
 }
 
 /**
@@ -78,10 +80,20 @@ export class Routes {
     });
   }
 
+  get hasBrokenLinks(): boolean {
+    return this.brokenLinks.size > 0;
+  }
+
   /** Returns the address to dial for a node. */
   to(address: string): string {
     const member = this.brokenLinks.get(address)?.member;
     return member === undefined ? address : relayedAddress({ node: address, member: member.address });
+  }
+
+  /** Returns the time for which a node has answered neither directly nor through a member; 0 if it has a route. */
+  lostForUs(address: string): number {
+    const link = this.brokenLinks.get(address);
+    return link === undefined || link.member !== undefined ? 0 : this.ports.clock.monotonicUs() - link.sinceUs;
   }
 
   /** Reports whether a node has failed the latest check of its direct link. */
@@ -149,6 +161,7 @@ export class Routes {
   /** Returns undefined if the node answers directly. */
   private async search(node: NodeRegistration): Promise<BrokenLink | undefined> {
     const { clock } = this.ports;
+    const sinceUs = clock.monotonicUs() - this.lostForUs(node.address);
     const direct = this.probe(node, undefined, PROBE_US);
     if (await this.within(DIRECT_US, direct)) return undefined;
     const startUs = clock.monotonicUs();
@@ -163,7 +176,7 @@ export class Routes {
     // The node may have started, or woken up, since the first probe.
     const limitUs = Math.max(DIRECT_US, clock.monotonicUs() - startUs);
     if (found !== undefined && (await this.probe(node, undefined, limitUs))) return undefined;
-    return { node, member: found };
+    return { node, member: found, sinceUs };
   }
 
   /** Reports whether a node answers on a new connection. */

@@ -34,6 +34,8 @@ const frequent = inGroup(
 );
 const rare = fc.oneof(
   record({ kind: kind('heartbeat'), ledVersion: number }),
+  record({ kind: kind('heartbeat'), ledVersion: number, unfit: kind(true), cannotVote: kind(true) }),
+  record({ kind: kind('heartbeat'), ledVersion: number, cannotCall: kind(true), cutOff: kind(['n1', 'n2']) }),
   record({ kind: kind('heartbeat'), ledVersion: number, sentBytes: kind(1, 2 ** 40), receivedBytes: kind(2, 2 ** 41) }),
   fc.constant<PeerMessage>({
     kind: 'hello',

@@ -2,7 +2,7 @@ import { fastPeerMessage, fromWireByMember, messageCodec, type peerV1, WireReade
 import { type Message, type ReleasedLeases, type Value, valueWithin } from '@synod/paxos';
 import type { Codec } from '@synod/runtime';
 import { ballotFromWire, ballotToWire } from '../ballot-codec';
-import type { LedGroup, PeerMessage } from './peer-messages';
+import type { FitnessFlags, LedGroup, PeerMessage } from './peer-messages';
 import type { PeerProtocol } from './peer-link';
 
 /** Returns the protocol for connections between two nodes. Messages are encoded as protobuf; see protos/synod/peer/v1/peer.proto. */
@@ -62,14 +62,17 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
       };
     }
     case 'heartbeat': {
-      const { ledVersion, sentUs, echoUs, sentBytes, receivedBytes, unfit, cannotCall, cutOff } = message;
-      const flags = {
-        ...(unfit && { unfit }),
-        ...(cannotCall && { cannotCall }),
-        ...(cutOff && { cutOff: [...cutOff] }),
-      };
+      const { ledVersion, sentUs, echoUs, sentBytes, receivedBytes, ...flags } = message;
       const receipt = { ...(sentBytes && { sentBytes }), ...(receivedBytes && { receivedBytes }) };
-      return { heartbeat: { ledVersion, ...(sentUs && { sentUs }), ...(echoUs && { echoUs }), ...receipt, ...flags } };
+      return {
+        heartbeat: {
+          ledVersion,
+          ...(sentUs && { sentUs }),
+          ...(echoUs && { echoUs }),
+          ...receipt,
+          ...flagsToWire(flags),
+        },
+      };
     }
     case 'led-groups':
       return { ledGroups: { version: message.version, groups: message.groups.map(ledGroupToWire) } };
@@ -100,11 +103,10 @@ const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the 
     ...(address === '' ? {} : { address }),
     ...(hasExpress && { hasExpress }),
   }),
-  heartbeat: ({ ledVersion, sentUs, echoUs, sentBytes, receivedBytes, unfit, cannotCall, cutOff }) => {
-    const flags = { ...(unfit && { unfit }), ...(cannotCall && { cannotCall }), ...(cutOff.length > 0 && { cutOff }) };
+  heartbeat: ({ ledVersion, sentUs, echoUs, sentBytes, receivedBytes, ...flags }) => {
     const receipt = { sentBytes: Number(sentBytes) || undefined, receivedBytes: Number(receivedBytes) || undefined };
     const echo = { sentUs: Number(sentUs) || undefined, echoUs: Number(echoUs) || undefined };
-    return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo, ...receipt, ...flags };
+    return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo, ...receipt, ...flagsFromWire(flags) };
   },
   ledGroups: ({ version, groups }) => ({
     kind: 'led-groups',
@@ -118,6 +120,29 @@ const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the 
     return { kind: 'group', group, from, to, message: groupBodyFromWire(body) };
   },
 });
+
+function flagsToWire({ unfit, cannotCall, cannotVote, cutOff }: FitnessFlags): peerV1.Heartbeat {
+  return {
+    ...(unfit && { unfit }),
+    ...(cannotCall && { cannotCall }),
+    ...(cannotVote && { cannotVote }),
+    ...(cutOff && { cutOff: [...cutOff] }),
+  };
+}
+
+function flagsFromWire({
+  unfit,
+  cannotCall,
+  cannotVote,
+  cutOff,
+}: Pick<peerV1.Heartbeat__Output, keyof FitnessFlags>): FitnessFlags {
+  return {
+    ...(unfit && { unfit }),
+    ...(cannotCall && { cannotCall }),
+    ...(cannotVote && { cannotVote }),
+    ...(cutOff.length > 0 && { cutOff }),
+  };
+}
 
 function ledGroupToWire({ group, ballot, chosenThrough }: LedGroup): peerV1.LedGroup {
   return { group, ballot: ballotToWire(ballot), chosenThrough };

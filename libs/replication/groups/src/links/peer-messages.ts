@@ -35,7 +35,9 @@ export interface FitnessFlags {
   readonly unfit?: true | undefined;
   /** Whether the sender's calls do not reach the receiver. */
   readonly cannotCall?: true | undefined;
-  /** Peers that the sender does not hear, or cannot exchange calls with. */
+  /** Whether the sender does not hear the receiver, or its disk hangs. */
+  readonly cannotVote?: true | undefined;
+  /** Peers that the sender does not hear or cannot exchange calls with, or that cannot vote for it. */
   readonly cutOff?: readonly NodeId[] | undefined;
 }
 

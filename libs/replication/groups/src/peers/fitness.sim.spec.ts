@@ -1,14 +1,17 @@
+import type { NetworkShape } from '@synod/simulation';
+import { peerProtocol } from '../links/peer-codec';
 import { GROUPS, NODES, WordCluster } from '../testing/word-cluster';
 
 const SECOND_US = 1_000_000;
 
 /** Three nodes whose services lack what the test says. */
-async function bench() {
+async function bench(network: Partial<NetworkShape> = {}) {
   const lacking = new Set<string>();
   /** Links as `from>to`. */
   const blocked = new Set<string>();
   const told: string[] = [];
   const cluster = new WordCluster(1, {
+    network,
     serviceOf: (name) => ({
       lacks: () => (lacking.has(name) ? 'timestamps' : undefined),
       cannotCall: (peer) => blocked.has(`${name}>${peer}`),
@@ -20,11 +23,11 @@ async function bench() {
     await cluster.world.run(cluster.world.now + seconds * SECOND_US);
     return Array.from({ length: GROUPS }, (_, index) => cluster.leaderOf(index)?.status().leader);
   };
-  const mayLead = (node: string, asker = 1): boolean | undefined =>
-    cluster.nodes[asker]?.host?.host.mayLead(node, {
+  const mayLead = (node: string, voters = NODES): boolean | undefined =>
+    cluster.nodes[1]?.host?.host.mayLead(node, {
       version: 0,
       highestId: 3,
-      members: NODES.map((nodeId, index) => ({ replicaId: index + 1, nodeId, learner: false })),
+      members: voters.map((nodeId, index) => ({ replicaId: index + 1, nodeId, learner: false })),
     });
   expect(await leadersAfter(1)).toEqual(['n1', 'n2', 'n3', 'n1']);
   return { cluster, lacking, blocked, told, leadersAfter, mayLead };
@@ -64,11 +67,24 @@ it('a leader that exchanges calls with a majority stays', async () => {
 });
 
 it('a node that hears too few voters of a group may not lead it', async () => {
-  const { cluster, leadersAfter } = await bench();
+  const { cluster, leadersAfter, mayLead } = await bench();
   cluster.nodes[2]?.kill('power');
   await leadersAfter(3);
-  const members = ['n1', 'n3'].map((nodeId, index) => ({ replicaId: index + 1, nodeId, learner: false }));
-  expect(cluster.nodes[1]?.host?.host.mayLead('n1', { version: 0, highestId: 2, members })).toBe(false);
+  expect([mayLead('n1'), mayLead('n1', ['n1', 'n3'])]).toEqual([true, false]);
+});
+
+it('a peer that is heard but does not hear counts for no majority', async () => {
+  const { cluster, leadersAfter, mayLead } = await bench({ datagramProtocols: [peerProtocol().name] });
+  cluster.world.network.cut([{ from: 'n1', to: 'n3' }]);
+  await leadersAfter(3);
+  expect([mayLead('n1'), mayLead('n1', ['n1', 'n3'])]).toEqual([true, false]);
+});
+
+it('an idle leader whose disk hangs hands over, although it proposes nothing', async () => {
+  const { cluster, leadersAfter } = await bench();
+  cluster.nodes[0]?.disk.stop();
+  await cluster.write(1, 'word');
+  expect(await leadersAfter(10)).not.toContain('n1');
 });
 
 it('an idle leader that lacks something and is cut off steps down', async () => {
@@ -84,13 +100,14 @@ it('an idle leader that lacks something and is cut off steps down', async () => 
   expect(cluster.nodes[0]?.host?.groups.filter((group) => group.status().role === 'leader')).toEqual([]);
 });
 
-it('a node whose disk hangs may not lead until the disk works', async () => {
+it('a node whose disk hangs may not lead, and counts for no majority, until the disk works', async () => {
   const { cluster, leadersAfter, mayLead } = await bench();
   const [, , third] = cluster.nodes;
   third?.disk.stop();
   await cluster.write(0, 'word');
   await leadersAfter(6);
   expect([third?.host?.host.hasHungDisk, mayLead('n3')]).toEqual([true, false]);
+  expect([mayLead('n1'), mayLead('n1', ['n1', 'n3'])]).toEqual([true, false]);
   third?.disk.resume();
   await leadersAfter(2);
   expect([third?.host?.host.hasHungDisk, mayLead('n3')]).toEqual([false, true]);

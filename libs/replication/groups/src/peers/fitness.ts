@@ -34,7 +34,7 @@ interface Node {
  * nobody transfers one to an unfit node, which heartbeats reveal. If all voters are unfit, as while the oracle is down, no leadership moves.
  */
 export class Fitness {
-  /** Whether the disk hung at the latest heartbeat. A leader with such a disk steps down by the rule of the Paxos core. */
+  /** Whether the disk hung at the latest heartbeat. */
   hasHungDisk = false;
   /** Flags in the latest heartbeat of each peer that has set any. */
   private readonly flags = new Map<NodeId, FitnessFlags>();
@@ -57,23 +57,25 @@ export class Fitness {
 
   /** Returns the flags for a heartbeat to a peer. */
   flagsFor(nodeId: NodeId): FitnessFlags {
-    return this.service?.cannotCall(nodeId) === true ? { ...this.own, cannotCall: true } : this.own;
+    const cannotCall = this.service?.cannotCall(nodeId) === true;
+    const cannotVote = this.hasHungDisk || !this.node.isResponsive(nodeId);
+    return { ...this.own, ...(cannotCall && { cannotCall }), ...(cannotVote && { cannotVote }) };
   }
 
-  received(nodeId: NodeId, { unfit, cannotCall, cutOff }: FitnessFlags): void {
+  received(nodeId: NodeId, { unfit, cannotCall, cannotVote, cutOff }: FitnessFlags): void {
     if (unfit && this.flags.get(nodeId)?.unfit !== true) this.service?.peerBecameUnfit?.();
-    if (unfit ?? cannotCall ?? cutOff) this.flags.set(nodeId, { unfit, cannotCall, cutOff });
+    if (unfit ?? cannotCall ?? cannotVote ?? cutOff) this.flags.set(nodeId, { unfit, cannotCall, cannotVote, cutOff });
     else this.flags.delete(nodeId);
   }
 
   /** Decides whether this node is fit, and hands over if that is due. Called before each round of heartbeats. */
   update(connected: readonly NodeId[]): void {
     this.checkDisk();
-    const lacks = this.service?.lacks?.();
+    const lacks = this.hasHungDisk ? 'a working disk' : this.service?.lacks?.();
     const oneWay = connected.filter(this.isOneWay);
-    const cutOff = [...new Set([...oneWay, ...this.node.silent()])].slice(0, CUT_OFF_MAX);
-    const unfit = lacks !== undefined || this.hasHungDisk;
-    this.own = { ...(unfit && { unfit }), ...(cutOff.length > 0 && { cutOff }) };
+    const withoutVote = connected.filter((nodeId) => this.flags.get(nodeId)?.cannotVote);
+    const cutOff = [...new Set([...oneWay, ...withoutVote, ...this.node.silent()])].slice(0, CUT_OFF_MAX);
+    this.own = { ...(lacks !== undefined && { unfit: true }), ...(cutOff.length > 0 && { cutOff }) };
     if (lacks === undefined && oneWay.length === 0) {
       this.handOverAtUs = undefined;
       return;
