@@ -1,5 +1,5 @@
 import type { Collection } from '@synod/sdk';
-import { callWithin, SynodError, waitFor } from '@synod/runtime';
+import { callWithin, type SynodError, waitFor } from '@synod/runtime';
 import { Broken } from '../broken';
 import { type ClientHost, endOfFailure, sleep, type WorkloadContext } from '../workload/workload';
 
