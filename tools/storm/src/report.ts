@@ -24,7 +24,9 @@ export class Report {
   /** Lines that describe the violations. */
   readonly violations: string[] = [];
   rounds = 0;
-  private readonly faults = new Map(LANES.flat().map((kind) => [kind, { count: 0, measured: 0, example: '' }]));
+  private readonly faults = new Map(
+    [...LANES.flat(), 'lasting fault'].map((kind) => [kind, { count: 0, measured: 0, example: '' }]),
+  );
   private readonly workloads = new Map<string, Counted>();
   /** Number of rounds in which each check passed. */
   readonly passed = new Map<string, number>();

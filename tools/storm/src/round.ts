@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Anomaly, type Verdict, verdictOf, worstOf } from '@synod/simulation';
 import { inject } from './faults/injection';
+import { injectLasting, type LastingFault } from './faults/lasting';
 import { sabotage } from './faults/sabotage';
 import type { Fault, Scheduled } from './faults/schedule';
 import type { Cluster } from './machines/cluster';
@@ -12,7 +13,7 @@ const POLL_MS = 1_000;
 
 /** Fault that has ended. */
 export interface FaultRecord {
-  readonly kind: Fault['kind'];
+  readonly kind: Fault['kind'] | 'lasting fault';
   readonly what: string;
   /** Start and end of the fault, on the same clock as the operation histories. */
   readonly fromMs: number;
@@ -25,6 +26,8 @@ export interface RoundResult {
   readonly verdicts: Readonly<Record<string, Verdict>>;
   /** Time from the end of the last fault until all nodes were ready, and every workload had written again. */
   readonly recoveryMs: number;
+  /** Time from the end of the other faults until every workload and every shard had written under the lasting fault. */
+  readonly progressMs?: number | undefined;
 }
 
 /** Error for a cluster that hangs without a fault. */
@@ -32,22 +35,30 @@ class Stuck extends Error {}
 
 /** One round: faults under load, healing, final reads, and verdicts. */
 export class Round {
+  /** Waits for progress under a lasting fault that were in vain. */
+  private readonly stalls: Anomaly[] = [];
+
   constructor(
     private readonly cluster: Cluster,
     private readonly load: Load,
     private readonly onFault: (record: FaultRecord) => void,
   ) {}
 
-  /** Runs the round with the scheduled faults. With `'sabotage'`, causes a deliberate data loss instead, which the checkers must detect. */
-  async run(faults: readonly (readonly Scheduled[])[] | 'sabotage'): Promise<RoundResult> {
+  /**
+   * Runs the round with the scheduled faults. With `'sabotage'`, causes a deliberate data loss instead, which the checkers must detect.
+   * @param lasting fault that begins before the others, and ends only when the clients have made progress in spite of it
+   */
+  async run(faults: readonly (readonly Scheduled[])[] | 'sabotage', lasting?: LastingFault): Promise<RoundResult> {
     const { cluster, load } = this;
     const stuck: Anomaly[] = [];
     let recoveryMs = 0;
+    let progressMs: number | undefined;
     try {
       await patiently('the initial data', load.start());
       for (const { judge } of cluster.processes) judge.clusterBecame('faulty');
       if (faults === 'sabotage') await sabotage(cluster, () => this.recover());
-      else await Promise.all(faults.map((lane) => this.runLane(lane)));
+      else if (lasting === undefined) await this.runLanes(faults);
+      else progressMs = await this.runUnder(lasting, faults);
       const healedMs = performance.now();
       await this.recover();
       recoveryMs = performance.now() - healedMs;
@@ -63,11 +74,36 @@ export class Round {
       ...load.workloads.map(({ workload }) => workload.check()),
       ...cluster.processes.map(({ judge }) => judge.check()),
       { 'errors-are-explained': verdictOf(load.surprises), 'cluster-heals': verdictOf(stuck) },
+      { 'progress-under-a-lasting-fault': verdictOf(this.stalls) },
     ];
     for (const [name, verdict] of checks.flatMap((check) => Object.entries(check))) {
       verdicts[name] = worstOf([verdicts[name] ?? { verdict: 'legal' }, verdict]);
     }
-    return { verdicts, recoveryMs };
+    return { verdicts, recoveryMs, progressMs };
+  }
+
+  /** Runs the lanes under a lasting fault, and then waits for progress. Returns the time of that wait; undefined if it was in vain. */
+  private async runUnder(fault: LastingFault, lanes: readonly (readonly Scheduled[])[]): Promise<number | undefined> {
+    const fromMs = performance.now();
+    const injected = await injectLasting(fault);
+    await this.runLanes(lanes);
+    const calmMs = performance.now();
+    let progressMs: number | undefined;
+    try {
+      await this.untilWritten(calmMs);
+      await untilNone('keys without a put', () => this.load.keysWithoutPut());
+      progressMs = performance.now() - calmMs;
+    } catch (error) {
+      if (!(error instanceof Stuck)) throw error;
+      this.stalls.push({ name: 'stalled', detail: `under ${injected.what}; ${error.message}`, operations: [] });
+    }
+    const evidence = await injected.heal();
+    this.onFault({ kind: 'lasting fault', what: injected.what, fromMs, untilMs: performance.now(), evidence });
+    return progressMs;
+  }
+
+  private async runLanes(lanes: readonly (readonly Scheduled[])[]): Promise<void> {
+    await Promise.all(lanes.map((lane) => this.runLane(lane)));
   }
 
   private async runLane(lane: readonly Scheduled[]): Promise<void> {
@@ -85,13 +121,16 @@ export class Round {
 
   /** Waits until every workload has written again, and every node is ready. */
   private async recover(): Promise<void> {
-    const healedMs = performance.now();
-    await untilNone('workloads without a write', () => {
+    await this.untilWritten(performance.now());
+    await untilReady(this.cluster);
+  }
+
+  private untilWritten(sinceMs: number): Promise<void> {
+    return untilNone('workloads without a write', () => {
       // A node may end a moment after its disk has room again. Its judge has seen every end.
       this.cluster.start();
-      return this.load.idleSince(healedMs);
+      return this.load.idleSince(sinceMs);
     });
-    await untilReady(this.cluster);
   }
 
   /** Waits under load until no flipped bit is left in a store, and every shard has all its replicas in their places. */
@@ -121,7 +160,7 @@ async function untilNone(what: string, list: () => string[] | Promise<string[]>)
   const deadlineMs = performance.now() + PATIENCE_MS;
   for (let names = await list(); names.length > 0; names = await list()) {
     if (performance.now() > deadlineMs)
-      throw new Stuck(`${what} after ${PATIENCE_MS / 1_000} s without a fault: ${names.join(', ')}`);
+      throw new Stuck(`${what} after ${PATIENCE_MS / 1_000} s of waiting: ${names.join(', ')}`);
     await sleep(POLL_MS);
   }
 }

@@ -4,6 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { historyLines, verdictLines } from '@synod/simulation';
+import { drawLasting } from './faults/lasting';
 import { drawSchedule } from './faults/schedule';
 import { Cluster } from './machines/cluster';
 import { MACHINES, NODES } from './machines/layout';
@@ -61,9 +62,10 @@ export class Storm {
     for (let number = 1; this.elapsedMs < minutes * 60_000; number++) {
       const load = new Load(connections, loginOf(cluster), seed, number);
       const schedule = sabotage ? 'sabotage' : drawSchedule(seed, number, ROUND_MS);
-      this.open = { load, schedule };
+      const lasting = schedule === 'sabotage' ? undefined : drawLasting(seed, number, schedule, this.options.lasting);
+      this.open = { load, schedule: lasting === undefined ? schedule : { lasting, lanes: schedule } };
       const round = new Round(cluster, load, (fault) => this.noteFault(fault));
-      const [result] = await Promise.all([round.run(schedule), this.options.splits && this.orderSplits()]);
+      const [result] = await Promise.all([round.run(schedule, lasting), this.options.splits && this.orderSplits()]);
       this.open.result = result;
       report.addRound(result, new Map(load.workloads.map(({ name, context }) => [name, context.tally])));
       if (report.violations.length > 0) return;
@@ -149,11 +151,12 @@ export class Storm {
     appendFileSync(path.join(this.options.folder, 'faults.log'), `${time} ${span} ${line}\n`);
   }
 
-  private noteRound({ workloads }: Load, { recoveryMs }: RoundResult): void {
+  private noteRound({ workloads }: Load, { recoveryMs, progressMs }: RoundResult): void {
     const sum = (answer: 'yes' | 'no' | 'unknown'): string =>
       `${workloads.reduce((total, { context }) => total + context.tally.answers[answer], 0)} ${answer}`;
     const answers = [sum('yes'), sum('no'), sum('unknown')].join(', ');
-    this.say(`round ${this.report.rounds} is clean: ${answers}; recovered in ${seconds(recoveryMs)}`);
+    const progress = progressMs === undefined ? '' : `; progress under the lasting fault after ${seconds(progressMs)}`;
+    this.say(`round ${this.report.rounds} is clean: ${answers}${progress}; recovered in ${seconds(recoveryMs)}`);
   }
 
   private say(line: string): void {

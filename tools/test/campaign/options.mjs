@@ -11,7 +11,7 @@ export const USAGE = `usage: npm run campaign -- [PART[:TEXT] …] [--minutes N]
   PART:TEXT     only the areas or files whose name contains the text, such as simulation:splits or e2e:backup
   --minutes N   stop after this time, and until then begin further rounds; 0 only prints the results so far
   --rounds N    stop after this round; 1 by default, unless --minutes is given
-or:    npm run campaign -- storm [--minutes N] [--seed N] [--distance MS] [--splits] [--folder DIR] [--sabotage]`;
+or:    npm run campaign -- storm [--minutes N] [--seed N] [--distance MS] [--splits] [--lasting KIND] [--folder DIR] [--sabotage]`;
 
 /**
  * Reads the command line. Throws an error that names a wrong option.
@@ -28,6 +28,7 @@ export function optionsOf(args) {
       help: flag,
       seed: text,
       distance: text,
+      lasting: text,
       folder: text,
       splits: flag,
       sabotage: flag,

@@ -4,15 +4,10 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { faketimeLibrary } from './wall-clock';
 
-/** Programs that the storm runs, with their Debian packages. */
-const PACKAGES = {
-  unshare: 'util-linux',
-  mount: 'mount',
-  ip: 'iproute2',
-  nft: 'nftables',
-  vde_switch: 'vde-switch',
-  wirefilter: 'vde-wirefilter',
-};
+/** Programs that the tests of broken links run, with their Debian packages. */
+const LINK_PACKAGES = { unshare: 'util-linux', mount: 'mount', ip: 'iproute2', nft: 'nftables' };
+/** Programs that the storm runs. */
+const STORM_PACKAGES = { ...LINK_PACKAGES, vde_switch: 'vde-switch', wirefilter: 'vde-wirefilter' };
 
 const NODE_FLAGS = ['--enable-source-maps', '--trace-warnings'];
 const UNSHARE = ['--net', '--mount', '--pid', '--mount-proc', '--fork', '--kill-child'];
@@ -23,17 +18,17 @@ const UNSHARE = ['--net', '--mount', '--pid', '--mount-proc', '--fork', '--kill-
  */
 const INIT = 'mkdir -p /run/netns && mount -t tmpfs storm /run/netns && mount -t tmpfs storm /dev/shm && "$@"; exit $?';
 
-/** Returns what this machine lacks for a storm, in words; undefined if it has everything. */
-export function missing(): string | undefined {
+/** Returns what this machine lacks for a storm or for the tests of broken links, in words; undefined if it has everything. */
+export function missing(purpose: 'storm' | 'links' = 'storm'): string | undefined {
   if (process.platform !== 'linux') return 'Linux';
   if (process.getuid?.() !== 0) return 'root, for network namespaces and mounts';
   const folders = (process.env['PATH'] ?? '').split(path.delimiter);
-  const packages = Object.entries(PACKAGES)
+  const packages = Object.entries(purpose === 'storm' ? STORM_PACKAGES : LINK_PACKAGES)
     .filter(([program]) => !folders.some((folder) => existsSync(path.join(folder, program))))
     .map(([, name]) => name);
-  if (faketimeLibrary() === undefined) packages.push('libfaketime');
+  if (purpose === 'storm' && faketimeLibrary() === undefined) packages.push('libfaketime');
   if (packages.length > 0) return `programs: apt-get install ${[...new Set(packages)].join(' ')}`;
-  if (!existsSync('/dev/net/tun')) return '/dev/net/tun, for tap devices';
+  if (purpose === 'storm' && !existsSync('/dev/net/tun')) return '/dev/net/tun, for tap devices';
   if (spawnSync('unshare', [...UNSHARE, 'true']).status !== 0)
     return 'the right to create namespaces, which a container has only with --privileged';
   return undefined;

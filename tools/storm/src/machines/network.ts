@@ -87,19 +87,32 @@ async function openSocket(name: string): Promise<void> {
  * Drops packets at the receiver, so that the sender gets no error.
  * @returns function that stops dropping packets and returns the number dropped
  */
-export async function dropPackets(links: readonly Link[], percent = 100): Promise<() => Promise<number>> {
+export function dropPackets(links: readonly Link[], percent = 100): Promise<() => Promise<number>> {
+  return spoilLinks('storm', links, percent < 100 ? `numgen random mod 100 < ${percent}` : '', 'drop');
+}
+
+/**
+ * Adds a rule of nftables to the receiver of each link.
+ * @param table name that no other fault in progress uses
+ * @returns function that removes the rules and returns the number of packets that they matched
+ */
+export async function spoilLinks(
+  table: string,
+  links: readonly Link[],
+  match: string,
+  verdict: string,
+): Promise<() => Promise<number>> {
   const receivers = [...new Set(links.map(({ to }) => to))];
-  const share = percent < 100 ? `numgen random mod 100 < ${percent}` : '';
   for (const receiver of receivers) {
     const senders = links.filter(({ to }) => to === receiver).map(({ from }) => IP[from]);
-    const rule = `ip saddr { ${senders.join(', ')} } ${share} counter drop`;
-    await nft(receiver, `table ip storm { chain input { type filter hook input priority 0; ${rule}; }; }`);
+    const rule = `ip saddr { ${senders.join(', ')} } ${match} counter ${verdict}`;
+    await nft(receiver, `table ip ${table} { chain input { type filter hook input priority 0; ${rule}; }; }`);
   }
   return async () => {
     let dropped = 0;
     for (const receiver of receivers) {
-      dropped += Number(/packets (\d+)/.exec(await nft(receiver, 'list table ip storm'))?.[1]);
-      await nft(receiver, 'delete table ip storm');
+      dropped += Number(/packets (\d+)/.exec(await nft(receiver, `list table ip ${table}`))?.[1]);
+      await nft(receiver, `delete table ip ${table}`);
     }
     return dropped;
   };

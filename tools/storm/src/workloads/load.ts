@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import type { ConnectOptions, Synod } from '@synod/sdk';
 import { type Anomaly, Draws } from '@synod/simulation';
 import { GRANTED } from '../machines/users';
-import { persist } from './answers';
+import { answerOf, persist } from './answers';
 import { Bank } from './bank';
 import { Bursts } from './bursts';
 import { Jobs } from './jobs';
@@ -15,7 +15,7 @@ import { COORDINATION_STORE, Registers, SHARDED_STORE } from './registers';
 import { StoreWatches } from './store-watches';
 import { Tally } from './tally';
 import { Watches } from './watches';
-import type { Context, Workload } from './workload';
+import { CALL, type Context, type Workload } from './workload';
 
 const WORKLOADS: Readonly<Record<string, (context: Context) => Workload>> = {
   bank: (context) => new Bank(context),
@@ -30,6 +30,9 @@ const WORKLOADS: Readonly<Record<string, (context: Context) => Workload>> = {
   bursts: (context) => new Bursts(context),
   jobs: (context) => new Jobs(context),
 };
+
+/** Number of keys that `keysWithoutPut` writes. They are so many that every shard has some. */
+const PROBED_KEYS = 128;
 
 /** Workload of one round, with its clients. */
 interface Running {
@@ -75,6 +78,22 @@ export class Load {
   /** Returns the names of the idle workloads. A workload is idle if none of its acknowledged writes began at or after `timeMs`. */
   idleSince(timeMs: number): string[] {
     return this.workloads.filter(({ context }) => context.tally.lastWriteBeganMs < timeMs).map(({ name }) => name);
+  }
+
+  /** Puts keys of all shards once, and returns the keys that failed. A workload may still write while some shards take no write. */
+  async keysWithoutPut(): Promise<string[]> {
+    const failed: string[] = [];
+    const puts = Array.from({ length: PROBED_KEYS }, async (_, index) => {
+      const key = `${this.prefix}probe/${index}`;
+      try {
+        await this.connections[index % this.connections.length]?.kv.put(key, '', CALL);
+      } catch (error) {
+        answerOf(error);
+        failed.push(key);
+      }
+    });
+    await Promise.all(puts);
+    return failed;
   }
 
   /** Lets the clients end their steps, and makes the final reads. */
