@@ -11,7 +11,7 @@ export interface RemoteLeader {
   readonly address: string;
   /** False if this master cannot connect to the leader, and so cannot forward a call. */
   readonly reachable: boolean;
-  /** Signal that aborts when this master stops regarding the master at `address` as the leader. */
+  /** Signal that aborts when this master stops regarding the master at `address` as the leader, or finds it unreachable. */
   readonly ended: AbortSignal;
 }
 
@@ -53,6 +53,8 @@ export class Master implements Candidate {
   }
 
   leaderBecame(reach: 'reachable' | 'unreachable'): void {
+    // The change ends the forwarded calls that wait for a connection.
+    if (reach === 'unreachable' && this.reachable) this.change(this.known);
     this.reachable = reach === 'reachable';
   }
 

@@ -24,6 +24,9 @@ const CHALLENGE_US = 10_000_000;
 /** Time limit for giving up the lease when the master stops. */
 const FAREWELL_US = 500_000;
 
+/** Reason why a standby has stopped following the leader. `not-opened` is one failed try, and `unreachable` a long run of them. */
+type StreamEnd = 'not-opened' | 'unreachable' | 'broken' | 'lacks-workers';
+
 export interface ElectionPorts extends Ports {
   readonly coordination: Coordination;
   /** Opens a stream to another master. The stream yields that master's epoch, and stays open while that master leads. */
@@ -108,26 +111,43 @@ export class Election {
     // Only one process can hold a data folder, so an earlier leader with this master's folder has stopped.
     if (leader === undefined || leader.incarnation === this.self.incarnation) return true;
     this.candidate.follow(leader.address === this.self.address ? undefined : leader.address);
-    let established = false;
-    if (this.unreached?.epoch !== epoch) this.unreached = { epoch, sinceUs: this.ports.clock.monotonicUs() };
-    const { sinceUs } = this.unreached;
+    const end = await this.follow(leader, epoch, changed);
+    if (changed.aborted || end === 'not-opened') return false;
+    return end === 'broken' ? (await this.failsToAnswer(leader, epoch, changed)) && !changed.aborted : true;
+  }
+
+  /** Opens a stream to the leader, and returns why the stream has ended. Timers judge a silent leader, because a connect may hang. */
+  private async follow(leader: LeaderRecord, epoch: number, changed: AbortSignal): Promise<StreamEnd> {
+    const { clock, timers } = this.ports;
+    if (this.unreached?.epoch !== epoch) this.unreached = { epoch, sinceUs: clock.monotonicUs() };
+    const unreachedUs = clock.monotonicUs() - this.unreached.sinceUs;
+    const challengeUs = this.hadItsTurn || leader.slow === true ? Infinity : CHALLENGE_US;
+    if (unreachedUs >= challengeUs) return 'unreachable';
+    if (unreachedUs >= UNREACHABLE_US) this.candidate.leaderBecame('unreachable');
+    const late = new AbortController();
+    const cancels = [
+      timers.after(Math.max(0, UNREACHABLE_US - unreachedUs), () => this.candidate.leaderBecame('unreachable')),
+      timers.after(challengeUs - unreachedUs, () => late.abort()),
+    ];
+    const { signal, unlink } = either(changed, late.signal);
+    let end: StreamEnd = 'not-opened';
     try {
-      for await (const answer of this.ports.followLeader(leader.address, changed)) {
-        established = Number(answer.epoch) === epoch;
-        if (!established) continue;
+      for await (const answer of this.ports.followLeader(leader.address, signal)) {
+        if (Number(answer.epoch) !== epoch) continue;
+        end = 'broken';
+        for (const cancel of cancels.splice(0)) cancel();
         this.unreached = undefined;
         this.hadItsTurn = false;
         this.candidate.leaderBecame('reachable');
-        if (answer.lacksWorkers === true && this.candidate.hasWorkers) return true;
+        if (answer.lacksWorkers === true && this.candidate.hasWorkers) return 'lacks-workers';
       }
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
+    } finally {
+      for (const cancel of cancels) cancel();
+      unlink();
     }
-    if (changed.aborted) return false;
-    if (established) return (await this.failsToAnswer(leader, epoch, changed)) && !changed.aborted;
-    const unreachedUs = this.ports.clock.monotonicUs() - sinceUs;
-    if (unreachedUs >= UNREACHABLE_US) this.candidate.leaderBecame('unreachable');
-    return unreachedUs >= CHALLENGE_US && !this.hadItsTurn && leader.slow !== true;
+    return end;
   }
 
   /** Asks a leader again whose stream has broken. A missed ping also breaks the stream, after a pause of either master. */

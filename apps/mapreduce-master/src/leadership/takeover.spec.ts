@@ -1,5 +1,6 @@
 import { jobKeys } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
+import type { RemoteLeader } from '../master';
 import { type BenchMaster, MasterBench, SECOND_US } from '../testing/master-bench';
 import { ScriptedWorker } from '../testing/scripted-worker';
 
@@ -52,6 +53,17 @@ describe('a standby', () => {
     const standby = await bench.addMaster('master2');
     await bench.time.advance(2 * SECOND_US);
     await expect(standby.submit()).rejects.toMatchObject({ kind: 'not-leader', details: { hint: 'master1' } });
+  });
+
+  it('ends its forwarded calls, and later takes over, if a connect to the leader hangs', async () => {
+    bench.link.abort();
+    bench.connectsHang = true;
+    const standby = await bench.addMaster('master2');
+    const { ended } = (await standby.master.findLeader(new AbortController().signal)) as RemoteLeader;
+    await bench.time.advance(2 * SECOND_US);
+    expect([ended.aborted, standby.epoch]).toEqual([true, undefined]);
+    await bench.time.advance(9 * SECOND_US);
+    expect(standby.epoch).toBe(2);
   });
 
   it('takes over if a job waits and the workers reach only the standby', async () => {

@@ -15,7 +15,7 @@ import { JobFolders } from '../files/job-folders';
 import { Election } from '../leadership/election';
 import { Master } from '../master';
 import type { JobStore } from '../store/job-store';
-import { either } from '../waiting';
+import { either, pause } from '../waiting';
 import { WorkerSessions } from '../workers/worker-sessions';
 import { ScriptedWorker } from './scripted-worker';
 
@@ -45,6 +45,8 @@ export class MasterBench {
   readonly workers: ScriptedWorker[] = [];
   /** Network link between the masters. Aborting the controller cuts the link permanently. */
   readonly link = new AbortController();
+  /** Whether a connect over the cut link hangs, as when packets are dropped. Otherwise it fails at once. */
+  connectsHang = false;
   readonly holds = new Set<{ ts: bigint }>();
   guard: Guard = openGuard;
   readonly store: JobStore = {
@@ -219,6 +221,7 @@ export class BenchMaster {
 
   private async *followLeader(address: string, signal: AbortSignal) {
     const { masters, link } = this.bench;
+    if (link.signal.aborted && this.bench.connectsHang) await pause(this.bench.time, Infinity, signal);
     const leader = masters.get(address)?.master.leader;
     if (leader === undefined || link.signal.aborted) throw new SynodError('unavailable', 'no connection');
     yield* leader.announcements(either(link.signal, signal).signal);

@@ -166,7 +166,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     area: 'jobs',
     breaks: 'A standby takes over from a leader to which it can never connect.',
     file: 'apps/mapreduce-master/src/leadership/election.ts',
-    find: 'unreachedUs >= CHALLENGE_US',
+    find: 'unreachedUs >= challengeUs',
     replace: 'false',
     test: {
       file: 'apps/mapreduce-master/src/leadership/takeover.spec.ts',

@@ -100,7 +100,7 @@ export class LinkCluster {
     }
     if (event !== 'elected') return;
     if (service === 'mapreduce-master') this.master = machine;
-    this.elections.push(service === 'storage-shard' ? `shard ${group}` : service);
+    this.elections.push(service === 'storage-shard' ? String(group) : service);
   }
 
   private settingsOf({ id, service, machine }: Node): Record<string, string> {
