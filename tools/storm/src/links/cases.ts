@@ -22,7 +22,10 @@ function farEnd({ oracle, master }: Roles): Machine {
 }
 
 function oracleLink(roles: Roles): Route[] {
-  const [a, b] = [roles.oracle, farEnd(roles)];
+  return linkBetween(roles.oracle, farEnd(roles));
+}
+
+function linkBetween(a: Machine, b: Machine): Route[] {
   return [
     { from: a, to: b },
     { from: b, to: a },
@@ -38,6 +41,10 @@ export const CASES: Readonly<Record<string, LinkCase>> = {
   "the oracle's link drops large packets": { routes: oracleLink, treatment: 'drop-large' },
   "one machine cannot connect to the oracle's machine": {
     routes: (roles) => [{ from: farEnd(roles), to: roles.oracle }],
+    treatment: 'drop',
+  },
+  'the link between the masters drops all packets': {
+    routes: () => linkBetween(1, 2),
     treatment: 'drop',
   },
   "the client cannot connect to the leading master's machine": {
