@@ -199,7 +199,7 @@ export class StorageNode implements RequestNode {
     if (!this.hosting) return 'waiting to learn which shards are placed here';
     if (this.replicas.replication.hasHungDisk) return 'the disk hangs: a write to the log has not ended for seconds';
     const vacant = this.vacancies.count();
-    return vacant === 0 ? undefined : `${vacant} of ${this.replicas.hosts.size} shards have no leader`;
+    return vacant === 0 ? undefined : `it hears no leader for ${vacant} of ${this.replicas.hosts.size} shards`;
   }
 
   /** Returns the status of each replica on this node. */

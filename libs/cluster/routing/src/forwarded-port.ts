@@ -38,7 +38,7 @@ export class DirectReach implements Reach {
       this.hasReachedNodes = true;
       return error;
     }
-    const advice = `clients must reach every node directly; behind a forwarded port, use ${TUNNEL_OPTION}`;
+    const advice = `this client has reached no node but its endpoints; behind a forwarded port, use ${TUNNEL_OPTION}`;
     return new SynodError(error.kind, `${error.message}; ${advice}`, error.details);
   }
 }

@@ -353,7 +353,7 @@ describe('the leadership of a shard', () => {
     const bench = await filled(22, 1);
     for (const name of ['s1', 's2']) bench.lose(name);
     await bench.pass(6);
-    expect(bench.node('s3').host?.obstacle).toBe('2 of 2 shards have no leader');
+    expect(bench.node('s3').host?.obstacle).toBe('it hears no leader for 2 of 2 shards');
   });
 
   it('passes to the wanted leader, which then stops writing reports', async () => {
