@@ -2,19 +2,11 @@ import type { Cluster } from './machines/cluster';
 import { Round } from './round';
 import type { Load } from './workloads/load';
 
-const mockWorld = { nowMs: 0, faultHolds: false };
-
-jest.mock('node:timers/promises', () => ({
-  setTimeout: (ms: number) => Promise.resolve(void (mockWorld.nowMs += ms)),
-}));
-jest.mock('./faults/lasting', () => ({
-  injectLasting: () => {
-    mockWorld.faultHolds = true;
-    return Promise.resolve({ what: 'a link', heal: () => Promise.resolve(void (mockWorld.faultHolds = false)) });
-  },
-}));
-
-beforeEach(() => jest.spyOn(performance, 'now').mockImplementation(() => mockWorld.nowMs));
+beforeEach(() => {
+  // Each look at the clock finds it an hour later, so a wait that is in vain ends at once.
+  let nowMs = 0;
+  jest.spyOn(performance, 'now').mockImplementation(() => (nowMs += 3_600_000));
+});
 afterEach(() => jest.restoreAllMocks());
 
 it.each([
@@ -22,7 +14,8 @@ it.each([
   ['a workload', 'illegal'],
   ['a key', 'illegal'],
 ])('a lasting fault that stops %s until it heals makes the round %s', async (stopped, verdict) => {
-  const stalled = (what: string): string[] => (mockWorld.faultHolds && what === stopped ? [what] : []);
+  let faultHolds = false;
+  const stalled = (what: string): string[] => (faultHolds && what === stopped ? [what] : []);
   const none = (): Promise<string[]> => Promise.resolve([]);
   const cluster = { processes: [], start: none, unready: none, unrepaired: none, forgetDamage: none };
   const load = {
@@ -34,7 +27,10 @@ it.each([
     keysWithoutPut: () => Promise.resolve(stalled('a key')),
   };
   const round = new Round(cluster as unknown as Cluster, load as unknown as Load, () => undefined);
-  const { verdicts } = await round.run([], { kind: 'link', machine: 'm1', other: 'm2' });
+  const { verdicts } = await round.run([], () => {
+    faultHolds = true;
+    return Promise.resolve({ what: 'a link', heal: () => Promise.resolve(void (faultHolds = false)) });
+  });
   expect(verdicts).toMatchObject({
     'progress-under-a-lasting-fault': { verdict },
     'cluster-heals': { verdict: 'legal' },

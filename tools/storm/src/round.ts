@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Anomaly, type Verdict, verdictOf, worstOf } from '@synod/simulation';
-import { inject } from './faults/injection';
-import { injectLasting, type LastingFault } from './faults/lasting';
+import { inject, type Injected } from './faults/injection';
 import { sabotage } from './faults/sabotage';
 import type { Fault, Scheduled } from './faults/schedule';
 import type { Cluster } from './machines/cluster';
@@ -46,9 +45,12 @@ export class Round {
 
   /**
    * Runs the round with the scheduled faults. With `'sabotage'`, causes a deliberate data loss instead, which the checkers must detect.
-   * @param lasting fault that begins before the others, and ends only when the clients have made progress in spite of it
+   * @param lasting function that starts a fault. That fault begins before the others, and ends only when the clients have made progress in spite of it
    */
-  async run(faults: readonly (readonly Scheduled[])[] | 'sabotage', lasting?: LastingFault): Promise<RoundResult> {
+  async run(
+    faults: readonly (readonly Scheduled[])[] | 'sabotage',
+    lasting?: () => Promise<Injected>,
+  ): Promise<RoundResult> {
     const { cluster, load } = this;
     const stuck: Anomaly[] = [];
     let recoveryMs = 0;
@@ -83,9 +85,12 @@ export class Round {
   }
 
   /** Runs the lanes under a lasting fault, and then waits for progress. Returns the time of that wait; undefined if it was in vain. */
-  private async runUnder(fault: LastingFault, lanes: readonly (readonly Scheduled[])[]): Promise<number | undefined> {
+  private async runUnder(
+    start: () => Promise<Injected>,
+    lanes: readonly (readonly Scheduled[])[],
+  ): Promise<number | undefined> {
     const fromMs = performance.now();
-    const injected = await injectLasting(fault);
+    const injected = await start();
     await this.runLanes(lanes);
     const calmMs = performance.now();
     let progressMs: number | undefined;

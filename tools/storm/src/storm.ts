@@ -4,7 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { historyLines, verdictLines } from '@synod/simulation';
-import { drawLasting } from './faults/lasting';
+import { drawLasting, injectLasting } from './faults/lasting';
 import { drawSchedule } from './faults/schedule';
 import { Cluster } from './machines/cluster';
 import { MACHINES, NODES } from './machines/layout';
@@ -65,7 +65,10 @@ export class Storm {
       const lasting = schedule === 'sabotage' ? undefined : drawLasting(seed, number, schedule, this.options.lasting);
       this.open = { load, schedule: lasting === undefined ? schedule : { lasting, lanes: schedule } };
       const round = new Round(cluster, load, (fault) => this.noteFault(fault));
-      const [result] = await Promise.all([round.run(schedule, lasting), this.options.splits && this.orderSplits()]);
+      const [result] = await Promise.all([
+        round.run(schedule, lasting && (() => injectLasting(lasting))),
+        this.options.splits && this.orderSplits(),
+      ]);
       this.open.result = result;
       report.addRound(result, new Map(load.workloads.map(({ name, context }) => [name, context.tally])));
       if (report.violations.length > 0) return;
