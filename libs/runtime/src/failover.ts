@@ -163,7 +163,7 @@ export class Failover {
           (outages ??= new Map()).set(address, error);
         else outages?.delete(address);
         // A redirect says less about the cause than the error of the leader that it names.
-        const cause = (error.kind === 'not-leader' && outages?.get(error.details.hint ?? '')) || error;
+        const cause = (error.kind === 'not-leader' && this.causeOfRedirect(error, outages)) || error;
         if (delivery !== undefined) {
           delivery.inDoubt = lost !== undefined;
           if (delivery.inDoubt) delivery.hasLostCopy = true;
@@ -201,6 +201,17 @@ export class Failover {
   /** Ends all pauses and retries. The owner of the connections ends the tries that are in progress. */
   close(): void {
     this.closing.abort(new SynodError('unavailable', 'the client is closed'));
+  }
+
+  /** Returns the error of the leader that a redirect names; undefined if that leader has not failed lately. */
+  private causeOfRedirect(
+    { message, details }: SynodError,
+    outages: ReadonlyMap<string, SynodError> | undefined,
+  ): SynodError | undefined {
+    const { hint = '' } = details;
+    const known = outages?.get(hint);
+    if (known !== undefined || this.downForUs(hint) > DOUBT_US) return known;
+    return new SynodError('not-leader', `${message}, but ${hint} does not answer this caller`, details);
   }
 
   private budgetOf(address: string): RetryBudget {

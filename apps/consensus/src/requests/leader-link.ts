@@ -9,10 +9,9 @@ import {
   type Tracer,
   type Transport,
 } from '@synod/runtime';
-import { type NodeId, VALUE_BYTES_MAX } from '@synod/groups';
+import { CallCheck, type NodeId, VALUE_BYTES_MAX } from '@synod/groups';
 import type { LeaderOperations } from '../leader/leader-operations';
 import { forwardProtocol, type LeaderRequest, type LeaderResponse } from '../leader/leader-requests';
-import { CallCheck } from './call-check';
 import { addsData } from '../state/alarm';
 import { decodeCommand } from '../state/command-codec';
 

@@ -108,7 +108,7 @@ export class StorageNode implements RequestNode {
     this.routing.store.onChange((change) => this.metadataChanged(change));
     const throttle = new Throttle(options, this.routing);
     const silentPeers = (): NodeId[] => (this.hosting ? this.replicas.replication.silentPeers() : []);
-    this.reach = new StorageReach(ports.clock, { routing: this.routing, timestamps, silentPeers });
+    this.reach = new StorageReach(ports, { routing: this.routing, timestamps, silentPeers });
     this.replicas = new ShardReplicas({ ...options, service: this.reach }, this.tasks, throttle, (shard) =>
       this.createHost(shard),
     );
@@ -121,7 +121,7 @@ export class StorageNode implements RequestNode {
     this.vacancies = new Vacancies(this.replicas);
     this.mover = new Mover(this, this.digests);
     const sizes = new ShardSizes(this);
-    this.tasks.add(this.admission, this.space, this.digests, this.withdrawal, this.vacancies);
+    this.tasks.add(this.admission, this.space, this.digests, this.withdrawal, this.vacancies, this.reach);
     this.tasks.add(new PromptChecks(this, this.digests), this.mover, throttle, new Reconciler(this));
     this.tasks.add(sizes, new Reporter(this, sizes, this.digests, this.mover));
     this.tasks.add({ start: () => void fenceOlderReleases(this).catch(options.failed) }, new PeerAddresses(this));
@@ -250,9 +250,8 @@ export class StorageNode implements RequestNode {
       if (writes !== undefined && host.leads) this.space.check(request.shard, writes);
       return await runAtShard(host, request, work);
     } catch (error) {
-      // A client may have come here because it cannot reach the leader. If this node cannot either, the leader must learn that.
       const hint = error instanceof SynodError && request.kind !== 'get-recent' ? error.details.hint : undefined;
-      if (hint !== undefined) this.routing.routes.suspect(hint);
+      if (hint !== undefined) this.reach.redirected(hint);
       throw this.withdrawal.explain(error);
     }
   }

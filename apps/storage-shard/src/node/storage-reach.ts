@@ -1,10 +1,12 @@
-import type { NodeId, ServiceReach } from '@synod/groups';
+import { CallCheck, type NodeId, type ServiceReach } from '@synod/groups';
 import { LinkReport, type UnreachableNode } from '@synod/metadata';
 import type { Routing, TimestampClient } from '@synod/routing';
-import { type Clock, SynodError } from '@synod/runtime';
+import { type Clock, SynodError, type Timers } from '@synod/runtime';
 
 /** Wait for a timestamp after which this node tells its peers. Most elections of an oracle end sooner. */
 const TIMESTAMP_US = 1_500_000;
+/** Time after which redirects to one leader count as lasting, and longest pause between two of them. An election causes only a burst. */
+const REDIRECTS = { lastingUs: 1_500_000, pauseUsMax: 6_000_000 } as const;
 
 interface Parts {
   readonly routing: Routing;
@@ -17,12 +19,42 @@ interface Parts {
 export class StorageReach implements ServiceReach {
   readonly links: LinkReport;
   private isAsking = false;
+  /** Checks whether the members can relay clients to a peer. */
+  private readonly relays: CallCheck;
+  /** Times of the first and the latest redirect in a row, by the leader's address. */
+  private readonly redirects = new Map<string, { readonly firstUs: number; readonly latestUs: number }>();
 
   constructor(
-    clock: Clock,
+    private readonly ports: { readonly clock: Clock; readonly timers: Timers },
     private readonly parts: Parts,
   ) {
-    this.links = new LinkReport(clock, () => this.silentNodes());
+    this.links = new LinkReport(ports.clock, () => this.silentNodes());
+    const { routing } = parts;
+    this.relays = new CallCheck(ports.timers, {
+      answers: async (nodeId) => {
+        const node = routing.find('storage-shard', nodeId);
+        return node === undefined || !(await routing.routes.isHiddenFromMembers(node));
+      },
+      isResponsive: (nodeId) => !parts.silentPeers().includes(nodeId),
+    });
+  }
+
+  /** Records that a client was sent to a leader. The client may have come from there, so the leader must learn if nobody can call it. */
+  redirected(address: string): void {
+    const { routing } = this.parts;
+    const latestUs = this.ports.clock.monotonicUs();
+    const before = this.redirects.get(address);
+    const firstUs =
+      before !== undefined && latestUs - before.latestUs < REDIRECTS.pauseUsMax ? before.firstUs : latestUs;
+    const isLasting = latestUs - firstUs >= REDIRECTS.lastingUs;
+    this.redirects.set(address, { firstUs: isLasting ? latestUs : firstUs, latestUs });
+    routing.routes.suspect(address);
+    const leader = isLasting ? routing.routes.registeredAt(address) : undefined;
+    if (leader !== undefined) this.relays.suspect(leader.nodeId);
+  }
+
+  stop(): void {
+    this.relays.stop();
   }
 
   lacks(): string | undefined {
@@ -38,7 +70,7 @@ export class StorageReach implements ServiceReach {
   }
 
   cannotCall(nodeId: NodeId): boolean {
-    return this.parts.routing.routes.isBroken('storage-shard', nodeId);
+    return this.relays.cannotCall(nodeId) || this.parts.routing.routes.isBroken('storage-shard', nodeId);
   }
 
   private askOracle(): void {

@@ -8,6 +8,25 @@ function accepts({ sendNow }: Effects): number[] {
 }
 
 describe('a leader', () => {
+  it('delivers the instances that got their quorum before it passed an earlier one by a learned value', () => {
+    const voted = (instance: number, text: string) =>
+      ({ kind: 'voted', instance, ballot: ballot('1.3'), value: value(text) }) as const;
+    const logs = [[{ kind: 'learned', instance: 2, value: value('b') } as const], [voted(1, 'a'), voted(2, 'b')]];
+    const group = new Group(3, {}, logs);
+    for (const id of [1, 2]) group.step(id, { kind: 'leader-lost' });
+    group.pool = group.pool.filter(({ from }) => from === 1);
+    const runWithoutVotes = () =>
+      group.run(({ to, from, message }) => to !== 3 && (from !== 2 || message.kind !== 'accepted'));
+    runWithoutVotes();
+    group.tick(1, 5);
+    runWithoutVotes();
+    for (const instance of [3, 1, 2])
+      group.receive(1, 2, { kind: 'accepted', ballot: group.replica(1).promised, instance, chosenThrough: 0 });
+    expect([group.replica(1).chosenThrough, group.replica(1).leads]).toEqual([2, false]);
+    group.tick(1);
+    expect(group.replica(1).leads).toBe(true);
+  });
+
   it('sends accepts at once, and counts its own vote once it is on disk', () => {
     const group = new Group(3).elect(1);
     const { token, effects } = group.propose(1, 'x');

@@ -163,12 +163,18 @@ export class Leadership {
 
   /** Phase 2(b): counts the vote of a member. The leader's own vote counts only once it is on disk (invariant `own-vote-after-sync`). */
   accepted(from: ReplicaId, { instance, chosenThrough }: Extract<Message, { kind: 'accepted' }>): void {
-    const { membership, learner, acceptor } = this.parts;
+    const { membership, acceptor } = this.parts;
     this.progress.set(from, chosenThrough);
     const proposal = this.proposals.get(instance);
     if (proposal === undefined) return;
     invariant(from !== membership.current.self || acceptor.voteAt(instance)?.synced === true, 'own-vote-after-sync');
     proposal.votes = proposal.members.with(proposal.votes, from);
+    this.countQuorums();
+  }
+
+  /** Tells the learner how far all instances are chosen. */
+  private countQuorums(): void {
+    const { learner } = this.parts;
     this.quorumThrough = Math.max(this.quorumThrough, learner.knownThrough);
     while (this.hasQuorum(this.quorumThrough + 1)) {
       this.quorumThrough++;
@@ -212,6 +218,8 @@ export class Leadership {
    * @returns false if this replica must step down, because no majority answers or another member could lead with a faster disk
    */
   tick(): boolean {
+    // The learner may have passed an instance without its votes, by a value from its log. No further vote may come for the later ones.
+    if (this.proposals.size > 0) this.countQuorums();
     if (!this.awaitsMajority) this.retryTimer.recordProgress();
     const action = this.retryTimer.tick();
     if (action === 'timeout') return false;

@@ -38,4 +38,5 @@ export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from '.
 export { StoppedLog, survivingLog, type SurvivingLog } from './disk/stopped-logs';
 export type { Identity } from './links/peer-link';
 export { peerProtocol } from './links/peer-codec';
+export { CallCheck } from './peers/call-check';
 export type { ServiceReach } from './options';

@@ -128,6 +128,16 @@ it('a member that has lost its registration still relays', async () => {
   expect(routes.to(NODE)).toBe(VIA.c2);
 });
 
+it('a node is hidden if most members cannot connect to it, but not if they refuse to relay', async () => {
+  const isHidden = (answers: Parameters<typeof bench>[0]): Promise<boolean> => {
+    const { routes, time } = bench(answers);
+    return time.until(routes.isHiddenFromMembers(registration('storage-shard', 's1')));
+  };
+  expect(await isHidden({ [NODE]: 'ok', [VIA.c1]: 'unavailable' })).toBe(true);
+  expect(await isHidden({ [VIA.c1]: 'ok' })).toBe(false);
+  expect(await isHidden({ [VIA.c1]: 'permission-denied', [VIA.c2]: 'unimplemented' })).toBe(false);
+});
+
 it('a client behind a tunnel probes nothing, and neither does a closed one', async () => {
   const tunnelled = bench({}, { isTunnelled: true });
   await tunnelled.check();

@@ -124,6 +124,20 @@ export class Routes {
     void this.search(node).then((link) => this.checked(address, link));
   }
 
+  /**
+   * Reports whether most running members cannot connect to a node. A client that reaches a majority of the members may then have no route,
+   * although this process has one.
+   */
+  async isHiddenFromMembers(node: NodeRegistration): Promise<boolean> {
+    const members = this.directory.candidates('consensus');
+    const ends = await Promise.all(members.map((member) => this.echo(node, member, PROBE_US)));
+    return 2 * ends.filter((end) => end === 'silence').length > members.length;
+  }
+
+  registeredAt(address: string): NodeRegistration | undefined {
+    return this.directory.candidates().find((node) => node.address === address);
+  }
+
   /** Calls `listener` when `to` gives another answer for an address. */
   onChange(listener: (address: string) => void): Cancel {
     this.listeners.add(listener);
@@ -154,10 +168,6 @@ export class Routes {
     });
   }
 
-  private registeredAt(address: string): NodeRegistration | undefined {
-    return this.directory.candidates().find((node) => node.address === address);
-  }
-
   /** Returns undefined if the node answers directly. */
   private async search(node: NodeRegistration): Promise<BrokenLink | undefined> {
     const { clock } = this.ports;
@@ -181,6 +191,16 @@ export class Routes {
 
   /** Reports whether a node answers on a new connection. */
   private async probe(node: NodeRegistration, member: Member | undefined, limitUs: number): Promise<boolean> {
+    const end = await this.echo(node, member, limitUs);
+    // A refusal is an answer too, as from an earlier release. On a relayed connection, it may come from the member.
+    return end === 'echo' || (end === 'refusal' && member === undefined);
+  }
+
+  private async echo(
+    node: NodeRegistration,
+    member: Member | undefined,
+    limitUs: number,
+  ): Promise<'echo' | 'refusal' | 'silence'> {
     const { channels, tokens, log } = this.ports;
     const token = tokens?.token;
     const address = member ? relayedAddress({ node: node.address, member: member.address }) : node.address;
@@ -194,12 +214,11 @@ export class Routes {
     };
     try {
       await channels?.callUnary(address, serviceDefinition('synod.node.v1.Node').Echo, { padding: PADDING }, options);
-      return true;
+      return 'echo';
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       log.debug('a probe has failed', { address, error: error.message });
-      // A refusal is an answer too, as from an earlier release. On a relayed connection, it may come from the member.
-      return member === undefined && error.kind !== 'unavailable' && error.kind !== 'outcome-unknown';
+      return error.kind === 'unavailable' || error.kind === 'outcome-unknown' ? 'silence' : 'refusal';
     }
   }
 

@@ -87,6 +87,23 @@ it('an idle leader whose disk hangs hands over, although it proposes nothing', a
   expect(await leadersAfter(10)).not.toContain('n1');
 });
 
+it.each([
+  ['hands over if it is cut off from a running node', 'cut', 'n2'],
+  ['stays if that node is down, because its vote is needed anyway', 'down', 'n1'],
+])('a leader with a slow disk %s', async (_, fault, leader) => {
+  const { cluster, leadersAfter } = await bench();
+  if (fault === 'down') cluster.nodes[2]?.kill('power');
+  else
+    cluster.world.network.cut([
+      { from: 'n1', to: 'n3' },
+      { from: 'n3', to: 'n1' },
+    ]);
+  await leadersAfter(3);
+  cluster.nodes[0]?.disk.delaySyncs(700_000, 700_000);
+  for (let round = 0; round < 10; round++) await cluster.write(0, 'word');
+  expect((await leadersAfter(1))[0]).toBe(leader);
+});
+
 it('an idle leader that lacks something and is cut off steps down', async () => {
   const { cluster, lacking, leadersAfter } = await bench();
   lacking.add('n1');

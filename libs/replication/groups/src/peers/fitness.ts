@@ -11,6 +11,8 @@ import type { ServiceReach } from '../options';
 const HAND_OVER_US = 3_000_000;
 /** Duration of a write to the log after which the disk counts as hung. A disk that is merely slow is quicker. */
 const HUNG_US = 5_000_000;
+/** Duration of a sync from which a leader should not be needed for every quorum. */
+const SLOW_US = 500_000;
 const CUT_OFF_MAX = 32;
 
 const NO_FLAGS: FitnessFlags = {};
@@ -19,7 +21,7 @@ type Group = HostedGroup<unknown>;
 
 interface Node {
   readonly groups: ReadonlyMap<string, Group>;
-  readonly syncTime: { readonly runningUs: number };
+  readonly syncTime: { readonly us: number; readonly runningUs: number };
   isResponsive(nodeId: NodeId, incarnation?: string): boolean;
   /** Returns the peers whose heartbeats do not arrive. */
   silent(): NodeId[];
@@ -27,7 +29,7 @@ interface Node {
 
 /**
  * Keeps leaderships away from a node that Paxos takes for healthy, but that could serve nobody. A node is _unfit_ to lead
- * - any group, if its service lacks something that every leader needs, or if its disk hangs
+ * - any group, if its service lacks something that every leader needs, if its disk hangs, or if it has a slow disk and a broken link
  * - one group, if it cannot exchange calls with a majority of that group's voters
  *
  * Invariant `unfit-leader-hands-over`: an unfit leader transfers the leadership to a fit voter. Invariant `unfit-node-gets-nothing-back`:
@@ -71,7 +73,7 @@ export class Fitness {
   /** Decides whether this node is fit, and hands over if that is due. Called before each round of heartbeats. */
   update(connected: readonly NodeId[]): void {
     this.checkDisk();
-    const lacks = this.hasHungDisk ? 'a working disk' : this.service?.lacks?.();
+    const lacks = this.lacksDisk(connected) ?? this.service?.lacks?.();
     const oneWay = connected.filter(this.isOneWay);
     const withoutVote = connected.filter((nodeId) => this.flags.get(nodeId)?.cannotVote);
     const cutOff = [...new Set([...oneWay, ...withoutVote, ...this.node.silent()])].slice(0, CUT_OFF_MAX);
@@ -86,6 +88,16 @@ export class Fitness {
     const led = [...this.node.groups.values()].filter(({ leads }) => leads);
     const unserved = lacks === undefined ? led.filter((group) => !this.reachesMajority(group, cutOff)) : led;
     this.handOver(unserved, lacks ?? 'calls to and from a majority');
+  }
+
+  /** Paxos replaces a slow leader only if the others form quorums without its vote. They cannot if it is cut off from one of them. */
+  private lacksDisk(connected: readonly NodeId[]): string | undefined {
+    if (this.hasHungDisk) return 'a working disk';
+    if (this.node.syncTime.us < SLOW_US) return undefined;
+    const heard = connected.filter((nodeId) => this.node.isResponsive(nodeId));
+    const runs = (silent: NodeId): boolean =>
+      heard.some((peer) => this.flags.get(peer)?.cutOff?.includes(silent) !== true);
+    return this.node.silent().some(runs) ? 'a quick disk, or its links' : undefined;
   }
 
   private checkDisk(): void {
