@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { formatAddress, GrpcChannels, GrpcServer, type ServiceHandlers } from '@synod/rpc';
-import { silentLog, SynodError } from '@synod/runtime';
+import type { Routes } from '@synod/routing';
+import { type Channels, silentLog, SynodError } from '@synod/runtime';
 import { MemoryCluster } from '@synod/store-client/testing';
 import { type JobRequest, jobSpec } from './job-request';
 import { MapReduceClient } from '../deprecated';
@@ -241,3 +242,27 @@ it.each(['unavailable', 'overloaded', 'already-exists'] as const)(
     expect(await cluster.time.until(failure)).toMatchObject({ kind: 'outcome-unknown' });
   },
 );
+
+it('a call that hangs at a master has the link checked, and goes on by the new route', async () => {
+  const cluster = new MemoryCluster(1);
+  const asked: string[] = [];
+  const callUnary = (address: string): Promise<unknown> => {
+    asked.push(address);
+    return address === 'relayed' ? Promise.resolve({ count: 0, jobId: '' }) : new Promise(() => undefined);
+  };
+  let [route, changed] = ['master:1', (_: string): void => undefined];
+  const routes = {
+    to: () => route,
+    suspect: (address: string) => {
+      route = 'relayed';
+      changed(address);
+    },
+    onChange: (listener: typeof changed) => {
+      changed = listener;
+      return () => undefined;
+    },
+  };
+  const ports = { ...cluster.ports('app:1'), channels: { callUnary } as Channels, routes: routes as unknown as Routes };
+  await cluster.time.until(new Masters(ports, () => ['master:1']).countRunning(), 2_000_000);
+  expect(asked).toEqual(['master:1', 'relayed']);
+});

@@ -49,6 +49,8 @@ const WATCH: Rules = { effect: 'read', tryTimeoutUs: 5_000_000, patienceUs: 15_0
 const LOGS: Rules = { ...READ, tryTimeoutUs: 60_000_000 };
 /** Number of jobs in one answer. With their counters, all jobs of a master may not fit into one message. */
 const PAGE_JOBS = 100;
+/** Wait for a master after which the link to it is checked. A try may last much longer. */
+const SUSPECT_US = 1_000_000;
 /** Pause before a stream that has broken is opened again. */
 const REOPEN_US = 100_000;
 
@@ -247,13 +249,12 @@ export class Masters {
 
   /** Returns the answer of the leading master. The default time limit starts again after the first failure, which may have used it up. */
   private async search<T>(rules: Rules, call: Call, ask: (address: string) => Promise<T>): Promise<T> {
-    const { clock, routes } = this.ports;
+    const { clock } = this.ports;
     const search = { ...orWithin(call, clock, rules.patienceUs) };
     let failures = 0;
     try {
       return await this.failover.run(this.target, search, rules, (address) =>
-        ask(routes?.to(address) ?? address).catch((error: unknown) => {
-          if (error instanceof SynodError && isSilence(error)) routes?.suspect(address);
+        this.onRoute(address, ask).catch((error: unknown) => {
           if (failures++ === 0) search.deadlineUs = orWithin(call, clock, rules.patienceUs).deadlineUs;
           throw error;
         }),
@@ -267,6 +268,26 @@ export class Masters {
         .filter((part) => !this.target.candidates().includes(parseRelayed(part)?.node ?? part));
       throw new SynodError(cause.kind, parts.join(': '), { ...cause.details, cause });
     }
+  }
+
+  /** Calls a master on its present route. Has the route checked if the answer is late or missing, and gives the try up if the route changes. */
+  private onRoute<T>(address: string, ask: (address: string) => Promise<T>): Promise<T> {
+    const { routes, timers } = this.ports;
+    if (routes === undefined) return ask(address);
+    const cancels = [timers.after(SUSPECT_US, () => routes.suspect(address))];
+    const rerouted = new Promise<never>((_, reject) => {
+      const giveUp = (changed: string): void => {
+        if (changed === address)
+          reject(new SynodError('outcome-unknown', `${address} did not answer on its earlier route`));
+      };
+      cancels.push(routes.onChange(giveUp));
+    });
+    return Promise.race([ask(routes.to(address)), rerouted])
+      .catch((error: unknown) => {
+        if (error instanceof SynodError && isSilence(error)) routes.suspect(address);
+        throw error;
+      })
+      .finally(() => cancels.forEach((cancel) => cancel()));
   }
 
   /** Returns the limits of one wait for a master. */
