@@ -26,7 +26,7 @@ it("every method of a member has a rule for etcd's users", () => {
 
 it('only calls that reveal no data are open to everyone', () => {
   const open = ROWS.filter(({ etcdAccess }) => etcdAccess === 'open');
-  expect(open.map(({ method }) => method)).toEqual(['AuthStatus', 'Authenticate', 'Exchange', 'GetTimestamp']);
+  expect(open.map(({ method }) => method)).toEqual(['Echo', 'AuthStatus', 'Authenticate', 'Exchange', 'GetTimestamp']);
   const ofStrangers = ROWS.filter(
     ({ service, callers }) => callers.includes('stranger') && !service.startsWith('grpc.'),
   );
