@@ -119,6 +119,7 @@ export class ConsensusNode {
       confirm: (key) => this.host.digests.confirm(machine.keySpaces.rowsOf(options.store, key)),
       otherLeader: () => this.otherLeader,
       clientAddress: (member) => this.clientAddress(member),
+      suspect: (leader) => this.links.suspect(leader),
       peerAddresses: membership.addresses,
     });
     const peerAddress = ownPeerAddress(options);

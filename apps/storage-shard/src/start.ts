@@ -111,7 +111,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
 
     // `start` waits until the cluster is created, without a time limit. Meanwhile, the service runs and reports that it is not ready.
     shards.start().catch(failed);
-    const outages = new OutageLog({ ...ports, coordination }, () => shards.vacancies.count());
+    const outages = new OutageLog({ ...ports, coordination }, () => shards.vacancies.countWithoutMajority());
     outages.start();
     node.onStop('resign', () => outages.stop());
   });

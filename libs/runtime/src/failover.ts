@@ -284,7 +284,7 @@ export function gaveUp(
   const reason = last?.details.reason;
   const why = cause === undefined ? '' : `: ${cause}`;
   const kind = last?.kind === 'overloaded' ? 'overloaded' : 'unavailable';
-  return new SynodError(kind, `${name} did not answer in ${timeoutUs / 1_000} ms${why}`, {
+  return new SynodError(kind, `${name} did not answer in ${Math.ceil(timeoutUs / 1_000)} ms${why}`, {
     cause: last,
     ...(reason && { reason }),
   });

@@ -258,7 +258,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       const { sentUs, deadlineUs } = waiting;
       if (deadlineUs <= nowUs && deadlineUs - sentUs > (this.protocol.longPollUs ?? Infinity))
         return this.leaveSilent();
-      if (deadlineUs <= nowUs) this.giveUp(id, `in ${(deadlineUs - sentUs) / 1000} ms`);
+      if (deadlineUs <= nowUs) this.giveUp(id, `in ${Math.ceil((deadlineUs - sentUs) / 1000)} ms`);
       else nextUs = Math.min(nextUs, deadlineUs);
     }
     this.setAlarm(nextUs);

@@ -28,9 +28,10 @@ export async function unwritableShards(
   const lastStartUs = clock.monotonicUs() + START_US_MAX;
   const failed: UnwritableShard[] = [];
   const check = async (shard: ShardId): Promise<void> => {
-    if (clock.monotonicUs() >= lastStartUs)
-      return void failed.push({ shard, reason: `shard ${shard} was not asked, because others used up the time` });
-    const reason = await probe(router, shard);
+    const isLate = clock.monotonicUs() >= lastStartUs;
+    const reason = isLate
+      ? `shard ${shard} was not asked, because others used up the time`
+      : await probe(router, shard);
     if (reason !== undefined) failed.push({ shard, reason });
   };
   const remaining = shards.values();

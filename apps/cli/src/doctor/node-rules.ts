@@ -45,7 +45,7 @@ function down({ service, nodeId, address, down, logFile }: NodeFacts, { coordina
   const start =
     service === 'consensus' && address === undefined
       ? 'Read its log. If it has stopped, start it. If it runs, check its link to the consensus leader.'
-      : `Read ${logFile?.path ?? 'its log'}, and start the node.`;
+      : `Read ${logFile?.path ?? 'its log'}, and start the node if it has stopped. If it runs, check the firewall and the network of its machine.`;
   const replace = { consensus: 'Members', 'storage-shard': 'Replace a node' }[service as string];
   return problem(
     'node-down',

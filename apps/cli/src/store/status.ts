@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Client, ClusterStatus } from '@synod/client';
+import { serviceDefinition } from '@synod/messages';
 import {
   type AgedBackup,
   type BrokenLink,
@@ -18,7 +19,6 @@ import {
   withAge,
 } from '@synod/metadata';
 import { escapeBytes, table } from '../format';
-import { CLUSTER } from '../members/member-list';
 import { type Target, withChannels, withClient } from '../session';
 import { colorsOf, SYNOD, type TextStream } from '../terminal';
 import { countText } from '../units';
@@ -30,6 +30,8 @@ import { haltOf, MoveProgress } from './move-progress';
 import { type NodeSummary, summarizeNodes } from './node-summary';
 import { type Release, withReleases } from './releases';
 import { splitsOf } from './splits/split-progress';
+
+const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
 
 /** State of the store and of the coordination service. */
 export interface Status extends ClusterStatus {

@@ -20,6 +20,8 @@ import type { LocalCoordination } from './local-coordination';
 /** Maximum number of concurrent timestamp requests. */
 const INFLIGHT_MAX = 16_384;
 const FORWARDED_TIMEOUT_US = 5_000_000;
+/** Times after a redirect between which a caller's return shows that it cannot reach the leader. The member forwards until the second. */
+const RETURN_US = { min: 1_000_000, max: 60_000_000 } as const;
 
 export interface TimestampServiceOptions {
   readonly ports: {
@@ -44,10 +46,16 @@ export interface TimestampServiceOptions {
   readonly otherLeader: () => NodeId | undefined;
   /** Returns the address at which clients can reach a member. */
   readonly clientAddress: (member: NodeId) => string | undefined;
+  /** Checks the link to the leader in the background. */
+  readonly suspect: (leader: NodeId) => void;
   readonly peerAddresses: ReadonlyMap<NodeId, string>;
 }
 
-/** Serves timestamps. The timestamp oracle runs on the leader. The other members forward requests to the leader, or return its address. */
+/**
+ * Serves timestamps. The timestamp oracle runs on the leader, and the other members return its address. Invariant
+ * `returning-caller-is-served`: if a caller comes back although the leader has stayed, a member forwards its requests. No tunnel helps
+ * such a caller if the leader's client port takes no new connections.
+ */
 export class TimestampService implements BackgroundTask {
   private readonly protocol = oracleProtocol();
   private readonly oracle: TimestampOracle;
@@ -55,6 +63,11 @@ export class TimestampService implements BackgroundTask {
   private cached: { readonly applied: number; readonly record: CoordinationEntry | undefined } | undefined;
   /** Connection for forwarding requests to the leader. It may still point to a former leader. */
   private forwarding: RequestStream<TimestampRequest, TimestampResponse> | undefined;
+
+  /** First redirect of each connection to the present leader. */
+  private readonly redirects = new WeakMap<Caller, { readonly leader: NodeId; readonly atUs: number }>();
+  /** Functions that refuse the requests whose rights are being checked. */
+  private readonly admitting = new Set<() => void>();
 
   constructor(private readonly options: TimestampServiceOptions) {
     const { ports, coordination } = options;
@@ -74,10 +87,11 @@ export class TimestampService implements BackgroundTask {
   /** Accepts streams of timestamp requests: from clients on the client port, and from members on the peer port. */
   serve(): void {
     const { clientTransport, peerTransport, ports, guard } = this.options;
-    const handle = (request: TimestampRequest, caller: Caller | undefined): Promise<TimestampResponse> =>
-      guard === undefined
-        ? this.answer(request)
-        : guard.admit(caller, request.kind === 'attest' ? 0 : request.count).then(() => this.answer(request));
+    const handle = (request: TimestampRequest, caller: Caller | undefined): Promise<TimestampResponse> => {
+      if (request.kind === 'timestamps' && !this.oracle.holds) return this.passOn(request.count, caller);
+      if (guard === undefined) return this.answer(request);
+      return this.admit(caller, request.kind === 'attest' ? 0 : request.count).then(() => this.answer(request));
+    };
     // Members use the peer port, because they may have no certificate for the client port.
     for (const transport of new Set([clientTransport, peerTransport])) {
       serveRequests({ ...ports, transport }, this.protocol, handle, {
@@ -93,17 +107,12 @@ export class TimestampService implements BackgroundTask {
    * @throws {SynodError} the errors of `TimestampOracle.timestamps`
    */
   async next(): Promise<bigint> {
-    const request = { kind: 'timestamps', count: 1 } as const;
     try {
       return (await this.confirmed(1)).first;
     } catch (error) {
-      if (!(error instanceof SynodError) || error.kind !== 'not-leader') throw error;
       const leader = this.options.otherLeader();
-      const address = leader === undefined ? undefined : this.options.peerAddresses.get(leader);
-      if (address === undefined) throw error;
-      const answer = await this.streamTo(address).request(request, { timeoutUs: FORWARDED_TIMEOUT_US });
-      if (answer.kind === 'timestamps') return answer.first;
-      throw new SynodError('corrupt', `the oracle answered with ${answer.kind}`);
+      if (!(error instanceof SynodError) || error.kind !== 'not-leader' || leader === undefined) throw error;
+      return (await this.forward(leader, 1)).first;
     }
   }
 
@@ -113,10 +122,59 @@ export class TimestampService implements BackgroundTask {
 
   resign(): void {
     this.oracle.stop();
+    for (const refuse of this.admitting) refuse();
   }
 
   stop(): void {
     this.forwarding?.close();
+  }
+
+  /**
+   * Checks a caller's rights. Invariant `deposed-oracle-holds-no-caller`: the check needs a leader, and a member that is cut off would
+   * wait for one for seconds. So it ends with this member's leadership, and a redirect needs none.
+   */
+  private admit(caller: Caller | undefined, count: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const refuse = (): void => reject(new SynodError('not-leader', 'this member no longer leads'));
+      this.admitting.add(refuse);
+      Promise.resolve(this.options.guard?.admit(caller, count))
+        .finally(() => this.admitting.delete(refuse))
+        .then(resolve, reject);
+    });
+  }
+
+  /** Redirects a caller to the leader, or forwards its request. */
+  private async passOn(count: number, caller: Caller | undefined): Promise<IssuedTimestamps> {
+    const leader = this.options.otherLeader();
+    if (leader !== undefined && caller !== undefined && this.hasReturned(caller, leader)) {
+      await this.admit(caller, count);
+      try {
+        return await this.forward(leader, count);
+      } catch (error) {
+        if (!(error instanceof SynodError)) throw error;
+        this.options.suspect(leader);
+      }
+    }
+    throw this.withHint(new SynodError('not-leader', 'this member does not hold the timestamp oracle'));
+  }
+
+  private hasReturned(caller: Caller, leader: NodeId): boolean {
+    const atUs = this.options.ports.clock.monotonicUs();
+    const first = this.redirects.get(caller);
+    if (first?.leader === leader && atUs - first.atUs < RETURN_US.max) return atUs - first.atUs >= RETURN_US.min;
+    this.redirects.set(caller, { leader, atUs });
+    return false;
+  }
+
+  private async forward(leader: NodeId, count: number): Promise<IssuedTimestamps> {
+    const address = this.options.peerAddresses.get(leader);
+    if (address === undefined) throw new SynodError('not-leader', `the address of ${leader} is not known`);
+    const answer = await this.streamTo(address).request(
+      { kind: 'timestamps', count },
+      { timeoutUs: FORWARDED_TIMEOUT_US },
+    );
+    if (answer.kind === 'timestamps') return answer;
+    throw new SynodError('corrupt', `the oracle answered with ${answer.kind}`);
   }
 
   private answer(request: TimestampRequest): Promise<TimestampResponse> {

@@ -68,3 +68,14 @@ it('an outage of the oracle moves no leadership, although only one node has noti
   expect(await leadersDuring(bench, 30)).toEqual(['s1']);
   expect(ends).toEqual(['unavailable']);
 });
+
+it('a node that is cut off from its leader counts the shard as without a majority only if it hears none', async () => {
+  const bench = await aBench();
+  const vacancies = bench.node('s2').host?.vacancies;
+  bench.world.network.cut(linksOf('s2', ['s1']));
+  await bench.pass(5);
+  expect([vacancies?.count(), vacancies?.countWithoutMajority()]).toEqual([2, 0]);
+  bench.world.network.cut(linksOf('s2', ['s3']));
+  await bench.pass(5);
+  expect(vacancies?.countWithoutMajority()).toBeGreaterThan(0);
+});

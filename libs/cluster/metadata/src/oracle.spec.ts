@@ -112,6 +112,17 @@ describe('one oracle', () => {
     expect(await kindOf(oracle.timestamps(1))).toBe('not-leader');
   });
 
+  it('refuses the batch that it is confirming as soon as it stops', async () => {
+    const bench = new Bench();
+    let delayUs = 0;
+    const oracle = await bench.started(() => [delayUs, 0]);
+    delayUs = 30_000_000;
+    const asked = kindOf(oracle.timestamps(1));
+    await bench.time.advance(1_000_000);
+    oracle.stop();
+    expect(await bench.time.until(asked, 1)).toBe('not-leader');
+  });
+
   it('confirms each batch with a read that began after the batch arrived', async () => {
     const bench = new Bench();
     let reads = 0;

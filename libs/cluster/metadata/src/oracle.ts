@@ -80,6 +80,8 @@ interface OracleTerm {
 export class TimestampOracle {
   private term: OracleTerm | undefined;
   private waiting: Request[] = [];
+  /** Requests whose confirmation is in progress. */
+  private confirming: Request[] = [];
   private serving = false;
   /** Duration of the latest write of the bound if the write was slow, and otherwise 0. That much of the next range will pass unused. */
   private slowWriteMs = 0;
@@ -174,7 +176,7 @@ export class TimestampOracle {
    * confirmation wait for the next confirmation.
    */
   private async serve(): Promise<void> {
-    const batch = this.waiting;
+    const batch = (this.confirming = this.waiting);
     this.waiting = [];
     const { term } = this;
     try {
@@ -188,6 +190,7 @@ export class TimestampOracle {
       const failure = asSynodError(error);
       for (const request of batch) request.reject(failure);
     } finally {
+      this.confirming = [];
       this.serving = false;
       if (this.waiting.length > 0) this.serveLater();
     }
@@ -340,7 +343,8 @@ export class TimestampOracle {
   private lose(reason: string): void {
     if (this.term !== undefined) this.ports.log.info('lost the timestamp oracle', { reason });
     this.term = undefined;
-    const waiting = this.waiting;
+    // A member that is cut off would wait long for its write of the bound, and keep these callers from the next oracle.
+    const waiting = [...this.confirming, ...this.waiting];
     this.waiting = [];
     for (const request of waiting) request.reject(new SynodError('not-leader', reason));
     if (this.started) this.retake();

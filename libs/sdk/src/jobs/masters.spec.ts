@@ -262,7 +262,11 @@ it('a call that hangs at a master has the link checked, and goes on by the new r
       return () => undefined;
     },
   };
-  const ports = { ...cluster.ports('app:1'), channels: { callUnary } as Channels, routes: routes as unknown as Routes };
+  const ports = {
+    ...cluster.ports('app:1'),
+    channels: { callUnary } as unknown as Channels,
+    routes: routes as unknown as Routes,
+  };
   await cluster.time.until(new Masters(ports, () => ['master:1']).countRunning(), 2_000_000);
   expect(asked).toEqual(['master:1', 'relayed']);
 });

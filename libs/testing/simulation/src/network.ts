@@ -104,12 +104,16 @@ export class Network {
     for (const { from, to } of directions) if (from !== to) this.link(from, to).removeCut();
   }
 
-  /** Drops the open and the future connections that `from` dials to `to`, until `clear` is called. */
-  firewall(directions: readonly Direction[]): void {
+  /**
+   * Drops the connections that `from` dials to `to`, until `clear` is called.
+   * @param which `new` leaves the open connections alone
+   */
+  firewall(directions: readonly Direction[], which: 'all' | 'new' = 'all'): void {
     const { silenceMinUs, silenceMaxUs } = this.time.shape.network;
     for (const { from, to } of directions) {
       const link = this.link(from, to);
       link.dropsDials = true;
+      if (which === 'new') continue;
       for (const connection of [...this.connections])
         if (connection.up === link) this.breakSoon(connection, NO_SIGN_OF_LIFE, silenceMinUs, silenceMaxUs);
     }

@@ -18,8 +18,17 @@ export const LINK_FAULTS = ['cut', 'one-way', 'firewall', 'narrow'] as const;
  * - `hung-disk`: no file operation ends
  * - `isolated`: it reaches only the clients
  * - `no-way-in`, `no-way-out`: a firewall drops all connections to it, or from it
+ * - `closed-to-newcomers`: a firewall drops the new connections to it, and leaves the open ones
  */
-export const MACHINE_FAULTS = ['off', 'frozen', 'hung-disk', 'isolated', 'no-way-in', 'no-way-out'] as const;
+export const MACHINE_FAULTS = [
+  'off',
+  'frozen',
+  'hung-disk',
+  'isolated',
+  'no-way-in',
+  'no-way-out',
+  'closed-to-newcomers',
+] as const;
 
 /** Fault that never heals by itself. */
 export type LastingFault =
@@ -62,6 +71,8 @@ export function inject(world: World, fault: LastingFault): void {
       return network.cut(bothWays(outOf(world, fault.at).filter(({ to }) => world.node(to).role === 'server')));
     case 'no-way-in':
       return network.firewall(outOf(world, fault.at).map(reversed));
+    case 'closed-to-newcomers':
+      return network.firewall(outOf(world, fault.at).map(reversed), 'new');
     case 'no-way-out':
       return network.firewall(outOf(world, fault.at));
   }

@@ -5,6 +5,7 @@ const ROUTES_SPEC = 'libs/cluster/routing/src/routing/routes.spec.ts';
 const FITNESS = 'libs/replication/groups/src/peers/fitness.ts';
 const FITNESS_SPEC = 'libs/replication/groups/src/peers/fitness.sim.spec.ts';
 const STORAGE_SPEC = 'apps/storage-shard/src/node/storage-reach.sim.spec.ts';
+const ORACLE_SPEC = 'apps/consensus/src/cluster/timestamp-service.sim.spec.ts';
 const CALLS_FAIL = ['every-call-works-again', 'no-call-fails-after-the-limit', 'new-client-works'];
 
 export const LASTING_MUTANTS: readonly Mutant[] = [
@@ -156,6 +157,27 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     test: {
       file: 'libs/algorithms/paxos/src/leadership.spec.ts',
       title: 'delivers the instances that got their quorum before it passed an earlier one by a learned value',
+    },
+  },
+  {
+    name: 'returning-caller-is-redirected',
+    area: 'links',
+    breaks: 'A member forwards the requests of a caller that cannot reach the oracle.',
+    file: 'apps/consensus/src/cluster/timestamp-service.ts',
+    find: 'return atUs - first.atUs >= RETURN_US.min;',
+    replace: 'return false;',
+    test: { file: ORACLE_SPEC, title: 'a follower redirects a caller, and forwards its requests if it comes back' },
+  },
+  {
+    name: 'deposed-oracle-holds-callers',
+    area: 'links',
+    breaks: "The end of a member's leadership answers the callers whose rights it checks.",
+    file: 'apps/consensus/src/cluster/timestamp-service.ts',
+    find: 'for (const refuse of this.admitting) refuse();',
+    replace: '',
+    test: {
+      file: ORACLE_SPEC,
+      title: 'a member that cannot check rights sends its callers on once it no longer leads',
     },
   },
   {

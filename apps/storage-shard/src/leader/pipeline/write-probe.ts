@@ -1,14 +1,22 @@
-import { callWithin, SynodError, waitFor } from '@synod/runtime';
+import { callWithin, type Clock, SynodError, type Timers, waitFor } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardCommand } from '../../state/commands';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
-import type { ShardHostParts } from '../shard-host';
+import type { TimestampSource } from '../ports';
 import { oracleBehind, type WritePipeline } from './write-pipeline';
 
 /** Time after which the caller learns which step hangs. The probe itself goes on. */
 const ANSWER_US = 2_000_000;
 /** Collection of no garbage. It has no timestamp, so an idle shard stays idle, and replicas of earlier releases can apply it. */
 const NO_CHANGE: ShardCommand = { kind: 'collect', versions: [], txns: [], sessionExpiryTs: 0n };
+
+export interface WriteProbeParts {
+  readonly shard: ShardId;
+  readonly timestamps: TimestampSource;
+  readonly retentionMs: () => number | undefined;
+  readonly ports: { readonly clock: Clock; readonly timers: Timers };
+}
 
 /** Finds out whether a shard can write, for `synod status --check`. Takes a timestamp, and logs a command that changes no key. */
 export class WriteProbe {
@@ -20,7 +28,7 @@ export class WriteProbe {
     private readonly state: Pick<ShardStateMachine, 'highestTs'>,
     private readonly leadership: Leadership,
     private readonly pipeline: WritePipeline,
-    private readonly parts: Pick<ShardHostParts, 'shard' | 'timestamps' | 'retentionMs' | 'ports'>,
+    private readonly parts: WriteProbeParts,
   ) {}
 
   /** @throws {SynodError} `unavailable` with the reason `time-limit`, which names the step that hangs; otherwise the error that a write would meet */

@@ -23,7 +23,7 @@ export class OutageLog {
   private cancel: Cancel | undefined;
   private stopped = false;
 
-  /** @param vacantCount returns the number of this node's shards that have no leader */
+  /** @param vacantCount returns the number of this node's shards that have neither a leader nor a majority */
   constructor(
     private readonly ports: OutagePorts,
     private readonly vacantCount: () => number,

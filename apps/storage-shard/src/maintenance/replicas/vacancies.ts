@@ -34,6 +34,25 @@ export class Vacancies implements BackgroundTask {
     return this.replicas.active().filter((shard) => this.ticksOf(shard) > GRACE_TICKS).length;
   }
 
+  /** Returns the number of those shards of whose voters this node hears no majority. The others may have a leader beyond a broken link. */
+  countWithoutMajority(): number {
+    this.observe();
+    return this.replicas.active().filter((shard) => this.ticksOf(shard) > GRACE_TICKS && !this.hearsMajority(shard))
+      .length;
+  }
+
+  private hearsMajority(shard: ShardId): boolean {
+    const group = this.replicas.groups.get(shard);
+    if (group === undefined) return false;
+    const self = group.status().replicaId;
+    const voters = group.configuration.members.filter(({ learner }) => !learner);
+    const heard = voters.filter(
+      ({ replicaId, nodeId = '', incarnation }) =>
+        replicaId === self || this.replicas.replication.isResponsive(nodeId, incarnation),
+    );
+    return 2 * heard.length > voters.length;
+  }
+
   private ticksOf(shard: ShardId): number {
     return this.vacantTicks.get(shard) ?? Infinity;
   }

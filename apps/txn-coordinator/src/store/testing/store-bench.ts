@@ -46,7 +46,9 @@ export class StoreBench {
     for (const node of STORAGE_NODES)
       serveRequests(cluster.ports(storageAddress(node)), dispatchProtocol(), dispatch, { inflightMax: 10_000 });
     const etcd = Object.assign(cluster.coordination, { close: () => undefined }) as unknown as EtcdCoordination;
-    const portsAt = (address: string) => ({ ...cluster.ports(address), channels: {} as Channels });
+    // Only the check of a link makes a unary call, and it passes.
+    const channels = { callUnary: () => Promise.resolve({}) } as unknown as Channels;
+    const portsAt = (address: string) => ({ ...cluster.ports(address), channels });
     this.hosts = ['a:0', 'b:0'].map(
       (address) =>
         new StoreHost({

@@ -34,7 +34,10 @@ export class CallCheck {
   suspect(peer: NodeId): void {
     if (this.isStopped || this.checks.has(peer)) return;
     // An election takes care of a silent leader.
-    if (!this.parts.isResponsive(peer)) return void this.failing.delete(peer);
+    if (!this.parts.isResponsive(peer)) {
+      this.failing.delete(peer);
+      return;
+    }
     this.checks.set(peer, undefined);
     void this.parts.answers(peer).then((answers) => this.checked(peer, answers));
   }

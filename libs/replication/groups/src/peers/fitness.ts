@@ -5,10 +5,12 @@ import type { FitnessFlags } from '../links/peer-messages';
 import type { ServiceReach } from '../options';
 
 /**
- * Time for which a leader cannot serve before it hands over, and between two tries. Meanwhile a relay may be found, or the peers may find
+ * Time for which a leader cannot serve before it hands over. Meanwhile a relay may be found, or the peers may find
  * that they cannot serve either.
  */
 const HAND_OVER_US = 3_000_000;
+/** Pause between two tries to hand over. A transfer ends within an election timeout. */
+const RETRY_US = 1_250_000;
 /** Duration of a write to the log after which the disk counts as hung. A disk that is merely slow is quicker. */
 const HUNG_US = 5_000_000;
 /** Duration of a sync from which a leader should not be needed for every quorum. */
@@ -84,7 +86,7 @@ export class Fitness {
     }
     const nowUs = this.ports.clock.monotonicUs();
     if (nowUs < (this.handOverAtUs ??= nowUs + HAND_OVER_US)) return;
-    this.handOverAtUs = nowUs + HAND_OVER_US;
+    this.handOverAtUs = nowUs + RETRY_US;
     const led = [...this.node.groups.values()].filter(({ leads }) => leads);
     const unserved = lacks === undefined ? led.filter((group) => !this.reachesMajority(group, cutOff)) : led;
     this.handOver(unserved, lacks ?? 'calls to and from a majority');
