@@ -102,7 +102,7 @@ export class ShardRouter {
     const rules = { tryTimeoutUs, delivery: options.delivery, isPatient: true };
     if (routing.store.supports('attested-reads')) {
       if (wantsAttester(request))
-        return attested.read(request, (read) => failover.ask(target, read, call, rules)) as Promise<AnswerTo<R>>;
+        return attested.read(request, (read) => failover.ask(target, read, call, rules), call) as Promise<AnswerTo<R>>;
       if (FREQUENT.has(kind)) attested.measure(shard);
     }
     return failover.ask(target, request, call, rules);

@@ -1,31 +1,36 @@
 import type { StorageRequest, Attestation } from '@synod/messages';
 import { ManualTime } from '@synod/metadata/testing';
-import { SynodError } from '@synod/runtime';
+import { callWithin, SynodError, UNLIMITED } from '@synod/runtime';
 import { type ReadRequest, AttestedReads } from './attested-reads';
 import { Zones } from '../../routing/zones';
 
 const NODES = ['a', 'b', 'c'];
 const LEAD = { round: 5, replica: 2, attesters: [1, 3] };
 
+/** Shard n is led by node n % 3. */
+const routingOf = (voters: string[]) => ({
+  zones: new Zones({ candidates: () => [], onChange: () => () => undefined }, undefined),
+  firstNodeOf: (shard: number) => NODES[shard % 3]!,
+  shard: (shard: number) => ({ name: '', led: true, leader: NODES[shard % 3], candidates: () => voters }),
+});
+
+/** The version in an answer is 1 if the leader was unconfirmed, and 2 otherwise. */
+async function send({ attested }: ReadRequest) {
+  const values = [{ value: undefined, version: attested ? 1n : 2n }];
+  return { kind: 'read', values, lead: attested && LEAD } as const;
+}
+
 /**
- * Reads shards together. Shard n is led by node n % 3. The version in an answer is 1 if the leader was unconfirmed, and 2 otherwise.
+ * Reads shards together.
  * @param attest returns the attestation of any node for a shard
  */
 async function read(shards: number[], attest: (shard: number) => Attestation[], voters = NODES) {
   const asked: [string, StorageRequest][] = [];
-  const routing = {
-    zones: new Zones({ candidates: () => [], onChange: () => () => undefined }, undefined),
-    firstNodeOf: (shard: number) => NODES[shard % 3]!,
-    shard: (shard: number) => ({ name: '', led: true, leader: NODES[shard % 3], candidates: () => voters }),
-  };
-  const reads = new AttestedReads({ clock: new ManualTime() }, routing, async (address, request) => {
+  const time = new ManualTime();
+  const reads = new AttestedReads({ clock: time, timers: time }, routingOf(voters), async (address, request) => {
     asked.push([address, request]);
     return { kind: 'attestations', attestations: request.shards.flatMap(attest) };
   });
-  const send = async ({ attested }: ReadRequest) => {
-    const values = [{ value: undefined, version: attested ? 1n : 2n }];
-    return { kind: 'read', values, lead: attested && LEAD } as const;
-  };
   const answers = await Promise.all(
     shards.map((shard) => reads.read({ kind: 'read', shard, keys: [], readTs: 9n }, send)),
   );
@@ -65,6 +70,24 @@ describe('AttestedReads', () => {
     ],
   ])('reads again through a majority if the attester %s', async (_, attest) => {
     expect((await read([0, 1], attest)).versions).toEqual([2n, 2n]);
+  });
+
+  it('ends the wait for a silent attester when the call ends', async () => {
+    const time = new ManualTime();
+    const reads = new AttestedReads(
+      { clock: time, timers: time },
+      routingOf(NODES),
+      () => new Promise(() => undefined),
+    );
+    const aborter = new AbortController();
+    time.after(10_000, () => aborter.abort(new Error('lost interest')));
+    const ends = [callWithin(time, 20_000), { ...UNLIMITED, signal: aborter.signal }].map((call) =>
+      reads.read({ kind: 'read', shard: 0, keys: [], readTs: 9n }, send, call).catch(({ message }: Error) => message),
+    );
+    expect(await time.until(Promise.all(ends), 30_000)).toEqual([
+      'the time limit of 20 ms ended while waiting for a second replica to confirm the leader',
+      'lost interest',
+    ]);
   });
 
   it('wakes one further node for reads of one node', async () => {

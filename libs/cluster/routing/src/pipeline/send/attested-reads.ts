@@ -6,10 +6,10 @@ import {
   type RequestOf,
   type StorageRequest,
 } from '@synod/messages';
-import { pipelineDepth, SynodError, type Traced } from '@synod/runtime';
+import { type Call, pipelineDepth, SynodError, type Traced, UNLIMITED, waitFor } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../../ports';
-import { Attesters } from './attesters';
+import { ATTESTER_TIMEOUT_US_MAX, Attesters } from './attesters';
 import type { Routing } from '../../routing/routing';
 
 export type ReadRequest = RequestOf<'get' | 'read' | 'list' | 'query' | 'changes'>;
@@ -19,6 +19,7 @@ type Attested = AnswerTo<'attest'>;
 interface Read extends Traced {
   readonly request: ReadRequest;
   readonly send: (request: ReadRequest) => Promise<Answer>;
+  readonly call: Call;
   readonly resolve: (answer: Promise<Answer>) => void;
 }
 
@@ -59,7 +60,7 @@ export class AttestedReads {
   private nextMeasurementUs = 0;
 
   constructor(
-    private readonly ports: Pick<ClientPorts, 'clock' | 'tracer'>,
+    private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'tracer'>,
     private readonly routing: Pick<Routing, 'shard' | 'zones' | 'firstNodeOf'>,
     /** Sends a request to one node, once. */
     private readonly ask: (address: string, request: RequestOf<'attest'>, timeoutUs: number) => Promise<Attested>,
@@ -73,11 +74,11 @@ export class AttestedReads {
    * Returns an answer whose leaders are confirmed.
    * @param send sends a request to the leader of the shard
    */
-  read(request: ReadRequest, send: Read['send']): Promise<Answer> {
+  read(request: ReadRequest, send: Read['send'], call: Call = UNLIMITED): Promise<Answer> {
     return new Promise((resolve) => {
       const { tracer } = this.ports;
       const span = tracer?.isTracing === true ? tracer.active() : undefined;
-      const count = this.gathered.push({ request, send, resolve, span });
+      const count = this.gathered.push({ request, send, call, resolve, span });
       if (count === 1) void Promise.resolve().then(() => this.sendGathered());
     });
   }
@@ -167,7 +168,7 @@ export class AttestedReads {
       const { shard = request.shard } = lead;
       const inquiry = byShard.get(shard);
       if (inquiry !== undefined && inquiry.attestations === undefined) {
-        const attested = await inquiry.answer;
+        const attested = await (inquiry.answer && this.during(read.call, inquiry.answer, sentUs));
         inquiry.attestations ??= new Map(attested?.attestations.map((each) => [each.shard, each]));
       }
       const attestation = inquiry?.attestations?.get(shard);
@@ -179,6 +180,13 @@ export class AttestedReads {
     if (request.kind === 'query') this.measure(request.shard);
     else if (request.kind !== 'changes') this.attesters.roundTrip.record(sentUs, this.ports.clock.monotonicUs());
     return answer;
+  }
+
+  /** Waits for an attester no longer than the call lasts. The inquiry goes on, because other reads share it. */
+  private during<T>(call: Call, answer: Promise<T>, sentUs: number): Promise<T> {
+    // Most calls outlast every inquiry, and so need no timer.
+    if (call.signal === undefined && call.deadlineUs > sentUs + ATTESTER_TIMEOUT_US_MAX) return answer;
+    return waitFor(this.ports, call, answer, 'a second replica to confirm the leader');
   }
 
   private send({ send, span }: Read, request: ReadRequest): Promise<Answer> {

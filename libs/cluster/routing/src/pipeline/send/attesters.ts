@@ -2,8 +2,9 @@ import { type Clock, Patience, RoundTrip, SynodError } from '@synod/runtime';
 
 /** Largest number of voters with which the leader and any one follower form a quorum. */
 const VOTERS_MAX = 3;
+export const ATTESTER_TIMEOUT_US_MAX = 1_000_000;
 /** Time limit for an attester, in round trips and its bounds. After it, the leader must ask its followers. */
-const LIMIT = { roundTrips: 3, usMin: 100_000, usMax: 1_000_000 } as const;
+const LIMIT = { roundTrips: 3, usMin: 100_000, usMax: ATTESTER_TIMEOUT_US_MAX } as const;
 /** Pause between two checks whether an attester that has failed answers again. */
 const RECHECK_US = 1_000_000;
 
