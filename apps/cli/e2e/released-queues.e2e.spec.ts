@@ -95,11 +95,15 @@ it('a pause shuts an idle released worker out with an error, until the queue is 
 it('a released worker reports a schedule that skips runs, and goes on with its messages', async () => {
   const ran: unknown[] = [];
   const errors: unknown[] = [];
-  await synod.queues.schedule('skips', { cron: '* * * * * *', queue: 'skipping', overlap: 'skip' });
+  // The connection that creates a schedule also runs it, until it closes.
+  const creator = await connect({ endpoints: [place.endpoint] });
+  await creator.queues.schedule('skips', { cron: '* * * * * *', queue: 'skipping', overlap: 'skip' });
+  await creator.close();
+  const earlierRuns = (await synod.queues.peek('skipping')).map(({ data }) => data);
   released.queues.work('skipping', { onError: (error) => errors.push(error) }, ({ data }) => ran.push(data));
   await eventually('an error', () => errors.length > 0);
   expect(String(errors[0])).toContain('upgrade synod in this process');
   await synod.queues.enqueue('skipping', 1);
-  await eventually('the message', () => ran.length > 0);
-  expect(ran).toEqual([1]);
+  await eventually('the message', () => ran.includes(1));
+  expect(ran).toEqual([...earlierRuns, 1]);
 });

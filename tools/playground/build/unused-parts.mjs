@@ -24,9 +24,11 @@ const CLIENT = [
   [/libs.sdk.src.jobs.masters\.ts$/, 'module.exports = { Masters: class { close() {} } };'],
   [/libs.sdk.src.signatures.guard\.ts$/, 'module.exports = { guard: (_calls, _surface, owner) => owner };'],
   [/libs.sdk.src.signatures.signatures\.ts$/, EMPTY],
+  [/libs.sdk.src.signatures.refused-options\.ts$/, 'module.exports = { checkRefused() {}, NOT_FOR_RANGES: [] };'],
+  [/store-client.src.write-check\.ts$/, EMPTY],
 ];
 
-/** No chapter has users, locks, elections, a tunnel, queues or collections. @type {readonly UnusedPart[]} */
+/** No chapter has users, locks, elections, a tunnel, queues, collections or probes of writes. @type {readonly UnusedPart[]} */
 const NODES = [
   [
     /consensus.src.services.(auth|locks.lock|locks.election|tunnel.tunnel)\.ts$/,
@@ -38,6 +40,7 @@ const NODES = [
     'export class DispatchService { tick() {} stop() {} checkWatch() {} }',
   ],
   [/storage-shard.src.leader.writes.increment-planner\.ts$/, 'module.exports = { IncrementPlanner: class {} };'],
+  [/storage-shard.src.leader.pipeline.write-probe\.ts$/, 'module.exports = { WriteProbe: class {} };'],
   [/storage-shard.src.requests.kinds.query\.ts$/, 'export const query = {};'],
 ];
 

@@ -67,7 +67,7 @@ export function probeTable(fixtures: Fixtures): ProbeTable {
         GetVitals: inside(['operator', 'root']),
         GetLog: inside(['root']),
         GetSettings: inside(['root']),
-        Echo: inside(ROUTERS),
+        Echo: inside([...ROUTERS, 'userPosingAsNode']),
       },
     },
     'synod.trace.v1.Trace': { at: 'consensus', methods: { GetStory: only(USERS, { traceId: absent }) } },
