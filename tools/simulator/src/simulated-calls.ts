@@ -9,7 +9,7 @@ import {
   type Timers,
   type Transport,
 } from '@synod/runtime';
-import { jsonProtocol } from '@synod/simulation';
+import { jsonProtocol, type Multiplexed } from '@synod/simulation';
 
 interface Ports {
   readonly transport: Transport;
@@ -32,7 +32,7 @@ type AnyHandler = (...args: unknown[]) => unknown;
 /** Duration of the server's pause when a client's send queue is full. */
 const QUEUE_FULL_US = 10_000;
 
-/** Returns a simulated counterpart of `GrpcChannels`. Each gRPC call opens its own connection. */
+/** Returns a simulated counterpart of `GrpcChannels`. Each gRPC call opens its own connection, but a lost packet stalls them all. */
 export function simulatedChannels({ transport, timers }: Ports, certificate: Certificate = {}): Channels {
   const channels: Channels = {
     callUnary: (address, method, request, options) =>
@@ -202,8 +202,8 @@ class ServedCall {
 }
 
 /** Returns the simulated transport protocol for a gRPC method. */
-function protocolOf(path: string): Protocol<Asked, Answered> {
-  return jsonProtocol(path);
+function protocolOf(path: string): Protocol<Asked, Answered> & Multiplexed {
+  return { ...jsonProtocol(path), isMultiplexed: true };
 }
 
 function thrown(address: string, { kind, code, details }: RequestFailure): SynodError {

@@ -164,8 +164,11 @@ class WatchStream {
   private readonly stream: ClientStream<etcdserverpb.WatchRequest>;
   /** Watches to create, and ids of watches to cancel. */
   private readonly unsent = new Set<Watch | string>();
-  /** Watches in the order of their requests, which is also the order of the confirmations. */
-  private readonly unconfirmed = new Set<Watch>();
+  /**
+   * Watches in the order of their requests, which is also the order of the confirmations. The member is observed anew for each, because
+   * pulses go on while the other direction of the connection is blocked.
+   */
+  private readonly unconfirmed = new Map<Watch, Cancel>();
   private readonly confirmed = new Map<string, Watch>();
   /** Events of a response that continues in the next message. */
   private fragments: mvccpb.Event__Output[] = [];
@@ -174,7 +177,7 @@ class WatchStream {
   constructor(
     private readonly member: Member,
     private readonly deliver: (watch: Watch, response: Response) => void,
-    ended: (error: SynodError) => void,
+    private readonly ended: (error: SynodError) => void,
   ) {
     const { ports, address, metadata } = member;
     const handler = {
@@ -204,6 +207,7 @@ class WatchStream {
 
   close(): void {
     this.cancelFlush?.();
+    for (const stop of this.unconfirmed.values()) stop();
     this.stream.close();
   }
 
@@ -218,7 +222,7 @@ class WatchStream {
         return;
       }
       this.unsent.delete(each);
-      if (typeof each !== 'string') this.unconfirmed.add(each);
+      if (typeof each !== 'string') this.unconfirmed.set(each, this.member.observe(this.ended));
     }
   }
 
@@ -230,8 +234,9 @@ class WatchStream {
     if (fragment) return;
     const events = this.fragments;
     this.fragments = [];
-    const [watch] = created ? this.unconfirmed : [this.confirmed.get(watchId)];
+    const [watch] = created ? this.unconfirmed.keys() : [this.confirmed.get(watchId)];
     if (watch === undefined) return;
+    this.unconfirmed.get(watch)?.();
     this.unconfirmed.delete(watch);
     if (canceled) this.confirmed.delete(watchId);
     else if (created) this.confirmed.set((watch.id = watchId), watch);

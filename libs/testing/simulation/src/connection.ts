@@ -16,7 +16,12 @@ type Packet =
 /** Codec for messages of any type. Only the two nodes that use a connection know the type. */
 type AnyCodec = Codec<unknown>;
 
-export type AnyProtocol = Protocol<unknown, unknown>;
+/** Mark of a protocol whose connections between two processes are streams of one socket, as gRPC's calls are. They stall together. */
+export interface Multiplexed {
+  readonly isMultiplexed?: true;
+}
+
+export type AnyProtocol = Protocol<unknown, unknown> & Multiplexed;
 
 /** Parts of the network that all connections share. */
 export interface ConnectionContext {
@@ -25,7 +30,9 @@ export interface ConnectionContext {
   /** Removes a connection from the network's list once it is broken or closed at both ends. */
   readonly forget: (connection: SimConnection) => void;
   /** Called when a link has lost a packet for its size, so that one direction of the connection delivers nothing more. */
-  readonly stalled: (connection: SimConnection) => void;
+  readonly stalled: (connection: SimConnection, link: Link) => void;
+  /** Reports whether another stream has stalled the socket of a connection in one direction. */
+  readonly isSocketStalled: (connection: SimConnection, link: Link) => boolean;
 }
 
 /** Simulated connection between two processes. */
@@ -169,9 +176,9 @@ export class End implements Connection<unknown> {
     const messages = this.outbox;
     this.outbox = [];
     if (this.isStalled) return;
-    if (this.link.packetBytesMax < Infinity && this.codec.encode(messages).length > this.link.packetBytesMax) {
+    if (this.link.packetBytesMax < Infinity && this.stallsAt(messages)) {
       this.isStalled = true;
-      this.connection.context.stalled(this.connection);
+      this.connection.context.stalled(this.connection, this.link);
       return;
     }
     if (!this.connection.datagrams) {
@@ -183,6 +190,13 @@ export class End implements Connection<unknown> {
       else this.dispatch(this.pack([message]));
       this.greeted = true;
     }
+  }
+
+  private stallsAt(messages: readonly unknown[]): boolean {
+    const { connection, link } = this;
+    return (
+      connection.context.isSocketStalled(connection, link) || this.codec.encode(messages).length > link.packetBytesMax
+    );
   }
 
   private pack(messages: readonly unknown[]): Packet {

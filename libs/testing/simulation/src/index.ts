@@ -39,3 +39,4 @@ export type { ListOperation, ListStep } from './checkers/list-history';
 export { checkBank, type BankOperation } from './checkers/bank';
 export { checkQueue, type EnqueueOperation, type QueueEnd } from './checkers/queue';
 export { type AttemptedPut, checkWatchCopies, type ShownChange, WatchCopy } from './checkers/watch-copies';
+export type { Multiplexed } from './connection';

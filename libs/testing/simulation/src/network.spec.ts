@@ -353,6 +353,24 @@ describe.each(SEEDS)('a lasting fault (seed %i)', (seed) => {
     expect(hostOf(b).accepted.map(texts)).toEqual([['hello', 'small'], ['anew']]);
   });
 
+  it('a large packet stalls all streams of its socket, until the socket breaks', async () => {
+    const { world, a, b, up } = await pair(seed);
+    world.network.narrow([{ from: 'a', to: 'b' }], 100);
+    const send = (text: string): Seen => {
+      const stream = hostOf(a).dial('b:1', { isMultiplexed: true });
+      stream.connection.send({ text });
+      return stream;
+    };
+    const large = send('x'.repeat(100));
+    await world.run(world.now + SECOND / 4);
+    send('stuck');
+    up.connection.send({ text: 'apart' });
+    await world.run(() => large.closed.length > 0);
+    send('anew');
+    await world.run(world.now + SECOND);
+    expect(hostOf(b).accepted.flatMap(texts)).toEqual(['hello', 'apart', 'anew']);
+  });
+
   it('a relayed connection passes a cut link, and ends with its relay', async () => {
     const { world, a, b } = await pair(seed);
     const relay = addNoteNode(world, 'c', false);

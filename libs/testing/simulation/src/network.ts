@@ -41,6 +41,8 @@ export class Network {
   private readonly links = new Map<string, Link>();
   private readonly servers = new Map<Incarnation, Map<string, Accept>>();
   private readonly connections = new Set<SimConnection>();
+  /** Stalled connections, by the socket that has lost a large packet. They break together. */
+  private readonly stalledSockets = new Map<string, SimConnection[]>();
   private readonly faults: MessageFaults;
   private readonly context: ConnectionContext;
   private readonly draws: Draws;
@@ -54,8 +56,10 @@ export class Network {
     this.draws = time.draws('net', 'connections');
     this.faults = new MessageFaults(time.shape.network);
     const forget = (connection: SimConnection): void => void this.connections.delete(connection);
-    const stalled = (connection: SimConnection): void => this.breakAfterStall(connection);
-    this.context = { time, faults: this.faults, forget, stalled };
+    const stalled = (connection: SimConnection, link: Link): void => this.breakAfterStall(connection, link);
+    const isSocketStalled = (connection: SimConnection, link: Link): boolean =>
+      this.stalledSockets.has(socketOf(connection, link));
+    this.context = { time, faults: this.faults, forget, stalled, isSocketStalled };
   }
 
   /** Returns the interface to the network for one process. */
@@ -263,11 +267,17 @@ export class Network {
     });
   }
 
-  private breakAfterStall(connection: SimConnection): void {
+  private breakAfterStall(connection: SimConnection, link: Link): void {
     const { silenceMinUs, silenceMaxUs } = this.time.shape.network;
     this.faults.count('large-packet-lost');
+    const socket = socketOf(connection, link);
+    const streams = this.stalledSockets.get(socket) ?? [];
+    if (streams.push(connection) > 1) return;
+    this.stalledSockets.set(socket, streams);
     this.time.schedule(this.draws.between(silenceMinUs, silenceMaxUs), WIRE, () => {
-      if (!connection.broken) this.breakSoon(connection, NO_SIGN_OF_LIFE, 0, silenceMaxUs - silenceMinUs);
+      this.stalledSockets.delete(socket);
+      for (const stream of streams)
+        if (!stream.broken) this.breakSoon(stream, NO_SIGN_OF_LIFE, 0, silenceMaxUs - silenceMinUs);
     });
   }
 
@@ -278,6 +288,11 @@ export class Network {
     });
     connection.breakOff(reason, after(), after());
   }
+}
+
+/** Returns the name of one direction of a connection's socket. */
+function socketOf({ protocol, dialler, id }: SimConnection, { from, to }: Link): string {
+  return `${protocol.isMultiplexed === true ? `process ${dialler.inc.id}` : id} ${from}>${to}`;
 }
 
 /** Returns a server that copies the messages of each connection to and from another one, as a member's tunnel copies bytes. */

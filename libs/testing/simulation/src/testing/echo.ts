@@ -1,4 +1,5 @@
 import type { Connection, ConnectionHandler } from '@synod/runtime';
+import type { Multiplexed } from '../connection';
 import { jsonProtocol } from '../json-protocol';
 import type { SimNode } from '../sim-node';
 import type { World } from '../world';
@@ -22,7 +23,7 @@ export interface Seen {
 /** Host that records what it receives on each connection. */
 export interface NoteHost {
   readonly accepted: Seen[];
-  dial(address: string): Seen;
+  dial(address: string, mark?: Multiplexed): Seen;
 }
 
 export function addNoteNode(world: World, name: string, serves = true): SimNode<NoteHost> {
@@ -37,9 +38,9 @@ export function addNoteNode(world: World, name: string, serves = true): SimNode<
     }
     return {
       accepted,
-      dial: (address) => {
+      dial: (address, mark) => {
         const seen: { connection?: Connection<Note> } & Omit<Seen, 'connection'> = { received: [], closed: [] };
-        const connection = ports.transport.connect(notes, address, handlerOf(world, seen));
+        const connection = ports.transport.connect({ ...notes, ...mark }, address, handlerOf(world, seen));
         return Object.assign(seen, { connection });
       },
     };
