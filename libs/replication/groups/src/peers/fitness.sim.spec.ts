@@ -87,10 +87,8 @@ it('an idle leader whose disk hangs hands over, although it proposes nothing', a
   expect(await leadersAfter(10)).not.toContain('n1');
 });
 
-it.each([
-  ['hands over if it is cut off from a running node', 'cut', 'n2'],
-  ['stays if that node is down, because its vote is needed anyway', 'down', 'n1'],
-])('a leader with a slow disk %s', async (_, fault, leader) => {
+/** Slows the disk of the leader n1 down while n3 has a fault, and returns the next leader. */
+async function leaderAfterSlowDisk(fault: 'cut' | 'down') {
   const { cluster, leadersAfter } = await bench();
   if (fault === 'down') cluster.nodes[2]?.kill('power');
   else
@@ -101,7 +99,15 @@ it.each([
   await leadersAfter(3);
   cluster.nodes[0]?.disk.delaySyncs(700_000, 700_000);
   for (let round = 0; round < 10; round++) await cluster.write(0, 'word');
-  expect((await leadersAfter(1))[0]).toBe(leader);
+  return (await leadersAfter(1))[0];
+}
+
+it('a leader with a slow disk hands over if it is cut off from a running node', async () => {
+  expect(await leaderAfterSlowDisk('cut')).toBe('n2');
+});
+
+it('a leader with a slow disk stays if the other node is down, because its vote is needed anyway', async () => {
+  expect(await leaderAfterSlowDisk('down')).toBe('n1');
 });
 
 it('an idle leader that lacks something and is cut off steps down', async () => {

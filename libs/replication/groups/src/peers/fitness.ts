@@ -9,6 +9,8 @@ import type { ServiceReach } from '../options';
  * that they cannot serve either.
  */
 const HAND_OVER_US = 3_000_000;
+/** Extra time before a hand-over, as a multiple of `LocalHealth.patienceUs`. The cause may be that this node is starved. */
+const PATIENCE_FACTOR = 6;
 /** Pause between two tries to hand over. A transfer ends within an election timeout. */
 const RETRY_US = 1_250_000;
 /** Duration of a write to the log after which the disk counts as hung. A disk that is merely slow is quicker. */
@@ -24,6 +26,7 @@ type Group = HostedGroup<unknown>;
 interface Node {
   readonly groups: ReadonlyMap<string, Group>;
   readonly syncTime: { readonly us: number; readonly runningUs: number };
+  readonly health: { readonly patienceUs: number };
   isResponsive(nodeId: NodeId, incarnation?: string): boolean;
   /** Returns the peers whose heartbeats do not arrive. */
   silent(): NodeId[];
@@ -85,7 +88,8 @@ export class Fitness {
       return;
     }
     const nowUs = this.ports.clock.monotonicUs();
-    if (nowUs < (this.handOverAtUs ??= nowUs + HAND_OVER_US)) return;
+    this.handOverAtUs ??= nowUs + HAND_OVER_US;
+    if (nowUs < this.handOverAtUs + PATIENCE_FACTOR * this.node.health.patienceUs) return;
     this.handOverAtUs = nowUs + RETRY_US;
     const led = [...this.node.groups.values()].filter(({ leads }) => leads);
     const unserved = lacks === undefined ? led.filter((group) => !this.reachesMajority(group, cutOff)) : led;

@@ -49,9 +49,10 @@ export class Peers {
   ) {
     this.ports = ports;
     this.roundTrips = new PeerRoundTrips(ports.clock);
+    this.health = new LocalHealth(quietHeartbeatUs(times), times.electionTimeoutUs);
     this.fitness = new Fitness(
       ports,
-      { ...node, isResponsive: this.isResponsive.bind(this), silent: () => this.silent() },
+      { ...node, health: this.health, isResponsive: this.isResponsive.bind(this), silent: () => this.silent() },
       service,
     );
     const events: PeerEvents = {
@@ -60,7 +61,6 @@ export class Peers {
       processEnded: (nodeId) => this.peerEnded(nodeId),
     };
     this.links = new PeerLinks(identity, peerProtocol, ports, events, release);
-    this.health = new LocalHealth(quietHeartbeatUs(times), times.electionTimeoutUs);
     this.failures = new FailureDetector(identity.nodeId, times.electionTimeoutUs, ports, node.syncTime, this.health);
   }
 
