@@ -71,7 +71,7 @@ async function attempt(caller: RawCaller, port: number, method: Method, request:
  */
 async function violations(node: Service, method: Method, probe: Probe): Promise<string[]> {
   const { request } = probe;
-  const admits = (node === 'mapreduce-worker' ? probe.workerAdmits : undefined) ?? probe.admits;
+  const admits = probe.admitsAt?.[node] ?? probe.admits;
   const found: string[] = [];
   for (const name of SUSPECTS) {
     const { verdict, text } = await attempt(cluster.callers[name], cluster.portsOf(node).client, method, request);

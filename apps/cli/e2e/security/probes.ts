@@ -16,8 +16,8 @@ import { type Suspect, type Fixtures, LEASE, SECRET_KEY, STOLEN_WORKER, SUSPECTS
 export interface Probe<Request = unknown> {
   readonly admits: readonly Suspect[];
   readonly request: Request;
-  /** Callers that a MapReduce worker admits, overriding `admits`. Only for methods that every node serves. */
-  readonly workerAdmits?: readonly Suspect[];
+  /** Callers that a service admits, overriding `admits`. Only for methods that every node serves. */
+  readonly admitsAt?: Partial<Record<Service, readonly Suspect[]>>;
 }
 
 type ProbesOf<Method> = Method extends MethodShape ? readonly Probe<Method['request']['input']>[] : never;
@@ -40,7 +40,9 @@ const only = <const Request>(admits: readonly Suspect[], ...requests: Request[])
 const root = <const Request>(...requests: Request[]) => only(['root'], ...requests);
 const anybody = <const Request>(request: Request) => only(SUSPECTS, request);
 /** Returns the access test for a method that exposes a node's internals. A worker admits only masters, which forward users' requests. */
-const inside = (admits: readonly Suspect[]): Probe<object>[] => [{ admits, request: {}, workerAdmits: ['master'] }];
+const inside = (admits: readonly Suspect[], admitsAt: Probe['admitsAt'] = {}): Probe<object>[] => [
+  { admits, request: {}, admitsAt: { ...admitsAt, 'mapreduce-worker': ['master'] } },
+];
 /** Wraps a single request in a batch message, for sending on a stream. */
 const batch = <const Body>(body: Body) => ({ requests: [{ id: 1, ...body }] });
 
@@ -67,7 +69,8 @@ export function probeTable(fixtures: Fixtures): ProbeTable {
         GetVitals: inside(['operator', 'root']),
         GetLog: inside(['root']),
         GetSettings: inside(['root']),
-        Echo: inside([...ROUTERS, 'userPosingAsNode']),
+        // Only a member reads the claim to be a node. The others take the caller for the user that it is.
+        Echo: inside([...ROUTERS, 'userPosingAsNode'], { consensus: ROUTERS }),
       },
     },
     'synod.trace.v1.Trace': { at: 'consensus', methods: { GetStory: only(USERS, { traceId: absent }) } },
