@@ -73,6 +73,15 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     test: { file: FITNESS_SPEC, title: 'a node that hears too few voters of a group may not lead it' },
   },
   {
+    name: 'deaf-voter-is-chosen',
+    area: 'lasting',
+    breaks: 'An unfit leader hands over only to a voter that hears it.',
+    file: FITNESS,
+    find: 'if (this.flags.get(nodeId)?.cannotVote === true) return false;',
+    replace: '',
+    test: { file: FITNESS_SPEC, title: 'an unfit leader passes over a voter that does not hear it' },
+  },
+  {
     name: 'cut-off-leader-never-learns',
     area: 'lasting',
     breaks: 'An unfit leader that hears no majority steps down, although it proposes nothing.',

@@ -80,6 +80,14 @@ it('a peer that is heard but does not hear counts for no majority', async () => 
   expect([mayLead('n1'), mayLead('n1', ['n1', 'n3'])]).toEqual([true, false]);
 });
 
+it('an unfit leader passes over a voter that does not hear it', async () => {
+  const { cluster, lacking, leadersAfter } = await bench({ datagramProtocols: [peerProtocol().name] });
+  cluster.world.network.cut([{ from: 'n1', to: 'n2' }]);
+  lacking.add('n1');
+  const [first, , , last] = await leadersAfter(5);
+  expect([first, last]).toEqual(['n3', 'n3']);
+});
+
 it('an idle leader whose disk hangs hands over, although it proposes nothing', async () => {
   const { cluster, leadersAfter } = await bench();
   cluster.nodes[0]?.disk.stop();
