@@ -82,6 +82,18 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     test: { file: FITNESS_SPEC, title: 'an unfit leader passes over a voter that does not hear it' },
   },
   {
+    name: 'flapping-link-counts-at-once',
+    area: 'lasting',
+    breaks: 'A link that has caused a hand-over counts again only after it has worked for a while.',
+    file: FITNESS,
+    find: 'return [...new Set([...cutOff, ...this.probation.keys()])];',
+    replace: 'return [...new Set(cutOff)];',
+    test: {
+      file: FITNESS_SPEC,
+      title: 'a node that has handed over may lead again only after its links have worked for a while',
+    },
+  },
+  {
     name: 'cut-off-leader-never-learns',
     area: 'lasting',
     breaks: 'An unfit leader that hears no majority steps down, although it proposes nothing.',

@@ -60,6 +60,23 @@ it.each([
   expect(mayLead('n1')).toBe(false);
 });
 
+it('a node that has handed over may lead again only after its links have worked for a while', async () => {
+  const { blocked, leadersAfter, mayLead } = await bench();
+  const block = (): void => ['n2>n1', 'n3>n1'].forEach((link) => blocked.add(link));
+  block();
+  await leadersAfter(5);
+  for (let round = 0; round < 3; round++) {
+    blocked.clear();
+    await leadersAfter(3);
+    expect(mayLead('n1')).toBe(false);
+    block();
+    await leadersAfter(1);
+  }
+  blocked.clear();
+  await leadersAfter(7);
+  expect(mayLead('n1')).toBe(true);
+});
+
 it('a leader that exchanges calls with a majority stays', async () => {
   const { blocked, leadersAfter } = await bench();
   blocked.add('n2>n1');

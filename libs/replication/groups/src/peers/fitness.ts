@@ -17,6 +17,8 @@ const RETRY_US = 1_250_000;
 const HUNG_US = 5_000_000;
 /** Duration of a sync from which a leader should not be needed for every quorum. */
 const SLOW_US = 500_000;
+/** Time for which a link that has caused a hand-over must work before it counts again. A broken link may carry the start of each connection. */
+const PROBATION_US = 5_000_000;
 const CUT_OFF_MAX = 32;
 
 const NO_FLAGS: FitnessFlags = {};
@@ -49,6 +51,8 @@ export class Fitness {
   private own = NO_FLAGS;
   /** Time of the next hand-over; undefined while this node reaches all that it needs. */
   private handOverAtUs: number | undefined;
+  /** Peers whose links have caused a hand-over, with the time at which each was last cut off. */
+  private readonly probation = new Map<NodeId, number>();
 
   constructor(
     private readonly ports: { readonly clock: Clock; readonly log: Log; readonly probes: Probes },
@@ -82,7 +86,7 @@ export class Fitness {
     const lacks = this.lacksDisk(connected) ?? this.service?.lacks?.();
     const oneWay = connected.filter(this.isOneWay);
     const withoutVote = connected.filter((nodeId) => this.flags.get(nodeId)?.cannotVote);
-    const cutOff = [...new Set([...oneWay, ...withoutVote, ...this.node.silent()])].slice(0, CUT_OFF_MAX);
+    const cutOff = this.withProbation([...oneWay, ...withoutVote, ...this.node.silent()]).slice(0, CUT_OFF_MAX);
     this.own = { ...(lacks !== undefined && { unfit: true }), ...(cutOff.length > 0 && { cutOff }) };
     if (lacks === undefined && oneWay.length === 0) {
       this.handOverAtUs = undefined;
@@ -94,7 +98,18 @@ export class Fitness {
     this.handOverAtUs = nowUs + RETRY_US;
     const led = [...this.node.groups.values()].filter(({ leads }) => leads);
     const unserved = lacks === undefined ? led.filter((group) => !this.reachesMajority(group, cutOff)) : led;
+    if (lacks === undefined && unserved.length > 0) for (const nodeId of cutOff) this.probation.set(nodeId, nowUs);
     this.handOver(unserved, lacks ?? 'calls to and from a majority');
+  }
+
+  /** Returns the peers that are cut off now, and those whose probation has not ended. */
+  private withProbation(cutOff: readonly NodeId[]): NodeId[] {
+    for (const [nodeId, lastUs] of this.probation) {
+      const nowUs = this.ports.clock.monotonicUs();
+      if (cutOff.includes(nodeId)) this.probation.set(nodeId, nowUs);
+      else if (nowUs - lastUs >= PROBATION_US) this.probation.delete(nodeId);
+    }
+    return [...new Set([...cutOff, ...this.probation.keys()])];
   }
 
   /** Paxos replaces a slow leader only if the others form quorums without its vote. They cannot if it is cut off from one of them. */
