@@ -94,6 +94,18 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     },
   },
   {
+    name: 'snapshot-waits-for-a-silent-sender',
+    area: 'lasting',
+    breaks: 'A replica whose snapshot has stalled fetches one from a member that answers.',
+    file: 'libs/replication/groups/src/snapshots/snapshot-fetch.ts',
+    find: 'if (isUrgent || this.snapshot === undefined) this.fail(',
+    replace: 'if (isUrgent && !isUrgent) this.fail(',
+    test: {
+      file: 'libs/replication/groups/src/snapshots/snapshot-fetch.spec.ts',
+      title: 'a stalled fetch yields to another member, but gives up its chunks only if that is urgent',
+    },
+  },
+  {
     name: 'cut-off-leader-never-learns',
     area: 'lasting',
     breaks: 'An unfit leader that hears no majority steps down, although it proposes nothing.',

@@ -31,6 +31,7 @@ class Bench {
   readonly asked: string[] = [];
   readonly written: string[] = [];
   readonly ends: string[] = [];
+  readonly fetch: SnapshotFetch;
   connections = 0;
   appliedHere = 5;
   private handler!: ConnectionHandler<SnapshotResponse>;
@@ -65,7 +66,7 @@ class Bench {
       this.timer = run;
       return () => (this.timer = undefined);
     };
-    new SnapshotFetch({
+    this.fetch = new SnapshotFetch({
       ports: { transport, timers: { after }, log: silent, probes: noProbes },
       store,
       address: 'n1:1',
@@ -152,6 +153,20 @@ describe('SnapshotFetch', () => {
       ['the snapshot is older than the state of this replica'],
       ['too many snapshots are being fetched'],
       ['no chunk came in time'],
+    ]);
+  });
+
+  it('a stalled fetch yields to another member, but gives up its chunks only if that is urgent', () => {
+    const [empty, begun] = [new Bench(), new Bench()];
+    begun.receive(chunk('', ['a']));
+    const endsAfter = (address: string, isUrgent: boolean): number[] =>
+      [empty, begun].map(({ fetch, ends }) => (fetch.yieldTo(address, isUrgent), ends.length));
+    expect(endsAfter('n2:1', true)).toEqual([0, 0]);
+    for (const bench of [empty, begun]) bench.breakOff();
+    expect([endsAfter('n1:1', true), endsAfter('n2:1', false), endsAfter('n2:1', true)]).toEqual([
+      [0, 0],
+      [1, 0],
+      [1, 1],
     ]);
   });
 

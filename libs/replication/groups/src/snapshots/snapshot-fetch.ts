@@ -79,6 +79,15 @@ export class SnapshotFetch {
     this.connection?.close();
   }
 
+  /**
+   * Fails the fetch if its sender has stopped answering, because another member has a snapshot too.
+   * @param isUrgent whether to give up also the chunks so far
+   */
+  yieldTo(address: string, isUrgent: boolean): void {
+    if (this.ended || this.failedAttempts === 0 || address === this.options.address) return;
+    if (isUrgent || this.snapshot === undefined) this.fail('the sender does not answer, and another member does');
+  }
+
   private connect(): void {
     this.options.ports.probes.sometimes(this.snapshot === undefined ? 'snapshot-begun' : 'snapshot-resumed');
     const { transport, timers } = this.options.ports;

@@ -58,9 +58,11 @@ export class SnapshotInstalls {
     private readonly moves: MoveOptions | undefined,
   ) {}
 
-  /** Starts to fetch a snapshot for a group. Does nothing if the group is already installing one. */
+  /** Starts to fetch a snapshot for a group. Does nothing if the group is already installing one, unless that one has stalled. */
   begin(group: HostedGroup<unknown>, address: string): void {
     const { group: id } = group.bootstrap;
+    // The whole group waits for an elected replica.
+    this.active.get(group)?.yieldTo(address, group.replica.role === 'leader');
     if (this.active.has(group) || this.mayFindArchive(group)) return;
     group.awaitsArchive = this.moves !== undefined && group.isLearner;
     if ([...this.active.keys()].filter(({ isLearner }) => isLearner === group.isLearner).length >= FETCHES_MAX) return;
