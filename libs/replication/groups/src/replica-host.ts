@@ -305,6 +305,11 @@ export class ReplicaHost {
     return this.peers.fitness.mayLead(nodeId, configuration);
   }
 
+  /** Reports whether a peer is cut off from a node that this one reaches, as far as its heartbeats tell. */
+  reachesLess(nodeId: NodeId): boolean {
+    return this.peers.fitness.reachesLess(nodeId);
+  }
+
   /** Whether a write to the log has not ended for seconds. The node then applies nothing, so its state falls behind. */
   get hasHungDisk(): boolean {
     return this.peers.fitness.hasHungDisk;

@@ -106,6 +106,18 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     },
   },
   {
+    name: 'balancer-ignores-broken-links',
+    area: 'lasting',
+    breaks: 'The balancer moves no leadership to a node that reaches less than the leader.',
+    file: FITNESS,
+    find: 'return cutOff.some((other) => this.node.isResponsive(other) &&',
+    replace: 'return cutOff.some((other) => other === nodeId &&',
+    test: {
+      file: FITNESS_SPEC,
+      title: 'a peer reaches less than this node if it has a broken link to a third, but not if that one is down',
+    },
+  },
+  {
     name: 'cut-off-leader-never-learns',
     area: 'lasting',
     breaks: 'An unfit leader that hears no majority steps down, although it proposes nothing.',

@@ -162,6 +162,8 @@ export class Mover implements BackgroundTask {
   private yieldToWanted(shard: ShardId, group: Group): Promise<unknown> | undefined {
     const wanted = this.node.routing.store.targetOf(shard)?.leader;
     if (wanted === undefined || wanted === group.status().leader || !this.mayYield(shard)) return undefined;
+    // A node with broken links may lose and regain its registration again and again, and the plan with it.
+    if (this.node.replicas.replication.reachesLess(wanted)) return undefined;
     return this.successors(group).includes(wanted) ? this.transferLeadership(shard, group) : undefined;
   }
 

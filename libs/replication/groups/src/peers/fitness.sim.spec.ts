@@ -83,6 +83,17 @@ it('a leader that exchanges calls with a majority stays', async () => {
   expect(await leadersAfter(10)).toEqual(['n1', 'n2', 'n3', 'n1']);
 });
 
+it('a peer reaches less than this node if it has a broken link to a third, but not if that one is down', async () => {
+  const { cluster, blocked, leadersAfter } = await bench();
+  const reachesLess = (): boolean | undefined => cluster.nodes[1]?.host?.host.reachesLess('n1');
+  blocked.add('n3>n1');
+  await leadersAfter(2);
+  expect(reachesLess()).toBe(true);
+  cluster.nodes[2]?.kill('power');
+  await leadersAfter(3);
+  expect(reachesLess()).toBe(false);
+});
+
 it('a node that hears too few voters of a group may not lead it', async () => {
   const { cluster, leadersAfter, mayLead } = await bench();
   cluster.nodes[2]?.kill('power');

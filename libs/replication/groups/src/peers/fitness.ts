@@ -67,6 +67,12 @@ export class Fitness {
     return unfit !== true && hasMajority(configuration, (voter) => !cutOff.includes(voter));
   }
 
+  /** Reports whether a peer is cut off from a node that this one reaches. */
+  reachesLess(nodeId: NodeId): boolean {
+    const { cutOff = [] } = this.flags.get(nodeId) ?? NO_FLAGS;
+    return cutOff.some((other) => this.node.isResponsive(other) && this.own.cutOff?.includes(other) !== true);
+  }
+
   /** Returns the flags for a heartbeat to a peer. */
   flagsFor(nodeId: NodeId): FitnessFlags {
     const cannotCall = this.service?.cannotCall(nodeId) === true;
