@@ -17,6 +17,8 @@ const PORT_TAKEN = /\bport \d+ .*is in use/;
 /** Time limit for a clean stop. After this time, the process is killed. */
 const STOP_MS = 5_000;
 const REMOVAL_RETRIES_MAX = 5;
+/** Program that runs the cluster. A test may run under Bun or Deno, but the services need Node. */
+const NODE = (process.versions['bun'] ?? process.versions['deno']) ? 'node' : process.execPath;
 
 /**
  * Starts a cluster on free ports.
@@ -66,12 +68,15 @@ class ClusterProcess {
     const args = [program, 'up', '--single', '--data', folder, '--port-base', String(portBase)];
     if (secure) args.push('--secure');
     if (shards !== undefined) args.push(`--shards=${shards}`);
-    this.child = spawn(process.execPath, args, {
+    this.child = spawn(NODE, args, {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, SYNOD_PARENT_PID: String(process.pid) },
     });
     this.child.stderr?.setEncoding('utf8').on('data', (text: string) => (this.errors += text));
-    this.closed = once(this.child, 'close').then(() => undefined);
+    this.closed = once(this.child, 'close').then(
+      () => undefined,
+      ({ message }: Error) => void (this.errors += `error: ${message}; the services need Node in PATH\n`),
+    );
   }
 
   /** Waits for the line of JSON that `synod up` prints when the cluster is ready. */

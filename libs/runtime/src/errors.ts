@@ -1,3 +1,5 @@
+import { shareClass } from './shared-class';
+
 /**
  * Kinds of failure. The kind tells a caller whether the request took effect, and how to react. The RPC library maps each kind to a gRPC
  * status.
@@ -78,6 +80,10 @@ export type ErrorReason = (typeof ERROR_REASONS)[number];
 
 /** Error that callers are expected to handle. Its message describes the failure, its location and the remedy. */
 export class SynodError extends Error {
+  static {
+    shareClass(this, 'SynodError');
+  }
+
   constructor(
     readonly kind: ErrorKind,
     message: string,

@@ -76,7 +76,8 @@ export { backgroundTimers, systemClock, systemTimers } from './system-time';
 export { systemRandom } from './system-random';
 export { loadNative } from './native-module';
 export { openFilesLimit } from './pooled-file';
-export { openDisk, syncFolder } from './system-disk';
+export { shareClass } from './shared-class';
+export { openDisk, syncFile, syncFolder } from './system-disk';
 export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder } from './folder-lock';
 
 // Functions that all implementations of an interface share.

@@ -13,7 +13,7 @@ export function loadNative<T>(name: string, purpose: string, load: () => unknown
     throw new SynodError(
       'failed-precondition',
       `the native module ${name}, which ${purpose}, is missing or has no binary for ${process.platform}-${process.arch} (${reason}); ` +
-        'install Synod with its optional dependencies, on a platform that the module supports',
+        `install ${name}, or the whole package of Synod with its optional dependencies, on a platform that the module supports`,
       { cause },
     );
   }

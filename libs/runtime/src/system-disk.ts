@@ -1,6 +1,7 @@
-import { constants } from 'node:fs';
+import { constants, fdatasync, fsync } from 'node:fs';
 import { mkdir, open, readdir, rename, unlink, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { Disk, DiskFile, OpenOptions } from './disk';
 import { diskFolderParts, diskNameParts } from './disk-name';
 import { FilePool, fillFrom } from './pooled-file';
@@ -52,16 +53,25 @@ async function namesIn(path: string): Promise<string[]> {
   }
 }
 
+/** Syncs an open file. Uses its descriptor, because the handles of Yarn's Plug'n'Play have no working `sync` and `datasync`. */
+export function syncFile({ fd }: FileHandle): Promise<void> {
+  return promisify(fsync)(fd);
+}
+
 /** Syncs a folder, so that its directory entries are durable. */
 export async function syncFolder(path: string): Promise<void> {
   // Windows refuses the call. No node runs there, but local jobs and backups write files too.
   if (process.platform === 'win32') return;
   const handle = await open(path, 'r');
   try {
-    await handle.sync();
+    await syncFile(handle);
   } finally {
     await handle.close();
   }
+}
+
+function syncData(fd: number): Promise<void> {
+  return promisify(fdatasync)(fd);
 }
 
 function isMissing(error: unknown): boolean {
@@ -69,6 +79,9 @@ function isMissing(error: unknown): boolean {
 }
 
 class SystemFile implements DiskFile {
+  /** Syncs that use the descriptor. If it were closed, its number could come to mean another file. */
+  private readonly syncs = new Set<Promise<void>>();
+
   constructor(
     private readonly handle: FileHandle,
     private readonly syncsWrites: boolean,
@@ -107,10 +120,13 @@ class SystemFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.handle.datasync();
+    const sync: Promise<void> = syncData(this.handle.fd).finally(() => this.syncs.delete(sync));
+    this.syncs.add(sync);
+    return sync;
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    while (this.syncs.size > 0) await Promise.allSettled(this.syncs);
     return this.handle.close();
   }
 }

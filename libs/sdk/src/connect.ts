@@ -3,12 +3,14 @@ import { Namespace } from '@synod/messages';
 import { ZONE_NAME, ZONE_WANTED } from '@synod/metadata';
 import { dialCluster, tunnelWanted } from '@synod/routing';
 import { listening, localAddress } from '@synod/rpc';
-import { SynodError, systemClock } from '@synod/runtime';
+import { SynodError, systemClock, systemTimers } from '@synod/runtime';
+import type { LazySynod } from './api/lazy';
 import type { ConnectOptions, Synod } from './api/synod';
 import { checkInteger, checkObject, checkText, wrong } from './arguments';
 import { Calls, warnProcess } from './calls';
 import { createClient } from './client';
 import { identityOf } from './identity';
+import { lazyClient } from './lazy/lazy-client';
 import { Suspects } from './queues/suspects';
 import { checkArguments } from './signatures/guard';
 import { CONNECT } from './signatures/signatures';
@@ -56,6 +58,26 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
   // oxlint-disable-next-line no-unused-vars
   const { namespace: _, store, masters, etcd, queueParts, ...synod } = client;
   return tracer.collector === undefined ? synod : traced(synod, tracer);
+}
+
+/**
+ * Returns a connection at once, for the top of a module. Its first call dials, and reads the options and the environment. If that fails, the
+ * call fails as `connect` would, and the next call tries again.
+ * @example
+ * ```ts
+ * const lazy = connectLazily();
+ * const visits = lazy.lazyCollection('visits', { key: ['id'] });
+ * await visits.put({ id: 1 }); // dials, and declares the collection
+ * await lazy.close();
+ * ```
+ */
+export function connectLazily(options?: ConnectOptions): LazySynod;
+export function connectLazily(options: ConnectOptions = {}, ...surplus: unknown[]): LazySynod {
+  return lazyClient({ clock: systemClock, timers: systemTimers, warn: warnProcess }, (closed) => {
+    checkObject(options as unknown, 'options');
+    const signal = options.signal ? AbortSignal.any([closed, options.signal]) : closed;
+    return connect({ ...options, signal }, ...(surplus as []));
+  });
 }
 
 /** Refuses options that would be ignored, because the client would then connect to another cluster or as another user. */

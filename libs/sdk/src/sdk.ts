@@ -1,8 +1,9 @@
 // The npm package `synod` exports these names.
-export { connect } from './connect';
+export { connect, connectLazily } from './connect';
 export { SynodError, type ErrorKind } from '@synod/runtime';
 export type { Bytes, CallOptions, MessageOptions, StartOptions } from './api/options';
 export type { ClientMetrics, ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
+export type { LazySynod } from './api/lazy';
 export type { Stories, Story, StoryOptions, StoryStep } from './api/stories';
 export type {
   CounterEntry,

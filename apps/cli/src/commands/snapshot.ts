@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { serviceDefinition } from '@synod/messages';
 import { type GrpcChannels, statusOf } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
+import { syncFile, SynodError } from '@synod/runtime';
 import { NODE_ID, UsageError } from '@synod/service-kit';
 import { PROGRAMS } from '../foreground';
 import { table } from '../format';
@@ -112,7 +112,7 @@ async function whole<T>(file: string, fill: (handle: FileHandle, part: string) =
   });
   try {
     const filled = await fill(handle, part);
-    await handle.sync();
+    await syncFile(handle);
     await rename(part, file);
     return filled;
   } catch (error) {

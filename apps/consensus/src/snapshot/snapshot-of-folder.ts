@@ -1,7 +1,7 @@
 import { mkdtemp, open, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { readOfflineGroup, type OfflineGroup } from '@synod/groups';
-import { type Disk, FolderInUse, openDisk, RELEASE, type Store, SynodError } from '@synod/runtime';
+import { type Disk, FolderInUse, openDisk, RELEASE, type Store, syncFile, SynodError } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { DATA_FOLDER, STORE_PREFIX, WAL_FOLDER } from '../data-format';
@@ -171,7 +171,7 @@ async function writeFile(file: string, pieces: AsyncIterable<Buffer>): Promise<n
       await handle.write(piece);
       size += piece.length;
     }
-    await handle.sync();
+    await syncFile(handle);
     return size;
   } finally {
     await handle.close();

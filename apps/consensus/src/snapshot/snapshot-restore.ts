@@ -3,7 +3,7 @@ import { copyFile, mkdir, mkdtemp, open, readdir, rename, rm, stat } from 'node:
 import path from 'node:path';
 import { NO_BALLOT } from '@synod/paxos';
 import { type Member, type NodeId, writeBootstrapLog, writeGroupState } from '@synod/groups';
-import { openDisk, type Store, SynodError } from '@synod/runtime';
+import { openDisk, type Store, syncFile, SynodError } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { DATA_FOLDER, STORE_PREFIX, TABLES_FOLDER, WAL_FOLDER } from '../data-format';
@@ -164,7 +164,7 @@ async function exists(file: string): Promise<boolean> {
 async function sync(name: string): Promise<void> {
   const handle = await open(name, 'r');
   try {
-    await handle.sync();
+    await syncFile(handle);
   } finally {
     await handle.close();
   }

@@ -1,8 +1,12 @@
 import type { LockHolder } from '../api/locks';
-import { SynodError } from '@synod/runtime';
+import { shareClass, SynodError } from '@synod/runtime';
 
 /** Error of kind `busy`: the time limit ended while somebody else held a lock or led an election. */
 export class LockBusyError extends SynodError {
+  static {
+    shareClass(this, 'LockBusyError');
+  }
+
   /**
    * @param lock name of the lock or the election
    * @param holder process that holds the lock; undefined for an election, for etcdctl and for older clients

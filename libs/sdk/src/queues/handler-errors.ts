@@ -1,9 +1,14 @@
+import { shareClass } from '@synod/runtime';
 import type { StartOptions } from '../api/options';
 import { checkFields, wrong } from '../arguments';
 import { startTimeOf } from './start-time';
 
 /** Error with which a handler makes its message a dead letter at once, whatever attempts are left. */
 export class PermanentError extends Error {
+  static {
+    shareClass(this, 'PermanentError');
+  }
+
   override readonly name = 'PermanentError';
 }
 
@@ -16,6 +21,10 @@ export interface RetryLaterOptions extends StartOptions {
 
 /** Error with which a handler chooses the time of the next attempt. If the attempt counts and was the last, there is no next one. */
 export class RetryLaterError extends Error {
+  static {
+    shareClass(this, 'RetryLaterError');
+  }
+
   override readonly name = 'RetryLaterError';
   readonly delayMs: number | undefined;
   readonly runAt: Date | undefined;

@@ -11,7 +11,7 @@ export class Warnings {
   private readonly lastUs = { error: -Infinity, dead: -Infinity };
 
   constructor(
-    private readonly ports: QueuePorts,
+    private readonly ports: Pick<QueuePorts, 'clock' | 'warn'>,
     private readonly queue: string,
   ) {}
 

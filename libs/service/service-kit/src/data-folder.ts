@@ -4,7 +4,15 @@ import { lstat, mkdir, open, readdir, readFile, readlink, rename, rm, stat, syml
 import path from 'node:path';
 import { invariant } from '@synod/invariant';
 import * as z from 'zod';
-import { type FolderLock, lockFolder, lockHolder, type LockHolder, syncFolder, SynodError } from '@synod/runtime';
+import {
+  type FolderLock,
+  lockFolder,
+  lockHolder,
+  type LockHolder,
+  syncFile,
+  syncFolder,
+  SynodError,
+} from '@synod/runtime';
 
 /** Contents of the `VERSION` file, which records the format and the owner of a data folder. */
 export interface Version {
@@ -413,7 +421,7 @@ async function writeVersion(folder: string, version: Version): Promise<void> {
   const draft = path.join(folder, `${FILE}.draft`);
   const file = await open(draft, 'w');
   await file.writeFile(`${JSON.stringify(version, null, 2)}\n`);
-  await file.sync();
+  await syncFile(file);
   await file.close();
   await rename(draft, path.join(folder, FILE));
   await syncFolder(folder);

@@ -94,7 +94,7 @@ export class TlsMaterial {
       ...target,
       lookup: hostNames.lookup,
       // TLS does not allow IP addresses as server names (RFC 6066, §3). The certificate is still checked for the address.
-      servername: isIP(target.host) === 0 ? target.host : '',
+      ...(isIP(target.host) === 0 && { servername: target.host }),
       ALPNProtocols: ['h2'],
       secureContext: this.current.context,
       rejectUnauthorized: this.files.acceptsAnyServer !== true,
