@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { passedVariables } from '@synod/engine';
-import { readS3Access } from '@synod/files';
+import { s3AccessOf } from '@synod/files';
 import { FORMATS } from '@synod/runtime';
 import {
   ClusterLink,
@@ -98,7 +98,7 @@ function startPool(node: OpenNode, config: Config, scratch: string, { env }: Ser
     consensus: config.consensus ?? [],
     credentialsFile: config.consensusCredentials?.file,
     certsDir: config.certsDir,
-    s3Access: () => readS3Access(env),
+    s3Access: s3AccessOf(env),
     heapMb: config.executorHeapMb,
     buffersMb: config.buffersMb,
     executorsMb: config.executorsMb,

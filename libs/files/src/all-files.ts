@@ -2,7 +2,7 @@ import { SynodError } from '@synod/runtime';
 import type { Entry, FileInfo, FileSystem, Path, Sink, Source } from './file-system';
 import { localFiles } from './local-files';
 import { isS3 } from './places';
-import { readS3Access } from './s3/access';
+import { s3AccessOf } from './s3/access';
 import type { Patience } from './s3/requests';
 import { S3Files } from './s3/s3-files';
 
@@ -43,7 +43,7 @@ export class AllFiles implements FileSystem {
 
 /** Returns the files that a process with these variables can reach. Reads the settings of S3 only when they are needed. */
 export function filesOf(env: Readonly<Record<string, string | undefined>>, patience?: Patience): AllFiles {
-  return new AllFiles(new S3Files(() => readS3Access(env), patience));
+  return new AllFiles(new S3Files(s3AccessOf(env), patience));
 }
 
 /** Returns the whole content of a small file. */

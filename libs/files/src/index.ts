@@ -5,7 +5,7 @@ export { localFiles } from './local-files';
 export { growingFileStamp } from './file-stamp';
 export { isDiskFault, isSystemError, isTransient } from './transient';
 // Object storage.
-export { readS3Access, type S3Access, withoutKeys } from './s3/access';
+export { type S3Access, s3AccessOf, type S3AccessSource, withoutKeys } from './s3/access';
 export { LASTING } from './s3/requests';
 export { S3Error } from './s3/s3-error';
 export { S3Files } from './s3/s3-files';

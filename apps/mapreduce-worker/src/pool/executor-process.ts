@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type { Order } from '@synod/engine';
-import { type S3Access, withoutKeys } from '@synod/files';
+import { type S3Access, type S3AccessSource, withoutKeys } from '@synod/files';
 import type { Log, Timers } from '@synod/runtime';
 import {
   type ExecutorMessage,
@@ -16,7 +16,7 @@ import {
   WATCHDOG_FD,
 } from '../executor/channels';
 import { FAMILY_VARIABLE, ProcessFamily } from '../executor/process-family';
-import { grantFor, type Renewal, type S3Grant } from '../executor/s3-grant';
+import { grantOf, type Renewal, type S3Grant, usesS3 } from '../executor/s3-grant';
 import { removeInBackground } from '../jobs/scratch';
 import type { Death } from './supervisor';
 
@@ -32,7 +32,7 @@ export interface ProcessOptions {
   /** Certificate folder of a secure cluster. An executor reads only the CA certificate from the folder. */
   readonly certsDir?: string | undefined;
   /** Returns the worker's current keys for S3. */
-  readonly s3Access?: () => S3Access;
+  readonly s3Access?: S3AccessSource;
   readonly heapMb: number;
   /** Variables that user code sees; by default only `PATH`. The worker's other variables may hold its secrets. */
   readonly environment?: NodeJS.ProcessEnv;
@@ -65,7 +65,7 @@ export class ExecutorProcess {
   private readonly s3Access: ProcessOptions['s3Access'];
   /** Keys for S3 that the executor has received, newest last. */
   private readonly granted: S3Access[] = [];
-  /** Latest order, if it uses S3. */
+  /** Latest order, if it uses S3 and has been sent. */
   private s3Order: Order | undefined;
 
   /** @throws {Error} if the folder cannot be created */
@@ -105,18 +105,21 @@ export class ExecutorProcess {
 
   send(order: Order): void {
     this.token = order.token;
-    const grant = grantFor(order, this.s3Access);
-    this.s3Order = grant.s3 === undefined ? undefined : order;
-    this.remember(grant);
-    // A send fails only if the process has died, which the listener learns anyway.
-    this.child.send({ ...order, ...grant }, () => undefined);
+    this.s3Order = undefined;
+    if (!usesS3(order)) return this.post(order);
+    void grantOf(this.s3Access).then((grant) => {
+      this.s3Order = order;
+      this.remember(grant);
+      this.post({ ...order, ...grant });
+    });
   }
 
-  /** Sends the worker's keys for S3 to the running attempt if they have changed. While their file is unreadable, the old keys stay. */
-  renewKeys(): void {
-    const grant = this.s3Order && grantFor(this.s3Order, this.s3Access);
-    if (grant !== undefined && this.remember(grant))
-      this.child.send({ kind: 'keys', ...grant } satisfies Renewal, () => undefined);
+  /** Sends the worker's keys for S3 to the running attempt if they have changed. While the worker gets none, the old keys stay. */
+  async renewKeys(): Promise<void> {
+    const order = this.s3Order;
+    if (order === undefined) return;
+    const grant = await grantOf(this.s3Access);
+    if (this.s3Order === order && this.remember(grant)) this.post({ kind: 'keys', ...grant });
   }
 
   /**
@@ -132,9 +135,14 @@ export class ExecutorProcess {
     this.family?.killGroup();
   }
 
+  private post(message: (Order & S3Grant) | Renewal): void {
+    // A send fails only if the process has died, which the listener learns anyway.
+    this.child.send(message, () => undefined);
+  }
+
   /** Returns true if a grant has new keys. */
   private remember({ s3 }: S3Grant): boolean {
-    if (typeof s3 !== 'object' || isDeepStrictEqual(s3, this.granted.at(-1))) return false;
+    if (s3 === undefined || 'kind' in s3 || isDeepStrictEqual(s3, this.granted.at(-1))) return false;
     this.granted.push(s3);
     return true;
   }

@@ -107,7 +107,7 @@ export class SupervisedExecutor {
     const supervisor = new Supervisor(this.ports, assignment, limits, {
       memoryBytes: () => {
         // The supervisor asks at each check of its limits.
-        this.process.renewKeys();
+        void this.process.renewKeys();
         return this.measure();
       },
       source: () => this.process.probe('source'),

@@ -2,33 +2,68 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { type Profile, readProfile } from './profiles';
+import { RoleKeys, type S3Keys } from './role-keys';
 import { S3Error } from './s3-error';
 
 /** Address of an S3 server, and the keys for it. Plain data, so that a worker can hand it to an executor. */
-export interface S3Access {
+export interface S3Access extends S3Keys {
   /** URL of the server, without a slash at the end. */
   readonly endpoint: string;
   readonly region: string;
   /** Whether the bucket is part of the host name instead of the path. */
   readonly virtualHosts: boolean;
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken?: string | undefined;
+  /** Headers that ask the server to encrypt a new object. */
+  readonly encryption?: Readonly<Record<string, string>> | undefined;
 }
 
-type Environment = Readonly<Record<string, string | undefined>>;
+/** Returns the present settings. Called for each request, so that renewed keys take effect. */
+export type S3AccessSource = () => S3Access | Promise<S3Access>;
 
+type Environment = Readonly<Record<string, string | undefined>>;
+type Variables = (name: string) => string | undefined;
+
+export const ENCRYPTION_HEADER = 'x-amz-server-side-encryption';
+const ENCRYPTIONS = ['AES256', 'aws:kms', 'aws:kms:dsse'];
+/** Variables by which AWS gives a container or a pod its role. */
+const ROLE_VARIABLES = ['AWS_CONTAINER_CREDENTIALS_FULL_URI', 'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI'];
+const USE_ROLES = 'set SYNOD_S3_ROLES=true';
 /** Settings of a profile by which the AWS tools get other keys than the profile's own. */
 const OTHER_KEYS = ['role_arn', 'web_identity_token_file', 'sso_session', 'sso_start_url'];
 /** Switches by which the AWS tools choose another of Amazon's servers. */
 const OTHER_SERVERS = ['use_fips_endpoint', 'use_dualstack_endpoint', 'use_accelerate_endpoint'];
 
 /**
+ * Returns the settings of a process. Only with SYNOD_S3_ROLES do the keys come from AWS's chain of providers, which may ask a metadata service.
+ * The source throws the errors of `readS3Access` and of `RoleKeys`.
+ */
+export function s3AccessOf(env: Environment, roles = new RoleKeys()): S3AccessSource {
+  const given = variablesOf(env);
+  return () => {
+    const wanted = given('SYNOD_S3_ROLES') ?? 'false';
+    if (/^(false|0)$/i.test(wanted)) return readS3Access(env);
+    if (!/^(true|1)$/i.test(wanted)) throw unusable('SYNOD_S3_ROLES must be true or false');
+    const server = serverOf(given, profileOf(given));
+    return roles.get(server.region).then((keys) => ({ ...server, ...printable(keys) }));
+  };
+}
+
+/**
  * Reads the variables and the two files that the AWS tools use. Never asks a metadata service, and never runs a credential process.
  * @throws {S3Error} if the keys are missing, or a setting is invalid or would not be followed; the message quotes no value
  */
 export function readS3Access(env: Environment): S3Access {
-  const given = (name: string): string | undefined => env[name]?.trim() || undefined;
+  const given = variablesOf(env);
+  const files = profileOf(given);
+  const keys = printable(keysOf(given, files.profile));
+  return { ...serverOf(given, files), ...keys };
+}
+
+function variablesOf(env: Environment): Variables {
+  return (name) => env[name]?.trim() || undefined;
+}
+
+/** Returns the profile, and the path of the file `config`. */
+function profileOf(given: Variables): { readonly profile: Profile; readonly config: string } {
   const name = given('AWS_PROFILE') ?? given('AWS_DEFAULT_PROFILE') ?? 'default';
   const home = given('HOME') ?? homedir();
   const fileOf = (variable: string, usual: string): string =>
@@ -37,7 +72,10 @@ export function readS3Access(env: Environment): S3Access {
   const parts = [config, fileOf('AWS_SHARED_CREDENTIALS_FILE', 'credentials')].map((file) => readProfile(file, name));
   if (name !== 'default' && parts.every((part) => part === undefined))
     throw unusable(`the AWS files have no profile ${JSON.stringify(name)}; correct AWS_PROFILE or unset it`);
-  const profile: Profile = new Map(parts.flatMap((part) => [...(part ?? [])]));
+  return { profile: new Map(parts.flatMap((part) => [...(part ?? [])])), config };
+}
+
+function keysOf(given: Variables, profile: Profile): S3Keys {
   // The three keys belong together, so they come from one source.
   const fromVariables = (given('AWS_ACCESS_KEY_ID') ?? given('AWS_SECRET_ACCESS_KEY')) !== undefined;
   const [accessKeyId, secretAccessKey, sessionToken] = ['access_key_id', 'secret_access_key', 'session_token'].map(
@@ -48,15 +86,20 @@ export function readS3Access(env: Environment): S3Access {
     profile.has(it),
   );
   if (!fromVariables && (source ?? given('AWS_WEB_IDENTITY_TOKEN_FILE')) !== undefined)
-    throw unfollowed(
-      source ?? 'AWS_WEB_IDENTITY_TOKEN_FILE',
-      'use keys that "aws configure export-credentials" prints',
-    );
-  if (accessKeyId === undefined || secretAccessKey === undefined)
-    throw unusable(
-      'there are no keys for S3; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE',
-    );
-  if (!/^[ -~]+$/.test(accessKeyId + (sessionToken ?? ''))) throw unusable('the keys for S3 are not printable ASCII');
+    throw unfollowed(source ?? 'AWS_WEB_IDENTITY_TOKEN_FILE', `to get keys as the AWS tools do, ${USE_ROLES}`);
+  if (accessKeyId !== undefined && secretAccessKey !== undefined) return { accessKeyId, secretAccessKey, sessionToken };
+  const role = ROLE_VARIABLES.find((name) => given(name) !== undefined);
+  if (role !== undefined) throw unfollowed(role, `to use that role, ${USE_ROLES}`);
+  const remedy = `set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE; for a role, ${USE_ROLES}`;
+  throw unusable(`there are no keys for S3; ${remedy}`);
+}
+
+function printable(keys: S3Keys): S3Keys {
+  if (/^[ -~]+$/.test(keys.accessKeyId + (keys.sessionToken ?? ''))) return keys;
+  throw unusable('the keys for S3 are not printable ASCII');
+}
+
+function serverOf(given: Variables, { profile, config }: ReturnType<typeof profileOf>): Omit<S3Access, keyof S3Keys> {
   const region = given('AWS_REGION') ?? given('AWS_DEFAULT_REGION') ?? profile.get('region') ?? 'us-east-1';
   if (!/^[\w-]+$/.test(region)) throw unusable('AWS_REGION is not the name of a region');
   const named = given('AWS_ENDPOINT_URL_S3') ?? given('AWS_ENDPOINT_URL');
@@ -72,7 +115,16 @@ export function readS3Access(env: Environment): S3Access {
   const endpoint = checkedEndpoint(own ?? `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
   const style = profile.get('addressing_style');
   const virtualHosts = style === 'virtual' || (own === undefined && style !== 'path');
-  return { endpoint, region, virtualHosts, accessKeyId, secretAccessKey, sessionToken };
+  return { endpoint, region, virtualHosts, encryption: encryptionOf(given) };
+}
+
+function encryptionOf(given: Variables): S3Access['encryption'] {
+  const [kind, keyId] = [given('SYNOD_S3_ENCRYPTION'), given('SYNOD_S3_KMS_KEY_ID')];
+  if (keyId !== undefined && !(kind?.startsWith('aws:kms') === true && /^[!-~]+$/.test(keyId)))
+    throw unusable('SYNOD_S3_KMS_KEY_ID must be the id of a key, and needs SYNOD_S3_ENCRYPTION=aws:kms');
+  if (kind === undefined) return undefined;
+  if (!ENCRYPTIONS.includes(kind)) throw unusable(`SYNOD_S3_ENCRYPTION must be one of ${ENCRYPTIONS.join(', ')}`);
+  return { [ENCRYPTION_HEADER]: kind, ...(keyId && { [`${ENCRYPTION_HEADER}-aws-kms-key-id`]: keyId }) };
 }
 
 /** Replaces the keys in a text that goes to a log or a client. */

@@ -4,7 +4,7 @@ import https from 'node:https';
 import aws4, { type Credentials } from 'aws4';
 import { Backoff, systemClock, systemRandom, systemTimers, UNLIMITED } from '@synod/runtime';
 import type { ObjectName } from '../places';
-import type { S3Access } from './access';
+import { ENCRYPTION_HEADER, type S3Access, type S3AccessSource } from './access';
 import { refusal, S3Error, STALE_KEYS } from './s3-error';
 import { textOf } from './xml';
 
@@ -48,9 +48,8 @@ const VERBS = { GET: 'read', HEAD: 'read', PUT: 'write', POST: 'write', DELETE: 
 
 /** Sends signed requests to an S3 server. Follows no redirect, so the keys reach no other host. */
 export class S3Requests {
-  /** @param access called for each request, so that renewed keys take effect */
   constructor(
-    private readonly access: () => S3Access,
+    private readonly access: S3AccessSource,
     private readonly patience: Patience,
   ) {}
 
@@ -97,16 +96,16 @@ export class S3Requests {
 
   /** Sends a request, and returns a successful response whose body is still to be read. Sends it again only with renewed keys. */
   async send(request: S3Request): Promise<IncomingMessage> {
-    const used = this.access();
-    const isRenewed = (): boolean => JSON.stringify(this.access()) !== JSON.stringify(used);
+    const used = await this.access();
+    const isRenewed = async (): Promise<boolean> => JSON.stringify(await this.access()) !== JSON.stringify(used);
     try {
       return await this.sendWith(used, request);
     } catch (error) {
       if (!(error instanceof S3Error) || !STALE_KEYS.includes(error.s3Code)) throw error;
-      if (!isRenewed())
+      if (!(await isRenewed()))
         await new Promise<void>((wake) => systemTimers.after(RENEWAL_PAUSES * this.patience.pauseUs, wake));
-      if (!isRenewed()) throw error;
-      return this.sendWith(this.access(), request);
+      if (!(await isRenewed())) throw error;
+      return this.sendWith(await this.access(), request);
     }
   }
 
@@ -117,8 +116,10 @@ export class S3Requests {
     const digest = createHash('sha256')
       .update(body ?? '')
       .digest('hex');
+    const encryption = beginsObject(request) ? access.encryption : undefined;
     const headers = {
       ...request.headers,
+      ...encryption,
       'x-amz-content-sha256': digest,
       ...(VERBS[method] === 'write' && { 'content-length': String(body?.length ?? 0) }),
       // Buckets with object lock demand this header, and servers that ignore the other digest check this one.
@@ -140,7 +141,14 @@ export class S3Requests {
       sent.end(body);
     });
     const { statusCode = 0 } = response;
-    if (statusCode >= 200 && statusCode < 300) return response;
+    if (statusCode >= 200 && statusCode < 300) {
+      if (encryption === undefined || response.headers[ENCRYPTION_HEADER] !== undefined) return response;
+      // An error may follow status 200.
+      const code = textOf(await bodyOf(response, request), 'Code');
+      if (code !== undefined) throw refusal(actionOf(request), statusCode, code);
+      const problem = 'the server has not confirmed the encryption, and may have stored the object without it';
+      throw new S3Error('failed-precondition', `cannot ${actionOf(request)}: ${problem}; check SYNOD_S3_ENCRYPTION`);
+    }
     const text = await bodyOf(response, request);
     if (method === 'HEAD' && [301, 400, 403].includes(statusCode)) {
       // The answer to a HEAD has no body. A GET fails in the same way, and names the cause.
@@ -149,6 +157,11 @@ export class S3Requests {
     const region = response.headers['x-amz-bucket-region']?.toString() ?? textOf(text, 'Region');
     throw refusal(actionOf(request), statusCode, textOf(text, 'Code'), region);
   }
+}
+
+/** Reports whether a request writes or copies a whole object, or begins a multipart upload. The parts take their encryption from that. */
+function beginsObject({ method, query }: S3Request): boolean {
+  return method === 'PUT' ? query === undefined : method === 'POST' && query?.['uploads'] !== undefined;
 }
 
 /** Returns the server and the path of a request. The path bypasses `URL`, which would normalize it. */

@@ -1,7 +1,7 @@
 import type { Entry, FileInfo, FileSystem, Path, Sink, Source } from '../file-system';
 import { inParallel } from '../in-parallel';
 import { type ObjectName, objectOf } from '../places';
-import type { S3Access } from './access';
+import type { S3AccessSource } from './access';
 import { ObjectSource, objectStamp } from './object-source';
 import { BRIEF, type Patience, S3Requests } from './requests';
 import { S3Error } from './s3-error';
@@ -17,7 +17,7 @@ const DELETES_AT_ONCE = 8;
 export class S3Files implements FileSystem {
   private readonly requests: S3Requests;
 
-  constructor(access: () => S3Access, patience: Patience = BRIEF) {
+  constructor(access: S3AccessSource, patience: Patience = BRIEF) {
     this.requests = new S3Requests(access, patience);
   }
 
